@@ -1,3 +1,4 @@
+import { machineName } from '@muster/contexts/cluster/slots.ts'
 import type { MeshNode } from '@muster/mesh/mesh.ts'
 import type { Bell } from '@muster/runtime/async/bell.ts'
 import { followBell } from '@muster/runtime/async/follow-bell.ts'
@@ -21,7 +22,7 @@ import { cloudStatement } from './cloud-record.ts'
 import { type ClusterReadiness, clusterReadiness } from './cluster-readiness.ts'
 import type { Clusters } from './clusters.ts'
 import { createDependencyWatch } from './dependency-watch.ts'
-import { isDrainOver } from './drain-limit.ts'
+import { whyDrainIsOver } from './drain-limit.ts'
 import { memberNews } from './member-news.ts'
 import type { ReadyElsewhere } from './ready-elsewhere.ts'
 import { createSilenceWatch } from './silence-watch.ts'
@@ -113,8 +114,15 @@ export function createSteering(deps: SteeringDeps): Service {
       const deployment = deps.deployments.all().get(place.cluster)
       // Its owner has replaced it elsewhere: it must not run beside the other one, whatever it does.
       const isLost = deployment !== undefined && machinesHere(deployment, place.slot.service)?.isLost === true
+      if (!isLost && place.phase !== 'draining') continue
+      const service = deployment?.definition.services.find(({ name }) => name === place.slot.service)
       const heardAt = deps.assignments.wordOf(place.name)?.at
-      if (!isLost && !isDrainOver(place, { heardAt, agentSince, now: clock.now() })) continue
+      const why = whyDrainIsOver(place, { service, heardAt, agentSince, now: clock.now() })
+      if (!isLost && why === undefined) continue
+      if (why !== undefined) {
+        const about = { cluster: place.cluster, at: isoTime(clock.now()), machine: machineName(place.slot) }
+        deps.events.add({ ...about, text: `is being deleted: ${why}`, isTrouble: true })
+      }
       const ending = place.ending ?? endingOf('unwanted')
       keeper.tell({ type: 'place', news: { place: place.name, event: { type: 'end', ending } } })
     }

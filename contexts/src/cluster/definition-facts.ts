@@ -33,6 +33,7 @@ export function serviceFacts(service: ClusterService): readonly DefinitionFact[]
     'Found no work': fizzleSeconds && `when it ends within ${secondWords(fizzleSeconds)}`,
     'Jobs at once': slotsPerVm && `${slotsPerVm} a machine`,
     'Leaves when idle': idleSeconds && `after ${secondWords(idleSeconds)}`,
+    'Time to drain': service.drainSeconds && secondWords(service.drainSeconds),
     'Spot machines':
       spot &&
       `${Number((spot.share * 100).toFixed(6))} %${spot.fallback === true ? ', ordinary ones while there are none' : ''}`,

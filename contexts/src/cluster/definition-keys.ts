@@ -10,7 +10,7 @@ const SERVICE: Level = {
   keys: [
     ...['name', 'type', 'placement', 'count', 'context', 'parameters', 'flavor', 'image', 'access'],
     ...['min', 'max', 'slotsPerVm', 'idleSeconds', 'vacuum', 'fizzleSeconds', 'spot'],
-    ...['dependsOn', 'demand', 'keep', 'provides'],
+    ...['dependsOn', 'demand', 'keep', 'provides', 'drainSeconds'],
   ],
   below: {
     flavor: { keys: ['cpus', 'memoryMiB', 'diskGiB', 'tags', 'names'] },

@@ -124,6 +124,8 @@ export const ClusterService = Type.Object({
   max: Type.Optional(MachineCount),
   slotsPerVm: Type.Optional(Type.Integer({ minimum: 1, maximum: 4096 })),
   idleSeconds: Type.Optional(Type.Integer({ minimum: 10, maximum: 7 * 86_400 })),
+  /** A machine that is to end has so long to finish its work. @default 86400 */
+  drainSeconds: Type.Optional(Type.Integer({ minimum: 10, maximum: 90 * 86_400 })),
   /** Its machines fetch their work from a queue that Muster does not see; each cloud fills itself while they find some. */
   vacuum: Type.Optional(Type.Boolean()),
   /** With `vacuum`: a machine that ends earlier has found no work; then none is started for as long. */
