@@ -1,5 +1,10 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { MembersMessage } from '@muster/vm-agent/control/questions.ts'
 import { expect, test } from 'vitest'
+import { runMuster } from '../program.ts'
 import { until } from '../until.ts'
+import type { CloudHere } from './cloud-agent.ts'
 import { startTwoClouds } from './two-clouds.ts'
 
 const DEFINITION = `apiVersion: muster/v1
@@ -8,6 +13,18 @@ metadata: { name: farm }
 services: [{ name: worker, type: scalable, min: 2, max: 4 }]
 clouds: [{ agent: north }]
 `
+
+const withQueue = (queue: string) => `apiVersion: muster/v1
+kind: Cluster
+metadata: { name: farm }
+services:
+  - { name: head, type: fixed, demand: { source: command, command: [/bin/cat, ${queue}] } }
+  - { name: worker, type: scalable, min: 1, max: 1, drainSeconds: 600, dependsOn: [head] }
+clouds: [{ agent: north, weight: 2 }, { agent: south }]
+`
+const LONG = { timeoutMs: 180_000 }
+
+const move = (root: string, ...more: readonly string[]) => runMuster('muster-agent', ['move', '--root', root, ...more])
 
 test('a cluster moves to another cloud: the old machines go once the new ones work', async () => {
   await using stack = new AsyncDisposableStack()
@@ -21,5 +38,57 @@ test('a cluster moves to another cloud: the old machines go once the new ones wo
   expect(await south.processes()).toHaveLength(2)
   const isDone = () => (north.roots().length === 0 && south.roots().length === 2) || undefined
   await until('all machines to be in the other cloud', isDone, { timeoutMs: 180_000 })
+
+  // Without a queue, a worker that asks to be moved is replaced in its own cloud.
+  const [asking = ''] = south.roots()
+  await until('the worker to ask', async () => (await move(asking)).code === 0 || undefined, LONG)
+  const isReplaced = () => (south.roots().length === 2 && !south.roots().includes(asking)) || undefined
+  await until('another machine in its place', isReplaced, LONG)
   await muster('cluster', 'delete', 'farm', '--yes')
 }, 600_000)
+
+test('a worker that asks to be moved goes once another cloud has its replacement, while there is no coordinator', async () => {
+  await using stack = new AsyncDisposableStack()
+  const { coordinator, cli, muster, north, south } = await startTwoClouds(stack)
+  const queue = join(cli.folder, 'queue.json')
+  const list = (...names: readonly string[]) =>
+    writeFileSync(
+      queue,
+      JSON.stringify({ waiting: [], machines: names.map((name) => ({ name, slots: 1, usedSlots: 1 })) }),
+    )
+  list('worker-0@north')
+  await muster('cluster', 'deploy', cli.file('farm.yaml', withQueue(queue)), '--yes')
+  const statusOf = async (root: string) => (await runMuster('muster-agent', ['status', '--root', root])).stdout
+  const head = await until('the head', () => rootOf(north, 'head'), LONG)
+  const worker = await until('the worker', () => rootOf(north, 'worker'), LONG)
+  await until('its assignment', async () => (await statusOf(worker)).includes('assigned:') || undefined, LONG)
+  await coordinator.kill()
+
+  expect((await move(head)).stderr).toContain('only workers can ask to be moved')
+  expect((await move(worker, '--reason', 'disk errors')).stdout).toContain('This worker asks to be moved.')
+  await until('its replacement', () => south.roots().length === 1 || undefined, LONG)
+  const status = await statusOf(worker)
+  expect(status).toMatch(/^move: +asked for at .*: disk errors$/m)
+  expect(status).not.toContain('draining')
+  list('worker-0@north', 'worker-0@south')
+  await until('the worker to be gone', () => north.roots().length === 1 || undefined, LONG)
+
+  await coordinator.start()
+  const logged = async () => {
+    const log = await muster('cluster', 'events', 'farm')
+    return log.includes('it moves on request') && log.includes('1 worker is to move on request') ? log : undefined
+  }
+  expect(await until('the events', logged, LONG)).toMatch(/worker-0.*asks to be moved \("disk errors"\)/)
+  expect(south.roots()).toHaveLength(1)
+  await muster('cluster', 'delete', 'farm', '--yes')
+}, 600_000)
+
+/** The root directory of the machine that is a member of this service, by its own word. */
+async function rootOf(cloud: CloudHere, service: string): Promise<string | undefined> {
+  for (const root of cloud.roots()) {
+    const { code, stdout } = await runMuster('muster-agent', ['members', '--root', root, '--json'])
+    const members = code === 0 ? (JSON.parse(stdout) as MembersMessage).members : []
+    if (members.some((one) => one.isSelf && one.service === service)) return root
+  }
+  return undefined
+}

@@ -1,8 +1,10 @@
 import type { ApiClient } from '@muster/contexts/api/client.ts'
+import { machineName } from '@muster/contexts/cluster/slots.ts'
 import type { NetworkHost } from '@muster/mesh/mesh.ts'
 import { type Bell, createBell } from '@muster/runtime/async/bell.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
+import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { type Assignments, createAssignments } from '../assignments/assignments.ts'
 import { type ContextNotices, openContextNotices } from '../assignments/context-notices.ts'
@@ -187,7 +189,8 @@ function openAssignments(
     deployments,
     keeper,
     notices,
-  }: Pick<AgentParts, 'changed' | 'events' | 'deployments' | 'keeper' | 'notices'>,
+    scaling,
+  }: Pick<AgentParts, 'changed' | 'events' | 'deployments' | 'keeper' | 'notices' | 'scaling'>,
 ): Assignments {
   return createAssignments({
     journal,
@@ -204,6 +207,21 @@ function openAssignments(
     onEviction(place, eviction) {
       const event = evictionNews(place, eviction)
       if (event !== undefined) keeper.tell({ type: 'place', news: { place: place.name, event } })
+    },
+    onMove(place, wish) {
+      const { cluster, slot } = place
+      const text = scaling.wishes.hear(place, wish, {
+        service: () =>
+          deployments
+            .all()
+            .get(cluster)
+            ?.definition.services.find(({ name }) => name === slot.service),
+        places: () => placesOf(keeper.ledger(), cluster),
+        now: clock.now(),
+      })
+      if (text === undefined) return
+      events.add({ cluster, at: isoTime(clock.now()), machine: machineName(slot), text, isTrouble: false })
+      changed.ring()
     },
     onDrained: ({ name }) => keeper.tell({ type: 'place', news: { place: name, event: { type: 'drained' } } }),
   })

@@ -4,6 +4,7 @@ import { requestMachine } from '../clusters/machine-request.ts'
 import { eventOfChange } from '../exchange/place-event.ts'
 import type { KeeperHooks } from '../keeper/keeper.ts'
 import type { Phase, Place } from '../places/place.ts'
+import { withPlaceChange } from '../scaling/evicted-workers.ts'
 import type { AgentDeps, AgentParts } from './agent-parts.ts'
 
 /** Phases that begin when a machine has taken or left room at the cloud. */
@@ -56,7 +57,8 @@ export function createKeeperHooks(
       const event = eventOfChange(change, clock.now())
       if (event !== undefined) events.add(event)
       const { before, after } = change
-      const services = deployments.all().get(after.cluster)?.definition.services ?? []
+      const { services = [], clouds = [] } = deployments.all().get(after.cluster)?.definition ?? {}
+      scaling.changeEvicted(after.cluster, (evicted) => withPlaceChange(evicted, change, { services, clouds }))
       scaling.fizzles.learn(change, services, clock.now())
       scaling.gone.learn(change, services)
       if (after.phase === 'gone') forget(after)

@@ -37,6 +37,8 @@ export interface AssignmentsDeps {
   onWord(place: Place, word: MachineWord): void
   /** A machine says whether its cloud takes it back; said again and again. */
   onEviction(place: Place, eviction: AssignmentRequest['eviction']): void
+  /** A machine says whether it wants to be moved; said again and again. */
+  onMove(place: Place, wish: AssignmentRequest['move']): void
   /** A machine that was told to drain has no more work; said again and again. */
   onDrained(place: Place): void
 }
@@ -89,6 +91,7 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     const word = { at: clock.now(), context, summary: request.summary }
     if (words.note(place.name, word)) deps.onWord(place, word)
     deps.onEviction(place, request.eviction)
+    deps.onMove(place, request.move)
     words.keep(deps.ledger().places)
   }
 

@@ -38,7 +38,7 @@ export interface SteeringDeps {
   readonly offers: Pick<OfferWatch, 'flavors' | 'current'>
   readonly seen: Pick<SeenInstances, 'cloud'>
   readonly events: Pick<EventBook, 'add'>
-  readonly scaling: Pick<ScalingTargets, 'of' | 'take' | 'fizzles'>
+  readonly scaling: Pick<ScalingTargets, 'of' | 'take' | 'fizzles' | 'wishes'>
   readonly elsewhere: Pick<ReadyElsewhere, 'count'>
   readonly deployments: Pick<Deployments, 'all' | 'endOverdue'>
 }
@@ -84,7 +84,9 @@ export function createSteering(deps: SteeringDeps): Service {
     if (!isEnding) fillCloud(deployment, deps)
     const targets = isEnding || !hasOwnScaling(deployment) ? undefined : deps.scaling.of(cluster)
     const scaled = scaleWish(wish, targets, placesOf(keeper.ledger(), cluster), clock.now())
-    keeper.tell({ type: 'wish', wish: scaled, facts: readiness })
+    // Without a head nobody can choose another cloud: a worker that wants to move is replaced here.
+    const retiring = hasOwnScaling(deployment) ? {} : { retiring: deps.scaling.wishes.of(cluster) }
+    keeper.tell({ type: 'wish', wish: { ...scaled, ...retiring }, facts: readiness })
     if (!isEnding) tellOfBlocked(deployment, readiness)
     if (node !== undefined) publish(deployment, node, readiness)
   }

@@ -38,6 +38,7 @@ export function endingWords({ reason, words }: Ending): string {
 const REASONS: Readonly<Record<EndReason, string>> = {
   unwanted: 'no longer needed',
   replaced: 'another one takes its place',
+  moved: 'others have taken over',
   displaced: 'it makes room for a service that the cluster needs more',
   refused: 'it could not be made',
   'never-came': 'the cloud did not answer, and no machine came',

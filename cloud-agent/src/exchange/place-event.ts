@@ -6,7 +6,7 @@ import type { PlaceChange } from '../places/ledger.ts'
 import type { EndReason, Place } from '../places/place.ts'
 import { endingWords } from './cluster-report.ts'
 
-const AS_WISHED: ReadonlySet<EndReason> = new Set(['unwanted', 'replaced', 'displaced', 'evicted'])
+const AS_WISHED: ReadonlySet<EndReason> = new Set(['unwanted', 'replaced', 'moved', 'displaced', 'evicted'])
 
 /** The event of a change, if people want to know of it. */
 export function eventOfChange({ before, after }: PlaceChange, now: number): Omit<AgentEvent, 'number'> | undefined {

@@ -1,6 +1,8 @@
 import { spotCount } from '@muster/contexts/cluster/spot-share.ts'
 import type { SpotWish } from '@muster/contexts/wire/clusters.ts'
+import type { ScaleTarget } from '@muster/contexts/wire/scaling.ts'
 import type { PlaceNews } from './compare-list.ts'
+import { isEvicting } from './eviction-news.ts'
 import { endingOf, isServing, isSpot, type MachineSize, type Market, mayExist, newPlace, type Place } from './place.ts'
 
 /** How many machines of a service its cluster wants in this cloud. */
@@ -26,6 +28,8 @@ export interface ServiceWish {
   readonly spot?: SpotWish
   /** Numbers of machines without work, which go first. */
   readonly idle?: ReadonlySet<number>
+  /** Those of them that go because others have taken over. */
+  readonly moves?: NonNullable<ScaleTarget['moves']>
 }
 
 /** What a cluster wants of this cloud. */
@@ -36,6 +40,8 @@ export interface ClusterWish {
   readonly services: readonly ServiceWish[]
   /** Names of places whose machines take no new work and stay. */
   readonly drained: ReadonlySet<string>
+  /** Names of places whose machines have asked to be replaced: they count as those of another build. */
+  readonly retiring?: ReadonlySet<string>
 }
 
 /** New places, and events for those that are there. */
@@ -100,24 +106,25 @@ function changeService(
   const isHeard = (place: Place) => service.isSingle || service.count === 0 || !isMissed(place)
   const serving = own.filter((place) => isServing(place) && isHeard(place))
   // A drained machine is replaced by one of the new build only when it is to work again.
-  const isCurrent = (place: Place) => place.build === service.build || isDrained(place)
+  const isCurrent = (place: Place) =>
+    (place.build === service.build && wish.retiring?.has(place.name) !== true) || isDrained(place)
   const current = serving.filter(isCurrent)
   const outdated = serving.filter((place) => !isCurrent(place))
   const missing = service.count - current.length
-  const resumed = own.filter((place) => canResume(place, service)).slice(0, Math.max(0, missing))
+  const resumed = own.filter((place) => canResume(place, service) && isCurrent(place)).slice(0, Math.max(0, missing))
   const leaving = own.filter(({ ending }) => ending?.reason === 'replaced').length
   const room = service.count + surgeOf(service) - current.length - outdated.length - leaving
   const mayStart = service.dependsOn.every(facts.isReady) && !(service.isSingle && facts.hasOthers)
   const wanted = mayStart ? Math.min(missing - resumed.length, room) : 0
   const slots = freeSlots(service, own.filter(isHeard), wanted)
-  const added = newPlaces(wish, service, slots, { ...facts, staying: [...current, ...resumed] })
+  const added = newPlaces(wish, service, slots, { ...facts, own, staying: [...current, ...resumed] })
   const isNeeded = service.count === 0 && service.isMoving !== true && hasDependents(wish, service, places)
   const unwanted = isNeeded ? [] : unwantedNow(service, current, outdated, isDrained)
   return {
     added,
     news: [
       ...resumed.map(({ name }): PlaceNews => ({ place: name, event: { type: 'resume' } })),
-      ...unwanted.map((place) => drainFor('unwanted', place)),
+      ...unwanted.map((place) => drainSurplus(service, place)),
       ...(isNeeded || facts.isHeld(service) ? [] : replacedNow(service, current, outdated)).map((place) =>
         drainFor('replaced', place),
       ),
@@ -125,14 +132,23 @@ function changeService(
   }
 }
 
-/** Places with these numbers. Machines on spot come first, until the service has its share of them. */
+/**
+ * Places with these numbers. Machines on spot come first, until the service has its share of them. While the cloud takes them back,
+ * a service with a fallback gets none.
+ */
 function newPlaces(
   { cluster, cloud }: ClusterWish,
   { service, build, size, spot, count, firstGeneration = 0 }: ServiceWish,
   slots: readonly number[],
-  { staying, generationOf, now }: Pick<WishFacts, 'generationOf' | 'now'> & { readonly staying: readonly Place[] },
+  {
+    own,
+    staying,
+    generationOf,
+    now,
+  }: Pick<WishFacts, 'generationOf' | 'now'> & Record<'own' | 'staying', readonly Place[]>,
 ): readonly Place[] {
-  const spotLeft = spot === undefined ? 0 : spotCount(spot, count) - staying.filter(isSpot).length
+  const isOrdinary = spot === undefined || (spot.fallback === true && isEvicting(own, now))
+  const spotLeft = isOrdinary ? 0 : spotCount(spot, count) - staying.filter(isSpot).length
   const spotMarket: Market = spot?.fallback === true ? 'spot-first' : 'spot'
   return slots.map((slot, index) => {
     const generation = Math.max(firstGeneration, generationOf(service, slot)) + 1
@@ -211,6 +227,14 @@ export function leastUsefulFirst(
 
 function maintenanceFor({ drained }: ClusterWish, { name }: Place): PlaceNews {
   return { place: name, event: { type: 'maintain', isWanted: drained.has(name) } }
+}
+
+function drainSurplus({ moves }: ServiceWish, place: Place): PlaceNews {
+  if (moves === undefined || !moves.slots.includes(place.slot.slot)) return drainFor('unwanted', place)
+  return {
+    place: place.name,
+    event: { type: 'drain', ending: { ...endingOf('moved'), words: `it moves ${moves.why}` } },
+  }
 }
 
 function drainFor(reason: 'unwanted' | 'replaced', { name }: Place): PlaceNews {

@@ -1,6 +1,14 @@
 import type { Eviction } from '@muster/contexts/wire/assignments.ts'
 import type { PlaceEvent } from './next-place.ts'
-import type { Place } from './place.ts'
+import { isSpot, type Place } from './place.ts'
+
+/** Evictions come in waves. A machine that was only warned may drain for much longer than one lasts. */
+const WAVE_MS = 600_000
+
+/** Whether the cloud is taking spot machines back, and would take a new one too. @param places - of one service */
+export function isEvicting(places: readonly Place[], now: number): boolean {
+  return places.some((place) => place.ending?.reason === 'evicted' && isSpot(place) && now - place.since < WAVE_MS)
+}
 
 /**
  * What the word of a machine that its cloud takes it back means for its place: another one is made at once. When the notice

@@ -66,7 +66,8 @@ export interface Ending {
 }
 
 /**
- * `unwanted` fewer machines are wanted · `replaced` another one takes over · `displaced` a fixed service needs its room
+ * `unwanted` fewer machines are wanted · `replaced` another one takes over · `moved` others have, by the word of the head
+ * · `displaced` a fixed service needs its room
  * · `refused` the cloud did not make it · `never-came` no answer, and no instance either · `failed` the cloud gave it up
  * · `not-joined` it did not join in time · `evicted` its cloud takes it back, and has said so before · `silent` it was not
  * heard any more · `stopped` somebody switched it off · `deleted` somebody deleted it, or the cloud did
@@ -74,6 +75,7 @@ export interface Ending {
 export type EndReason =
   | 'unwanted'
   | 'replaced'
+  | 'moved'
   | 'displaced'
   | 'refused'
   | 'never-came'

@@ -1,7 +1,7 @@
 import { decodeJson } from '@muster/contexts/json.ts'
 import { queueOwner } from '@muster/contexts/scaling/scalable-services.ts'
 import type { Price } from '@muster/contexts/wire/clouds.ts'
-import type { SpotWish } from '@muster/contexts/wire/clusters.ts'
+import type { ClusterService, SpotWish } from '@muster/contexts/wire/clusters.ts'
 import { type ScaleAnswer, ScaleRequest, type ScaleState, type ScaleTarget } from '@muster/contexts/wire/scaling.ts'
 import { MeshError } from '@muster/mesh/fault.ts'
 import type { MemberView, MeshNode, PeerId } from '@muster/mesh/mesh.ts'
@@ -25,7 +25,9 @@ import { isServing, type Place } from '../places/place.ts'
 import { type Usage, usageOf } from '../places/usage.ts'
 import { whyWaiting } from '../places/why-waiting.ts'
 import { type CountFacts, countPlaces, countUnplaced } from './count-places.ts'
+import { afterAnswer, afterWord } from './evicted-workers.ts'
 import { createIdleTime } from './idle-time.ts'
+import { movingState } from './moving-state.ts'
 import type { ScalingTargets } from './scaling-targets.ts'
 import { deploymentInPhase, phaseHere } from './spare-cloud.ts'
 
@@ -132,7 +134,8 @@ export function answerHead(request: Uint8Array, peer: PeerId, question: HeadQues
   const before = targets.of(deployment.cluster)
   const words = { ...(trouble && { trouble }), ...(phase && { phase }), ...(loads && { loads }) }
   const numbers = asked.targets && { targets: asked.targets, ...(allowances && { allowances }) }
-  const said = numbers && { generation, at: now, ...numbers, ...words }
+  const evicted = before?.evicted && { evicted: afterWord(before.evicted, question.places) }
+  const said = numbers && { generation, at: now, ...numbers, ...words, ...evicted }
   // The head has decided on our last answer, or it would not know what there is now.
   const isCurrent = asked.number === question.number
   if (said !== undefined && isCurrent && targets.take(deployment.cluster, said)) {
@@ -146,6 +149,7 @@ export function answerHead(request: Uint8Array, peer: PeerId, question: HeadQues
   }
   const gone = asked.unheard === undefined ? [] : goneAmong(asked.unheard, question)
   const answer: ScaleAnswer = { ...answerOf(question), ...(gone.length === 0 ? {} : { gone }) }
+  targets.changeEvicted(deployment.cluster, afterAnswer)
   return new TextEncoder().encode(JSON.stringify(answer))
 }
 
@@ -179,13 +183,15 @@ function answerOf(asked: HeadQuestion): ScaleAnswer {
   const known = targets.of(deployment.cluster)
   const phase = phaseHere(deployment, known)
   const placesOfService = (service: string) => places.filter(({ slot }) => slot.service === service)
-  const stateOf = (service: string): ScaleState => {
+  const wishes = targets.wishes.of(deployment.cluster)
+  const stateOf = (defined: ClusterService): ScaleState => {
+    const { name: service, spot } = defined
     const own = placesOfService(service)
     const refusals = new Map(own.filter(isServing).map((place) => [place.name, refusalOf(place, asked)]))
     const flavor = machinesHere(deployment, service)?.flavor
     const price = meanPrice(
       offer?.flavors.find(({ id }) => id === flavor),
-      deployment.definition.services.find(({ name }) => name === service)?.spot,
+      spot,
     )
     const refusal =
       question.whyHeld(service, price) ??
@@ -194,6 +200,7 @@ function answerOf(asked: HeadQuestion): ScaleAnswer {
     return {
       service,
       ...countPlaces(service, own, (place) => refusals.get(place.name) !== undefined, asked),
+      ...movingState(defined, own, { known, wishes, price, isLost: question.isLost, now }),
       ...(price === undefined ? {} : { price: price.amount }),
       ...(flavor === undefined ? { refusal: 'no flavor and image were planned for it' } : {}),
       ...(refusal === undefined ? {} : { refusal: refusal.slice(0, MAX_WORDS) }),
@@ -213,7 +220,7 @@ function answerOf(asked: HeadQuestion): ScaleAnswer {
     ...(deployment.leaving.includes(deployment.cloud) ? { isLeaving: true } : {}),
     ...(room === undefined ? {} : { room: Math.max(0, room - waiting) }),
     machines: places.filter(isServing).length,
-    services: scalable.map(({ name }) => stateOf(name)),
+    services: scalable.map(stateOf),
   }
 }
 

@@ -61,5 +61,5 @@ function countWanted(service: string, places: readonly Place[], { deployment, ta
   const known = targets.of(deployment.cluster)
   const target = known?.targets.find((one) => one.service === service)
   const planned = machinesHere(deployment, service)?.count ?? 0
-  return known && target ? countNow(known.at, target.count, serving, now) : planned
+  return known && target ? countNow(known, target, serving, now) : planned
 }

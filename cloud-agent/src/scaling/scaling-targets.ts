@@ -4,8 +4,10 @@ import { type Static, Type } from 'typebox'
 import type { Journal } from '../journal/journal.ts'
 import type { ClusterWish } from '../places/change-places.ts'
 import { isServing, type Place } from '../places/place.ts'
+import { countUnreplaced, EvictedWorker } from './evicted-workers.ts'
 import { type Fizzles, openFizzles } from './fizzles.ts'
 import { type GoneMachines, openGoneMachines } from './gone-machines.ts'
+import { type MoveWishes, openMoveWishes } from './move-wishes.ts'
 
 const Known = Type.Object({
   /** Of the head's place: one that was replaced has no say any more. */
@@ -18,6 +20,7 @@ const Known = Type.Object({
   phase: Type.Optional(CloudPhase),
   loads: Type.Optional(Type.Array(ServiceLoad)),
   trouble: Type.Optional(Type.String()),
+  evicted: Type.Optional(Type.Array(EvictedWorker)),
 })
 /** What the head of a cluster has said last. */
 export type KnownTargets = Static<typeof Known>
@@ -27,6 +30,8 @@ export interface ScalingTargets {
   of(cluster: string): KnownTargets | undefined
   /** @returns false for a head that was replaced; else it is on disk */
   take(cluster: string, said: KnownTargets): boolean
+  /** Changes the evicted workers of a cluster whose head has spoken. */
+  changeEvicted(cluster: string, change: (evicted: readonly EvictedWorker[]) => readonly EvictedWorker[]): void
   /** The cluster was changed: a cloud that could not be opened may be tried again at once. */
   tryAgain(cluster: string): void
   forget(cluster: string): void
@@ -34,6 +39,7 @@ export interface ScalingTargets {
   readonly fizzles: Fizzles
   /** Of clusters with one. */
   readonly gone: GoneMachines
+  readonly wishes: MoveWishes
 }
 
 const FACT = 'scaling '
@@ -46,6 +52,7 @@ export function openScalingTargets(
   const known = new Map<string, KnownTargets>()
   const fizzles = openFizzles(journal)
   const gone = openGoneMachines(journal)
+  const wishes = openMoveWishes(journal)
   for (const name of journal.factNames(FACT)) {
     const kept = decodeJson(Known, JSON.stringify(journal.factOf(name)))
     if (kept !== undefined) known.set(name.slice(FACT.length), kept)
@@ -53,15 +60,27 @@ export function openScalingTargets(
   return {
     fizzles,
     gone,
+    wishes,
     of: (cluster) => known.get(cluster),
     take(cluster, said) {
       const before = known.get(cluster)
       if (before !== undefined && said.generation < before.generation) return false
       // The same numbers again only say that the head lives: not worth a write each time.
-      const wordsOf = (one?: KnownTargets) => JSON.stringify([one?.targets, one?.phase, one?.trouble, one?.allowances])
+      const wordsOf = (one?: KnownTargets) =>
+        JSON.stringify([one?.targets, one?.phase, one?.trouble, one?.allowances, one?.evicted])
       if (wordsOf(before) !== wordsOf(said)) journal.saveFact(FACT + cluster, said)
       known.set(cluster, said)
       return true
+    },
+    changeEvicted(cluster, change) {
+      const before = known.get(cluster)
+      if (before === undefined) return
+      const { evicted = [] } = before
+      const changed = change(evicted)
+      if (changed === evicted) return
+      const next = { ...before, evicted: [...changed] }
+      known.set(cluster, next)
+      journal.saveFact(FACT + cluster, next)
     },
     tryAgain(cluster) {
       fizzles.forget(cluster)
@@ -74,6 +93,7 @@ export function openScalingTargets(
     forget(cluster) {
       fizzles.forget(cluster)
       gone.forget(cluster)
+      wishes.forget(cluster)
       journal.removeFact(FACT + cluster)
       known.delete(cluster)
     },
@@ -99,15 +119,16 @@ export function scaleWish(
     if (service.isFixed || target === undefined) return service
     const present = serving.filter(({ slot }) => slot.service === service.service)
     const drained = present.filter(({ name }) => wish.drained.has(name))
-    const count = Math.max(countNow(known.at, target.count, present.length, now), drained.length)
-    return { ...service, count, awaited: 0, idle: new Set(target.idle) }
+    const count = Math.max(countNow(known, target, present.length, now), drained.length)
+    return { ...service, count, awaited: 0, idle: new Set(target.idle), ...(target.moves && { moves: target.moves }) }
   })
   return { ...wish, services }
 }
 
 /** How many machines of a service the head's last word allows. @param present - those that there are, or were begun */
-export function countNow(saidAt: number, count: number, present: number, now: number): number {
-  return isFresh(saidAt, now) ? count : Math.min(count, present)
+export function countNow({ at, evicted }: KnownTargets, target: ScaleTarget, present: number, now: number): number {
+  const count = Math.max(0, target.count - countUnreplaced(evicted, target.service))
+  return isFresh(at, now) ? count : Math.min(count, present)
 }
 
 /** Whether the head's last word still brings machines. */

@@ -36,6 +36,7 @@ const create = () =>
     deploymentOf: (cluster) => (cluster === CLUSTER ? deployment : undefined),
     onWord: () => undefined,
     onEviction: (_, eviction) => evictions.push(eviction),
+    onMove: () => undefined,
     onDrained: ({ slot }) => drained.push(slot.service),
   })
 let assignments: ReturnType<typeof create>

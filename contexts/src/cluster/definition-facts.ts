@@ -37,6 +37,7 @@ export function serviceFacts(service: ClusterService): readonly DefinitionFact[]
     'Spot machines':
       spot &&
       `${Number((spot.share * 100).toFixed(6))} %${spot.fallback === true ? ', ordinary ones while there are none' : ''}`,
+    'Moves for price': service.moveForPrice === true ? 'yes' : undefined,
     Public: access && 'yes',
     Keeps: listOf(keep),
   })

@@ -9,7 +9,7 @@ const PORT: Level = { keys: ['name', 'port', 'probe'], below: { probe: PROBE } }
 const SERVICE: Level = {
   keys: [
     ...['name', 'type', 'placement', 'count', 'context', 'parameters', 'flavor', 'image', 'access'],
-    ...['min', 'max', 'slotsPerVm', 'idleSeconds', 'vacuum', 'fizzleSeconds', 'spot'],
+    ...['min', 'max', 'slotsPerVm', 'idleSeconds', 'vacuum', 'fizzleSeconds', 'spot', 'moveForPrice'],
     ...['dependsOn', 'demand', 'keep', 'provides', 'drainSeconds'],
   ],
   below: {

@@ -43,6 +43,7 @@ export function findClusterProblems(definition: ClusterDefinition): readonly Clu
     ),
     ...demandProblems(services),
     ...vacuumProblems(services),
+    ...priceProblems(services),
     ...cycleProblems(services),
     ...tooManyAddresses(definition),
     ...(budget === undefined ? [] : budgetProblems(budget)),
@@ -114,7 +115,16 @@ function problemsOfService(
 }
 
 const FIXED_ONLY = ['count', 'demand', 'keep', 'access'] as const
-const SCALABLE_ONLY = ['min', 'max', 'slotsPerVm', 'idleSeconds', 'vacuum', 'fizzleSeconds', 'spot'] as const
+const SCALABLE_ONLY = [
+  'min',
+  'max',
+  'slotsPerVm',
+  'idleSeconds',
+  'vacuum',
+  'fizzleSeconds',
+  'spot',
+  'moveForPrice',
+] as const
 
 function misplacedFields(service: ClusterService, path: Path): readonly ClusterProblem[] {
   const isScalable = service.kind === 'scalable'
@@ -132,6 +142,18 @@ function misplacedFields(service: ClusterService, path: Path): readonly ClusterP
   const { min = 0, max } = service
   if (max === undefined || max >= min) return found
   return [...found, { path: [...path, 'max'], message: `The highest count, ${max}, is below the lowest, ${min}` }]
+}
+
+/** Only a head compares clouds while the cluster runs. */
+function priceProblems(services: readonly ClusterService[]): readonly ClusterProblem[] {
+  if (services.some(({ demand }) => demand !== undefined)) return []
+  const message = 'Only workers that follow a queue move for price'
+  const hint = 'Give the service that has the queue a "demand", or remove "moveForPrice".'
+  return services.flatMap(({ kind, moveForPrice }, index): readonly ClusterProblem[] =>
+    kind === 'scalable' && moveForPrice === true
+      ? [{ path: ['services', index, 'moveForPrice'], isKey: true, message, hint }]
+      : [],
+  )
 }
 
 /** Queues that the agent of a machine can read. */

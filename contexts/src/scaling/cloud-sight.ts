@@ -54,7 +54,7 @@ export function cloudSight(
   const heard = clouds.get(name)
   if (heard === undefined) return []
   const { isReady, isLeaving = false, room = Number.POSITIVE_INFINITY, machines, services } = heard.answer
-  const silence = canBeTold(heard, now) ? {} : { refusal: 'its agent does not answer' }
+  const silence = canBeTold(heard, now) ? {} : { refusal: 'its agent does not answer', unreplaced: 0 }
   const isGivenUp = now - heard.at >= LOST_MS
   const byName = services.map(({ service, live, coming, ...here }) => {
     const countOf = (places: readonly WorkerPlace[]) =>

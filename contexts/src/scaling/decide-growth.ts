@@ -1,16 +1,16 @@
-import { spreadMachines, sumOf } from '../cluster/spread-machines.ts'
-import { compareStrings } from '../compare-strings.ts'
+import { sumOf } from '../cluster/spread-machines.ts'
 import { countWords } from '../count-words.ts'
 import { spanWords } from '../span-words.ts'
+import { resume, start } from './choose-clouds.ts'
 import type { Shortage } from './decide-phases.ts'
 import {
   type CloudSight,
   type ClusterSight,
-  NO_MACHINES,
+  hereOf,
   type QueueSight,
   type ScalableService,
-  type ServiceInCloud,
   type SpareCloud,
+  total,
 } from './sight.ts'
 
 /** Decisions are made so often. */
@@ -22,7 +22,7 @@ const QUEUE_SIGHT_LIFE_MS = 90_000
 /** Most machines of one decision, or as many as there are: one wrong number must not fill a cloud. */
 const LEAST_LIMIT = 32
 
-/** Part of a service's machines that leaves a cloud at a time while it has work. */
+/** Part of a service's machines that moves at a time while it has work. */
 const MOVING_PART = 0.1
 
 /** Machines that a service gets in one cloud, besides those that it has there. */
@@ -49,6 +49,8 @@ export interface Growth {
   readonly moves: readonly GrowthOrder[]
   /** Machines for which there was no room. */
   readonly shortages: readonly Shortage[]
+  /** What the clouds can take after the orders, by name. */
+  readonly rooms: ReadonlyMap<string, number>
   /** Time until the next decision. */
   readonly nextMs: number
 }
@@ -75,6 +77,7 @@ export function decideGrowth(sight: ClusterSight): Growth {
     reasons: results.map(({ reason }) => reason),
     moves: results.flatMap(({ moves }) => moves),
     shortages: results.flatMap(({ shortage }) => (shortage.count > 0 ? [shortage] : [])),
+    rooms,
     nextMs: results.some(({ isLimited }) => isLimited) ? DECIDE_AGAIN_MS : DECIDE_EVERY_MS,
   }
 }
@@ -123,13 +126,15 @@ function needOf(
   const unserved = Math.max(0, queue.waiting - queue.free)
   // Free slots that are counted in machines just gone must not keep a cluster empty.
   const first = queue.waiting > 0 && present === 0 ? 1 : 0
-  const wished = Math.max(least, first, Math.ceil(unserved / slots) - coming)
-  const limit = Math.max(LEAST_LIMIT, present)
+  // Their jobs still run, and would wait for a boot when they are queued again.
+  const evicted = total(service, clouds, 'unreplaced')
+  const wished = Math.max(least, first, Math.ceil(unserved / slots) - coming, evicted)
+  const limit = Math.max(LEAST_LIMIT, present, evicted)
   const allowed = Math.max(0, max + moving - total(service, clouds, 'allowed'))
   const isLimited = Math.min(wished, allowed) > limit
   return {
     count: Math.min(wished, allowed, limit),
-    words: `${needWords(queue, coming)}${below}`,
+    words: `${needWords(queue, coming)}${below}${clouds.map((cloud) => evictionWords(service, cloud)).join('')}`,
     obstacles: [
       ...(wished > allowed ? [`${service.name} may have at most ${countWords(max, 'machine')}`] : []),
       ...(wished > allowed ? clouds.flatMap((cloud) => givenUpWords(service, cloud)) : []),
@@ -146,6 +151,11 @@ function needWords({ waiting, free }: QueueSight, coming: number): string {
   return `${wish}; ${slots}; ${countWords(coming, 'machine')} ${coming === 1 ? 'is' : 'are'} on the way`
 }
 
+function evictionWords(service: ScalableService, cloud: CloudSight): string {
+  const { unreplaced = 0 } = hereOf(service, cloud)
+  return unreplaced === 0 ? '' : `; ${cloud.name} takes back ${countWords(unreplaced, 'spot machine')}`
+}
+
 function givenUpWords(service: ScalableService, cloud: CloudSight): readonly string[] {
   const { allowed } = hereOf(service, cloud)
   if (cloud.isGivenUp !== true || allowed === 0) return []
@@ -154,15 +164,25 @@ function givenUpWords(service: ScalableService, cloud: CloudSight): readonly str
   return [`${cloud.name}: ${words}`]
 }
 
-function isFresh(queue: QueueSight | undefined, now: number): queue is QueueSight {
+/** Whether the numbers of a queue may start machines. */
+export function isFresh(queue: QueueSight | undefined, now: number): queue is QueueSight {
   return queue !== undefined && now - queue.readAt <= QUEUE_SIGHT_LIFE_MS
 }
 
 /** Machines that may leave clouds now, as far as others can take over: a part of all at a time. */
 function movingNow(service: ScalableService, clouds: readonly CloudSight[]): number {
   const left = clouds.filter(({ isLeaving }) => isLeaving === true)
+  return Math.min(total(service, left, 'live'), movingBudget(service, clouds))
+}
+
+/** How many more machines of a service may move now, for whatever reason. */
+export function movingBudget(service: ScalableService, clouds: readonly CloudSight[]): number {
   const atOnce = Math.max(1, Math.floor(total(service, clouds, 'live') * MOVING_PART))
-  return Math.max(0, Math.min(total(service, left, 'live'), atOnce - total(service, left, 'draining')))
+  const underWay = clouds.reduce((sum, cloud) => {
+    const { draining, moving = 0 } = hereOf(service, cloud)
+    return sum + (cloud.isLeaving === true ? draining : moving)
+  }, 0)
+  return Math.max(0, atOnce - underWay)
 }
 
 function leave(service: ScalableService, clouds: readonly CloudSight[], count: number): readonly GrowthOrder[] {
@@ -172,48 +192,6 @@ function leave(service: ScalableService, clouds: readonly CloudSight[], count: n
     if (taken > 0) orders.push({ service: service.name, cloud: cloud.name, count: taken })
   }
   return orders
-}
-
-function resume(service: ScalableService, clouds: readonly CloudSight[], count: number): readonly GrowthOrder[] {
-  const orders: GrowthOrder[] = []
-  for (const cloud of clouds.filter(isUsable).toSorted(cheapestFirst(service))) {
-    const taken = Math.min(hereOf(service, cloud).draining, count - sumOf(orders))
-    if (taken > 0) orders.push({ service: service.name, cloud: cloud.name, count: taken })
-  }
-  return orders
-}
-
-/** Spreads new machines by weight, as a plan does. */
-function start(
-  service: ScalableService,
-  clouds: readonly CloudSight[],
-  rooms: Map<string, number>,
-  count: number,
-): readonly GrowthOrder[] {
-  const usable = clouds
-    .filter((cloud) => isUsable(cloud) && hereOf(service, cloud).refusal === undefined)
-    .toSorted(cheapestFirst(service))
-  const places = usable.map((cloud) => {
-    const { live, coming } = hereOf(service, cloud)
-    return { cloud: cloud.name, count: live + coming, before: live + coming }
-  })
-  const roomIn = (cloud: string) => rooms.get(cloud) ?? 0
-  const target = {
-    service: service.name,
-    kind: 'scalable',
-    total: sumOf(places) + count,
-    mostIn: () => Infinity,
-  } as const
-  spreadMachines(
-    target,
-    places,
-    usable,
-    ({ cloud }) => roomIn(cloud) >= 1,
-    ({ cloud }) => rooms.set(cloud, roomIn(cloud) - 1),
-  )
-  return places.flatMap(({ cloud, count: after, before }) =>
-    after === before ? [] : [{ service: service.name, cloud, count: after - before }],
-  )
 }
 
 /** Why a cloud does not take the machines that are left over. */
@@ -229,26 +207,4 @@ function obstacleIn(service: ScalableService, cloud: CloudSight): string {
 function whyClosed(name: string, { phase, openAfterMs }: SpareCloud): string {
   if (phase.failures > 0) return phase.why
   return `${name}: opened when machines have found no room elsewhere for ${spanWords(openAfterMs)}`
-}
-
-function isUsable({ isReady, isLeaving, spare }: CloudSight): boolean {
-  return isReady && isLeaving !== true && spare?.phase.state !== 'closed'
-}
-
-function hereOf({ name }: ScalableService, { services }: CloudSight): ServiceInCloud {
-  return services.get(name) ?? NO_MACHINES
-}
-
-function total(
-  service: ScalableService,
-  clouds: readonly CloudSight[],
-  key: 'live' | 'coming' | 'draining' | 'drained' | 'allowed',
-): number {
-  return clouds.reduce((all, cloud) => all + hereOf(service, cloud)[key], 0)
-}
-
-/** Clouds without a price come last; equal ones are ordered by name, so that everybody decides the same. */
-function cheapestFirst(service: ScalableService) {
-  const priceOf = (cloud: CloudSight) => hereOf(service, cloud).price ?? Number.MAX_VALUE
-  return (one: CloudSight, other: CloudSight) => priceOf(one) - priceOf(other) || compareStrings(one.name, other.name)
 }

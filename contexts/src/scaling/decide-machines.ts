@@ -12,6 +12,7 @@ import {
 import { canBeTold, cloudSight, formerClouds } from './cloud-sight.ts'
 import { decideGrowth, type Growth, type GrowthOrder } from './decide-growth.ts'
 import { decideLeaving } from './decide-leaving.ts'
+import { type Departure, decideMoves, type Surges } from './decide-moves.ts'
 import { decidePhases, NO_PHASE_MEMORY, type PhaseMemory } from './decide-phases.ts'
 import { scalableServices, serviceForJob } from './scalable-services.ts'
 import type { CloudSight, QueueSight, ScalableService } from './sight.ts'
@@ -63,6 +64,7 @@ export interface ScalingMemory {
   readonly left: readonly { readonly service: string; readonly at: number }[]
   readonly phases: PhaseMemory
   readonly blackHoles: BlackHoleMemory
+  readonly surges: Surges
 }
 
 export const NO_SCALING_MEMORY: ScalingMemory = {
@@ -71,6 +73,7 @@ export const NO_SCALING_MEMORY: ScalingMemory = {
   left: [],
   phases: NO_PHASE_MEMORY,
   blackHoles: NO_BLACK_HOLES,
+  surges: new Map(),
 }
 
 /** All that the head knows. */
@@ -117,11 +120,9 @@ export function decideMachines(heardSight: HeadSight, memory: ScalingMemory): Sc
   const sight = { ...heardSight, clouds: new Map([...formerClouds(heardSight), ...heardSight.clouds]) }
   const { now, definition, reading } = sight
   const services = scalableServices(definition.services)
-  const unlistedSince = sinceWhen(reading?.unlisted ?? [], memory.unlistedSince, now)
-  const useless = (reading?.unlisted ?? []).filter(
-    (place) => now - (unlistedSince.get(keyOf(place)) ?? now) >= USELESS_MS,
-  )
-  const workers = reading?.workers ?? []
+  const { workers = [], unlisted = [] } = reading ?? {}
+  const unlistedSince = sinceWhen(unlisted, memory.unlistedSince, now)
+  const useless = unlisted.filter((place) => now - (unlistedSince.get(keyOf(place)) ?? now) >= USELESS_MS)
   const blackHoles = reading === undefined ? memory.blackHoles : nextBlackHoles(memory.blackHoles, workers, now)
   const clouds = definition.clouds
     .flatMap((cloud) => cloudSight(cloud, sight, useless))
@@ -129,41 +130,36 @@ export function decideMachines(heardSight: HeadSight, memory: ScalingMemory): Sc
   const queues = new Map(
     reading === undefined ? [] : services.map((service) => [service.name, queueOf(service, services, reading)]),
   )
-  const wished = decideGrowth({ now, services, queues, clouds })
+  const seen = { now, services, queues, clouds }
+  const { growth: wished, departures, surges } = decideMoves(seen, workers, decideGrowth(seen), memory.surges)
   const growth = { ...wished, orders: limitTrials(wished.orders, blackHoles) }
   const isIdle = ({ usedSlots }: QueueWorker) => usedSlots === 0
   const idleSince = sinceWhen(workers.filter(isIdle), memory.idleSince, now)
   const left = memory.left.filter(({ at }) => now - at < MINUTE_MS)
-  const idle = services.flatMap((service) => {
-    if (growth.orders.some((order) => order.service === service.name)) return []
-    return idleWorkers(service, { workers, clouds, idleSince, left, now })
-  })
+  // Workers that move have counted on the free slots of the others.
+  const needed = new Set([...growth.orders, ...departures].map(({ service }) => service))
+  const idle = services.flatMap((one) =>
+    needed.has(one.name) ? [] : idleWorkers(one, { workers, clouds, idleSince, left, now }),
+  )
   const leaving = [...new Set([...blackHolesAmong(workers, blackHoles), ...idle])]
   const heard = clouds.filter(({ name }) => canBeTold(sight.clouds.get(name), now))
   const notes = reading === undefined ? [] : unfitWords(services, reading)
-  const targets = heard.map(
-    (cloud) =>
-      [cloud.name, services.map((service) => targetOf(service, cloud, growth, { leaving, useless, notes }))] as const,
+  const going = { leaving, useless, departures, notes }
+  const targets = new Map(
+    heard.map((cloud) => [cloud.name, services.map((one) => targetOf(one, cloud, growth, going))]),
   )
   const growing = new Set(growth.orders.map(({ cloud }) => cloud))
-  const { phases, memory: phaseMemory } = decidePhases(
-    { now, clouds: heard, shortages: growth.shortages, growing },
-    memory.phases,
-  )
+  const opened = decidePhases({ now, clouds: heard, shortages: growth.shortages, growing }, memory.phases)
   const untilIdleMs = Math.min(...services.flatMap((service) => untilIdle(service, workers, idleSince, now)))
+  const quietMs = Math.min(untilIdleMs, isQuiet(reading, clouds) ? QUIET_MS : growth.nextMs)
+  const leftNow = [...left, ...idle.map(({ service }) => ({ service, at: now }))]
   return {
-    targets: new Map(targets),
-    phases,
-    allowances: allowancesAfter(clouds, new Map(targets)),
-    memory: {
-      idleSince,
-      unlistedSince,
-      left: [...left, ...idle.map(({ service }) => ({ service, at: now }))],
-      phases: phaseMemory,
-      blackHoles,
-    },
+    targets,
+    phases: opened.phases,
+    allowances: allowancesAfter(clouds, targets),
+    memory: { idleSince, unlistedSince, left: leftNow, phases: opened.memory, blackHoles, surges },
     nextMs: Math.min(growth.nextMs, untilIdleMs),
-    quietMs: leaving.length > 0 ? 0 : Math.min(untilIdleMs, isQuiet(reading, clouds) ? QUIET_MS : growth.nextMs),
+    quietMs: leaving.length + departures.length > 0 ? 0 : quietMs,
   }
 }
 
@@ -222,14 +218,22 @@ function targetOf(
   {
     leaving,
     useless,
+    departures,
     notes,
-  }: Record<'leaving' | 'useless', readonly WorkerPlace[]> & { readonly notes: readonly string[] },
+  }: Record<'leaving' | 'useless', readonly WorkerPlace[]> & {
+    readonly departures: readonly Departure[]
+    readonly notes: readonly string[]
+  },
 ): ScaleTarget {
   const { live = 0, coming = 0, drained = 0 } = cloud.services.get(service) ?? {}
   const isOwn = (order: GrowthOrder) => order.service === service && order.cloud === cloud.name
   const isHere = (place: WorkerPlace) => place.service === service && place.cloud === cloud.name
   // Useless machines are not counted as live: who goes for them is decided already.
-  const [idle, lost] = [leaving.filter(isHere), useless.filter(isHere)]
+  const moved = departures.filter(isHere)
+  const [idle, lost] = [
+    [...leaving.filter((place) => isHere(place) && !moved.some(({ slot }) => slot === place.slot)), ...moved],
+    useless.filter(isHere),
+  ]
   const words = lost.length === 0 ? [] : [`${cloud.name}: ended, as the queue does not know them: ${lost.length}`]
   const { need = '', obstacles = [] } = reasons.find((one) => one.service === service) ?? {}
   return {
@@ -239,6 +243,7 @@ function targetOf(
       live + coming + drained + sumOf(orders.filter(isOwn)) - Math.max(idle.length, sumOf(moves.filter(isOwn))),
     ),
     idle: [...idle, ...lost].map(({ slot }) => slot),
+    ...(moved[0] && { moves: { slots: moved.map(({ slot }) => slot), why: moved[0].why.slice(0, MAX_WORDS) } }),
     why: [need, ...words, ...notes, ...obstacles].map((text) => text.slice(0, MAX_WORDS)),
   }
 }

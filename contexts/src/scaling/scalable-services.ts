@@ -7,9 +7,16 @@ const DEFAULT_IDLE_SECONDS = 300
 export function scalableServices(services: readonly ClusterService[]): readonly ScalableService[] {
   return services
     .filter(({ kind }) => kind === 'scalable')
-    .map(({ name, min = 0, max = Number.POSITIVE_INFINITY, flavor, slotsPerVm, idleSeconds }) => {
+    .map(({ name, min = 0, max = Number.POSITIVE_INFINITY, flavor, slotsPerVm, idleSeconds, moveForPrice }) => {
       const slots = slotsPerVm ?? flavor?.cpus ?? 1
-      return { name, min, max, slots, idleMs: (idleSeconds ?? DEFAULT_IDLE_SECONDS) * 1000 }
+      return {
+        name,
+        min,
+        max,
+        slots,
+        idleMs: (idleSeconds ?? DEFAULT_IDLE_SECONDS) * 1000,
+        ...(moveForPrice === true && { movesForPrice: true }),
+      }
     })
 }
 

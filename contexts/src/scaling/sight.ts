@@ -1,4 +1,4 @@
-import type { CloudPhase } from '../wire/scaling.ts'
+import type { CloudPhase, ScaleState } from '../wire/scaling.ts'
 
 /** A scalable service, as its definition says. */
 export interface ScalableService {
@@ -10,6 +10,8 @@ export interface ScalableService {
   readonly slots: number
   /** A machine without work leaves after so long. */
   readonly idleMs: number
+  /** Price counts before weight, and workers leave clouds that are much dearer than another one. */
+  readonly movesForPrice?: boolean
 }
 
 /** What the queue says of one service, all of it from one look: numbers of two looks do not fit together. */
@@ -23,11 +25,12 @@ export interface QueueSight {
 }
 
 /** Machines of one service in one cloud. */
-export interface ServiceInCloud {
+export interface ServiceInCloud
+  extends Pick<ScaleState, 'currency' | 'aged' | 'wishing' | 'moving' | 'isEvicting' | 'unreplaced'> {
   readonly live: number
   /** Asked for, being made or booting: each until it has joined or is surely gone, however long that takes. */
   readonly coming: number
-  /** Finishing their work before they leave; they can be taken back. */
+  /** Finishing their work before they leave; they can be taken back, unless they move. */
   readonly draining: number
   /** Kept without work by their owner: no help for jobs, but machines of the service all the same. */
   readonly drained: number
@@ -79,4 +82,23 @@ export interface ClusterSight {
   /** By name of the service; one that is missing has no queue that answers. */
   readonly queues: ReadonlyMap<string, QueueSight>
   readonly clouds: readonly CloudSight[]
+}
+
+/** The machines of a service in one cloud. */
+export function hereOf({ name }: ScalableService, { services }: CloudSight): ServiceInCloud {
+  return services.get(name) ?? NO_MACHINES
+}
+
+/** One kind of machines of a service, in these clouds together. */
+export function total(
+  service: ScalableService,
+  clouds: readonly CloudSight[],
+  key: 'live' | 'coming' | 'draining' | 'drained' | 'allowed' | 'moving' | 'unreplaced',
+): number {
+  return clouds.reduce((all, cloud) => all + (hereOf(service, cloud)[key] ?? 0), 0)
+}
+
+/** Whether a cloud may get workers. */
+export function isUsable({ isReady, isLeaving, spare }: CloudSight): boolean {
+  return isReady && isLeaving !== true && spare?.phase.state !== 'closed'
 }

@@ -23,6 +23,12 @@ export const Eviction = Type.Object({
 })
 export type Eviction = Static<typeof Eviction>
 
+export const MAX_MOVE_REASON = 200
+
+/** The wish of a worker that another machine takes over its work. */
+export const MoveWish = Type.Object({ reason: Type.Optional(Type.String({ maxLength: MAX_MOVE_REASON })) })
+export type MoveWish = Static<typeof MoveWish>
+
 /** What a machine asks its agent. */
 export const AssignmentRequest = Type.Object({
   /** Of the assignment that it has; left out before the first. */
@@ -39,6 +45,8 @@ export const AssignmentRequest = Type.Object({
   isDrained: Type.Boolean(),
   /** Null when there is no such word; left out by machines that stay, and while nobody knows. */
   eviction: Type.Optional(Type.Union([Type.Null(), Eviction])),
+  /** With each question, until it is withdrawn. */
+  move: Type.Optional(MoveWish),
   waitMs: Type.Integer({ minimum: 0, maximum: MAX_ASSIGNMENT_WAIT_MS }),
 })
 export type AssignmentRequest = Static<typeof AssignmentRequest>

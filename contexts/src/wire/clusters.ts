@@ -132,6 +132,8 @@ export const ClusterService = Type.Object({
   fizzleSeconds: Type.Optional(Type.Integer({ minimum: 10, maximum: 7 * 86_400 })),
   /** Scalable services only. */
   spot: Type.Optional(SpotWish),
+  /** For workers that follow a queue: price counts before weight, and they move to a cloud that is much cheaper. @default false */
+  moveForPrice: Type.Optional(Type.Boolean()),
   /** `NAME` or `NAME@VERSION` of a context of the owner, `OWNER/NAME` of one that somebody else lets her use. */
   context: Type.Optional(
     Type.String({

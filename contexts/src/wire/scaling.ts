@@ -9,6 +9,10 @@ import { ClusterLabel } from './clusters.ts'
 
 const Count = Type.Integer({ minimum: 0, maximum: 100_000 })
 
+/** Most machines that an agent names as able to move: a tenth of a service moves at a time. */
+export const MAX_MOVABLE = 500
+const MachineNumbers = Type.Array(Count, { maxItems: MAX_MOVABLE })
+
 /** How a number came about, for people: what the queue needs, then what is in the way of more. */
 export const Reasons = Type.Array(Type.String({ maxLength: 300 }), { maxItems: 70 })
 
@@ -31,8 +35,10 @@ export type CloudPhase = Static<typeof CloudPhase>
 export const ScaleTarget = Type.Object({
   service: ClusterLabel,
   count: Count,
-  /** Numbers of machines without work, which go first when there are too many. */
+  /** Numbers of the machines that go first when there are too many: those without work, and those that move. */
   idle: Type.Array(Count, { maxItems: 2000 }),
+  /** Those of them that go because others have taken over, and why. They may have work, and are not taken back. */
+  moves: Type.Optional(Type.Object({ slots: MachineNumbers, why: Type.String({ maxLength: 300 }) })),
   why: Reasons,
 })
 export type ScaleTarget = Static<typeof ScaleTarget>
@@ -92,6 +98,18 @@ export const ScaleState = Type.Object({
   allowed: Count,
   /** Of one machine, an hour. */
   price: Type.Optional(Type.Number({ minimum: 0 })),
+  /** Of the price; with `moveForPrice` only, as is `aged`. */
+  currency: Type.Optional(Type.String({ maxLength: 3 })),
+  /** Numbers of the live ones that are old enough to move for price. */
+  aged: Type.Optional(MachineNumbers),
+  /** Numbers of the live ones that have asked to be moved. */
+  wishing: Type.Optional(MachineNumbers),
+  /** Those of the draining ones that move. */
+  moving: Type.Optional(Count),
+  /** The cloud is taking spot machines of the service back. */
+  isEvicting: Type.Optional(Type.Boolean()),
+  /** Evicted machines that the agent does not replace: the head chooses the cloud. Told until its next word. */
+  unreplaced: Type.Optional(Count),
   /** Why none can be started now. */
   refusal: Type.Optional(Type.String({ maxLength: 1000 })),
 })

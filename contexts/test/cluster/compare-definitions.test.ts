@@ -61,6 +61,7 @@ const SERVICE_VALUES: Readonly<Record<string, readonly [unknown, unknown]>> = {
   vacuum: [undefined, true],
   fizzleSeconds: [600, 7201],
   spot: [{ share: 0.5 }, { share: 0.5, fallback: true }],
+  moveForPrice: [undefined, true],
   context: ['web@1', 'web@2'],
   parameters: [{ slots: 1 }, { slots: 2 }],
   flavor: [{ memoryMiB: 4096 }, { memoryMiB: 4097 }],

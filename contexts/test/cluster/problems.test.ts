@@ -50,6 +50,15 @@ clouds: [{ agent: here }]
   expect(findClusterProblems({ services: [pilot], clouds: [] })).toEqual([])
 })
 
+test('only workers that follow a queue move for price', () => {
+  const worker = { name: 'worker', kind: 'scalable', moveForPrice: true } as const
+  const head = { name: 'head', kind: 'singleton', demand: { source: 'slurm' } } as const
+  expect(findClusterProblems({ services: [head, worker], clouds: [] })).toEqual([])
+  expect(findClusterProblems({ services: [worker], clouds: [] })).toMatchObject([
+    { path: ['services', 0, 'moveForPrice'] },
+  ])
+})
+
 test('a service keeps folders of its own, each once', () => {
   const problemsOf = (...keep: string[]) => {
     const head = { name: 'head', kind: 'singleton', context: 'head', keep } as const

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { decodeJson } from '@muster/contexts/json.ts'
-import { Assignment } from '@muster/contexts/wire/assignments.ts'
+import { Assignment, MoveWish } from '@muster/contexts/wire/assignments.ts'
 import { ApplySummary } from '@muster/contexts/wire/machines.ts'
 import { Type } from 'typebox'
 import { readStateText, writeStateText } from '../apply/state-text.ts'
@@ -28,6 +28,7 @@ const Stored = Type.Object({
   outcome: Type.Union([Outcome, Type.Null()]),
   /** Older versions restored nothing. */
   isRestored: Type.Optional(Type.Boolean()),
+  move: Type.Optional(Type.Object({ ...MoveWish.properties, since: Type.String() })),
 })
 
 /**

@@ -1,6 +1,6 @@
 import { digestText } from '@muster/contexts/context/digest.ts'
 import { hasSucceeded } from '@muster/contexts/wire/apply-success.ts'
-import type { Assignment, AssignmentRequest } from '@muster/contexts/wire/assignments.ts'
+import type { Assignment, AssignmentRequest, MoveWish } from '@muster/contexts/wire/assignments.ts'
 import { aborted } from '@muster/runtime/async/aborted.ts'
 import { createBell } from '@muster/runtime/async/bell.ts'
 import { runUnless } from '@muster/runtime/async/run-unless.ts'
@@ -18,7 +18,7 @@ import type { Replanning } from '../cluster/replan-service.ts'
 import type { EvictionNotice } from '../eviction/eviction-source.ts'
 import { type EvictionWatch, isEvicted } from '../eviction/eviction-watch.ts'
 import { type AskingWaits, agentsFor, createCloudAgentAsking, DEFAULT_WAITS } from './ask-cloud-agent.ts'
-import { reportOf } from './assignment-state.ts'
+import { type AssignmentRecord, reportOf } from './assignment-state.ts'
 import { type AssignmentWords, assignmentWords } from './assignment-words.ts'
 import { createKeptAssignment } from './kept-assignment.ts'
 import type { AssignmentEvent } from './next-assignment.ts'
@@ -57,6 +57,8 @@ export interface Assignments {
   kept(): Assignment['keep']
   /** Undefined without an assignment. */
   words(): AssignmentWords | undefined
+  /** Asks for this machine to be moved; undefined withdraws that. @returns undefined without an assignment */
+  move(wish: MoveWish | undefined): Promise<AssignmentRecord | undefined>
   /** Calls the listener when the words may have changed. @returns stops */
   onChange(listener: () => void): () => void
   /** Calls the listener after each apply of this service. @returns stops */
@@ -77,6 +79,7 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
   const listeners = { applied: new Set<(applied: AppliedContext) => void>(), change: new Set<() => void>() }
   const bell = createBell()
   listeners.change.add(bell.ring)
+  let running: TaskGroup | undefined
   const assignment = () => kept.state().record?.assignment
 
   async function take(event: AssignmentEvent, tasks: TaskGroup): Promise<void> {
@@ -120,7 +123,12 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     const isBusy = kept.state().isApplying || deps.work.some((one) => one.isLeft())
     const eviction = evictionOf(deps.evictions.notice())
     const isDrained = assignment()?.isDraining === true && !isBusy
-    return { ...reportOf(kept.state()), isDrained, ...(eviction === undefined ? {} : { eviction }) }
+    return {
+      ...reportOf(kept.state()),
+      ...moveOf(kept.state().record),
+      isDrained,
+      ...(eviction === undefined ? {} : { eviction }),
+    }
   }
 
   /** One question, or a wait for somebody who can be asked. */
@@ -154,6 +162,7 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
   async function run({ signal, ready }: ServiceScope): Promise<void> {
     await kept.restore()
     const tasks = createTaskGroup(signal)
+    running = tasks
     const stopFollowing = deps.replanning.onApplied(({ context, summary }) => {
       const text = assignment()?.context?.text
       if (text === undefined || digestText(text) !== context.digest) return
@@ -165,6 +174,7 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     try {
       await Promise.race([aborted(signal), tasks.failure])
     } finally {
+      running = undefined
       for (const stop of stops) stop()
       await tasks.settled()
     }
@@ -174,6 +184,11 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     secrets: () => assignment()?.secrets ?? {},
     kept: () => (kept.state().record?.isRestored === true ? assignment()?.keep : undefined),
     words: () => assignmentWords(kept.state().record),
+    async move(wish) {
+      if (running === undefined) return undefined
+      await take({ type: 'move', move: wish && { ...wish, since: isoTime(clock.now()) } }, running)
+      return kept.state().record
+    },
     onChange: (listener) => listenTo(listeners.change, listener),
     onApplied: (listener) => listenTo(listeners.applied, listener),
     service: { name: 'assignment', run },
@@ -188,6 +203,12 @@ function listenTo<T>(listeners: Set<T>, listener: T): () => void {
 function evictionOf(notice: EvictionNotice | null | undefined): AssignmentRequest['eviction'] {
   if (notice === undefined || notice === null) return notice
   return { from: notice.from, ...(notice.endsAt === undefined ? {} : { endsAt: isoTime(notice.endsAt) }) }
+}
+
+function moveOf(record: AssignmentRecord | undefined): Pick<AssignmentRequest, 'move'> {
+  if (record?.move === undefined) return {}
+  const { since: _, ...move } = record.move
+  return { move }
 }
 
 function factsOf({ context, isDraining }: Assignment) {

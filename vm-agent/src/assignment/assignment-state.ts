@@ -1,4 +1,4 @@
-import type { Assignment, AssignmentRequest } from '@muster/contexts/wire/assignments.ts'
+import type { Assignment, AssignmentRequest, MoveWish } from '@muster/contexts/wire/assignments.ts'
 import type { ApplySummary } from '@muster/contexts/wire/machines.ts'
 
 /**
@@ -17,6 +17,12 @@ export interface ContextOutcome {
   readonly summary: ApplySummary | null
 }
 
+/** What root of a worker has asked for. */
+export interface MoveRequest extends MoveWish {
+  /** RFC 3339. */
+  readonly since: string
+}
+
 /** The part that outlives a restart. */
 export interface AssignmentRecord {
   /** Identifier of the cluster whose agent gave it. */
@@ -29,6 +35,8 @@ export interface AssignmentRecord {
    * then on they are this machine's own. Set before the first context is applied, and never again.
    */
   readonly isRestored: boolean
+  /** Set while this machine asks to be moved. */
+  readonly move?: MoveRequest
 }
 
 /** The assignment of this machine. Times are monotonic milliseconds. */

@@ -1,6 +1,6 @@
 import type { Assignment } from '@muster/contexts/wire/assignments.ts'
 import type { ApplySummary } from '@muster/contexts/wire/machines.ts'
-import type { AssignmentRecord, AssignmentState, ContextOutcome } from './assignment-state.ts'
+import type { AssignmentRecord, AssignmentState, ContextOutcome, MoveRequest } from './assignment-state.ts'
 
 /** Starts of the agent in a row at which an apply did not end, after which it is given up: it may be what ends the agent. */
 export const MAX_CUTS = 5
@@ -16,6 +16,8 @@ export type AssignmentEvent =
   | { readonly type: 'followed'; readonly summary: ApplySummary }
   /** The folders that the service keeps are in place. */
   | { readonly type: 'restored' }
+  /** Root asks for this machine to be moved; undefined withdraws that. */
+  | { readonly type: 'move'; readonly move: MoveRequest | undefined }
   | { readonly type: 'tick' }
 
 /** `apply`: no other one comes before `ended` · `wait`: send `tick` then */
@@ -73,6 +75,8 @@ function note(state: AssignmentState, event: AssignmentEvent, now: number): Assi
       return noteAnswer(state, event)
     case 'restored':
       return state.record === undefined ? state : { ...state, record: { ...state.record, isRestored: true } }
+    case 'move':
+      return noteMove(state, event.move)
     case 'followed':
       // Another try follows the next change of a value, and is not ours to make.
       return withEnding(state, event.summary, undefined)
@@ -88,7 +92,15 @@ function noteAnswer(state: AssignmentState, { cluster, assignment }: Extract<Ass
   const { record } = state
   if (record?.assignment.digest === assignment.digest) return state
   const outcome = record !== undefined && isSameContext(record.assignment, assignment) ? record.outcome : null
-  return { ...state, record: { cluster, assignment, outcome, isRestored: record?.isRestored ?? false } }
+  return { ...state, record: { ...record, cluster, assignment, outcome, isRestored: record?.isRestored ?? false } }
+}
+
+/** A health check may ask every minute: the first request stands. */
+function noteMove(state: AssignmentState, move: MoveRequest | undefined): AssignmentState {
+  if (state.record === undefined) return state
+  const { move: before, ...record } = state.record
+  if ((before === undefined) === (move === undefined)) return state
+  return { ...state, record: move === undefined ? record : { ...record, move } }
 }
 
 /** Whether the machine becomes the same by both: other secrets make other files. */

@@ -18,6 +18,7 @@ export const COMMAND_LINE: CommandLine<CommandIo> = {
     ['services', async () => (await import('./services.ts')).registerServices],
     ['members', async () => (await import('./members.ts')).registerMembers],
     ['trace', async () => (await import('./trace.ts')).registerTrace],
+    ['move', async () => (await import('./move.ts')).registerMove],
     ['update', async () => (await import('./update.ts')).registerUpdate],
     ['self-test', async () => (await import('./self-test.ts')).registerSelfTest],
     ['doctor', async () => (await import('./doctor/doctor.ts')).registerDoctor],

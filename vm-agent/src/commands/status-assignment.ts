@@ -1,15 +1,17 @@
 import { noticeLines } from '@muster/contexts/market/notice-words.ts'
-import type { AssignmentRecord } from '../assignment/assignment-state.ts'
+import { timeWords } from '@muster/contexts/time-words.ts'
+import { printable } from '@muster/contexts/userdata/printable.ts'
+import type { AssignmentRecord, MoveRequest } from '../assignment/assignment-state.ts'
 import { assignmentWords } from '../assignment/assignment-words.ts'
 
 /** `assignment` of `status --json`; without text and secrets. */
 export function assignmentFacts(record: AssignmentRecord | undefined) {
   if (record === undefined) return null
-  const { cluster, assignment, outcome } = record
+  const { cluster, assignment, outcome, move = null } = record
   const { text: _, ...context } = assignment.context ?? { text: '' }
   const { phase = null, summary = null } = outcome ?? {}
   const { isDraining } = assignment
-  return { cluster, context: assignment.context === undefined ? null : context, phase, summary, isDraining }
+  return { cluster, context: assignment.context === undefined ? null : context, phase, summary, isDraining, move }
 }
 
 /** What its cloud agent wants this machine to be, by labels; none for a machine without one. */
@@ -20,6 +22,11 @@ export function assignmentLines(record: AssignmentRecord | undefined): readonly 
   return [
     ['assigned', context],
     ...noticeLines(notice),
+    ...(record?.move === undefined ? [] : [['move', moveWords(record.move)] as const]),
     ...(draining === undefined ? [] : [['draining', draining] as const]),
   ]
+}
+
+function moveWords({ since, reason }: MoveRequest): string {
+  return `asked for at ${timeWords(since)}${reason ? `: ${printable(reason)}` : ''}`
 }

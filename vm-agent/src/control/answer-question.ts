@@ -1,3 +1,4 @@
+import type { MoveWish } from '@muster/contexts/wire/assignments.ts'
 import { Refusal } from '@muster/runtime/control/control-error.ts'
 import type { ControlClient } from '@muster/runtime/control/conversation.ts'
 import type { Fields } from '@muster/runtime/control/protocol.ts'
@@ -9,12 +10,18 @@ import type { UpdateService } from '../update/update-service.ts'
 import { type ApplyingAgent, sendApply, sendPlan } from './answer-apply.ts'
 import { sendMembers, sendServices, sendTrace } from './answer-cluster.ts'
 import { listenForChange } from './changes.ts'
-import { decodeQuestion, type PairMessage, type StatusMessage, type UpdateMessage } from './questions.ts'
+import {
+  decodeQuestion,
+  type MoveMessage,
+  type PairMessage,
+  type StatusMessage,
+  type UpdateMessage,
+} from './questions.ts'
 
 /** The running agent, as far as its answers need it. */
 export interface AnsweringAgent extends ApplyingAgent {
   readonly clock: Clock
-  readonly cluster: Pick<AgentCluster, 'membership' | 'replanning' | 'gate' | 'applyDeps'>
+  readonly cluster: Pick<AgentCluster, 'membership' | 'replanning' | 'gate' | 'applyDeps' | 'assignments'>
   readonly showPin: PairingFront['showPin']
   /** Undefined: the agent stays the version that it is. */
   readonly updates: Pick<UpdateService, 'status' | 'onChange' | 'check'> | undefined
@@ -42,6 +49,9 @@ export async function answerQuestion(agent: AnsweringAgent, fields: Fields, clie
     case 'update':
       await sendUpdate(agent, question.isToCheck, client)
       return true
+    case 'move':
+      await client.send(await move(agent, question.wish ?? undefined))
+      return true
     case 'plan':
       await sendPlan(agent, question, client)
       return true
@@ -64,6 +74,24 @@ function statusOf({ cluster: { membership, replanning }, updates }: AnsweringAge
   const view = membership.view()
   const cluster = view === undefined ? null : clusterStatusOf(view, replanning.standing())
   return { type: 'status', pid: process.pid, cluster, update: updates?.status() ?? null }
+}
+
+async function move(
+  { cluster: { membership, assignments } }: AnsweringAgent,
+  wish: MoveWish | undefined,
+): Promise<MoveMessage> {
+  const role = membership.session()?.mesh.membership()?.role
+  if (role !== undefined && role !== 'worker') {
+    const hint = 'Its owner moves a fixed service: muster cluster deploy with --on.'
+    throw new Refusal('not-a-worker', 'only workers can ask to be moved, and this machine is not one', hint)
+  }
+  const record = await assignments.move(wish)
+  if (record === undefined) {
+    const hint =
+      'Only machines that a cloud agent has made can be moved. If this one is new, try again when it has joined.'
+    throw new Refusal('no-cluster', 'no cloud agent looks after this machine', hint)
+  }
+  return { type: 'move', move: record.move ?? null, isDraining: record.assignment.isDraining }
 }
 
 async function sendUpdate(

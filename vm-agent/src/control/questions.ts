@@ -1,3 +1,4 @@
+import { MoveWish } from '@muster/contexts/wire/assignments.ts'
 import type { Fields } from '@muster/runtime/control/protocol.ts'
 import { type Static, Type } from 'typebox'
 import { Value } from 'typebox/value'
@@ -17,6 +18,8 @@ const Question = Type.Union([
   }),
   /** `isToCheck`: checks the channel now; else the answer follows what is under way. */
   Type.Object({ ask: Type.Literal('update'), isToCheck: Type.Boolean() }),
+  /** Null withdraws the wish. */
+  Type.Object({ ask: Type.Literal('move'), wish: Type.Union([MoveWish, Type.Null()]) }),
   PlanQuestion,
   ApplyQuestion,
   Type.Object({
@@ -126,10 +129,19 @@ const UpdateMessage = Type.Object({
   update: UpdateStatus,
 })
 
+/** What this worker asks of its cluster from now on. */
+const MoveMessage = Type.Object({
+  type: Type.Literal('move'),
+  /** `since` is RFC 3339. */
+  move: Type.Union([Type.Object({ ...MoveWish.properties, since: Text }), Type.Null()]),
+  isDraining: Type.Boolean(),
+})
+
 const ANSWERS = {
   status: StatusMessage,
   pair: PairMessage,
   update: UpdateMessage,
+  move: MoveMessage,
   plan: PlanMessage,
   apply: ApplyMessage,
   services: ServicesMessage,
@@ -145,6 +157,7 @@ export type AnswerTo<A extends Question['ask']> = Static<(typeof ANSWERS)[A]>
 export type StatusMessage = Static<typeof StatusMessage>
 export type PairMessage = Static<typeof PairMessage>
 export type UpdateMessage = Static<typeof UpdateMessage>
+export type MoveMessage = Static<typeof MoveMessage>
 export type ServicesMessage = Static<typeof ServicesMessage>
 export type ServiceAnswer = Static<typeof ServiceAnswer>
 export type MembersMessage = Static<typeof MembersMessage>

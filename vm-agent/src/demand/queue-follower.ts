@@ -180,7 +180,7 @@ export function createQueueFollower({ clock, log, readQueue, forgetWorkers }: Qu
       }
     })
     if (decision.quietMs === 0 || trouble !== '' || !haveAllTaken(definition, heard, now)) return decision.nextMs
-    settled = { definition, word: wordOf(decision, reading), until: clock.monotonic() + decision.quietMs }
+    settled = { definition, word: wordOf(definition, decision, reading), until: clock.monotonic() + decision.quietMs }
     return decision.quietMs
   }
 
@@ -192,7 +192,7 @@ export function createQueueFollower({ clock, log, readQueue, forgetWorkers }: Qu
     const startedAt = now - (clock.monotonic() - startedMs)
     const clouds = answersNow(heard, now)
     const decision = decideMachines({ now, startedAt, definition, reading, clouds }, memory)
-    if (decision.quietMs === 0 || wordOf(decision, reading) !== settled?.word) return undefined
+    if (decision.quietMs === 0 || wordOf(definition, decision, reading) !== settled?.word) return undefined
     memory = decision.memory
     return Math.min(decision.quietMs, leftMs)
   }

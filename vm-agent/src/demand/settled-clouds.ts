@@ -14,10 +14,18 @@ export interface SettledClouds {
  * What agents act on, as a text to compare decisions: how many machines there shall be, and how many have no work, for their costs.
  * The reasons, which people read, may be a little old.
  */
-export function wordOf({ targets, phases, allowances }: ScalingDecision, reading: QueueReading | undefined): string {
+export function wordOf(
+  { services }: ClusterDefinition,
+  { targets, phases, allowances }: ScalingDecision,
+  reading: QueueReading | undefined,
+): string {
   const counts = Array.from(targets, ([cloud, all]) => [cloud, all.map(({ count, idle }) => [count, idle])])
   const unused = reading?.workers.flatMap(({ service, cloud, usedSlots }) => (usedSlots === 0 ? [service, cloud] : []))
-  return JSON.stringify([counts, [...phases], allowances, unused])
+  // A spot worker that takes no more jobs may have an eviction notice, which only its agent can tell.
+  const onSpot = services.flatMap(({ name, spot }) =>
+    spot === undefined ? [] : reading?.workers.filter(({ service }) => service === name).length,
+  )
+  return JSON.stringify([counts, [...phases], allowances, unused, onSpot])
 }
 
 /** Whether the agents of all clouds have answered since then, and none has left the last word open. */

@@ -153,3 +153,13 @@ describe('at the next start', () => {
     expect(reportOf(state)).toEqual({ context: 'none' })
   })
 })
+
+test('the first request to be moved stands through new assignments, until it is withdrawn or the cluster is another', () => {
+  const moveAfter = (...events: readonly AssignmentEvent[]) =>
+    events.reduce((state, event) => nextAssignment(state, event, 0).state, restoredState(undefined)).record?.move
+  const move = { since: '2026-01-01T00:00:00.000Z', reason: 'disk errors' }
+  const asked: readonly AssignmentEvent[] = [answer(), { type: 'move', move }]
+  expect(moveAfter(...asked, { type: 'move', move: { since: 'later' } }, answer())).toEqual(move)
+  expect(moveAfter(...asked, { type: 'move', move: undefined })).toBeUndefined()
+  expect(moveAfter(...asked, { type: 'joined', cluster: 'clu_b' }, answer())).toBeUndefined()
+})

@@ -12,14 +12,17 @@ test('status tells in words what the cloud agent wants, and shows neither text n
   const context = { name: 'condor-worker', version: 2, text: 'text-of-it' }
   const assignment = { digest: 'a'.repeat(64), context, secrets: { pool: 'Zk3-pool' }, isDraining: true }
   const outcome = { phase: 'configured', failures: 0, cuts: 0, summary: null } as const
-  await writeAssignment(state, { cluster: 'clu_a', assignment, outcome, isRestored: true })
+  const move = { since: '2026-01-02T03:04:05.000Z', reason: 'disk errors' }
+  await writeAssignment(state, { cluster: 'clu_a', assignment, outcome, isRestored: true, move })
   const { stdout } = await runAgent(['status', '--root', root])
   expect(stdout).toMatch(/^assigned: +condor-worker, version 2: applied$/m)
   expect(stdout).toMatch(/^draining: +it takes no more work/m)
+  expect(stdout).toMatch(/^move: +asked for at .*: disk errors$/m)
   const json = await runAgent(['status', '--root', root, '--json'])
   expect(JSON.parse(json.stdout).assignment).toEqual({
     ...{ cluster: 'clu_a', context: { name: 'condor-worker', version: 2 }, phase: 'configured', summary: null },
     isDraining: true,
+    move,
   })
   expect(stdout + json.stdout).not.toMatch(/Zk3-pool|text-of-it/)
 })

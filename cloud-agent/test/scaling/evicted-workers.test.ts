@@ -1,0 +1,38 @@
+import { endingOf } from '@muster/cloud-agent/places/place.ts'
+import {
+  afterAnswer,
+  afterWord,
+  countUnreplaced,
+  withPlaceChange,
+} from '@muster/cloud-agent/scaling/evicted-workers.ts'
+import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
+import { expect, test } from 'vitest'
+import { samplePlace } from '../places/sample-place.ts'
+
+const DEFINITION: ClusterDefinition = {
+  services: [
+    { name: 'head', kind: 'singleton', demand: { source: 'slurm' } },
+    { name: 'worker', kind: 'scalable', spot: { share: 1 } },
+  ],
+  clouds: [{ name: 'here' }, { name: 'there' }],
+}
+const before = samplePlace({ phase: 'joined', market: 'spot' })
+const after = { ...before, phase: 'draining', ending: endingOf('evicted') } as const
+const EVICTED = withPlaceChange([], { before, after }, DEFINITION)
+
+test('a word of the head settles only the evictions that it has heard of', () => {
+  expect(countUnreplaced(afterWord(EVICTED, []), 'worker')).toBe(1)
+  expect(countUnreplaced(afterAnswer(EVICTED), 'worker')).toBe(1)
+  expect(countUnreplaced(afterWord(afterAnswer(EVICTED), [after]), 'worker')).toBe(0)
+  expect(afterWord(afterAnswer(EVICTED), [])).toEqual([])
+})
+
+test('a notice that is withdrawn needs no replacement, and a second one is answered here', () => {
+  const withdrawn = withPlaceChange(EVICTED, { before: after, after: before }, DEFINITION)
+  expect(countUnreplaced(withdrawn, 'worker')).toBe(0)
+  expect(countUnreplaced(withPlaceChange(withdrawn, { before, after }, DEFINITION), 'worker')).toBe(0)
+})
+
+test('without a queue there is no head to wait for', () => {
+  expect(withPlaceChange([], { before, after }, { ...DEFINITION, services: DEFINITION.services.slice(1) })).toEqual([])
+})
