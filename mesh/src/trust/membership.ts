@@ -35,8 +35,11 @@ export interface Membership {
 
 /** Life of a certificate; it is renewed after two thirds. */
 export const CERTIFICATE_LIFE_MS = 24 * 60 * 60_000
-/** Largest accepted difference between two clocks. */
-export const MAX_CLOCK_SKEW_MS = 30_000
+/**
+ * Largest accepted difference between two clocks. Machines that reach no time server are often a minute or two off. A larger
+ * value lets the records of a dead member look fresh for longer to one that has just started.
+ */
+export const MAX_CLOCK_SKEW_MS = 150_000
 /**
  * Time after its expiry in which a certificate can still be renewed, by a member that was offline and still holds its
  * slot.

@@ -106,9 +106,9 @@ describe('a machine with a join token', () => {
     expect(world.agent.refusals.totals().size).toBe(0)
   })
 
-  test('is admitted with clocks that differ by 30 seconds, and not by an hour', async () => {
+  test('is admitted with clocks that differ by two minutes, and not by an hour', async () => {
     const world = await createJoinWorld()
-    for (const [number, skewMs] of [30_000, -30_000].entries()) {
+    for (const [number, skewMs] of [120_000, -120_000].entries()) {
       const token = await world.agent.newToken({ slot: number })
       const machine = await startMachine(world, { token, skewMs, identity: identityOf(30 + number) })
       await reached(machine, isMember)

@@ -60,18 +60,18 @@ describe('The record store', () => {
     expect(store.expire(START + 90_000).map((held) => held.record.kind)).toEqual(['service'])
     expect(store.size()).toBe(0)
     const late = createRecordStore()
-    offer(late, {}, START + 100_000)
-    expect(late.expire(START + 119_999)).toEqual([])
-    expect(late.expire(START + 120_000)).toHaveLength(1)
+    offer(late, {}, START + 220_000)
+    expect(late.expire(START + 239_999)).toEqual([])
+    expect(late.expire(START + 240_000)).toHaveLength(1)
   })
 
-  it('refuses records from the future and those whose time is over, with 30 s for clocks that differ', () => {
+  it('refuses records from the future and those whose time is over, with 150 s for clocks that differ', () => {
     const causeAt = (now: number, changes: Partial<MeshRecord> = {}) => offer(createRecordStore(), changes, now)
-    expect(causeAt(START - 30_000)).toBe('accepted')
-    expect(causeAt(START - 30_001)).toBe('record-from-future')
-    expect(causeAt(START, { bootId: START + 30_001 })).toBe('record-from-future')
-    expect(causeAt(START + 119_999)).toBe('accepted')
-    expect(causeAt(START + 120_000)).toBe('record-expired')
+    expect(causeAt(START - 150_000)).toBe('accepted')
+    expect(causeAt(START - 150_001)).toBe('record-from-future')
+    expect(causeAt(START, { bootId: START + 150_001 })).toBe('record-from-future')
+    expect(causeAt(START + 239_999)).toBe('accepted')
+    expect(causeAt(START + 240_000)).toBe('record-expired')
   })
 
   it('does not take an old record again after the newer one has expired', () => {

@@ -82,8 +82,8 @@ describe('A record that comes in on a topic', () => {
     expect(receive(fresh)).toBe('accept')
     expect(receive(fresh)).toBe('ignore duplicate')
     expect(receive(bytesOf())).toBe('ignore record-stale')
-    expect(receive(bytesOf({ sequence: 3, issuedAt: START + 31_000 }))).toBe('ignore record-from-future')
-    expect(receive(bytesOf({ sequence: 3, issuedAt: START - 200_000 }))).toBe('ignore record-expired')
+    expect(receive(bytesOf({ sequence: 3, issuedAt: START + 151_000 }))).toBe('ignore record-from-future')
+    expect(receive(bytesOf({ sequence: 3, issuedAt: START - 320_000 }))).toBe('ignore record-expired')
     expect([4, 5, 6].map((sequence) => receive(bytesOf({ sequence })))).toEqual([
       'accept',
       'accept',

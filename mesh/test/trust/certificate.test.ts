@@ -18,7 +18,7 @@ import {
 } from './cluster.ts'
 
 const HOUR = 60 * 60_000
-const SKEW = 30_000
+const SKEW = 150_000
 const member = identityOf(10)
 const definition = await defineCluster()
 const seat = (
@@ -138,7 +138,7 @@ describe('A membership certificate', () => {
     expect(await causeOfRejection(check(token))).toBe('certificate-other-cluster')
   })
 
-  it('is valid from 30 s before its issue to 30 s after its expiry, as clocks differ', async () => {
+  it('is valid from 150 s before its issue to 150 s after its expiry, as clocks differ', async () => {
     const token = await issueCertificate(seat(), agentA, { now: START, lifeMs: HOUR })
     const causeAt = (now: number) => causeOfRejection(check(token, now))
     expect(await causeAt(START - SKEW - 1)).toBe('certificate-not-yet-valid')

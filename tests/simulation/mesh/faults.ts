@@ -28,7 +28,8 @@ export interface Schedule {
   readonly faults: readonly TimedFault[]
 }
 
-const WILD_MS = 120_000
+/** More than members put up with. */
+const WILD_MS = 240_000
 const who = fc.nat({ max: 63 })
 const cloud = fc.nat({ max: 1 })
 
@@ -46,7 +47,7 @@ const fault: fc.Arbitrary<Fault> = fc.oneof(
   fc.record({
     type: fc.constant('skew' as const),
     who,
-    ms: fc.oneof(fc.integer({ min: -30_000, max: 30_000 }), fc.constantFrom(-WILD_MS, WILD_MS)),
+    ms: fc.oneof(fc.integer({ min: -120_000, max: 120_000 }), fc.constantFrom(-WILD_MS, WILD_MS)),
   }),
 )
 
