@@ -62,7 +62,7 @@ function roomScope({ isSpot, flavor }: Pick<Failure, 'isSpot' | 'flavor'>, code:
 
 /**
  * The backoffs after a failure: longer with each in a row, by chance up to a fifth more or less, so that agents that failed
- * together do not return together.
+ * together do not return together. Requests that were under way together and fail alike count as one.
  *
  * @param chance - from 0 to 1
  */
@@ -70,18 +70,39 @@ export function backOffAfter(backoffs: Backoffs, failure: Failure, now: number, 
   if (failure.code === 'ambiguous') return backoffs
   const { scope, firstMs, maxMs } = RULES[failure.code]
   const key = scope(failure)
-  const { failures: before, since } = backoffs.get(key) ?? { failures: 0, since: now }
+  const former = backoffs.get(key)
+  if (former?.code === failure.code && now < former.until) return backoffs
+  const { failures: before, since } = former ?? { failures: 0, since: now }
   const failures = before + 1
   const waitMs = Math.min(firstMs * 2 ** (failures - 1), maxMs) * (0.8 + 0.4 * chance)
   return new Map(backoffs).set(key, { since, until: now + waitMs, failures, code: failure.code, words: failure.words })
 }
 
-/** The backoffs after a machine of that kind was made, or has joined. */
-export function resumeAfter(backoffs: Backoffs, success: 'created' | 'joined', purpose: Purpose): Backoffs {
-  const ofService: BackoffScope = `service ${purpose.service}`
-  const ended = success === 'joined' ? [ofService] : scopesOf(purpose).filter((scope) => scope !== ofService)
-  if (!ended.some((scope) => backoffs.has(scope))) return backoffs
-  return new Map([...backoffs].filter(([scope]) => !ended.includes(scope)))
+/** Whether the cloud has said that it has no room. */
+export function isFull({ code }: Pick<Backoff, 'code'>): boolean {
+  return code === 'quota' || code === 'capacity'
+}
+
+/**
+ * The backoffs after a machine of that kind was made. One that was asked for before the cloud was full says nothing about its
+ * room: it may have taken the last of it.
+ *
+ * @param askedAt - epoch milliseconds
+ */
+export function resumeCreated(backoffs: Backoffs, purpose: Purpose, askedAt: number): Backoffs {
+  const scopes = scopesOf(purpose).filter((scope) => scope !== `service ${purpose.service}`)
+  return without(backoffs, (scope, backoff) => scopes.includes(scope) && !(isFull(backoff) && askedAt <= backoff.since))
+}
+
+/** The backoffs after a machine of a service has joined. */
+export function resumeJoined(backoffs: Backoffs, { service }: Pick<Purpose, 'service'>): Backoffs {
+  return without(backoffs, (scope) => scope === `service ${service}`)
+}
+
+/** The same backoffs when none has ended. */
+function without(backoffs: Backoffs, hasEnded: (scope: BackoffScope, backoff: Backoff) => boolean): Backoffs {
+  const left = new Map([...backoffs].filter(([scope, backoff]) => !hasEnded(scope, backoff)))
+  return left.size === backoffs.size ? backoffs : left
 }
 
 /** The backoffs after a machine that had worked is gone: its room may be there for another one at once. */
@@ -94,13 +115,12 @@ export function resumeFreed(backoffs: Backoffs, { flavor }: Pick<Purpose, 'flavo
 
 /** The backoffs after a cluster has changed: what could never work there may work now. */
 export function resumeCluster(backoffs: Backoffs, cluster: string): Backoffs {
-  return new Map([...backoffs].filter(([scope]) => !scope.startsWith(`service ${purposeOf(cluster, '')}`)))
+  return without(backoffs, (scope) => scope.startsWith(`service ${purposeOf(cluster, '')}`))
 }
 
 /** The backoffs after the cloud has answered: it takes the credentials again. */
 export function resumeAnswered(backoffs: Backoffs): Backoffs {
-  const left = new Map([...backoffs].filter(([, { code }]) => code !== 'auth'))
-  return left.size === backoffs.size ? backoffs : left
+  return without(backoffs, (_, { code }) => code === 'auth')
 }
 
 /** Codes of failures that a person sets right: the credentials, the quota, an image, a closed port. */
@@ -108,7 +128,7 @@ const SET_RIGHT_BY_PEOPLE: ReadonlySet<Backoff['code']> = new Set(['auth', 'deni
 
 /** The backoffs after somebody may have set the cloud right: what waited for people is tried again at once. */
 export function resumeRepaired(backoffs: Backoffs): Backoffs {
-  return new Map([...backoffs].filter(([, { code }]) => !SET_RIGHT_BY_PEOPLE.has(code)))
+  return without(backoffs, (_, { code }) => SET_RIGHT_BY_PEOPLE.has(code))
 }
 
 /** A service as `Failure.service` names it. */

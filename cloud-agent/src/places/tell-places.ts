@@ -1,4 +1,4 @@
-import { type Backoffs, backOffAfter, resumeAfter, resumeFreed } from './backoffs.ts'
+import { type Backoffs, backOffAfter, resumeCreated, resumeFreed, resumeJoined } from './backoffs.ts'
 import type { PlaceNews } from './compare-list.ts'
 import { addMachine } from './costs.ts'
 import type { Ledger, LedgerEffect, LedgerRules, LedgerStep, PlaceChange } from './ledger.ts'
@@ -33,14 +33,14 @@ export function tellPlaces(ledger: Ledger, news: readonly PlaceNews[], rules: Le
 
 /** What one machine's fate says about the next ones. */
 function learn(backoffs: Backoffs, before: Place, after: Place, { now, chance }: LedgerRules): Backoffs {
+  if (after === before) return backoffs
   const purpose = toPurpose(after)
-  if (before.phase !== 'joined' && after.phase === 'joined') {
-    return resumeAfter(resumeAfter(backoffs, 'created', purpose), 'joined', purpose)
-  }
+  const created = () => resumeCreated(backoffs, purpose, after.askedAt ?? 0)
+  if (before.phase !== 'joined' && after.phase === 'joined') return resumeJoined(created(), purpose)
   if (before.peer !== undefined && before.instance !== undefined && after.instance === undefined) {
     return resumeFreed(backoffs, purpose, now)
   }
-  if (before.phase !== 'booting' && after.phase === 'booting') return resumeAfter(backoffs, 'created', purpose)
+  if (before.phase !== 'booting' && after.phase === 'booting') return created()
   const { ending } = after
   if (before.ending !== undefined || ending === undefined) return backoffs
   const code = ending.reason === 'not-joined' ? 'not-joined' : ending.code

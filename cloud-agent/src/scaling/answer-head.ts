@@ -18,7 +18,7 @@ import type { Deployments } from '../deployments/deployments.ts'
 import type { EventBook } from '../exchange/event-book.ts'
 import type { OfferWatch } from '../exchange/offer-watch.ts'
 import type { Keeper } from '../keeper/keeper.ts'
-import { backoffOf, purposeOf, type Waiting } from '../places/backoffs.ts'
+import { backoffOf, isFull, purposeOf, type Waiting } from '../places/backoffs.ts'
 import { placesOf } from '../places/ledger.ts'
 import type { CloudLimits } from '../places/limits.ts'
 import { isServing, type Place } from '../places/place.ts'
@@ -116,7 +116,7 @@ export function createHeadAnswers(node: MeshNode, deps: HeadAnswersDeps): Answer
   }
 }
 
-/** A cloud that refuses for so long is full for the head; shorter waits are those of the launch rate. */
+/** Unless the cloud says that it is full, the head is told of waits only after this time: shorter ones are the launch rate's. */
 const REFUSED_AFTER_MS = 30_000
 const MAX_WORDS = 1000
 
@@ -187,7 +187,10 @@ function answerOf(asked: HeadQuestion): ScaleAnswer {
   const stateOf = (defined: ClusterService): ScaleState => {
     const { name: service, spot } = defined
     const own = placesOfService(service)
-    const refusals = new Map(own.filter(isServing).map((place) => [place.name, refusalOf(place, asked)]))
+    const backoff = question.backoffOf(service)
+    const isRefused = (since: number) => (backoff !== undefined && isFull(backoff)) || now - since > REFUSED_AFTER_MS
+    const wanted = own.filter((place) => isServing(place) && place.phase === 'wanted' && isRefused(place.since))
+    const refusals = new Map(wanted.map((place) => [place.name, question.whyWaiting(place)]))
     const flavor = machinesHere(deployment, service)?.flavor
     const price = meanPrice(
       offer?.flavors.find(({ id }) => id === flavor),
@@ -195,7 +198,7 @@ function answerOf(asked: HeadQuestion): ScaleAnswer {
     )
     const refusal =
       question.whyHeld(service, price) ??
-      backoffWords(question.backoffOf(service), now) ??
+      (backoff !== undefined && isRefused(backoff.since) ? `${backoff.code}: ${backoff.words}` : undefined) ??
       [...refusals.values()].find((words) => words !== undefined)
     return {
       service,
@@ -229,14 +232,4 @@ function meanPrice(flavor: Flavor | undefined, spot: SpotWish | undefined): Pric
   const { price, spotPrice = price } = flavor ?? {}
   if (price === undefined || spotPrice === undefined || spot === undefined) return price
   return { ...price, amount: price.amount - spot.share * (price.amount - spotPrice.amount) }
-}
-
-function backoffWords(backoff: ReturnType<HeadQuestion['backoffOf']>, now: number): string | undefined {
-  return backoff === undefined || now - backoff.since <= REFUSED_AFTER_MS
-    ? undefined
-    : `${backoff.code}: ${backoff.words}`
-}
-
-function refusalOf(place: Place, { whyWaiting, now }: Pick<HeadQuestion, 'whyWaiting' | 'now'>): string | undefined {
-  return place.phase === 'wanted' && now - place.since > REFUSED_AFTER_MS ? whyWaiting(place) : undefined
 }

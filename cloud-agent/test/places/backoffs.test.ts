@@ -1,8 +1,9 @@
 import {
+  type Backoffs,
   backOffAfter,
   backoffOf,
   type Purpose,
-  resumeAfter,
+  resumeCreated,
   resumeRepaired,
 } from '@muster/cloud-agent/places/backoffs.ts'
 import { expect, test } from 'vitest'
@@ -37,7 +38,24 @@ test('spot machines that cannot be had keep no ordinary ones waiting, and the ot
       const backoffs = backOffAfter(new Map(), { ...refused, code, words: '' }, 0, 0.5)
       expect(backoffOf(backoffs, refused, new Set(), 1)).toBeDefined()
       expect(backoffOf(backoffs, other, new Set(), 1)).toBeUndefined()
-      expect(resumeAfter(backoffs, 'created', refused).size).toBe(0)
+      expect(resumeCreated(backoffs, refused, 1).size).toBe(0)
     }
   }
+})
+
+const WORKER = { service: 'a/worker', flavor: 'small' }
+const FULL = { ...WORKER, code: 'quota', words: '' } as const
+
+test('requests that fail together count as one; the pause doubles when the next try fails', () => {
+  const after = (...times: readonly number[]) =>
+    times.reduce((backoffs, now) => backOffAfter(backoffs, FULL, now, 0.5), new Map() as Backoffs).get('quota')?.until
+  expect(after(0, 0, 200, 900)).toBe(180_000)
+  expect(after(0, 0, 180_000)).toBe(180_000 + 360_000)
+})
+
+test('a machine that was asked for before the cloud was full does not end the pause', () => {
+  const full = backOffAfter(new Map(), FULL, 5_000, 0.5)
+  expect([4_000, 5_000, 5_001].map((askedAt) => resumeCreated(full, WORKER, askedAt).size)).toEqual([1, 1, 0])
+  const down = backOffAfter(new Map(), { ...FULL, code: 'unavailable' }, 5_000, 0.5)
+  expect(resumeCreated(down, WORKER, 4_000).size).toBe(0)
 })

@@ -149,12 +149,13 @@ describe('the head of a cluster', () => {
     expect(services).toMatchObject([{ live: 0, coming: 1 }])
   })
 
-  test('hears that the cloud is full before it asks for machines there, but not of a short trouble', () => {
-    const refusalAfter = (ms: number) => {
-      const backoff = { since: NOW - ms, code: 'quota', words: 'no more instances' } as const
+  test('hears at once that the cloud is full, and of other trouble when it lasts', () => {
+    const refusalAfter = (ms: number, code: 'quota' | 'throttled') => {
+      const backoff = { since: NOW - ms, code, words: 'no' } as const
       return ask('head', {}, { backoffOf: () => backoff }).services[0]?.refusal
     }
-    expect([refusalAfter(30_000), refusalAfter(31_000)]).toEqual([undefined, 'quota: no more instances'])
+    expect(refusalAfter(0, 'quota')).toBe('quota: no')
+    expect([30_000, 31_000].map((ms) => refusalAfter(ms, 'throttled'))).toEqual([undefined, 'throttled: no'])
   })
 
   test('opens and closes a cloud that others can spare; the next head hears of it', () => {

@@ -151,14 +151,15 @@ export function decideMachines(heardSight: HeadSight, memory: ScalingMemory): Sc
   const growing = new Set(growth.orders.map(({ cloud }) => cloud))
   const opened = decidePhases({ now, clouds: heard, shortages: growth.shortages, growing }, memory.phases)
   const untilIdleMs = Math.min(...services.flatMap((service) => untilIdle(service, workers, idleSince, now)))
-  const quietMs = Math.min(untilIdleMs, isQuiet(reading, clouds) ? QUIET_MS : growth.nextMs)
+  const untilDueMs = Math.min(untilIdleMs, opened.untilOpenMs)
+  const quietMs = Math.min(untilDueMs, isQuiet(reading, clouds) ? QUIET_MS : growth.nextMs)
   const leftNow = [...left, ...idle.map(({ service }) => ({ service, at: now }))]
   return {
     targets,
     phases: opened.phases,
     allowances: allowancesAfter(clouds, targets),
     memory: { idleSince, unlistedSince, left: leftNow, phases: opened.memory, blackHoles, surges },
-    nextMs: Math.min(growth.nextMs, untilIdleMs),
+    nextMs: Math.min(growth.nextMs, untilDueMs),
     quietMs: leaving.length + departures.length > 0 ? 0 : quietMs,
   }
 }

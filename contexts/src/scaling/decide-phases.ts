@@ -35,6 +35,8 @@ export interface PhaseSight {
 export interface PhaseDecision {
   readonly phases: ReadonlyMap<string, CloudPhase>
   readonly memory: PhaseMemory
+  /** Time until machines have lacked room for long enough to open a cloud; infinite when none waits for that. */
+  readonly untilOpenMs: number
 }
 
 /** A cloud that can be opened, and closed again. */
@@ -80,7 +82,8 @@ export function decidePhases(sight: PhaseSight, memory: PhaseMemory): PhaseDecis
       phases.set(opened.name, { state: 'opening', since: now, failures: opened.spare.phase.failures, why })
     }
   }
-  return { phases, memory: { shortage, emptySince } }
+  const waits = shortage === undefined ? [] : spares.map(({ spare }) => shortage.since + spare.openAfterMs - now)
+  return { phases, memory: { shortage, emptySince }, untilOpenMs: Math.min(...waits.filter((ms) => ms > 0)) }
 }
 
 function nextPhase(cloud: ClosableCloud, emptySince: number | undefined, isShort: boolean, now: number): CloudPhase {

@@ -45,12 +45,10 @@ interface FarmCloud {
   readyAt: number
   /** Machines that the cloud has not made yet, by service. */
   readonly waiting: Map<string, number>
-  /** It has refused machines: since when, how often in a row, and when it is asked again. */
-  full: { readonly since: number; readonly times: number; readonly until: number } | undefined
+  /** It has refused machines: how often in a row, and when it is asked again. */
+  full: { readonly times: number; readonly until: number } | undefined
 }
 
-/** Agents tell only then that a cloud is full: it may have room in a moment. */
-const REFUSED_AFTER_MS = 30_000
 /** Until a full cloud is asked again, as agents do: twice as long after each time. */
 const FIRST_PAUSE_MS = 180_000
 const LONGEST_PAUSE_MS = 1_800_000
@@ -74,7 +72,7 @@ export function createFarmClouds(definition: ClusterDefinition, options: FarmClo
   const answerOf = (farm: Farm, cloud: FarmCloud): HeardCloud => {
     const own = farm.machines.filter((machine) => machine.cloud === cloud.name)
     const { phase, full } = cloud
-    const isFull = full !== undefined && farm.now < full.until && farm.now - full.since > REFUSED_AFTER_MS
+    const isFull = full !== undefined && farm.now < full.until
     const states = services.map(({ name: service }) => {
       const there = own.filter((machine) => machine.service.name === service)
       const live = there.filter(({ joinsAt }) => joinsAt <= farm.now).length
@@ -106,9 +104,9 @@ export function createFarmClouds(definition: ClusterDefinition, options: FarmClo
     const started = Math.min(missing, Math.max(0, cloud.capacity - here))
     for (let index = 0; index < started; index += 1) farm.start(service, cloud.name)
     cloud.waiting.set(name, missing - started)
-    const { since, times } = (started === 0 ? cloud.full : undefined) ?? { since: farm.now, times: 0 }
+    const times = started === 0 ? (cloud.full?.times ?? 0) : 0
     const until = farm.now + Math.min(FIRST_PAUSE_MS * 2 ** times, LONGEST_PAUSE_MS)
-    cloud.full = missing > started ? { since, times: times + 1, until } : undefined
+    cloud.full = missing > started ? { times: times + 1, until } : undefined
   }
 
   const enter = (farm: Farm, cloud: FarmCloud, phase: CloudPhase | undefined) => {

@@ -90,9 +90,12 @@ test.each(SEEDS)(
     // Its first machine may not have joined: then jobs do not wait for it.
     const isLate = (open?.since ?? Infinity) - (opening?.since ?? 0) > 15 * MINUTE
     if (!isLate) expect(statesOf(result, 'zagreb')).toEqual([])
-    expect(opening?.since).toBeLessThanOrEqual(3 * MINUTE)
+    expect(opening?.since).toBeLessThanOrEqual(150_000)
     expect(opening?.why).toMatch(/^opened torino: \d+ machines found no room in cern for 2 min$/)
-    expect(result.firstWorker.get('torino')).toBe(open?.since)
+    // The full cloud may have its next try first.
+    const waitMs = (result.firstWorker.get('torino') ?? Infinity) - (open?.since ?? 0)
+    expect(waitMs).toBeGreaterThanOrEqual(0)
+    expect(waitMs).toBeLessThanOrEqual(30_000)
   },
 )
 
