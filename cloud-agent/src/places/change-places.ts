@@ -114,12 +114,16 @@ function changeService(
   const resumed = own.filter((place) => canResume(place, service) && isCurrent(place)).slice(0, Math.max(0, missing))
   const leaving = own.filter(({ ending }) => ending?.reason === 'replaced').length
   const room = service.count + surgeOf(service) - current.length - outdated.length - leaving
-  const mayStart = service.dependsOn.every(facts.isReady) && !(service.isSingle && facts.hasOthers)
+  const areNeedsReady = service.dependsOn.every(facts.isReady)
+  const mayStart = areNeedsReady && !(service.isSingle && facts.hasOthers)
   const wanted = mayStart ? Math.min(missing - resumed.length, room) : 0
   const slots = freeSlots(service, own.filter(isHeard), wanted)
   const added = newPlaces(wish, service, slots, { ...facts, own, staying: [...current, ...resumed] })
   const isNeeded = service.count === 0 && service.isMoving !== true && hasDependents(wish, service, places)
-  const unwanted = isNeeded ? [] : unwantedNow(service, current, outdated, isDrained)
+  const surplus = isNeeded ? [] : unwantedNow(service, current, outdated, isDrained)
+  // Workers that wait for their turn would be started although what they need has failed since.
+  const early = areNeedsReady || service.isFixed ? [] : current.filter(({ phase }) => phase === 'wanted')
+  const unwanted = [...new Set([...surplus, ...early])]
   return {
     added,
     news: [
