@@ -1,3 +1,6 @@
+import type { LedgerEvent } from '../src/places/ledger.ts'
+import type { SimulatedCloud } from './simulated-cloud.ts'
+
 /**
  * A protection that is taken out, to see that the simulation needs it: `journal` the newest changes are lost when the
  * agent dies · `lock` repeating a request makes a second machine · `by-id` what no list has counts as gone · `alarm` the
@@ -5,3 +8,19 @@
  * that shows the name of a place may join
  */
 export type MissingProtection = 'journal' | 'lock' | 'by-id' | 'alarm' | 'drain' | 'token'
+
+/** What an agent without a protection makes of an event. */
+export function misunderstand(
+  event: LedgerEvent,
+  without: MissingProtection | undefined,
+  cloud: SimulatedCloud,
+  now: number,
+): LedgerEvent {
+  if (without === 'alarm' && event.type === 'silence') {
+    return { type: 'silence', silent: new Map([...event.silent].slice(0, 3)), doubted: new Map() }
+  }
+  if (without !== 'by-id' || event.type !== 'place' || event.news.event.type !== 'seen') return event
+  const { instance } = event.news.event
+  const isListed = cloud.list(now).some(({ id }) => id === instance.id)
+  return isListed ? event : { type: 'place', news: { ...event.news, event: { type: 'confirmed-gone' } } }
+}

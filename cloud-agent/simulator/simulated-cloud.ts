@@ -17,7 +17,8 @@ export interface CloudLies {
   readonly doubles?: number
 }
 
-interface Machine {
+/** A machine of a simulated cloud. Times are epoch milliseconds. */
+export interface SimulatedMachine {
   readonly id: string
   readonly mark: PlaceMark
   readonly createdAt: number
@@ -35,9 +36,10 @@ interface Machine {
 /** A cloud without a second side: machines come, boot, are deleted, and what the cloud says of them is often old. */
 export class SimulatedCloud {
   /** All that there ever were. */
-  readonly machines = new Map<string, Machine>()
+  readonly machines = new Map<string, SimulatedMachine>()
   /** Those that were there at the last look. */
-  #living: readonly Machine[] = []
+  #living: readonly SimulatedMachine[] = []
+  readonly #number: number
   readonly #random: Random
   readonly #lies: CloudLies
   readonly #isCreateRepeatable: boolean
@@ -49,8 +51,14 @@ export class SimulatedCloud {
   quota = Number.POSITIVE_INFINITY
   /** Whether further spot machines can be had. */
   hasSpotRoom = true
+  /** No machine that is made now ever boots. */
+  isImageBroken = false
+  /** When it has refused machines for lack of quota. */
+  readonly fullAt: number[] = []
 
-  constructor(random: Random, lies: CloudLies, isCreateRepeatable: boolean) {
+  /** @param number - of the cloud: machines of two clouds never have the same id */
+  constructor(number: number, random: Random, lies: CloudLies, isCreateRepeatable: boolean) {
+    this.#number = number
     this.#random = random
     this.#lies = lies
     this.#isCreateRepeatable = isCreateRepeatable
@@ -61,7 +69,10 @@ export class SimulatedCloud {
     const former = this.living(now).find((one) => one.mark.name === mark.name)
     if (this.#isCreateRepeatable && former !== undefined) return former.id
     if (this.#happens(this.#lies.refusals)) return 'unavailable'
-    if (this.living(now).length >= this.quota) return 'quota'
+    if (this.living(now).length >= this.quota) {
+      this.fullAt.push(now)
+      return 'quota'
+    }
     if (isSpot && !this.hasSpotRoom) return 'capacity'
     const id = this.#make(mark, now, false)
     if (this.#lies.doubles !== undefined && this.#happens(this.#lies.doubles)) this.#make(mark, now, true)
@@ -71,16 +82,17 @@ export class SimulatedCloud {
   #make(mark: PlaceMark, now: number, isDouble: boolean): string {
     this.#count += 1
     this.changes += 1
-    const id = `vm-${this.#count}`
-    const machine: Machine = {
+    const id = `vm-${this.#number}-${this.#count}`
+    const machine: SimulatedMachine = {
       isDouble,
       id,
       mark,
       createdAt: now,
       listedFrom: now + this.#random.fraction() * this.#lies.listDelayMs,
-      bootsAt: this.#happens(this.#lies.badBoots)
-        ? Number.POSITIVE_INFINITY
-        : now + 20_000 + this.#random.integer(300_000),
+      bootsAt:
+        this.isImageBroken || this.#happens(this.#lies.badBoots)
+          ? Number.POSITIVE_INFINITY
+          : now + 20_000 + this.#random.integer(300_000),
       state: 'running',
       gonesAt: Number.POSITIVE_INFINITY,
       hasTried: false,
@@ -111,7 +123,7 @@ export class SimulatedCloud {
   }
 
   /** Gives the same array again as long as no machine comes or goes. @param now - never earlier than before */
-  living(now: number): readonly Machine[] {
+  living(now: number): readonly SimulatedMachine[] {
     if (this.#living.some(({ gonesAt }) => gonesAt <= now)) {
       this.#living = this.#living.filter(({ gonesAt }) => gonesAt > now)
     }
@@ -149,7 +161,7 @@ export class SimulatedCloud {
     return this.#random.fraction() < part
   }
 
-  #shown({ id, mark, state, createdAt }: Machine): Instance {
+  #shown({ id, mark, state, createdAt }: SimulatedMachine): Instance {
     return { id, mark, state, createdAt, failure: undefined, addresses: [id] }
   }
 }

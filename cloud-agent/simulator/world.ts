@@ -1,4 +1,5 @@
 import type { SpotWish } from '@muster/contexts/wire/clusters.ts'
+import type { MemberView } from '@muster/mesh/mesh.ts'
 import { createSeededRandom, type Random } from '@muster/runtime/time/random.ts'
 import { createSilenceWatch } from '../src/clusters/silence-watch.ts'
 import type { ServiceWish } from '../src/places/change-places.ts'
@@ -18,11 +19,13 @@ import { DEFAULT_SILENCE_LIMIT_MS } from '../src/places/silence.ts'
 import { askCloud } from './ask-cloud.ts'
 import { createEvictions, type Evictions } from './evictions.ts'
 import { createFences } from './fences.ts'
-import type { MissingProtection } from './missing-protection.ts'
+import { listen } from './listen.ts'
+import { type MissingProtection, misunderstand } from './missing-protection.ts'
 import { createQuietTime } from './quiet-time.ts'
 import { headAndWorkers } from './sample-wishes.ts'
-import { type CloudLies, SimulatedCloud } from './simulated-cloud.ts'
+import { type CloudLies, SimulatedCloud, type SimulatedMachine } from './simulated-cloud.ts'
 import { createSlowAnswers, type SlowAnswers } from './slow-answers.ts'
+import { createViolations, type Violations } from './violations.ts'
 
 const AGENT = 'simulated'
 const silenceLimitMs = DEFAULT_SILENCE_LIMIT_MS
@@ -46,6 +49,8 @@ export class World {
   #listAt = 0
   /** Places whose token was used, with the instance that used it. */
   readonly joined: Map<string, string> = new Map()
+  /** Of the cloud in its cluster. */
+  name = 'here'
   wishes: readonly ServiceWish[] = []
   /** Names of places. */
   drained: ReadonlySet<string> = new Set()
@@ -59,6 +64,8 @@ export class World {
   readonly evictions: Evictions = createEvictions()
   /** The agent hears nobody. */
   isCutOff = false
+  /** What a mesh tells the agent; without one, it hears each machine that runs. */
+  meshView: readonly MemberView[] | undefined
   /** How often the agent has died. */
   deaths = 0
   /** Whether a service works, so that those that need it may start. */
@@ -70,10 +77,9 @@ export class World {
   #draining: readonly Place[] = []
   /** When anything may have changed last that others can see. */
   changedAt = 0
-  readonly #heads = new Set<string>()
-  #agentSince = 0
+  readonly #violations: Violations
   /** What must never happen, and did. */
-  readonly violations: string[] = []
+  readonly violations: readonly string[]
   readonly #without: MissingProtection | undefined
   #oldLedger: Ledger = EMPTY_LEDGER
 
@@ -84,7 +90,9 @@ export class World {
     this.isCreateRepeatable = seed % 2 === 0
     this.#without = without
     const isRepeatable = this.isCreateRepeatable && without !== 'lock'
-    this.cloud = original?.cloud ?? new SimulatedCloud(this.random, lies, isRepeatable)
+    this.cloud = original?.cloud ?? new SimulatedCloud(seed, this.random, lies, isRepeatable)
+    this.#violations = createViolations(this.cloud)
+    this.violations = this.#violations.found
     if (original !== undefined) {
       this.now = original.now
       this.ledger = original.ledger
@@ -93,9 +101,9 @@ export class World {
     this.#tell({ type: 'deployed', cluster: CLUSTER })
   }
 
-  /** Tells the agent that another one uses its key. */
-  noticeRival(): void {
-    this.#tell({ type: 'rival', isThere: true })
+  /** Tells the agent whether another one uses its key. */
+  noticeRival(isThere = true): void {
+    this.#tell({ type: 'rival', isThere })
   }
 
   /** Another agent takes over, without the journal of this one; then the cluster is deployed again. */
@@ -104,8 +112,7 @@ export class World {
     // The mesh tells it anew who is there.
     this.joined.clear()
     for (const machine of this.cloud.machines.values()) machine.hasTried = false
-    this.#heads.clear()
-    this.#agentSince = this.now
+    this.#violations.replaceAgent(this.now)
     this.#requests = new Set()
     this.#effects = []
     this.#answers.clear()
@@ -146,13 +153,13 @@ export class World {
     for (const [place, event] of this.#answers.arriving(this.now)) this.#tell({ type: 'place', news: { place, event } })
     this.#bootMachines()
     this.#takeBack()
-    const isUnheard = (place: Place) => place.phase === 'joined' && (this.isCutOff || !this.isMember(place))
-    const unheard = [...this.ledger.places.values()].filter(isUnheard).map(({ name }) => name)
-    this.#tell({ type: 'silence', silent: this.#silenceOf(unheard, this.now) })
-    const wish = { cluster: CLUSTER, cloud: 'here', services: this.wishes, drained: this.drained }
+    const { news, unheard, doubted } = listen(this)
+    for (const one of news) this.#tell({ type: 'place', news: one })
+    this.#tell({ type: 'silence', ...this.#silenceOf({ unheard, doubted }, this.now) })
+    const wish = { cluster: CLUSTER, cloud: this.name, services: this.wishes, drained: this.drained }
     this.#tell({ type: 'wish', wish, facts: { isReady: this.isReady } })
     this.#tell({ type: 'due' })
-    if (this.ledger === before && this.#effects.length + unheard.length === 0) this.#rest()
+    if (this.ledger === before && this.#effects.length + unheard.length + doubted.length === 0) this.#rest()
   }
 
   /** Until something changes, further steps find nothing to do either, unless they wait for something. */
@@ -167,13 +174,14 @@ export class World {
 
   /** A step in which the agent would hear nothing new. It draws as many numbers as any other: a seed gives one run. */
   #passQuietly(): void {
-    this.#silenceOf([], this.now)
+    this.#silenceOf({ unheard: [], doubted: [] }, this.now)
     for (const _ of ['silence', 'wish', 'due']) this.random.fraction()
   }
 
   /** All that the agent's decisions depend on besides time. */
   *#inputs(): Iterable<unknown> {
     yield* [this.ledger, this.wishes, this.drained, this.isCutOff, this.cloud.changes, this.evictions.isAny]
+    yield this.meshView
     yield this.#draining.every((place) => this.#isWorking(place))
     for (const { dependsOn } of this.wishes) yield* dependsOn.map((service) => this.isReady(service))
   }
@@ -187,7 +195,7 @@ export class World {
   /** Ends machines whose time has come; the others tell their agent what they know, again and again. */
   #takeBack(): void {
     for (const name of this.evictions.due(this.now)) {
-      const machine = this.cloud.machines.get(this.joined.get(name) ?? '')
+      const machine = this.machineOf(name)
       if (machine === undefined || machine.gonesAt <= this.now) continue
       if (this.#isWorking(this.ledger.places.get(name))) this.lostJobs += 1
       machine.gonesAt = this.now
@@ -221,9 +229,14 @@ export class World {
     return places[this.random.integer(Math.max(1, places.length))] ?? ''
   }
 
+  /** The machine that has joined for a place. */
+  machineOf(place: string): SimulatedMachine | undefined {
+    return this.cloud.machines.get(this.joined.get(place) ?? '')
+  }
+
   /** Whether the other members hear the machine of a place. */
   isMember({ name, slot }: Place): boolean {
-    const { silentUntil = 0, gonesAt = 0 } = this.cloud.machines.get(this.joined.get(name) ?? '') ?? {}
+    const { silentUntil = 0, gonesAt = 0 } = this.machineOf(name) ?? {}
     return silentUntil <= this.now && gonesAt > this.now && !this.#isFenced(this.ledger, slot)
   }
 
@@ -237,21 +250,12 @@ export class World {
   }
 
   #tell(event: LedgerEvent): void {
-    const { ledger, effects, changes } = nextLedger(this.ledger, this.#believed(event), this.#rules())
+    const believed = misunderstand(event, this.#without, this.cloud, this.now)
+    const { ledger, effects, changes } = nextLedger(this.ledger, believed, this.#rules())
     if (ledger !== this.ledger) this.changedAt = this.now
     this.ledger = ledger
     for (const { after } of changes) if (after.phase === 'gone') this.#requests.delete(after.name)
     this.#effects.push(...effects)
-  }
-
-  #believed(event: LedgerEvent): LedgerEvent {
-    if (this.#without === 'alarm' && event.type === 'silence') {
-      return { type: 'silence', silent: new Map([...event.silent].slice(0, 3)) }
-    }
-    if (this.#without !== 'by-id' || event.type !== 'place' || event.news.event.type !== 'seen') return event
-    const { instance } = event.news.event
-    const isListed = this.cloud.list(this.now).some(({ id }) => id === instance.id)
-    return isListed ? event : { type: 'place', news: { ...event.news, event: { type: 'confirmed-gone' } } }
   }
 
   /** Carries out what is to be done, until nothing is left or the agent dies. */
@@ -289,22 +293,8 @@ export class World {
 
   #removeSurplus(instance: string): void {
     const owner = [...this.ledger.places.values()].find(({ name }) => this.joined.get(name) === instance)
-    if (owner !== undefined)
-      this.violations.push(`${instance}, a member in the phase ${owner.phase}, counts as surplus`)
+    this.#violations.checkSurplus(instance, owner)
     this.cloud.remove(instance, this.now)
-  }
-
-  /** A place never gets two machines from one agent, whatever the cloud has answered. */
-  #checkDouble(name: string): void {
-    const made = this.cloud.madeFor(name, this.#agentSince)
-    if (made.length > 1) this.violations.push(`${made.join(' and ')} were made for one place`)
-  }
-
-  #checkSingle(id: string): void {
-    for (const { id: other } of this.cloud.living(this.now)) {
-      if (this.#heads.has(other)) this.violations.push(`${id} is a second head beside ${other}`)
-    }
-    this.#heads.add(id)
   }
 
   #restart(): void {
@@ -325,7 +315,7 @@ export class World {
     if (effect === 'drain') return this.#isWorking(place) ? undefined : { type: 'drained' }
     if (effect === 'create') this.#requests.add(name)
     const event = askCloud(this.cloud, place, effect, { now: this.now, agent: AGENT })
-    if (effect === 'create') this.#checkDouble(name)
+    if (effect === 'create') this.#violations.checkCreated(name)
     return event
   }
 
@@ -340,9 +330,8 @@ export class World {
       const peer = `peer of ${machine.id}`
       const member = this.joined.get(place.name)
       if (this.#without !== 'token' && (member !== undefined || !mayJoin(place, peer))) continue
-      if (member !== undefined) this.violations.push(`${member} and ${machine.id} have joined for one place`)
+      this.#violations.checkJoined(place, machine.id, member, this.now)
       this.joined.set(place.name, machine.id)
-      if (place.slot.service === 'head') this.#checkSingle(machine.id)
       const event = { type: 'joined', peer, address: machine.id, isWorker: place.slot.service !== 'head' } as const
       this.#tell({ type: 'place', news: { place: place.name, event } })
     }

@@ -1,6 +1,6 @@
 import { FARM, HONEST, HOUR, MINUTE, submit } from '../simulation/cluster/scenario.ts'
 import { createSimulatedCluster } from '../simulation/cluster/simulated-cluster.ts'
-import type { Benchmark } from './report.ts'
+import type { Benchmark, BenchOptions, BenchResult } from './report.ts'
 import { runOnAllProcessors } from './seed-workers.ts'
 import { SIMULATIONS } from './simulations.ts'
 
@@ -14,31 +14,49 @@ export const scenarios: Benchmark = {
   name: 'scenarios',
   title: 'Whole clusters in virtual time, with clouds, networks and machines that fail',
   missing: () => undefined,
-  async run({ runs, seeds = { first: 1, last: runs < FULL_RUNS ? 3 : 20 }, isResumed, say }) {
-    const { rows, failures } = await runOnAllProcessors('scenarios', { seeds, isResumed, say })
-    const count = (seeds.last - seeds.first + 1) * SIMULATIONS.scenarios.length
-    const wrong = failures.length
-    say(`scenarios: a day of ${WORKERS} workers`)
+  async run(options) {
+    const { rows, targets, notes } = await runScenarios('scenarios', options)
+    options.say(`scenarios: a day of ${WORKERS} workers`)
     const daySeconds = await measureDay()
     return {
       name: scenarios.name,
       title: scenarios.title,
       rows: [...rows, { what: `a day of ${WORKERS} workers with jobs`, numbers: { 'processor, s': daySeconds } }],
       targets: [
-        {
-          wish: `of ${count} clusters, 0 end otherwise than wanted`,
-          measured: wrong,
-          isMet: wrong === 0,
-        },
+        ...targets,
         {
           wish: `a day of ${WORKERS} workers in at most ${MOST_DAY_SECONDS} s of the processor`,
           measured: daySeconds,
           isMet: daySeconds <= MOST_DAY_SECONDS,
         },
       ],
-      notes: failures.slice(0, 20),
+      notes,
     }
   },
+}
+
+/** The same, and faults that last for hours, with the real mesh core on each machine instead of a model of it. */
+export const meshScenarios: Benchmark = {
+  name: 'mesh-scenarios',
+  title: 'The same clusters with the real mesh core on each machine',
+  missing: () => undefined,
+  async run(options) {
+    return { name: this.name, title: this.title, ...(await runScenarios('mesh-scenarios', options)) }
+  },
+}
+
+async function runScenarios(
+  name: 'scenarios' | 'mesh-scenarios',
+  { runs, seeds = { first: 1, last: runs < FULL_RUNS ? 2 : 20 }, isResumed, say }: BenchOptions,
+): Promise<Pick<BenchResult, 'rows' | 'targets' | 'notes'>> {
+  const { rows, failures } = await runOnAllProcessors(name, { seeds, isResumed, say })
+  const count = (seeds.last - seeds.first + 1) * SIMULATIONS[name].length
+  const wish = `of ${count} clusters, 0 end otherwise than wanted`
+  return {
+    rows,
+    targets: [{ wish, measured: failures.length, isMet: failures.length === 0 }],
+    notes: failures.slice(0, 20),
+  }
 }
 
 /** Seconds that the processor needs for a whole day in which nearly all workers have jobs. */

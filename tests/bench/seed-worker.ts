@@ -17,7 +17,7 @@ async function runAll(simulations: readonly Simulation[], seed: number): Promise
   const outcome: SeedOutcome = { problems: {}, spentMs: {} }
   for (const { name, run } of simulations) {
     const before = process.threadCpuUsage()
-    const problems = await run(seed)
+    const problems = await run(seed).catch((error: unknown) => [`it has thrown ${String(error)}`])
     const { user, system } = process.threadCpuUsage(before)
     outcome.spentMs[name] = (user + system) / 1000
     if (problems.length > 0) outcome.problems[name] = [...problems]

@@ -1,4 +1,6 @@
 import { problemsOf } from '@muster/cloud-agent/simulator/troubled-cluster.ts'
+import { LONG_SCENARIOS } from '../simulation/cluster/long-scenarios.ts'
+import { createRealMesh } from '../simulation/cluster/real-mesh.ts'
 import { SCENARIOS } from '../simulation/cluster/scenarios.ts'
 
 /** What can be run with any seed. */
@@ -16,5 +18,8 @@ export const SIMULATIONS = {
   places: [{ name: 'places', title: 'simulated clusters', run: async (seed) => problemsOf(seed) }],
   scenarios: Object.entries(SCENARIOS).map(([name, scenario]) => {
     return { name, title: scenario.name, run: (seed) => scenario.run(seed) }
+  }),
+  'mesh-scenarios': Object.entries({ ...SCENARIOS, ...LONG_SCENARIOS }).map(([name, scenario]) => {
+    return { name, title: scenario.name, run: (seed) => scenario.run(seed, { createMesh: createRealMesh }) }
   }),
 } satisfies Record<string, readonly Simulation[]>

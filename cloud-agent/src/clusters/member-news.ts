@@ -9,6 +9,8 @@ export interface MemberNews {
   readonly news: readonly PlaceNews[]
   /** Names of places whose machines have joined and are not heard. */
   readonly unheard: readonly string[]
+  /** The same for those whose silence may be the fault of this agent: the mesh suspects them, or hears nobody at all. */
+  readonly doubted: readonly string[]
 }
 
 /**
@@ -25,12 +27,16 @@ export function memberNews(
   isWorker: (service: string) => boolean,
 ): MemberNews {
   const bySlot = new Map(places.map((place) => [keyOf(place.slot), place]))
-  const heard = new Set(members.filter((member) => !member.isSelf && !isSilent(member)).map(({ peer }) => peer))
+  const statuses = new Map(members.map(({ peer, status }) => [peer, status]))
+  const statusOf = ({ peer = '' }: Place) => statuses.get(peer)
   // An agent that hears nobody, not even the coordinator, is cut off itself.
-  const isHeard = ({ peer = '' }: Place) => heard.size === 0 || heard.has(peer)
+  const isCutOff = members.every(({ isSelf, status }) => isSelf || status !== 'alive')
+  const missed = places.filter((place) => place.phase === 'joined' && statusOf(place) !== 'alive')
+  const isDoubted = (place: Place) => isCutOff || statusOf(place) === 'suspect'
   return {
     news: members.flatMap((member) => newsOf(member, bySlot.get(keyOf(member.slot)), { silent, isWorker })),
-    unheard: places.filter((place) => place.phase === 'joined' && !isHeard(place)).map(({ name }) => name),
+    unheard: missed.filter((place) => !isDoubted(place)).map(({ name }) => name),
+    doubted: missed.filter(isDoubted).map(({ name }) => name),
   }
 }
 

@@ -59,7 +59,7 @@ export function createSteering(deps: SteeringDeps): Service {
   const listen = (deployments: readonly Deployment[]) => {
     const { places, silent } = keeper.ledger()
     const byCluster = Map.groupBy(places.values(), ({ cluster }) => cluster)
-    const unheard = deployments.flatMap(({ cluster, definition }) => {
+    const missed = deployments.flatMap(({ cluster, definition }) => {
       const node = deps.clusters.nodeOf(cluster)
       // Without a mesh nobody can be heard, which is not their fault.
       if (node === undefined) return []
@@ -67,9 +67,10 @@ export function createSteering(deps: SteeringDeps): Service {
         definition.services.some(({ name, kind }) => name === service && kind === 'scalable')
       const found = memberNews(node.mesh.members(), byCluster.get(cluster) ?? [], silent, isWorker)
       for (const news of found.news) keeper.tell({ type: 'place', news })
-      return found.unheard
+      return [found]
     })
-    keeper.tell({ type: 'silence', silent: silenceOf(unheard, clock.now()) })
+    const [unheard, doubted] = [missed.flatMap((one) => one.unheard), missed.flatMap((one) => one.doubted)]
+    keeper.tell({ type: 'silence', ...silenceOf({ unheard, doubted }, clock.now()) })
   }
 
   const steer = (planned: Deployment) => {

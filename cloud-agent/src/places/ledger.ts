@@ -10,7 +10,7 @@ import { budgetSpent, type CloudLimits, hasBudget } from './limits.ts'
 import { makeRoom } from './make-room.ts'
 import type { PlaceEffect, PlaceRules } from './next-place.ts'
 import type { Place } from './place.ts'
-import { hearSilence, isLost, type Silence } from './silence.ts'
+import { hearSilence, isLost, type Silence, type SilenceReport } from './silence.ts'
 import type { SpendingByAccount } from './spending.ts'
 import { tellPlaces } from './tell-places.ts'
 import { usageOf, withLaunch } from './usage.ts'
@@ -84,7 +84,7 @@ export type LedgerEvent =
   /** The coordinator has said that the cluster is over, and nothing of it is left. */
   | { readonly type: 'ended'; readonly cluster: string }
   /** Machines that are not heard now; repeated at least every minute, also when there are none. */
-  | { readonly type: 'silence'; readonly silent: Silence }
+  | ({ readonly type: 'silence' } & SilenceReport)
   /** Workers have had no job for so long, all of a service together. */
   | { readonly type: 'idle'; readonly cluster: string; readonly idleMs: ReadonlyMap<string, number> }
   /** Somebody may have set right what kept the cloud from making machines. */
@@ -143,7 +143,7 @@ export function nextLedger(ledger: Ledger, event: LedgerEvent, rules: LedgerRule
     case 'ended':
       return only(withCluster(ledger, event))
     case 'silence':
-      return hearSilence(ledger, event.silent, rules)
+      return hearSilence(ledger, event, rules)
     case 'idle':
       return only({ ...ledger, costs: addIdleTime(ledger.costs, event.cluster, event.idleMs, rules.now) })
     case 'repaired':

@@ -44,12 +44,23 @@ test('a machine that has joined is heard or not, whether the mesh remembers it o
   expect(unheard([member({ status: 'gone' }), coordinator])).toEqual([PLACE.name])
   expect(unheard([coordinator])).toEqual([PLACE.name])
   expect(unheard([coordinator], 'draining')).toEqual([])
-  // Then it is the agent who does not hear.
-  expect(unheard([member({ peer: 'self', isSelf: true }), member({ status: 'gone' })])).toEqual([])
+})
+
+test('its silence is doubted while the mesh only suspects it, or hears nobody at all', () => {
+  const missed = (...members: readonly MemberView[]) => {
+    const all = [member({ peer: 'self', isSelf: true }), ...members]
+    const { unheard, doubted } = memberNews(all, [{ ...PLACE, phase: 'joined', peer: 'peer' }], new Set(), isWorker)
+    return { unheard, doubted }
+  }
+  const doubted = { unheard: [], doubted: [PLACE.name] }
+  expect(missed(member({ status: 'suspect' }), member({ peer: 'coordinator' }))).toEqual(doubted)
+  expect(missed(member({ status: 'gone' }))).toEqual(doubted)
+  expect(missed(member({ status: 'gone' }), member({ peer: 'far', status: 'suspect' }))).toEqual(doubted)
 })
 
 test('silence counts from its begin, and anew when the agent itself was asleep', () => {
-  const silenceOf = createSilenceWatch()
+  const watch = createSilenceWatch()
+  const silenceOf = (unheard: readonly string[], now: number) => watch({ unheard, doubted: [] }, now).silent
   expect(silenceOf(['a'], 1_000)).toEqual(new Map([['a', 1_000]]))
   const later = new Map([
     ['a', 1_000],

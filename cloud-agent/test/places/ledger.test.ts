@@ -70,13 +70,47 @@ test('in a full account, a silent machine makes room for the next one at once', 
   const name = silent?.name ?? ''
   const rules = { ...RULES, now: 200_000 }
   const hear = (backoffs: Ledger['backoffs']) =>
-    nextLedger({ ...EMPTY_LEDGER, places, backoffs }, { type: 'silence', silent: new Map([[name, 10_000]]) }, rules)
-      .ledger
+    nextLedger(
+      { ...EMPTY_LEDGER, places, backoffs },
+      { type: 'silence', silent: new Map([[name, 10_000]]), doubted: new Map() },
+      rules,
+    ).ledger
   expect(hear(new Map()).places.get(name)?.phase).toBe('joined')
   const full = hear(new Map([['quota', backoff]]))
   expect(full.places.get(name)?.phase).toBe('deleting')
   const gone: LedgerEvent = { type: 'place', news: { place: name, event: { type: 'confirmed-gone' } } }
   expect(nextLedger(full, gone, rules).ledger.backoffs.get('quota')?.until).toBe(rules.now)
+})
+
+/** An agent with ten members that is told at each minute how many of them it has missed since the begin. */
+function afterSilence(minutes: readonly (readonly [minute: number, silent: number, doubted: number])[]) {
+  const members = Array.from({ length: 10 }, (_, slot) =>
+    samplePlace({ slot: { slot }, phase: 'joined', peer: `peer ${slot}`, instance: `vm ${slot}` }),
+  )
+  const since = (from: number, count: number) => new Map(members.slice(from, from + count).map(({ name }) => [name, 0]))
+  let ledger: Ledger = { ...EMPTY_LEDGER, places: new Map(members.map((place) => [place.name, place])) }
+  for (const [minute, silent, doubted] of minutes) {
+    const event = { type: 'silence', silent: since(0, silent), doubted: since(silent, doubted) } as const
+    ledger = nextLedger(ledger, event, { ...RULES, now: minute * 60_000 }).ledger
+  }
+  return [ledger.alarm?.reason, [...ledger.places.values()].filter(({ phase }) => phase === 'deleting').length]
+}
+
+test('machines that the mesh only suspects count for the alarm, and are never ended for it', () => {
+  expect(afterSilence([[15, 1, 0]])).toEqual([undefined, 1])
+  expect(afterSilence([[15, 1, 9]])).toEqual(['many-silent', 0])
+  expect(afterSilence([[15, 0, 3]])).toEqual([undefined, 0])
+})
+
+test('after an alarm, machines have their whole time to be heard again', () => {
+  const comeBack = [
+    [2, 10, 0],
+    [15, 10, 0],
+    [16, 3, 0],
+    [25, 3, 0],
+  ] as const
+  expect(afterSilence(comeBack)).toEqual([undefined, 0])
+  expect(afterSilence([...comeBack, [26, 3, 0]])).toEqual([undefined, 3])
 })
 
 /** Follows events in order, and gives what is deleted without a place. */

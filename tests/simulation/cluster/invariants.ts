@@ -31,7 +31,7 @@ export function createInvariants({ sites, queue, max }: InvariantsOptions): () =
       .filter(
         ({ phase, ending }) => phase === 'deleting' && (ending?.reason === 'unwanted' || ending?.reason === 'replaced'),
       )
-      .filter((place) => queue.isBusy(site.addressOf(place)))
+      .filter(({ address = '' }) => queue.isBusy(address))
       .map(({ name }) => `${site.name}: ${name} is ended while it has a job`)
 
   const early = (site: Site) => {

@@ -20,9 +20,9 @@ export function createJobMachines(site: Site, { slots, ...now }: JobMachinesOpti
     const key = `${isReached} ${isBlackHole}`
     if (known?.key === key && known.at >= world.changedAt) return known.machines
     const machines = workersOf(site)
-      .filter(({ name }) => (world.cloud.machines.get(world.joined.get(name) ?? '')?.gonesAt ?? 0) > world.now)
+      .filter(({ name }) => (world.machineOf(name)?.gonesAt ?? 0) > world.now)
       .map((place) => ({
-        address: site.addressOf(place),
+        address: place.address ?? '',
         slots,
         takesJobs: place.phase === 'joined' && isReached && world.isMember(place),
         isBlackHole,

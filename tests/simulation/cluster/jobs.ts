@@ -30,6 +30,8 @@ export interface JobQueue {
    * @param machines - all that exist, whether they are heard or not; the same array as long as they are the same
    */
   advance(now: number, machines: readonly JobMachine[]): void
+  /** Their owner removes all jobs. */
+  cancel(): void
   isBusy(address: string): boolean
   /** The same look again as long as nothing has changed. */
   report(): QueueLook
@@ -154,6 +156,12 @@ export function createJobQueue(): JobQueue {
         nextAt = nextMoment()
       }
       advancedAt = now
+    },
+    cancel() {
+      waiting.length = 0
+      running = []
+      slotsInUse.clear()
+      change()
     },
     isBusy: (address) => present.has(address) && usedSlots(address) > 0,
     forget,

@@ -20,14 +20,26 @@ export const FARM: ClusterDefinition = {
   clouds: [{ name: 'cern' }, { name: 'torino' }],
 }
 
+/** Workers need a proxy beside them. */
+export const FARM_WITH_PROXIES: ClusterDefinition = {
+  ...FARM,
+  services: [
+    { name: 'squid', kind: 'per-cloud' },
+    ...FARM.services.map((service) => (service.name === 'worker' ? { ...service, dependsOn: ['squid'] } : service)),
+  ],
+}
+
 /** Protections that are taken out of a run. */
 export type Tampering = Pick<ClusterOptions, 'missing' | 'changeTargets' | 'changeExchange'>
+
+/** What is different in one run. */
+export type Variant = Tampering & Pick<ClusterOptions, 'createMesh'>
 
 /** A fault, and what must come of it. */
 export interface Scenario {
   readonly name: string
   /** @returns what went wrong, as sentences */
-  run(seed: number, tampering?: Tampering): Promise<readonly string[]>
+  run(seed: number, variant?: Variant): Promise<readonly string[]>
 }
 
 interface Play extends Partial<Pick<ClusterOptions, 'definition' | 'lies' | 'travel'>> {
@@ -42,11 +54,11 @@ interface Play extends Partial<Pick<ClusterOptions, 'definition' | 'lies' | 'tra
 export function scenario({ name, play, judge = () => [], ...options }: Play): Scenario {
   return {
     name,
-    async run(seed, tampering = {}) {
+    async run(seed, variant = {}) {
       // Clocks differ by up to two minutes.
       const headAheadMs = ((seed % 3) - 1) * 2 * MINUTE
       const common = { seed, headAheadMs, definition: FARM, lies: HONEST, travel: GOOD_WAY }
-      const cluster = createSimulatedCluster({ ...common, ...options, ...tampering })
+      const cluster = createSimulatedCluster({ ...common, ...options, ...variant })
       await runUntil(cluster, HOUR, () => cluster.sites.every(isComplete))
       const found = (await play(cluster)) ?? []
       cluster.network.heal()
@@ -59,7 +71,8 @@ export function scenario({ name, play, judge = () => [], ...options }: Play): Sc
   }
 }
 
-async function runUntil(cluster: SimulatedCluster, longestMs: number, isTrue: () => boolean): Promise<void> {
+/** Lets whole minutes pass until something is true, or the time is over. */
+export async function runUntil(cluster: SimulatedCluster, longestMs: number, isTrue: () => boolean): Promise<void> {
   for (let left = longestMs; left > 0 && !isTrue(); left -= MINUTE) await cluster.run(MINUTE)
 }
 

@@ -1,6 +1,19 @@
 import type { CloudLies } from '@muster/cloud-agent/simulator/simulated-cloud.ts'
 import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
-import { atMost, FARM, HONEST, MINUTE, made, neverBooted, SECOND, SLOTS, scenario, submit } from './scenario.ts'
+import { CLOUD_SCENARIOS } from './cloud-scenarios.ts'
+import {
+  atMost,
+  FARM,
+  FARM_WITH_PROXIES,
+  HONEST,
+  MINUTE,
+  made,
+  neverBooted,
+  SECOND,
+  SLOTS,
+  scenario,
+  submit,
+} from './scenario.ts'
 
 const LYING: CloudLies = {
   ...{ lostAnswers: 0.3, refusals: 0.1, listDelayMs: 4 * MINUTE, omissions: 0.1, badBoots: 0, doubles: 0.1 },
@@ -9,14 +22,6 @@ const LYING: CloudLies = {
 const SMALL_FARM: ClusterDefinition = {
   services: FARM.services.map((service) => (service.name === 'worker' ? { ...service, max: 40 } : service)),
   clouds: [...FARM.clouds, { name: 'geneva' }],
-}
-/** Workers need a proxy beside them. */
-const FARM_WITH_PROXIES: ClusterDefinition = {
-  ...FARM,
-  services: [
-    { name: 'squid', kind: 'per-cloud' },
-    ...FARM.services.map((service) => (service.name === 'worker' ? { ...service, dependsOn: ['squid'] } : service)),
-  ],
 }
 
 const burst = scenario({
@@ -196,13 +201,16 @@ const blackHole = scenario({
 })
 
 const move = scenario({
-  name: 'the workers of a cloud are moved elsewhere: each ends its jobs first, and others take over',
+  name: 'the workers of a cloud are moved elsewhere while agents and head start again: each ends its jobs first, and others take over',
   async play(cluster) {
     submit(cluster, 30, 16)
     await cluster.run(8 * MINUTE)
     const torino = cluster.site('torino')
     torino.leave()
     submit(cluster, 30)
+    cluster.agentDeaths = cluster.random.fraction() < 0.5 ? 0.02 : 0
+    await cluster.run(cluster.random.integer(5 * MINUTE))
+    cluster.restartHead()
     await cluster.run(25 * MINUTE)
     return [...atMost(0, torino.world.serving('worker'), 'workers stay'), ...atMost(0, cluster.queue.lost, 'jobs lost')]
   },
@@ -279,7 +287,7 @@ const storm = scenario({
   },
 })
 
-/** Those about full clouds, broken services and evictions are in `../scaling`; those about the mesh in `../mesh`. */
+/** Those that take up to two hours of virtual time. */
 export const SCENARIOS = {
   burst,
   headRestarts,
@@ -298,4 +306,5 @@ export const SCENARIOS = {
   crowdedOut,
   lossyHead,
   storm,
+  ...CLOUD_SCENARIOS,
 } as const

@@ -8,10 +8,12 @@ import { createIdentity } from '@muster/mesh/trust/identity.ts'
 import { createVirtualClock, settlePromises, type VirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { createSeededRandom, type Random } from '@muster/runtime/time/random.ts'
+import type { ClusterMesh, ClusterMeshOptions } from './cluster-mesh.ts'
 import { runHead } from './head.ts'
 import { createInvariants } from './invariants.ts'
 import { createJobMachines } from './job-machines.ts'
 import { createJobQueue, type JobMachine, type JobQueue } from './jobs.ts'
+import { createModeledMesh } from './modeled-mesh.ts'
 import { type Answering, createNetwork, type Network, type Travel } from './network.ts'
 import { createSameList } from './same-list.ts'
 import { createSite, type Site } from './site.ts'
@@ -27,6 +29,8 @@ export interface ClusterOptions {
   readonly definition: ClusterDefinition
   readonly lies: CloudLies
   readonly travel: Travel
+  /** @default `createModeledMesh` */
+  readonly createMesh?: (options: ClusterMeshOptions) => ClusterMesh
   /** By how much the clock of the head is ahead of those of the agents. */
   readonly headAheadMs?: number
   /** Taken out, to see that it is needed. */
@@ -37,12 +41,13 @@ export interface ClusterOptions {
   readonly changeExchange?: (agent: string, answer: Answering) => Answering
 }
 
-/** The real head, the real agents and their real ledgers in virtual time. Nobody else takes part: no coordinator runs. */
+/** The real head, the real agents and their real ledgers in virtual time. No coordinator tells them anything. */
 export interface SimulatedCluster {
   readonly clock: VirtualClock
   readonly random: Random
   readonly queue: JobQueue
   readonly network: Network
+  readonly mesh: ClusterMesh
   readonly sites: readonly Site[]
   site(name: string): Site
   /** Part of the steps in which each agent is killed. */
@@ -66,17 +71,14 @@ export function createSimulatedCluster(options: ClusterOptions): SimulatedCluste
   const network = createNetwork(clock, random, travel)
   const home = definition.clouds[0]?.name ?? ''
   const [worker] = scalableServices(definition.services)
-  const heardIn = (here: string) => {
-    const join = createSameList<MemberView>()
-    return () => join(sites.flatMap((site) => (network.isOpen(site.name, here) ? [site.members()] : [])))
-  }
   const sites: readonly Site[] = definition.clouds.map(({ name }, index) =>
     createSite({
       ...{ name, clock, random, definition, home, seed: seed * 31 + index, lies, missing: options.missing },
-      ...{ heard: heardIn(name), changeTargets: options.changeTargets ?? ((targets) => targets) },
+      ...{ heard: () => mesh.viewOfAgent(name), changeTargets: options.changeTargets ?? ((targets) => targets) },
     }),
   )
-  for (const site of sites) site.world.isBusy = (place) => queue.isBusy(site.addressOf(place))
+  for (const site of sites) site.world.isBusy = ({ address = '' }) => queue.isBusy(address)
+  const mesh = (options.createMesh ?? createModeledMesh)({ seed, random, sites, network, travel, headAheadMs })
 
   const site = (name: string) => {
     const found = sites.find((one) => one.name === name)
@@ -100,13 +102,13 @@ export function createSimulatedCluster(options: ClusterOptions): SimulatedCluste
       return network.ask(home, siteOf(agent).name, changed, request, signal)
     }
     void runHead(
-      { clock: headClock, definition: withAgents(definition, agents), queue, members: heardIn(home), ask },
+      { clock: headClock, definition: withAgents(definition, agents), queue, members: mesh.viewOfHead, ask },
       stop.signal,
     )
   }
   let homeMembers: readonly MemberView[] = []
   const followHead = () => {
-    const members = site(home).members()
+    const members = site(home).fixedMembers()
     if (members === homeMembers && head !== undefined) return
     homeMembers = members
     const owner = queueOwner(definition.services)?.name
@@ -129,15 +131,16 @@ export function createSimulatedCluster(options: ClusterOptions): SimulatedCluste
   const look = createInvariants({ sites, queue, max: worker?.max ?? 0 })
   const broken: string[] = []
   const cluster: SimulatedCluster = {
-    ...{ clock, random, queue, network, sites, site, agentDeaths: 0, blackHoles, broken },
+    ...{ clock, random, queue, network, mesh, sites, site, agentDeaths: 0, blackHoles, broken },
     restartHead: stopHead,
     async run(ms) {
       for (const end = clock.now() + ms; clock.now() < end; ) {
         await clock.advance(STEP_MS)
         for (const one of sites) one.step(cluster.agentDeaths)
         queue.advance(clock.now(), allMachines(machinesOf.map((machines) => machines())))
-        followHead()
         broken.push(...look())
+        mesh.step(STEP_MS)
+        followHead()
       }
     },
     stop: stopHead,

@@ -24,6 +24,7 @@ import type { AnswerProgram } from '@muster/mesh/node/program-requests.ts'
 import { createBell } from '@muster/runtime/async/bell.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
+import { createSameItems } from './same-list.ts'
 
 const SIZE = { flavor: 'small', cpus: 4, memoryMiB: 4096 }
 const BOOT_LIMIT_MS = 900_000
@@ -50,10 +51,12 @@ export interface Site {
   readonly name: string
   readonly world: World
   readonly answer: AnswerProgram
-  /** Unique in the cluster. */
-  addressOf(place: Place): string
-  /** Those that others hear. */
+  /** A machine that has joined, as others see it who know all about it. */
+  memberOf(place: Place): MemberView
+  /** Those that others can hear; the same array until one of them changes. */
   members(): readonly MemberView[]
+  /** The same without workers. */
+  fixedMembers(): readonly MemberView[]
   /** Lets the agent take one step. @param deaths - part of the steps in which it is killed */
   step(deaths: number): void
   /** Its owner wants the workers to go to other clouds. */
@@ -63,22 +66,18 @@ export interface Site {
 export function createSite(options: SiteOptions): Site {
   const { name, seed, lies, missing, definition } = options
   const world = new World(seed, lies, missing)
+  world.name = name
   const facts = createMemoryFacts()
   const leaving: string[] = []
   const deployment = { ...deploymentOf(options), leaving }
   const start = () => startAgent(options, world, deployment, options.changeTargets(openScalingTargets(facts)))
   let [agent, deaths] = [start(), world.deaths]
   world.isReady = (service) => agent.isReady(service)
-  let heard: { readonly ledger: Ledger; readonly members: readonly MemberView[] } = {
-    ledger: world.ledger,
-    members: [],
-  }
-  let heardAt = 0
-  const addressOf = (place: Place) => `${name}/${world.joined.get(place.name) ?? place.name}`
+  const heard = createHeardMembers(world, (place) => memberOf(place, definition))
   const learnOfGone = (former: Ledger['places']) => {
     for (const before of former === world.ledger.places ? [] : former.values()) {
       if (world.ledger.places.has(before.name)) continue
-      const after = { ...before, phase: 'gone', address: addressOf(before) } as const
+      const after = { ...before, phase: 'gone' } as const
       agent.scaling.gone.learn({ before, after }, definition.services)
     }
   }
@@ -86,18 +85,9 @@ export function createSite(options: SiteOptions): Site {
     name,
     world,
     answer: (request, peer, signal) => agent.answer(request, peer, signal),
-    addressOf,
-    members() {
-      // Everybody asks several times in each step, and mostly nothing has changed.
-      if (heard.ledger !== world.ledger || heardAt < world.changedAt) {
-        const members = [...world.ledger.places.values()]
-          .filter((place) => place.phase !== 'deleting' && world.isMember(place))
-          .map((place) => memberOf(name, place, addressOf(place), definition))
-        heard = { ledger: world.ledger, members }
-      }
-      heardAt = world.now
-      return heard.members
-    },
+    memberOf: (place) => memberOf(place, definition),
+    members: () => heard().all,
+    fixedMembers: () => heard().fixed,
     leave: () => void leaving.push(name),
     step(part) {
       world.wishes = agent.wishes()
@@ -106,6 +96,29 @@ export function createSite(options: SiteOptions): Site {
       learnOfGone(former)
       if (world.deaths > deaths) [agent, deaths] = [start(), world.deaths]
     },
+  }
+}
+
+/** @returns the members of a cloud that others can hear; everybody asks in each step, and mostly nothing has changed */
+function createHeardMembers(world: World, viewOf: (place: Place) => MemberView) {
+  const views = new WeakMap<Place, MemberView>()
+  const [sameAll, sameFixed] = [createSameItems<MemberView>(), createSameItems<MemberView>()]
+  let heard = { all: sameAll([]), fixed: sameFixed([]) }
+  let [ledger, heardAt] = [world.ledger, 0]
+  const knownViewOf = (place: Place) => {
+    const view = views.get(place) ?? viewOf(place)
+    views.set(place, view)
+    return view
+  }
+  return () => {
+    if (ledger !== world.ledger || heardAt < world.changedAt) {
+      ledger = world.ledger
+      const places = [...ledger.places.values()].filter((place) => place.phase !== 'deleting' && world.isMember(place))
+      const all = sameAll(places.map(knownViewOf))
+      if (all !== heard.all) heard = { all, fixed: sameFixed(all.filter(({ role }) => role !== 'worker')) }
+    }
+    heardAt = world.now
+    return heard
   }
 }
 
@@ -122,7 +135,7 @@ function startAgent(
   const wishOf = (current: Deployment) => {
     // The same one in each step, unless the cloud is a spare one.
     if (planned?.deployment !== current) {
-      planned = { deployment: current, wish: clusterWishOf(current, { flavors: [SIZE], hasSpot: false }, () => 0) }
+      planned = { deployment: current, wish: clusterWishOf(current, { flavors: [SIZE], hasSpot: true }, () => 0) }
     }
     return planned.wish
   }
@@ -163,18 +176,14 @@ function startAgent(
   }
 }
 
-function memberOf(
-  cloud: string,
-  { slot, phase, peer }: Place,
-  address: string,
-  { services }: ClusterDefinition,
-): MemberView {
-  const isScalable = services.some(({ name, kind }) => name === slot.service && kind === 'scalable')
+function memberOf({ slot, phase, peer = '', address }: Place, { services }: ClusterDefinition): MemberView {
+  const service = services.find(({ name }) => name === slot.service)
+  const fixedRole = service?.demand === undefined ? 'fixed' : 'demand-owner'
   return {
-    peer: `${address} ${peer}`,
+    peer,
     isSelf: false,
-    role: isScalable ? 'worker' : 'fixed',
-    slot: { ...slot, cloud },
+    role: service?.kind === 'scalable' ? 'worker' : fixedRole,
+    slot,
     status: 'alive',
     isDraining: phase === 'draining',
     heardAgoMs: 0,

@@ -24,6 +24,8 @@ export interface WorldOptions {
   readonly seed: number
   readonly clouds?: readonly string[]
   readonly workersPerCloud: number
+  /** Which of the planned members there are. @default all */
+  readonly starts?: (membership: Membership) => boolean
   /** Members start within so many milliseconds. @default 5000 */
   readonly startWithinMs?: number
   /** Takes a mechanism away, to see that its absence is noticed. */
@@ -73,7 +75,8 @@ export function createWorld(options: WorldOptions): World {
   const scheduler = createScheduler()
   const trace = createTrace()
   const seal = options.seal ?? createSeal()
-  const memberships = new Map(planCluster(clouds, options.workersPerCloud, idOf).map((one) => [one.peer, one]))
+  const planned = planCluster(clouds, options.workersPerCloud, idOf).filter(options.starts ?? (() => true))
+  const memberships = new Map(planned.map((one) => [one.peer, one]))
   const nodes = new Map<PeerId, SimNode>()
   const notices: Notice[] = []
   const network: Net = createMemberNetwork({

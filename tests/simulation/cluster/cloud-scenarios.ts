@@ -1,0 +1,144 @@
+import { World } from '@muster/cloud-agent/simulator/world.ts'
+import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
+import { workersOf } from './invariants.ts'
+import {
+  atMost,
+  FARM,
+  FARM_WITH_PROXIES,
+  HONEST,
+  MINUTE,
+  made,
+  runUntil,
+  SECOND,
+  SLOTS,
+  scenario,
+  submit,
+} from './scenario.ts'
+import type { Site } from './site.ts'
+
+/** The others are opened when the first is full, in this order, and closed soon after their last worker. */
+const SPARE_CLOUDS: ClusterDefinition = {
+  ...FARM_WITH_PROXIES,
+  clouds: [
+    { name: 'cern', weight: 3 },
+    ...['torino', 'zagreb'].map((name, at) => ({ name, weight: 2 - at, closeAfterSeconds: 60 })),
+  ],
+}
+const SPOT_WORKERS = 20
+const SPOT_FARM: ClusterDefinition = {
+  ...FARM,
+  services: FARM.services.map((one) =>
+    one.name === 'worker' ? { ...one, max: SPOT_WORKERS, spot: { share: 1, fallback: true } } : one,
+  ),
+}
+const NOTICE_MS = 2 * MINUTE
+
+/** All that its cloud has ever made, oldest first. */
+const machinesOf = ({ world }: Site) => [...world.cloud.machines.values()]
+
+const fullCloud = scenario({
+  name: 'a cloud is full: the next one gets its proxy, then workers, and is left again; the full one is not asked in vain',
+  definition: SPARE_CLOUDS,
+  async play(cluster) {
+    const [cern, torino] = [cluster.site('cern'), cluster.site('torino')]
+    cern.world.cloud.quota = 5
+    submit(cluster, 10, 12)
+    await cluster.run(12 * MINUTE)
+    const [proxy, worker] = machinesOf(torino)
+    const [refusedAt = 0, ...later] = cern.world.cloud.fullAt
+    const canaries = later.filter((at) => at > refusedAt + 30 * SECOND)
+    await runUntil(cluster, 40 * MINUTE, () => torino.world.ledger.places.size === 0)
+    return [
+      ...atMost(150, ((proxy?.createdAt ?? Infinity) - refusedAt) / SECOND, 'seconds until the next cloud is asked'),
+      // The real agent acts at once, the simulated one in its next step: when the proxy joins, and when the head has spoken.
+      ...atMost(
+        30 + 10,
+        ((worker?.createdAt ?? Infinity) - (proxy?.bootsAt ?? 0)) / SECOND,
+        'seconds until its first worker',
+      ),
+      ...((worker?.createdAt ?? 0) >= (proxy?.bootsAt ?? 0) ? [] : ['a worker is made before its proxy works']),
+      ...atMost(2, canaries.length, 'more requests to the full cloud'),
+      ...atMost(0, torino.world.ledger.places.size, 'machines stay in the second cloud'),
+      ...atMost(0, machinesOf(cluster.site('zagreb')).length, 'machines made in the third cloud'),
+    ]
+  },
+})
+
+const brokenProxy = scenario({
+  name: 'the proxy of the next cloud never works: no worker is made there, and the third cloud does the work',
+  definition: SPARE_CLOUDS,
+  async play(cluster) {
+    const [torino, zagreb] = [cluster.site('torino'), cluster.site('zagreb')]
+    cluster.site('cern').world.cloud.quota = 3
+    torino.world.cloud.isImageBroken = true
+    submit(cluster, 5, 12)
+    await runUntil(cluster, 30 * MINUTE, () => workersOf(zagreb).length > 0)
+    const hasWorkers = workersOf(zagreb).length > 0
+    await runUntil(cluster, 60 * MINUTE, () => torino.world.wishes.every(({ count }) => count === 0))
+    return [
+      ...(hasWorkers ? [] : ['the third cloud gets no worker']),
+      ...(torino.world.wishes.some(({ count }) => count > 0) ? ['the broken cloud is not closed'] : []),
+    ]
+  },
+  judge(cluster) {
+    const torino = cluster.site('torino')
+    const workers = [...torino.world.ledger.generations.keys()].filter((key) => key.includes('/worker/'))
+    return [
+      ...atMost(0, workers.length, 'workers wanted in the broken cloud'),
+      ...atMost(2, machinesOf(torino).length, 'machines made in the broken cloud'),
+    ]
+  },
+})
+
+const spotWave = scenario({
+  name: 'a cloud takes most of its workers back, one without notice: others are asked for at once, and only its jobs are lost',
+  definition: SPOT_FARM,
+  async play(cluster) {
+    const { sites, queue, random } = cluster
+    // Shorter than a notice: who is told in time loses nothing.
+    submit(cluster, 8 * SPOT_WORKERS, 1)
+    await runUntil(cluster, 10 * MINUTE, () => queue.used.size >= SPOT_WORKERS)
+    const { world } = cluster.site('torino')
+    const [silent = '', kept = '', ...others] = world.members('worker')
+    const told = [kept, ...others.slice(0, 6)]
+    const names = () => sites.flatMap((site) => workersOf(site).map(({ name }) => name))
+    const [before, after] = [new Set(names()), new Set<string>()]
+    world.cloud.hasSpotRoom = random.fraction() < 0.5
+    world.evictions.announce(silent, world.now, false)
+    for (const place of told) world.evictions.announce(place, world.now + NOTICE_MS, true)
+    for (let step = 0; step < 2; step += 1) {
+      await cluster.run(5 * SECOND)
+      for (const name of names()) if (!before.has(name)) after.add(name)
+    }
+    world.evictions.withdraw(kept)
+    await cluster.run(3 * MINUTE)
+    world.cloud.hasSpotRoom = true
+    return atMost(0, told.length - after.size, 'workers are not replaced within ten seconds')
+  },
+  judge: (cluster) => atMost(SLOTS, cluster.queue.lost, 'jobs lost'),
+})
+
+const rivalAgents = scenario({
+  name: 'two agents have one key: neither makes or ends a machine until the other one is gone',
+  async play(cluster) {
+    submit(cluster, 8, 16)
+    await cluster.run(7 * MINUTE)
+    const { world } = cluster.site('torino')
+    const rival = new World(cluster.random.integer(1000), HONEST, undefined, world)
+    for (const agent of [world, rival]) agent.noticeRival()
+    const before = world.cloud.changes
+    submit(cluster, 8)
+    for (let step = 0; step < 60; step += 1) {
+      await cluster.run(5 * SECOND)
+      rival.wishes = world.wishes
+      rival.run(1)
+    }
+    const changes = world.cloud.changes - before
+    world.noticeRival(false)
+    return atMost(0, changes, 'machines made or ended')
+  },
+  judge: (cluster) => [...atMost(0, cluster.queue.lost, 'jobs lost'), ...atMost(20, made(cluster), 'workers made')],
+})
+
+/** Clouds that are full or broken, take machines back, or have two agents. */
+export const CLOUD_SCENARIOS = { fullCloud, brokenProxy, spotWave, rivalAgents } as const

@@ -1,0 +1,69 @@
+import type { MemberView } from '@muster/mesh/mesh.ts'
+import type { ClusterMesh, ClusterMeshOptions } from './cluster-mesh.ts'
+import { createSameList } from './same-list.ts'
+import type { Site } from './site.ts'
+
+/** The real mesh tells of a silent host within this time, and of everything else sooner. */
+const LONGEST_DELAY_MS = 13_000
+/** A record that is lost is published again after this time. */
+const REFRESH_MS = 30_000
+const NOBODY: readonly MemberView[] = []
+
+/** What one member knows of the machines of one cloud. */
+interface Delivery {
+  /** What there is to know. */
+  readonly news: () => readonly MemberView[]
+  /** Part of the records that is lost on the way; undefined when nothing has to travel. */
+  readonly loss: number | undefined
+  known: readonly MemberView[]
+  /** When the news arrive; undefined while there are none. */
+  dueAt: number | undefined
+}
+
+/** A model of how records are delivered: late, lost and published again, or not at all across a cut. */
+export function createModeledMesh({ random, sites, network, travel }: ClusterMeshOptions): ClusterMesh {
+  let now = 0
+  const deliveries: Delivery[] = []
+  const delayMs = (loss: number) => {
+    let ms = random.integer(LONGEST_DELAY_MS)
+    while (random.fraction() < loss) ms += REFRESH_MS
+    return ms
+  }
+  const observe = (cloud: string, isAgent: boolean) => {
+    const own = sites.map((site: Site): Delivery => {
+      const isNear = site.name === cloud
+      const members = isAgent ? site.fixedMembers : site.members
+      const news = () => (network.isOpen(site.name, cloud) ? members() : NOBODY)
+      // An agent admits the machines of its cloud itself.
+      const nearLoss = isAgent ? undefined : 0
+      return { news, loss: isNear ? nearLoss : travel.lost, known: NOBODY, dueAt: undefined }
+    })
+    deliveries.push(...own)
+    const join = createSameList<MemberView>()
+    const observer = { view: NOBODY, update: () => (observer.view = join(own.map(({ known }) => known))) }
+    return observer
+  }
+  const head = observe(sites[0]?.name ?? '', false)
+  const agents = new Map(sites.map(({ name }) => [name, observe(name, true)]))
+
+  /** @returns whether something has arrived */
+  const deliver = (delivery: Delivery, stepMs: number) => {
+    const news = delivery.news()
+    if (news !== delivery.known) delivery.dueAt ??= delivery.loss === undefined ? now : now + delayMs(delivery.loss)
+    if (delivery.dueAt === undefined || delivery.dueAt >= now + stepMs) return false
+    delivery.known = news
+    delivery.dueAt = undefined
+    return true
+  }
+
+  return {
+    step(ms) {
+      now += ms
+      let hasArrived = false
+      for (const delivery of deliveries) hasArrived = deliver(delivery, ms) || hasArrived
+      if (hasArrived) for (const observer of [head, ...agents.values()]) observer.update()
+    },
+    viewOfHead: () => head.view,
+    viewOfAgent: (cloud) => agents.get(cloud)?.view ?? NOBODY,
+  }
+}

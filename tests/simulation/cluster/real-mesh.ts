@@ -1,0 +1,138 @@
+import type { Place } from '@muster/cloud-agent/places/place.ts'
+import { isKind } from '@muster/mesh/internal/records/record-codec.ts'
+import type { MemberView, PeerId } from '@muster/mesh/mesh.ts'
+import type { Random } from '@muster/runtime/time/random.ts'
+import { createWorld, type World } from '../mesh/world.ts'
+import type { ClusterMesh, ClusterMeshOptions } from './cluster-mesh.ts'
+import { createMeshViews } from './mesh-views.ts'
+import type { Site } from './site.ts'
+
+const COORDINATOR = 'coordinator'
+const COORDINATOR_DIES_AFTER_MS = 60_000
+
+/** A machine of a simulated cloud that runs a member of the mesh. */
+interface Node {
+  readonly id: PeerId
+  readonly place: Place
+  isFrozen: boolean
+  isDraining: boolean
+}
+
+/**
+ * Each machine and each agent runs the real mesh core: records, gossip, dialing and failure detector, on a network with the cuts
+ * and the loss of the cluster. With odd seeds, the coordinator is dead from the first minute.
+ */
+export function createRealMesh(options: ClusterMeshOptions): ClusterMesh {
+  const { seed, sites, travel } = options
+  const starts = ({ role }: { readonly role: string }) => role === 'coordinator' || role === 'cloud-agent'
+  const mesh = createWorld({ seed, clouds: sites.map(({ name }) => name), workersPerCloud: 0, starts })
+  mesh.network.links.setLoss(travel.lost)
+  if (seed % 2 === 1) mesh.later(COORDINATOR_DIES_AFTER_MS, () => mesh.kill(COORDINATOR, 'crashed'))
+  const views = createMeshViews(mesh)
+  let head: PeerId | undefined
+  const onJoin = (id: PeerId, view: MemberView) => {
+    views.admit(id, view, agentOf(view.slot.cloud))
+    if (view.role !== 'demand-owner') return
+    head = id
+    mesh.skew(id, options.headAheadMs)
+  }
+  const followers = sites.map((site) => createFollower(mesh, site, options.random, onJoin))
+  const followCuts = createCuts(mesh, options)
+  return {
+    step(ms) {
+      for (const follow of followers) follow()
+      followCuts()
+      mesh.advance(ms)
+      mesh.notices.length = 0
+      views.outdate()
+      for (const { name, world } of sites) world.meshView = views.of(agentOf(name))
+    },
+    viewOfHead: () => views.of(head),
+    viewOfAgent: (cloud) => views.of(agentOf(cloud)),
+  }
+}
+
+function agentOf(cloud: string): PeerId {
+  return `${cloud}-agent`
+}
+
+/** @returns starts, freezes and ends members as their machines and the agent of their cloud have fared */
+function createFollower(
+  mesh: World,
+  site: Site,
+  random: Random,
+  onJoin: (id: PeerId, view: MemberView) => void,
+): () => void {
+  const { world } = site
+  /** By name of the place, until that is gone. */
+  const nodes = new Map<string, Node>()
+  let deaths = 0
+  const start = (place: Place) => {
+    const view = site.memberOf(place)
+    const id = mesh.add(view.role, view.slot)
+    onJoin(id, view)
+    nodes.set(place.name, { id, place, isFrozen: false, isDraining: false })
+  }
+  const follow = (node: Node) => {
+    const { id, place } = node
+    const { life, hasLeft } = mesh.node(id)
+    if (life === 'up' && !hasLeft) followMachine(mesh, node, site, random)
+    if (world.ledger.places.has(place.name)) return
+    mesh.tell(agentOf(site.name), { type: 'confirmed-gone', peer: id })
+    nodes.delete(place.name)
+  }
+  return () => {
+    if (world.deaths > deaths && mesh.nodes.has(agentOf(site.name))) mesh.restart(agentOf(site.name))
+    deaths = world.deaths
+    for (const place of world.ledger.places.values()) {
+      if (place.peer !== undefined && !nodes.has(place.name)) start(place)
+    }
+    for (const node of nodes.values()) follow(node)
+  }
+}
+
+function followMachine(mesh: World, node: Node, { world }: Site, random: Random): void {
+  const { id, place } = node
+  const { gonesAt = 0, silentUntil = 0, state } = world.machineOf(place.name) ?? {}
+  const isFrozen = gonesAt > world.now && silentUntil > world.now
+  if (!isFrozen && !world.isMember(place)) {
+    // Some clouds shut a machine down, others pull its plug.
+    if (state === 'ending' && random.fraction() < 0.5) mesh.leave(id)
+    else mesh.kill(id, 'silent')
+    return
+  }
+  if (isFrozen !== node.isFrozen) mesh[isFrozen ? 'freeze' : 'thaw'](id)
+  node.isFrozen = isFrozen
+  const isDraining = world.ledger.places.get(place.name)?.phase !== 'joined'
+  if (!isFrozen && isDraining !== node.isDraining) stateDraining(mesh, node, isDraining)
+}
+
+function stateDraining(mesh: World, node: Node, isDraining: boolean): void {
+  const record = mesh.node(node.id).member.store.get(node.id, 'presence', '')?.record
+  if (record === undefined || !isKind(record, 'presence')) return
+  const payload = { ...record.payload, state: isDraining ? 'draining' : 'ready' } as const
+  mesh.tell(node.id, { type: 'state', statement: { kind: 'presence', subject: '', payload } })
+  node.isDraining = isDraining
+}
+
+/** @returns cuts the links of all members as those of their clouds are cut; the coordinator is in the first one */
+function createCuts(mesh: World, { sites, network }: ClusterMeshOptions): () => void {
+  const { links } = mesh.network
+  const home = sites[0]?.name ?? ''
+  let known = ''
+  return () => {
+    const blind = sites.flatMap(({ name, world }) => (world.isCutOff ? agentOf(name) : []))
+    const ways = sites.flatMap(({ name: from }) => sites.map(({ name: to }) => network.isOpen(from, to)))
+    const text = blind.length > 0 || ways.includes(false) ? `${blind} ${ways} ${mesh.nodes.size}` : ''
+    if (text === known) return
+    known = text
+    links.heal()
+    const living = [...mesh.nodes.values()].filter(({ life }) => life === 'up')
+    for (const from of text === '' ? [] : living) {
+      for (const to of living) {
+        const isOpen = network.isOpen(from.membership.slot.cloud || home, to.membership.slot.cloud || home)
+        if (!isOpen || blind.includes(from.id) || blind.includes(to.id)) links.cutOneWay(from.id, to.id)
+      }
+    }
+  }
+}
