@@ -11,6 +11,7 @@ import {
   type LedgerEvent,
   type LedgerRules,
   nextLedger,
+  type PlaceChange,
 } from '../src/places/ledger.ts'
 import { DEFAULT_LIMITS } from '../src/places/limits.ts'
 import { mayJoin, type PlaceEffect, type PlaceEvent } from '../src/places/next-place.ts'
@@ -70,6 +71,8 @@ export class World {
   deaths = 0
   /** Whether a service works, so that those that need it may start. */
   isReady = (service: string): boolean => this.serving(service) > 0
+  /** Hears of each change of a place, as the hooks of a real agent do. */
+  onChange: (change: PlaceChange) => void = () => undefined
   readonly #isFenced = createFences()
   readonly #silenceOf = createSilenceWatch()
   readonly #quiet = createQuietTime()
@@ -255,6 +258,7 @@ export class World {
     if (ledger !== this.ledger) this.changedAt = this.now
     this.ledger = ledger
     for (const { after } of changes) if (after.phase === 'gone') this.#requests.delete(after.name)
+    for (const change of changes) this.onChange(change)
     this.#effects.push(...effects)
   }
 

@@ -1,4 +1,4 @@
-import { FARM, HONEST, HOUR, MINUTE, submit } from '../simulation/cluster/scenario.ts'
+import { farmWith, HONEST, HOUR, MINUTE, submit } from '../simulation/cluster/scenario.ts'
 import { createSimulatedCluster } from '../simulation/cluster/simulated-cluster.ts'
 import type { Benchmark, BenchOptions, BenchResult } from './report.ts'
 import { runOnAllProcessors } from './seed-workers.ts'
@@ -61,9 +61,8 @@ async function runScenarios(
 
 /** Seconds that the processor needs for a whole day in which nearly all workers have jobs. */
 async function measureDay(): Promise<number> {
-  const services = FARM.services.map((one) => (one.name === 'worker' ? { ...one, max: WORKERS } : one))
   const travel = { lost: 0, repeated: 0, late: 0 }
-  const cluster = createSimulatedCluster({ seed: 1, definition: { ...FARM, services }, lies: HONEST, travel })
+  const cluster = createSimulatedCluster({ seed: 1, definition: farmWith({ max: WORKERS }), lies: HONEST, travel })
   await cluster.run(15 * MINUTE)
   const before = process.cpuUsage()
   for (let hour = 0; hour < 24; hour += 1) {

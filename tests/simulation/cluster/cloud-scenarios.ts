@@ -3,12 +3,13 @@ import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
 import { workersOf } from './invariants.ts'
 import {
   atMost,
-  FARM,
   FARM_WITH_PROXIES,
+  farmWith,
   HONEST,
   MINUTE,
   made,
   runUntil,
+  type Scenario,
   SECOND,
   SLOTS,
   scenario,
@@ -25,12 +26,6 @@ const SPARE_CLOUDS: ClusterDefinition = {
   ],
 }
 const SPOT_WORKERS = 20
-const SPOT_FARM: ClusterDefinition = {
-  ...FARM,
-  services: FARM.services.map((one) =>
-    one.name === 'worker' ? { ...one, max: SPOT_WORKERS, spot: { share: 1, fallback: true } } : one,
-  ),
-}
 const NOTICE_MS = 2 * MINUTE
 
 /** All that its cloud has ever made, oldest first. */
@@ -90,33 +85,45 @@ const brokenProxy = scenario({
   },
 })
 
-const spotWave = scenario({
-  name: 'a cloud takes most of its workers back, one without notice: others are asked for at once, and only its jobs are lost',
-  definition: SPOT_FARM,
-  async play(cluster) {
-    const { sites, queue, random } = cluster
-    // Shorter than a notice: who is told in time loses nothing.
-    submit(cluster, 8 * SPOT_WORKERS, 1)
-    await runUntil(cluster, 10 * MINUTE, () => queue.used.size >= SPOT_WORKERS)
-    const { world } = cluster.site('torino')
-    const [silent = '', kept = '', ...others] = world.members('worker')
-    const told = [kept, ...others.slice(0, 6)]
-    const names = () => sites.flatMap((site) => workersOf(site).map(({ name }) => name))
-    const [before, after] = [new Set(names()), new Set<string>()]
-    world.cloud.hasSpotRoom = random.fraction() < 0.5
-    world.evictions.announce(silent, world.now, false)
-    for (const place of told) world.evictions.announce(place, world.now + NOTICE_MS, true)
-    for (let step = 0; step < 2; step += 1) {
-      await cluster.run(5 * SECOND)
-      for (const name of names()) if (!before.has(name)) after.add(name)
-    }
-    world.evictions.withdraw(kept)
-    await cluster.run(3 * MINUTE)
-    world.cloud.hasSpotRoom = true
-    return atMost(0, told.length - after.size, 'workers are not replaced within ten seconds')
-  },
-  judge: (cluster) => atMost(SLOTS, cluster.queue.lost, 'jobs lost'),
-})
+/** @param fallback - whether ordinary machines replace them; else the head chooses another cloud */
+const spotWave = (fallback: boolean) =>
+  scenario({
+    name: 'a cloud takes most of its workers back, one without notice: others are asked for at once, and only its jobs are lost',
+    definition: farmWith({ max: SPOT_WORKERS, spot: { share: 1, fallback } }),
+    // A worker whose notice is withdrawn works on beside its replacement for a moment.
+    surge: 1,
+    async play(cluster) {
+      const { sites, queue, random } = cluster
+      // Shorter than a notice: who is told in time loses nothing.
+      submit(cluster, 8 * SPOT_WORKERS, 1)
+      await runUntil(cluster, 10 * MINUTE, () => queue.used.size >= SPOT_WORKERS)
+      const { world } = cluster.site('torino')
+      const [silent = '', kept = '', ...others] = world.members('worker')
+      const told = [kept, ...others.slice(0, 6)]
+      const names = () => sites.flatMap((site) => workersOf(site).map(({ name }) => name))
+      const [before, after] = [new Set(names()), new Set<string>()]
+      world.cloud.hasSpotRoom = random.fraction() < 0.5
+      world.evictions.announce(silent, world.now, false)
+      for (const place of told) world.evictions.announce(place, world.now + NOTICE_MS, true)
+      // The agent hears of it in the first step.
+      for (let step = 0; step < 3; step += 1) {
+        await cluster.run(5 * SECOND)
+        for (const name of names()) if (!before.has(name)) after.add(name)
+      }
+      world.evictions.withdraw(kept)
+      await cluster.run(3 * MINUTE)
+      world.cloud.hasSpotRoom = true
+      return atMost(0, told.length - after.size, 'workers are not replaced within ten seconds')
+    },
+    judge: (cluster) => atMost(SLOTS, cluster.queue.lost, 'jobs lost'),
+  })
+
+const [withFallback, withoutFallback] = [spotWave(true), spotWave(false)]
+/** Seeds take turns in pairs: even and odd ones differ in their clouds already. */
+const evictions: Scenario = {
+  name: withFallback.name,
+  run: (seed, variant) => (seed % 4 < 2 ? withFallback : withoutFallback).run(seed, variant),
+}
 
 const rivalAgents = scenario({
   name: 'two agents have one key: neither makes or ends a machine until the other one is gone',
@@ -141,4 +148,4 @@ const rivalAgents = scenario({
 })
 
 /** Clouds that are full or broken, take machines back, or have two agents. */
-export const CLOUD_SCENARIOS = { fullCloud, brokenProxy, spotWave, rivalAgents } as const
+export const CLOUD_SCENARIOS = { fullCloud, brokenProxy, evictions, rivalAgents } as const

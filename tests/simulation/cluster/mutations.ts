@@ -9,8 +9,6 @@ export interface Mutation {
   /** Made anew for each run: some count. */
   readonly tampering: () => Tampering
   readonly scenario: Scenario
-  /** The first seed that needs the protection. @default 1 */
-  readonly seed?: number
 }
 
 export const MUTATIONS: readonly Mutation[] = [
@@ -18,7 +16,6 @@ export const MUTATIONS: readonly Mutation[] = [
     without: 'the journal of an agent',
     tampering: () => ({ missing: 'journal' }),
     scenario: SCENARIOS.agentsDie,
-    seed: 5,
   },
   {
     without: 'requests that can be repeated',
@@ -34,7 +31,6 @@ export const MUTATIONS: readonly Mutation[] = [
     without: 'tokens with which one machine joins for each place',
     tampering: () => ({ missing: 'token' }),
     scenario: SCENARIOS.lostAnswers,
-    seed: 2,
   },
   {
     without: 'the alarm of an agent that hears nobody',
@@ -55,7 +51,6 @@ export const MUTATIONS: readonly Mutation[] = [
     without: 'counting machines that were allowed and are not there yet',
     tampering: () => ({ changeExchange: changeAnswers(onlyPresent) }),
     scenario: SCENARIOS.storm,
-    seed: 5,
   },
   {
     without: 'agents that know what other clouds may have',

@@ -1,5 +1,5 @@
 import type { CloudLies } from '@muster/cloud-agent/simulator/simulated-cloud.ts'
-import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
+import type { ClusterDefinition, ClusterService } from '@muster/contexts/wire/clusters.ts'
 import type { Travel } from './network.ts'
 import { type ClusterOptions, createSimulatedCluster, type SimulatedCluster } from './simulated-cluster.ts'
 
@@ -20,13 +20,15 @@ export const FARM: ClusterDefinition = {
   clouds: [{ name: 'cern' }, { name: 'torino' }],
 }
 
+/** The same with other workers. */
+export function farmWith(change: Partial<ClusterService>): ClusterDefinition {
+  return { ...FARM, services: FARM.services.map((one) => (one.name === 'worker' ? { ...one, ...change } : one)) }
+}
+
 /** Workers need a proxy beside them. */
 export const FARM_WITH_PROXIES: ClusterDefinition = {
   ...FARM,
-  services: [
-    { name: 'squid', kind: 'per-cloud' },
-    ...FARM.services.map((service) => (service.name === 'worker' ? { ...service, dependsOn: ['squid'] } : service)),
-  ],
+  services: [{ name: 'squid', kind: 'per-cloud' }, ...farmWith({ dependsOn: ['squid'] }).services],
 }
 
 /** Protections that are taken out of a run. */
@@ -42,7 +44,7 @@ export interface Scenario {
   run(seed: number, variant?: Variant): Promise<readonly string[]>
 }
 
-interface Play extends Partial<Pick<ClusterOptions, 'definition' | 'lies' | 'travel'>> {
+interface Play extends Partial<Pick<ClusterOptions, 'definition' | 'lies' | 'travel' | 'surge'>> {
   readonly name: string
   /** Begins with a head that runs and no jobs, and ends with the last fault. @returns what went wrong */
   readonly play: (cluster: SimulatedCluster) => Promise<readonly string[] | undefined>

@@ -1,14 +1,17 @@
 import type { CloudLies } from '@muster/cloud-agent/simulator/simulated-cloud.ts'
 import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
 import { CLOUD_SCENARIOS } from './cloud-scenarios.ts'
+import { workersOf } from './invariants.ts'
 import {
   atMost,
   FARM,
   FARM_WITH_PROXIES,
+  farmWith,
   HONEST,
   MINUTE,
   made,
   neverBooted,
+  runUntil,
   SECOND,
   SLOTS,
   scenario,
@@ -20,7 +23,7 @@ const LYING: CloudLies = {
 }
 /** The same on three clouds, and with fewer workers than jobs could use. */
 const SMALL_FARM: ClusterDefinition = {
-  services: FARM.services.map((service) => (service.name === 'worker' ? { ...service, max: 40 } : service)),
+  ...farmWith({ max: 40 }),
   clouds: [...FARM.clouds, { name: 'geneva' }],
 }
 
@@ -216,6 +219,29 @@ const move = scenario({
   },
 })
 
+const wishes = scenario({
+  name: 'workers ask to be moved while agents and head start again: each is replaced once, and no job is lost',
+  definition: farmWith({ max: 10 }),
+  surge: 1,
+  travel: { lost: 0.1, repeated: 0.1, late: 0 },
+  async play(cluster) {
+    submit(cluster, 100, 4)
+    await cluster.run(7 * MINUTE)
+    const torino = cluster.site('torino')
+    const asking = workersOf(torino)
+      .filter(({ phase }) => phase === 'joined')
+      .slice(0, 2)
+    for (const place of asking) torino.hearWish(place, {})
+    cluster.agentDeaths = 0.02
+    await cluster.run(cluster.random.integer(5 * MINUTE))
+    cluster.restartHead()
+    const staying = () => asking.filter(({ name }) => torino.world.ledger.places.has(name)).length
+    await runUntil(cluster, 28 * MINUTE, () => staying() === 0)
+    return [...atMost(0, staying(), 'workers stay'), ...atMost(12, made(cluster), 'workers made')]
+  },
+  judge: (cluster) => atMost(0, cluster.queue.lost, 'jobs lost'),
+})
+
 const lostTogether = scenario({
   name: 'workers are lost together with the head: the next one has their jobs begun again at once',
   async play(cluster) {
@@ -302,6 +328,7 @@ export const SCENARIOS = {
   lostProxy,
   blackHole,
   move,
+  wishes,
   lostTogether,
   crowdedOut,
   lossyHead,

@@ -31,6 +31,8 @@ export interface ClusterOptions {
   readonly travel: Travel
   /** @default `createModeledMesh` */
   readonly createMesh?: (options: ClusterMeshOptions) => ClusterMesh
+  /** Workers that may be above `max`, as they replace others that move. @default 0 */
+  readonly surge?: number
   /** By how much the clock of the head is ahead of those of the agents. */
   readonly headAheadMs?: number
   /** Taken out, to see that it is needed. */
@@ -128,7 +130,7 @@ export function createSimulatedCluster(options: ClusterOptions): SimulatedCluste
   )
   const allMachines = createSameList<JobMachine>()
 
-  const look = createInvariants({ sites, queue, max: worker?.max ?? 0 })
+  const look = createInvariants({ sites, queue, max: (worker?.max ?? 0) + (options.surge ?? 0) })
   const broken: string[] = []
   const cluster: SimulatedCluster = {
     ...{ clock, random, queue, network, mesh, sites, site, agentDeaths: 0, blackHoles, broken },

@@ -1,13 +1,15 @@
 import { isDeepStrictEqual } from 'node:util'
+import type { CloudOffer } from '@muster/cloud-agent/cloud/cloud.ts'
 import { isServiceReady } from '@muster/cloud-agent/clusters/readiness.ts'
 import { clusterWishOf } from '@muster/cloud-agent/deployments/cluster-wish.ts'
 import type { Deployment } from '@muster/cloud-agent/deployments/open-deployment.ts'
 import type { ClusterWish } from '@muster/cloud-agent/places/change-places.ts'
-import { type Ledger, placesOf } from '@muster/cloud-agent/places/ledger.ts'
+import { placesOf } from '@muster/cloud-agent/places/ledger.ts'
 import { DEFAULT_LIMITS } from '@muster/cloud-agent/places/limits.ts'
 import type { Place } from '@muster/cloud-agent/places/place.ts'
 import { DEFAULT_SILENCE_LIMIT_MS, isLost } from '@muster/cloud-agent/places/silence.ts'
 import { createHeadAnswers } from '@muster/cloud-agent/scaling/answer-head.ts'
+import { withPlaceChange } from '@muster/cloud-agent/scaling/evicted-workers.ts'
 import {
   isFresh,
   openScalingTargets,
@@ -18,6 +20,7 @@ import { deploymentInPhase } from '@muster/cloud-agent/scaling/spare-cloud.ts'
 import type { MissingProtection } from '@muster/cloud-agent/simulator/missing-protection.ts'
 import type { CloudLies } from '@muster/cloud-agent/simulator/simulated-cloud.ts'
 import { CLUSTER, World } from '@muster/cloud-agent/simulator/world.ts'
+import type { MoveWish } from '@muster/contexts/wire/assignments.ts'
 import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
 import type { MemberView, MeshNode } from '@muster/mesh/mesh.ts'
 import type { AnswerProgram } from '@muster/mesh/node/program-requests.ts'
@@ -61,6 +64,10 @@ export interface Site {
   step(deaths: number): void
   /** Its owner wants the workers to go to other clouds. */
   leave(): void
+  /** A worker asks to be moved, or takes that back. */
+  hearWish(place: Place, wish: MoveWish | undefined): void
+  /** @param amount - euros for an hour of one machine */
+  setPrice(amount: number): void
 }
 
 export function createSite(options: SiteOptions): Site {
@@ -70,16 +77,18 @@ export function createSite(options: SiteOptions): Site {
   const facts = createMemoryFacts()
   const leaving: string[] = []
   const deployment = { ...deploymentOf(options), leaving }
-  const start = () => startAgent(options, world, deployment, options.changeTargets(openScalingTargets(facts)))
+  let offer: CloudOffer | undefined
+  const start = () =>
+    startAgent(options, { world, deployment, offer: () => offer }, options.changeTargets(openScalingTargets(facts)))
   let [agent, deaths] = [start(), world.deaths]
   world.isReady = (service) => agent.isReady(service)
   const heard = createHeardMembers(world, (place) => memberOf(place, definition))
-  const learnOfGone = (former: Ledger['places']) => {
-    for (const before of former === world.ledger.places ? [] : former.values()) {
-      if (world.ledger.places.has(before.name)) continue
-      const after = { ...before, phase: 'gone' } as const
-      agent.scaling.gone.learn({ before, after }, definition.services)
-    }
+  world.onChange = (change) => {
+    const { scaling } = agent
+    const before = scaling.of(CLUSTER)
+    scaling.changeEvicted(CLUSTER, (evicted) => withPlaceChange(evicted, change, definition))
+    scaling.gone.learn(change, definition.services)
+    if (scaling.of(CLUSTER) !== before) world.wishes = agent.wishes()
   }
   return {
     name,
@@ -89,11 +98,18 @@ export function createSite(options: SiteOptions): Site {
     members: () => heard().all,
     fixedMembers: () => heard().fixed,
     leave: () => void leaving.push(name),
+    hearWish(place, wish) {
+      const service = () => definition.services.find((one) => one.name === place.slot.service)
+      agent.scaling.wishes.hear(place, wish, { service, places: () => placesOf(world.ledger, CLUSTER), now: world.now })
+    },
+    setPrice(amount) {
+      const flavor = { ...SIZE, id: SIZE.flavor, name: SIZE.flavor, diskGiB: undefined, tags: [] }
+      const room = { instances: undefined, cpus: undefined, memoryMiB: undefined }
+      offer = { flavors: [{ ...flavor, price: { amount, currency: 'EUR' } }], images: [], room }
+    },
     step(part) {
       world.wishes = agent.wishes()
-      const former = world.ledger.places
       world.run(1, part)
-      learnOfGone(former)
       if (world.deaths > deaths) [agent, deaths] = [start(), world.deaths]
     },
   }
@@ -122,11 +138,17 @@ function createHeardMembers(world: World, viewOf: (place: Place) => MemberView) 
   }
 }
 
+/** What outlives an agent besides its journal. */
+interface Surroundings {
+  readonly world: World
+  readonly deployment: Deployment
+  readonly offer: () => CloudOffer | undefined
+}
+
 /** What an agent has in its memory; the rest is in its journal. */
 function startAgent(
   { clock, random, heard }: SiteOptions,
-  world: World,
-  deployment: Deployment,
+  { world, deployment, offer }: Surroundings,
   scaling: ScalingTargets,
 ) {
   const node = { mesh: { cluster: CLUSTER, members: heard, resolve: () => [] } } as unknown as MeshNode
@@ -154,7 +176,7 @@ function startAgent(
       },
       deployments: { all: () => new Map([[CLUSTER, deployment]]) },
       scaling,
-      offers: { current: () => undefined },
+      offers: { current: offer },
       assignments: { wordOf: () => undefined },
       power: { limits: () => DEFAULT_LIMITS },
       events: { add: () => undefined },

@@ -12,7 +12,7 @@ function expectGentle(farm: BusyCluster): void {
   expect(farm.seen.fewest).toBe(WORKERS)
   expect(farm.seen.moving).toBeLessThanOrEqual(WORKERS / 10)
   expect(farm.seen.most).toBeLessThanOrEqual(WORKERS + WORKERS / 10)
-  expect([farm.cluster.queue.lost, farm.broken()]).toEqual([0, []])
+  expect([farm.cluster.queue.lost, farm.cluster.broken]).toEqual([0, []])
 }
 
 describe('workers that ask to be moved', () => {
@@ -63,7 +63,7 @@ describe('workers in a dear cloud', () => {
       { name: 'cern', weight: 4 },
       { name: 'torino', weight: 16 },
     ])
-    farm.prices.set('cern', 0.1).set('torino', 0.2)
+    farm.setPrices({ cern: 0.1, torino: 0.2 })
     const before = madeIn(farm, 'torino')
     await farm.run(45 * MINUTE)
     expect(countsOf(farm)).toEqual([4, 16])
@@ -82,7 +82,7 @@ describe('workers in a dear cloud', () => {
     using farm = await startBusyCluster({ moveForPrice: true }, CLOUDS)
     // One of them is the head.
     farm.cluster.site('cern').world.cloud.quota = 12
-    farm.prices.set('cern', 0.1).set('torino', 0.2)
+    farm.setPrices({ cern: 0.1, torino: 0.2 })
     const before = madeIn(farm, 'torino')
     await farm.run(2 * HOUR)
     expect([farm.moved.size, farm.workersIn('torino').length, madeIn(farm, 'torino')]).toEqual([1, 9, before])
