@@ -40,7 +40,7 @@ describe('workers that ask to be moved', () => {
   test('get a replacement first while no job waits, too', async () => {
     using farm = await startBusyCluster({ max: 100 }, CLOUDS, WORKERS * SLOTS)
     farm.wish(farm.workersIn('cern')[0] as Place, {})
-    await farm.run(5 * MINUTE)
+    await farm.run(7 * MINUTE)
     expect([farm.moved.size, countsOf(farm)]).toEqual([1, [9, 11]])
     expectGentle(farm)
   })

@@ -37,8 +37,13 @@ export function queueReading(
     waiting,
     unfit,
     workers: [...known.values()],
-    unlisted: workers.filter((member) => member.status !== 'gone' && !known.has(member)).map(placeOf),
+    unlisted: workers.filter((member) => isHeard(member) && !known.has(member)).map(placeOf),
   }
+}
+
+/** While the agent of a cloud is away, records of its workers expire, and their addresses with them: the queue may know them well. */
+function isHeard({ status, address }: Pick<MemberView, 'status' | 'address'>): boolean {
+  return status === 'alive' && address !== undefined
 }
 
 function membersByName<Member extends Pick<MemberView, 'slot'>>(

@@ -52,6 +52,14 @@ test.each(['left', 'gone'] as const)('a machine that has %s does not speak for t
   }
 })
 
+test.each([{ status: 'suspect' }, { address: undefined }] as const)(
+  'a worker that is hardly heard does not count as unknown to the queue: %o',
+  (change) => {
+    const members = [{ ...member('a', 0, '10.0.0.2'), ...change }]
+    expect(queueReading({ waiting: [], machines: [] }, members, 0).unlisted).toEqual([])
+  },
+)
+
 test('a head asks for the machines of its queue that it does not hear, also if it never has', () => {
   const [first, second] = MEMBERS
   if (first === undefined || second === undefined) throw new Error('there are members')
