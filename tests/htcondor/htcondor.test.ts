@@ -136,10 +136,13 @@ describe.skipIf(condorMissing() !== undefined)('an HTCondor pool of the ready co
   test('an empty pool sees its first job, and the worker that comes for it runs it', async () => {
     expect(await read()).toEqual({ waiting: [], machines: [], unfit: 0 })
     await head.submit(`${jobUntil('first')}queue 1`)
-    expect(await read()).toEqual({ waiting: [{ slots: 1, jobs: 1 }], machines: [], unfit: 0 })
+    expect(await read()).toEqual({ waiting: [{ slots: 1, jobs: 1, memoryMiB: 10 }], machines: [], unfit: 0 })
     near = start('north', 'near', 'condor-worker')
     const report = await untilReport('the job to run', ({ waiting }) => waiting.length === 0)
     expect(report.machines).toMatchObject([{ name: 'near', address: '10.77.1.11', usedSlots: 1 }])
+    const { memoryMiB = 0, usedMemoryMiB = 0 } = report.machines[0] ?? {}
+    expect(usedMemoryMiB).toBeGreaterThanOrEqual(10)
+    expect(memoryMiB).toBeGreaterThan(usedMemoryMiB)
   })
 
   test('a worker that drains finishes its job, gets no other one, and is taken back', async () => {
@@ -211,7 +214,7 @@ describe.skipIf(condorMissing() !== undefined)('an HTCondor pool of the ready co
     expect((await read())?.waiting).toEqual([])
     release('one')
     const next = await untilReport('the next ones', ({ waiting }) => waiting.length > 0)
-    expect(next.waiting).toEqual([{ slots: 64, jobs: 2 }])
+    expect(next.waiting).toEqual([{ slots: 64, jobs: 2, memoryMiB: 10 }])
     await removeJobs()
   })
 
@@ -264,7 +267,7 @@ describe.skipIf(condorMissing() !== undefined)('an HTCondor pool of the ready co
 
   test('a job for two machines at once runs on both', async () => {
     await head.submit(`universe = parallel\nmachine_count = 2\n${JOB}queue 1`)
-    expect((await read())?.waiting).toEqual([{ slots: 1, jobs: 2 }])
+    expect((await read())?.waiting).toEqual([{ slots: 1, jobs: 2, memoryMiB: 10 }])
     await untilReport('the job', ({ waiting }) => waiting.length === 0)
     const hosts = await head.output(['condor_q', '-allusers', '-autoformat', 'RemoteHosts'])
     expect(hosts?.match(/near|far/g)?.sort()).toEqual(['far', 'near'])

@@ -3,6 +3,8 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { STATE_FOLDER } from '@muster/contexts/plugins/slurm-config.ts'
+import { workerShapes } from '@muster/contexts/scaling/worker-shapes.ts'
+import type { ClusterDefinition, FlavorWish } from '@muster/contexts/wire/clusters.ts'
 import { createBell } from '@muster/runtime/async/bell.ts'
 import { runServices } from '@muster/runtime/lifecycle/service.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
@@ -10,6 +12,7 @@ import { systemClock } from '@muster/runtime/time/clock.ts'
 import { createSlurmJobs } from '@muster/vm-agent/assignment/slurm-jobs.ts'
 import { decodeSlurmEnded, SLURM_ENDED } from '@muster/vm-agent/demand/ended-jobs.ts'
 import { createForgetWorkers } from '@muster/vm-agent/demand/forget-workers.ts'
+import { createPlaceholderKeeper } from '@muster/vm-agent/demand/slurm-placeholders.ts'
 import { decodeSlurmQueue, SLURM_JOBS, SLURM_NODES } from '@muster/vm-agent/demand/slurm-queue.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { createLab, type Lab } from '../rig/lab.ts'
@@ -17,6 +20,7 @@ import { until } from '../until.ts'
 import { type SlurmMachine, type SlurmMachineParts, slurmMissing, startSlurmMachine } from './slurm-machine.ts'
 
 const HEAD = { context: 'slurm-head', cpus: 1, memoryMiB: 1000 } as const
+const LARGE = { cpus: 8, memoryMiB: 32_000 }
 const SECRET = '0f'.repeat(32)
 
 /** The real services, with what the ready contexts write for them. */
@@ -47,6 +51,27 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready cont
     const lines = (await head.run(`sinfo -h -N -o '%N %t %c %m %f'`)).trim().split('\n')
     return lines.filter((line) => line !== '').sort()
   }
+  const run = async (argv: readonly string[]) => {
+    const text = await head.output(argv)
+    if (text === undefined) throw new Error(`${argv.join(' ')} has failed`)
+    return text
+  }
+  const read = async () =>
+    decodeSlurmQueue(await run(['env', 'SLURM_BITSTR_LEN=0', ...SLURM_JOBS]), await run(SLURM_NODES))
+  const submit = (options: string) => head.run(`sbatch -D / -o /dev/null ${options} --wrap 'sleep 600'`)
+  const keeper = createPlaceholderKeeper({ clock: systemClock, log: silentLog, run })
+  /** As the head does it for a definition whose large workers have this flavor. */
+  const keepPlaceholders = (large: FlavorWish) => {
+    const definition: ClusterDefinition = {
+      services: [
+        { name: 'small', kind: 'scalable', max: 20, flavor: { cpus: 2, memoryMiB: 4000 } },
+        { name: 'large', kind: 'scalable', max: 3, flavor: large, parameters: { features: 'fast' } },
+      ],
+      clouds: [{ name: 'north' }, { name: 'south' }, { name: 'west' }],
+    }
+    return keeper(workerShapes({ definition, clouds: new Map() }, new Map()), new AbortController().signal)
+  }
+  const placeholders = async () => (await head.run('scontrol --future show nodes')).match(/State=FUTURE/g)?.length
 
   beforeAll(() => {
     folder = mkdtempSync(join(tmpdir(), 'muster-slurm-'))
@@ -57,6 +82,18 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready cont
     await Promise.all(machines.map(({ program }) => program.stop('SIGKILL')))
     await lab?.remove()
     rmSync(folder, { recursive: true, force: true })
+  })
+
+  // All further tests run beside these placeholders.
+  test('accepts a job for a cloud before there is any worker, and counts no placeholder as a machine', async () => {
+    await until('the head', () => head.output(['sinfo']))
+    expect(await submit('--constraint=south')).toContain('Invalid feature specification')
+    await keepPlaceholders(LARGE)
+    expect(await submit('--constraint=south')).toContain('Submitted')
+    const waiting = [{ slots: 1, jobs: 1, memoryMiB: 100, needs: [['south']] }]
+    expect(await read()).toEqual({ waiting, machines: [], unfit: 0 })
+    expect(await nodes()).toEqual([])
+    await head.run('scancel --user=root')
   })
 
   test('takes in workers that nobody has listed, with what they have, and runs a job on both', async () => {
@@ -143,11 +180,6 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready cont
   })
 
   test('tells its queue: jobs that more workers would help, and the workers by their addresses', async () => {
-    const read = async () => {
-      const jobs = await head.output(['env', 'SLURM_BITSTR_LEN=0', ...SLURM_JOBS])
-      return decodeSlurmQueue(jobs ?? '', (await head.output(SLURM_NODES)) ?? '')
-    }
-    const submit = (options: string) => head.run(`sbatch -D / -o /dev/null ${options} --wrap 'sleep 600'`)
     expect(await read()).toMatchObject({ waiting: [], machines: [{ name: 'far' }, { name: 'near' }] })
     await submit('--hold')
     await submit('--begin=now+1hour')
@@ -159,12 +191,66 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready cont
       // A new job waits for no reason until the head has looked at it.
       return isRunning && report.waiting.length === 1 ? report : undefined
     })
-    expect(waiting).toEqual([{ slots: 2, jobs: 7 }])
+    expect(waiting).toEqual([{ slots: 2, jobs: 7, memoryMiB: 200 }])
     expect(machines.toSorted((one, other) => one.slots - other.slots)).toEqual([
-      { name: 'far', address: addresses.get('far'), slots: 1, usedSlots: 1 },
-      { name: 'near', address: addresses.get('near'), slots: 2, usedSlots: 2 },
+      {
+        name: 'far',
+        address: addresses.get('far'),
+        slots: 1,
+        usedSlots: 1,
+        memoryMiB: 1800,
+        usedMemoryMiB: 100,
+        features: ['south'],
+      },
+      {
+        name: 'near',
+        address: addresses.get('near'),
+        slots: 2,
+        usedSlots: 2,
+        memoryMiB: 3600,
+        usedMemoryMiB: 200,
+        features: ['north'],
+      },
     ])
     await head.run('scancel --user=root')
+  })
+
+  test('lets jobs wait for workers that may come, without holding up others, and refuses the rest', async () => {
+    for (const options of ['--mem=20G', '--constraint=west']) {
+      expect(await submit(options), options).toContain('Submitted')
+    }
+    for (const options of ['--mem=40G', '-c9', '--constraint=east']) {
+      expect(await submit(options), options).toContain('submission failed')
+    }
+    expect(await head.run('srun --quiet --constraint=north hostname')).toBe('near\n')
+    expect(await submit('-N3 -c8 --mem-per-cpu=1G --constraint=fast,west')).toContain('Submitted')
+    expect((await read()).waiting).toEqual([
+      { slots: 1, jobs: 1, memoryMiB: 20_480 },
+      { slots: 1, jobs: 1, memoryMiB: 100, needs: [['west']] },
+      { slots: 8, jobs: 3, memoryMiB: 8192, needs: [['fast', 'west']] },
+    ])
+    await head.run('scancel --user=root')
+  })
+
+  test('follows a changed flavor: a job that fits no more is told, and runs when its worker has come', async () => {
+    const job = '--constraint=fast --mem=1500'
+    await submit(job)
+    await keepPlaceholders({ cpus: 8, memoryMiB: 1000 })
+    expect(await placeholders()).toBe(3 * (20 + 3))
+    expect(await submit(job)).toContain('submission failed')
+    await until('the job to be held', async () => (await read()).unfit === 1 || undefined)
+    await keepPlaceholders(LARGE)
+    expect(await read()).toMatchObject({ waiting: [{ memoryMiB: 1500 }], unfit: 0 })
+    // Its context takes the name of the cloud as a feature.
+    const parts = { context: 'slurm-worker', cpus: 1, memoryMiB: 2000, values: valuesIn('fast') } as const
+    const big = startSlurmMachine(lab.addHost('north', 'big'), folder, parts)
+    machines.push(big)
+    const jobs = () => head.run(`squeue --noheader --format='%t %N'`)
+    await until('the job', async () => (await jobs()) === 'R big\n' || undefined)
+    await head.run('scancel --user=root')
+    await until('its end', async () => (await jobs()) === '' || undefined)
+    await big.program.stop('SIGKILL')
+    await head.run('scontrol update NodeName=big State=DOWN Reason=gone; scontrol delete NodeName=big')
   })
 
   test('queues the job of a worker whose machine is gone again at once, and forgets the worker', async () => {
@@ -175,11 +261,7 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready cont
     await until('its job', async () => (await jobs()) === 'R lost\n' || undefined)
     await lost.program.stop('SIGKILL')
     const { signal } = new AbortController()
-    const forget = createForgetWorkers(async (argv) => {
-      const text = await head.output(argv)
-      if (text === undefined) throw new Error(`${argv.join(' ')} has failed`)
-      return text
-    })
+    const forget = createForgetWorkers(run)
     await forget({ source: 'slurm' }, new Set([addresses.get('lost') ?? '']), signal)
     expect((await nodes()).join()).not.toContain('lost')
     expect(await jobs()).toBe('PD \n')
@@ -227,6 +309,7 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready cont
       .filter((line) => / JobName=(early|late) /.test(line))
     expect(jobs).toHaveLength(2)
     for (const job of jobs) expect(job).toMatch(/ JobState=COMPLETED .* Restarts=0 /)
+    expect(await placeholders()).toBe(3 * (20 + 3))
   })
 
   test('lets no machine in that has another secret', async () => {

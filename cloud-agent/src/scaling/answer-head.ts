@@ -192,10 +192,8 @@ function answerOf(asked: HeadQuestion): ScaleAnswer {
     const wanted = own.filter((place) => isServing(place) && place.phase === 'wanted' && isRefused(place.since))
     const refusals = new Map(wanted.map((place) => [place.name, question.whyWaiting(place)]))
     const flavor = machinesHere(deployment, service)?.flavor
-    const price = meanPrice(
-      offer?.flavors.find(({ id }) => id === flavor),
-      spot,
-    )
+    const offered = offer?.flavors.find(({ id }) => id === flavor)
+    const price = meanPrice(offered, spot)
     const refusal =
       question.whyHeld(service, price) ??
       (backoff !== undefined && isRefused(backoff.since) ? `${backoff.code}: ${backoff.words}` : undefined) ??
@@ -205,6 +203,7 @@ function answerOf(asked: HeadQuestion): ScaleAnswer {
       ...countPlaces(service, own, (place) => refusals.get(place.name) !== undefined, asked),
       ...movingState(defined, own, { known, wishes, price, isLost: question.isLost, now }),
       ...(price === undefined ? {} : { price: price.amount }),
+      ...(offered === undefined ? {} : { memoryMiB: Math.floor(offered.memoryMiB) }),
       ...(flavor === undefined ? { refusal: 'no flavor and image were planned for it' } : {}),
       ...(refusal === undefined ? {} : { refusal: refusal.slice(0, MAX_WORDS) }),
     }

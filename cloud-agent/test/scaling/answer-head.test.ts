@@ -26,7 +26,7 @@ const MEMBERS = [member('former head', 'head', 1), member('head', 'head', 2), me
 const NOW = 1_000_000
 const ROOM = 5
 const OFFER = {
-  flavors: [{ id: 'small', name: 'small', price: { amount: 2, currency: 'EUR' } }],
+  flavors: [{ id: 'small', name: 'small', memoryMiB: 4096, price: { amount: 2, currency: 'EUR' } }],
   images: [],
   room: { instances: ROOM },
 } as unknown as HeadQuestion['offer']
@@ -106,6 +106,10 @@ describe('the head of a cluster', () => {
     expect(ask('head', {}, { offer: OFFER, whyHeld }).services).toMatchObject([
       { price: 2, refusal: 'worker at 2: budget spent' },
     ])
+  })
+
+  test('hears how much memory the chosen flavor has', () => {
+    expect(ask('head', {}, { offer: OFFER }).services).toMatchObject([{ memoryMiB: 4096 }])
   })
 
   test('hears of no room that is meant for machines to come', () => {

@@ -23,14 +23,17 @@ const LEAST_GAIN = 0.2
  * leave a cloud, those come first.
  *
  * @param workers - of the queue, of all services
+ * @param needed - clouds in which jobs wait that not all others can run: what left them for price would be started there again
  */
 export function chooseMovers(
   service: ScalableService,
   clouds: readonly CloudSight[],
   workers: readonly QueueWorker[],
+  needed: readonly string[],
 ): Movers | undefined {
   if (clouds.some((cloud) => cloud.isLeaving === true && hereOf(service, cloud).live > 0)) return undefined
-  const movers = byWish(service, clouds, workers) ?? byPrice(service, clouds, workers)
+  const free = needed.length === 0 ? workers : workers.filter(({ cloud }) => !needed.includes(cloud))
+  const movers = byWish(service, clouds, workers) ?? byPrice(service, clouds, free)
   if (movers === undefined) return undefined
   const first = movers.workers.toSorted((one, other) => one.usedSlots - other.usedSlots)
   return { ...movers, workers: first.slice(0, movingBudget(service, clouds)) }

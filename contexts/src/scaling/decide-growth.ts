@@ -20,7 +20,7 @@ export const DECIDE_AGAIN_MS = 5_000
 /** Older numbers of a queue start nothing. */
 const QUEUE_SIGHT_LIFE_MS = 90_000
 /** Most machines of one decision, or as many as there are: one wrong number must not fill a cloud. */
-const LEAST_LIMIT = 32
+export const LEAST_LIMIT = 32
 
 /** Part of a service's machines that moves at a time while it has work. */
 const MOVING_PART = 0.1
@@ -129,11 +129,13 @@ function needOf(
   // Their jobs still run, and would wait for a boot when they are queued again.
   const evicted = total(service, clouds, 'unreplaced')
   const wished = Math.max(least, first, Math.ceil(unserved / slots) - coming, evicted)
-  const limit = Math.max(LEAST_LIMIT, present, evicted)
+  const { ordered = 0 } = queue
+  const limit = Math.max(LEAST_LIMIT, present - ordered, evicted)
+  const left = Math.max(0, limit - ordered)
   const allowed = Math.max(0, max + moving - total(service, clouds, 'allowed'))
-  const isLimited = Math.min(wished, allowed) > limit
+  const isLimited = Math.min(wished, allowed) > left
   return {
-    count: Math.min(wished, allowed, limit),
+    count: Math.min(wished, allowed, left),
     words: `${needWords(queue, coming)}${below}${clouds.map((cloud) => evictionWords(service, cloud)).join('')}`,
     obstacles: [
       ...(wished > allowed ? [`${service.name} may have at most ${countWords(max, 'machine')}`] : []),
@@ -195,7 +197,7 @@ function leave(service: ScalableService, clouds: readonly CloudSight[], count: n
 }
 
 /** Why a cloud does not take the machines that are left over. */
-function obstacleIn(service: ScalableService, cloud: CloudSight): string {
+export function obstacleIn(service: ScalableService, cloud: CloudSight): string {
   const { refusal } = hereOf(service, cloud)
   if (refusal !== undefined) return `${cloud.name}: ${refusal}`
   if (cloud.isLeaving === true) return `${cloud.name}: its owner has moved the workers elsewhere`

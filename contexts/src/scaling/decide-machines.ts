@@ -1,6 +1,7 @@
 import { sumOf } from '../cluster/spread-machines.ts'
 import type { ClusterDefinition } from '../wire/clusters.ts'
 import type { Allowance, CloudPhase, ScaleAnswer, ScaleTarget } from '../wire/scaling.ts'
+import { asksForMore, assignJobs } from './assign-jobs.ts'
 import {
   type BlackHoleMemory,
   blackHolesAmong,
@@ -10,13 +11,17 @@ import {
   nextBlackHoles,
 } from './black-holes.ts'
 import { canBeTold, cloudSight, formerClouds } from './cloud-sight.ts'
-import { decideGrowth, type Growth, type GrowthOrder } from './decide-growth.ts'
+import { decideBoundGrowth } from './decide-bound-growth.ts'
+import type { Growth, GrowthOrder } from './decide-growth.ts'
 import { decideLeaving } from './decide-leaving.ts'
 import { type Departure, decideMoves, type Surges } from './decide-moves.ts'
 import { decidePhases, NO_PHASE_MEMORY, type PhaseMemory } from './decide-phases.ts'
-import { scalableServices, serviceForJob } from './scalable-services.ts'
+import type { WaitingJobs } from './queue-report.ts'
+import { queueSight } from './queue-sight.ts'
+import { scalableServices } from './scalable-services.ts'
 import type { CloudSight, QueueSight, ScalableService } from './sight.ts'
 import { unfitWords } from './unfit-jobs.ts'
+import { nextSeenShapes, type SeenShapes, workerShapes } from './worker-shapes.ts'
 
 /** A place of the cluster. */
 export interface WorkerPlace {
@@ -29,6 +34,10 @@ export interface WorkerPlace {
 export interface QueueWorker extends WorkerPlace {
   readonly slots: number
   readonly usedSlots: number
+  /** What it has for jobs; undefined when the queue does not tell. */
+  readonly memoryMiB?: number | undefined
+  readonly usedMemoryMiB?: number | undefined
+  readonly features?: readonly string[] | undefined
   /** Jobs that have ended there lately, and those of them that failed within seconds; undefined when the queue does not tell. */
   readonly ended?: number | undefined
   readonly failed?: number | undefined
@@ -38,7 +47,7 @@ export interface QueueWorker extends WorkerPlace {
 export interface QueueReading {
   /** Epoch milliseconds. */
   readonly readAt: number
-  readonly waiting: readonly { readonly slots: number; readonly jobs: number }[]
+  readonly waiting: readonly WaitingJobs[]
   /** Jobs that no machine of the cluster can run, by the word of the queue. */
   readonly unfit?: number | undefined
   readonly workers: readonly QueueWorker[]
@@ -65,6 +74,7 @@ export interface ScalingMemory {
   readonly phases: PhaseMemory
   readonly blackHoles: BlackHoleMemory
   readonly surges: Surges
+  readonly shapes: SeenShapes
 }
 
 export const NO_SCALING_MEMORY: ScalingMemory = {
@@ -74,6 +84,7 @@ export const NO_SCALING_MEMORY: ScalingMemory = {
   phases: NO_PHASE_MEMORY,
   blackHoles: NO_BLACK_HOLES,
   surges: new Map(),
+  shapes: new Map(),
 }
 
 /** All that the head knows. */
@@ -96,6 +107,8 @@ export interface ScalingDecision {
   readonly phases: ReadonlyMap<string, CloudPhase>
   /** Of all clouds, once the agents have followed. */
   readonly allowances: readonly Allowance[]
+  /** What waits, by name of the service; empty while the queue does not answer. */
+  readonly queues: ReadonlyMap<string, QueueSight>
   readonly memory: ScalingMemory
   readonly nextMs: number
   /**
@@ -127,11 +140,10 @@ export function decideMachines(heardSight: HeadSight, memory: ScalingMemory): Sc
   const clouds = definition.clouds
     .flatMap((cloud) => cloudSight(cloud, sight, useless))
     .map((cloud) => closeBlackHoles(cloud, blackHoles, now))
-  const queues = new Map(
-    reading === undefined ? [] : services.map((service) => [service.name, queueOf(service, services, reading)]),
-  )
+  const shapes = reading === undefined ? memory.shapes : nextSeenShapes(memory.shapes, workers, sight)
+  const { queues, notes } = demandOf(sight, services, shapes)
   const seen = { now, services, queues, clouds }
-  const { growth: wished, departures, surges } = decideMoves(seen, workers, decideGrowth(seen), memory.surges)
+  const { growth: wished, departures, surges } = decideMoves(seen, workers, decideBoundGrowth(seen), memory.surges)
   const growth = { ...wished, orders: limitTrials(wished.orders, blackHoles) }
   const isIdle = ({ usedSlots }: QueueWorker) => usedSlots === 0
   const idleSince = sinceWhen(workers.filter(isIdle), memory.idleSince, now)
@@ -143,7 +155,6 @@ export function decideMachines(heardSight: HeadSight, memory: ScalingMemory): Sc
   )
   const leaving = [...new Set([...blackHolesAmong(workers, blackHoles), ...idle])]
   const heard = clouds.filter(({ name }) => canBeTold(sight.clouds.get(name), now))
-  const notes = reading === undefined ? [] : unfitWords(services, reading)
   const going = { leaving, useless, departures, notes }
   const targets = new Map(
     heard.map((cloud) => [cloud.name, services.map((one) => targetOf(one, cloud, growth, going))]),
@@ -158,7 +169,8 @@ export function decideMachines(heardSight: HeadSight, memory: ScalingMemory): Sc
     targets,
     phases: opened.phases,
     allowances: allowancesAfter(clouds, targets),
-    memory: { idleSince, unlistedSince, left: leftNow, phases: opened.memory, blackHoles, surges },
+    queues,
+    memory: { idleSince, unlistedSince, left: leftNow, phases: opened.memory, blackHoles, surges, shapes },
     nextMs: Math.min(growth.nextMs, untilDueMs),
     quietMs: leaving.length + departures.length > 0 ? 0 : quietMs,
   }
@@ -261,18 +273,15 @@ function allowancesAfter(
   )
 }
 
-function queueOf(
-  service: ScalableService,
-  services: readonly ScalableService[],
-  { readAt, waiting, workers }: QueueReading,
-): QueueSight {
-  const own = waiting.filter(({ slots }) => serviceForJob(services, slots) === service)
+/** What waits for each service, and what people are told of the jobs that none of them can run. */
+function demandOf(sight: HeadSight, services: readonly ScalableService[], seen: SeenShapes) {
+  const { reading } = sight
+  if (reading === undefined) return { queues: new Map<string, QueueSight>(), notes: [] }
+  const shapes = reading.waiting.some(asksForMore) ? workerShapes(sight, seen) : []
+  const { assigned, unfit } = assignJobs(reading.waiting, services, shapes)
   return {
-    readAt,
-    waiting: own.reduce((sum, { slots, jobs }) => sum + slots * jobs, 0),
-    free: workers
-      .filter((worker) => worker.service === service.name)
-      .reduce((sum, { slots, usedSlots }) => sum + Math.max(0, slots - usedSlots), 0),
+    queues: new Map(services.map(({ name }) => [name, queueSight(name, assigned, reading)])),
+    notes: unfitWords(unfit, reading.unfit ?? 0, services, shapes),
   }
 }
 

@@ -50,7 +50,7 @@ export function decideMoves(
   for (const service of services) {
     const queue = queues.get(service.name)
     if (!isFresh(queue, now)) continue
-    const movers = chooseMovers(service, clouds, workers)
+    const movers = chooseMovers(service, clouds, workers, queue.bound?.flatMap((jobs) => jobs.clouds) ?? [])
     if (movers === undefined && service.movesForPrice !== true && !before.has(service.name)) continue
     const ordered = sumOf(growth.orders.filter((order) => order.service === service.name))
     const sight = { service, clouds, workers, waiting: queue.waiting, ordered }

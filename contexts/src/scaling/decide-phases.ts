@@ -10,6 +10,8 @@ export interface Shortage {
   readonly count: number
   /** It has too few to go on: none at all, or fewer than its least. */
   readonly isUrgent: boolean
+  /** The only clouds in which they are of use; undefined for all. */
+  readonly clouds?: readonly string[]
 }
 
 /** What is remembered between two decisions. A head that has started again waits a little longer. */
@@ -70,7 +72,10 @@ export function decidePhases(sight: PhaseSight, memory: PhaseMemory): PhaseDecis
   )
   const shortages = sight.shortages.filter(({ count, isUrgent }) => isUrgent || count >= LEAST_SHORTAGE)
   const phases = new Map(
-    spares.map((cloud) => [cloud.name, nextPhase(cloud, emptySince.get(cloud.name), shortages.length > 0, now)]),
+    spares.map((cloud) => [
+      cloud.name,
+      nextPhase(cloud, emptySince.get(cloud.name), shortagesFor(cloud, shortages).length > 0, now),
+    ]),
   )
   // What a cloud that opens will take is not known yet.
   const isOpening = [...phases.values()].some(({ state, since }) => state === 'opening' && now - since < LATE_MS)
@@ -120,9 +125,9 @@ function cloudToOpen(
   now: number,
   since: number,
 ): ClosableCloud | undefined {
-  const pricesIn = ({ services }: CloudSight) =>
-    shortages.flatMap(({ service }) => {
-      const here = services.get(service)
+  const pricesIn = (cloud: CloudSight) =>
+    shortagesFor(cloud, shortages).flatMap(({ service }) => {
+      const here = cloud.services.get(service)
       return here === undefined || here.refusal !== undefined ? [] : [here.price ?? Number.MAX_VALUE]
     })
   const candidates = spares.filter((cloud) => {
@@ -140,6 +145,10 @@ function cloudToOpen(
       compareStrings(one.name, other.name),
   )
   return best
+}
+
+function shortagesFor({ name }: CloudSight, shortages: readonly Shortage[]): readonly Shortage[] {
+  return shortages.filter(({ clouds }) => clouds?.includes(name) ?? true)
 }
 
 function retryMs({ failures }: CloudPhase): number {

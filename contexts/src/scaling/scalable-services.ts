@@ -14,17 +14,21 @@ export function scalableServices(services: readonly ClusterService[]): readonly 
         min,
         max,
         slots,
+        memoryMiB: flavor?.memoryMiB,
         idleMs: (idleSeconds ?? DEFAULT_IDLE_SECONDS) * 1000,
         ...(moveForPrice === true && { movesForPrice: true }),
       }
     })
 }
 
-/** A job belongs to the service with the smallest machines that can run it; undefined when none can. */
+/** The service with the smallest machines that have so many slots; undefined when none has. */
 export function serviceForJob(services: readonly ScalableService[], slots: number): ScalableService | undefined {
-  return services
-    .filter((service) => service.slots >= slots && service.max > 0)
-    .toSorted((one, other) => one.slots - other.slots)[0]
+  return services.filter((service) => service.slots >= slots && service.max > 0).toSorted(bySize)[0]
+}
+
+/** Orders services by the slots of their machines, then by their memory. */
+export function bySize(one: ScalableService, other: ScalableService): number {
+  return one.slots - other.slots || (one.memoryMiB ?? 0) - (other.memoryMiB ?? 0)
 }
 
 /** The service whose queue says how many workers there are; undefined without a queue that Muster sees. */

@@ -8,10 +8,20 @@ export interface ScalableService {
   readonly max: number
   /** Slots of one machine; a job takes one or more of them. */
   readonly slots: number
+  /** The least that its flavor has. */
+  readonly memoryMiB?: number | undefined
   /** A machine without work leaves after so long. */
   readonly idleMs: number
   /** Price counts before weight, and workers leave clouds that are much dearer than another one. */
   readonly movesForPrice?: boolean
+}
+
+/** Jobs that only the workers of some clouds can run. */
+export interface BoundJobs {
+  readonly clouds: readonly string[]
+  /** Slots that they need, and those of them that are free there. */
+  readonly waiting: number
+  readonly free: number
 }
 
 /** What the queue says of one service, all of it from one look: numbers of two looks do not fit together. */
@@ -22,6 +32,10 @@ export interface QueueSight {
   readonly free: number
   /** Epoch milliseconds. */
   readonly readAt: number
+  /** Further jobs; their slots are in neither of the numbers above. */
+  readonly bound?: readonly BoundJobs[]
+  /** Machines that this decision has ordered for those already. */
+  readonly ordered?: number
 }
 
 /** Machines of one service in one cloud. */

@@ -1,26 +1,53 @@
 import { countWords } from '../count-words.ts'
-import type { QueueReading } from './decide-machines.ts'
+import { isLargeEnough } from './assign-jobs.ts'
+import type { WaitingJobs } from './queue-report.ts'
 import { serviceForJob } from './scalable-services.ts'
 import type { ScalableService } from './sight.ts'
+import type { WorkerShape } from './worker-shapes.ts'
 
-/** Tells people of jobs that no worker can run: they start no machines, and would wait for ever in silence. */
+const LARGER = 'Give a service a larger flavor, or ask for less'
+
+/**
+ * Tells people of jobs that no worker can run: they start no machines, and would wait for ever in silence.
+ *
+ * @param unfit - as `assignJobs` has found them
+ * @param refused - how many more there are by the word of the queue
+ */
 export function unfitWords(
+  unfit: readonly WaitingJobs[],
+  refused: number,
   services: readonly ScalableService[],
-  { waiting, unfit = 0 }: Pick<QueueReading, 'waiting' | 'unfit'>,
+  shapes: readonly WorkerShape[],
 ): readonly string[] {
-  const tooLarge = waiting.filter(({ slots, jobs }) => jobs > 0 && serviceForJob(services, slots) === undefined)
-  const count = tooLarge.reduce((sum, { jobs }) => sum + jobs, 0)
-  const need = Math.max(...tooLarge.map(({ slots }) => slots))
-  const most = Math.max(0, ...services.map(({ slots }) => slots))
+  const { slots, memory, features } = Object.groupBy(unfit, (jobs) => {
+    if (serviceForJob(services, jobs.slots) === undefined) return 'slots'
+    return shapes.some((shape) => isLargeEnough(shape, jobs)) ? 'features' : 'memory'
+  })
+  const count = refused + countOf(features ?? [])
+  const example = features?.[0]?.needs?.map((all) => all.join(' and ')).join(' or ')
+  const jobs = `${countWords(count, 'job')}${example ? ` (such as ${example})` : ''}`
   return [
-    ...(count === 0
-      ? []
-      : [
-          `too large for every worker: ${countWords(count, 'job')} (up to ${countWords(need, 'slot')}; a worker has ${most}). ` +
-            'Give a service a larger flavor, or ask for less',
-        ]),
-    ...(unfit === 0
-      ? []
-      : [`no worker has what they ask for: ${countWords(unfit, 'job')}. Compare their requirements with the workers`]),
+    ...(slots === undefined ? [] : [slotWords(slots, services)]),
+    ...(memory === undefined ? [] : [memoryWords(memory, shapes)]),
+    ...(count === 0 ? [] : [`no worker has what they ask for: ${jobs}. Compare their requirements with the workers`]),
   ]
+}
+
+function slotWords(jobs: readonly WaitingJobs[], services: readonly ScalableService[]): string {
+  const need = countWords(Math.max(...jobs.map(({ slots }) => slots)), 'slot')
+  const most = Math.max(0, ...services.map(({ slots }) => slots))
+  return `too large for every worker: ${countWords(countOf(jobs), 'job')} (up to ${need}; a worker has ${most}). ${LARGER}`
+}
+
+function memoryWords(jobs: readonly WaitingJobs[], shapes: readonly WorkerShape[]): string {
+  const { slots, memoryMiB = 0 } = jobs.reduce((one, other) =>
+    (other.memoryMiB ?? 0) > (one.memoryMiB ?? 0) ? other : one,
+  )
+  const most = Math.max(0, ...shapes.map((shape) => (shape.service.slots >= slots ? (shape.memoryMiB ?? 0) : 0)))
+  const sizes = `up to ${memoryMiB} MiB of memory; a worker with enough slots has ${most} MiB for jobs`
+  return `too large for every worker: ${countWords(countOf(jobs), 'job')} (${sizes}). ${LARGER}`
+}
+
+function countOf(waiting: readonly WaitingJobs[]): number {
+  return waiting.reduce((sum, { jobs }) => sum + jobs, 0)
 }

@@ -110,6 +110,8 @@ export const ScaleState = Type.Object({
   isEvicting: Type.Optional(Type.Boolean()),
   /** Evicted machines that the agent does not replace: the head chooses the cloud. Told until its next word. */
   unreplaced: Type.Optional(Count),
+  /** Of the flavor that was chosen here. */
+  memoryMiB: Type.Optional(Type.Integer({ minimum: 0 })),
   /** Why none can be started now. */
   refusal: Type.Optional(Type.String({ maxLength: 1000 })),
 })

@@ -5,12 +5,14 @@ export const CONDOR_JOBS = [
   // Jobs that a factory adds as soon as fewer of its jobs wait, and how many of them the queue may have at a time.
   'JobMaterializeMaxIdle is undefined ? 0 : TotalSubmitProcs - JobMaterializeNextProcId',
   'JobMaterializeMaxIdle is undefined ? 0 : JobMaterializeLimit',
+  'RequestMemory ?: 0',
   ...['RemoteHost ?: "-"', 'StartdIpAddr ?: "-"', 'LastRejMatchTime ?: 0', 'LastRejMatchReason ?: "-"'],
 ] as const
 /** Asks for the machines. Dynamic slots are left out: they are parts of partitionable ones, which say what is left of them. */
 export const CONDOR_MACHINES = [
   ...['condor_status', '-constraint', 'DynamicSlot isnt true', '-autoformat'],
   ...['Machine', 'MyAddress', 'State', 'Draining ?: false', 'Cpus', 'TotalSlotCpus', 'PartitionableSlot ?: false'],
+  ...['Memory', 'TotalSlotMemory'],
 ] as const
 
 /** A job of the queue. */
@@ -23,6 +25,8 @@ export interface CondorJob {
   readonly universe: number
   /** In each of its machines. */
   readonly slots: number
+  /** The same; 0 when it depends on the machine. */
+  readonly memoryMiB: number
   readonly machines: number
   /** Epoch milliseconds; 0 for one that may begin at once. */
   readonly beginsAt: number
@@ -45,6 +49,8 @@ export interface CondorMachine {
   readonly address: string
   readonly slots: number
   readonly usedSlots: number
+  readonly memoryMiB: number
+  readonly usedMemoryMiB: number
 }
 
 /** States of slots that take jobs, and whether one has come. On a person's computer, `Owner` means that jobs have to wait. */
@@ -61,16 +67,16 @@ export function decodeCondorJobs(text: string): readonly CondorJob[] {
   return text.split('\n').flatMap((line): readonly CondorJob[] => {
     const words = line.trim().split(' ')
     const [kind = 0, cluster = 0, status, universe = 0, slots = 0, machines = 1, ...times] = words
-      .slice(0, 9)
+      .slice(0, 10)
       .map(Number)
-    const [beginsAt = 0, toCome = 0, limit = 0] = times
-    const [host = '', contact = '', refusedAt = '0', ...refusal] = words.slice(9)
+    const [beginsAt = 0, toCome = 0, limit = 0, memory = 0] = times
+    const [host = '', contact = '', refusedAt = '0', ...refusal] = words.slice(10)
     if (!(cluster >= 1) || !(slots >= 1)) return []
     return [
       {
         ...{ kind, cluster, isRunning: status === 2, universe, slots: Math.ceil(slots), machines: machines || 1 },
         ...{ beginsAt: beginsAt * 1000, toCome, limit, host: host.slice(host.lastIndexOf('@') + 1) },
-        address: addressOf(contact),
+        ...{ memoryMiB: memory > 0 ? Math.ceil(memory) : 0, address: addressOf(contact) },
         ...{ refusedAt: Number(refusedAt) * 1000, refusal: refusal.join(' ') },
       },
     ]
@@ -85,24 +91,37 @@ export function decodeCondorJobs(text: string): readonly CondorJob[] {
 export function decodeCondorMachines(text: string, jobs: readonly CondorJob[]): readonly CondorMachine[] {
   const machines = new Map<string, CondorMachine>()
   for (const line of text.split('\n')) {
-    const [host = '', contact = '', state = '', isDraining, cpus, total, isPartitionable] = line.trim().split(' ')
+    const [host = '', contact = '', state = '', isDraining, cpus, total, isPartitionable, ...memory] = line
+      .trim()
+      .split(' ')
     const isTaken = TAKING.get(state)
     const slots = Math.floor(Number(total))
     if (isTaken === undefined || isDraining === 'true' || !(slots >= 1)) continue
     const usedSlots = isPartitionable === 'true' ? slots - Math.floor(Number(cpus)) : isTaken ? slots : 0
-    const known = machines.get(host) ?? { slots: 0, usedSlots: 0 }
+    const [freeMiB = 0, memoryMiB = 0] = memory.map((word) => Number(word) || 0)
+    const usedMemoryMiB = isPartitionable === 'true' ? memoryMiB - freeMiB : isTaken ? memoryMiB : 0
+    const known = machines.get(host) ?? { slots: 0, usedSlots: 0, memoryMiB: 0, usedMemoryMiB: 0 }
     machines.set(host, {
       name: host.split('.')[0] ?? host,
       address: addressOf(contact),
       slots: known.slots + slots,
       usedSlots: known.usedSlots + usedSlots,
+      memoryMiB: known.memoryMiB + memoryMiB,
+      usedMemoryMiB: known.usedMemoryMiB + usedMemoryMiB,
     })
   }
-  const running = new Map<string, number>()
-  for (const { isRunning, host, slots } of jobs) if (isRunning) running.set(host, (running.get(host) ?? 0) + slots)
+  const running = Map.groupBy(
+    jobs.filter(({ isRunning }) => isRunning),
+    ({ host }) => host,
+  )
   return Array.from(machines, ([host, machine]) => {
-    const usedSlots = Math.max(machine.usedSlots, running.get(host) ?? 0)
-    return { ...machine, usedSlots: Math.min(machine.slots, usedSlots) }
+    const taken = (key: 'slots' | 'memoryMiB', listed: number) =>
+      Math.min(machine[key], Math.max(listed, running.get(host)?.reduce((sum, job) => sum + job[key], 0) ?? 0))
+    return {
+      ...machine,
+      usedSlots: taken('slots', machine.usedSlots),
+      usedMemoryMiB: taken('memoryMiB', machine.usedMemoryMiB),
+    }
   })
 }
 

@@ -1,6 +1,7 @@
-import type { QueueReport } from '@muster/contexts/scaling/queue-report.ts'
+import type { QueueReport, WaitingJobs } from '@muster/contexts/scaling/queue-report.ts'
 import { type CondorJob, decodeCondorJobs, decodeCondorMachines } from './htcondor-pool.ts'
 import { nextRefusals, type RefusalMemory } from './htcondor-refusals.ts'
+import { sumWaiting } from './waiting-jobs.ts'
 
 /** Universes whose jobs run on workers: vanilla, Java, parallel, virtual machines. Others run on the head, or in other queues. */
 const ON_WORKERS: ReadonlySet<number> = new Set([5, 10, 11, 13])
@@ -28,18 +29,17 @@ export function decodeCondorQueue(
   const machines = decodeCondorMachines(texts.machines, jobs)
   const refusals = nextRefusals(memory, { jobs, machines, now })
   const limited = limitedKinds(jobs, now)
-  const waiting = new Map<number, number>()
+  const waiting: WaitingJobs[] = []
   let unfit = 0
   for (const [cluster, own] of Map.groupBy(jobs, (job) => job.cluster)) {
     const ready = own.filter((job) => !job.isRunning && job.beginsAt <= now && !limited.has(job.kind))
-    const [first] = ready
-    if (first === undefined) continue
-    const count = ready.reduce((sum, job) => sum + job.machines, 0) + soonToCome(first, own.length)
-    if (refusals.unfit.has(cluster)) unfit += count
-    else waiting.set(first.slots, (waiting.get(first.slots) ?? 0) + count)
+    for (const [index, job] of ready.entries()) {
+      const count = job.machines + (index === 0 ? soonToCome(job, own.length) : 0)
+      if (refusals.unfit.has(cluster)) unfit += count
+      else waiting.push({ slots: job.slots, jobs: count, memoryMiB: job.memoryMiB })
+    }
   }
-  const sizes = Array.from(waiting, ([slots, count]) => ({ slots, jobs: count }))
-  return { report: { waiting: sizes, machines: [...machines], unfit }, memory: refusals }
+  return { report: { waiting: sumWaiting(waiting), machines: [...machines], unfit }, memory: refusals }
 }
 
 /** A factory with `max_idle` shows a few of its jobs only, and adds others as soon as these run. */

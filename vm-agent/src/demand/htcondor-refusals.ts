@@ -34,8 +34,10 @@ export function nextRefusals(
   for (const own of Map.groupBy(waiting, ({ kind }) => kind).values()) {
     // HTCondor notes it at one of the jobs that are alike.
     const refusedAt = Math.max(...own.map((job) => (NO_MATCH.test(job.refusal) ? job.refusedAt : 0)))
+    const { slots = 0, memoryMiB = 0 } = own[0] ?? {}
+    // One that is too small says nothing about larger ones.
     const witness = empty.find(
-      ({ name, slots }) => slots >= (own[0]?.slots ?? 0) && refusedAt > (emptySince.get(name) ?? now),
+      (one) => one.slots >= slots && one.memoryMiB >= memoryMiB && refusedAt > (emptySince.get(one.name) ?? now),
     )?.name
     for (const { cluster } of own) {
       const until = memory.unfit.get(cluster) ?? 0

@@ -4,6 +4,7 @@ import { createForgetWorkers } from './forget-workers.ts'
 import { createQueueFollower, type FollowQueue } from './queue-follower.ts'
 import { createQueueProgramRunner } from './queue-program.ts'
 import { createQueueReader } from './read-queue.ts'
+import { createPlaceholderKeeper } from './slurm-placeholders.ts'
 
 /** Follows the queue by its programs on this machine. */
 export function openQueueFollower(clock: Clock, log: Log): FollowQueue {
@@ -13,5 +14,6 @@ export function openQueueFollower(clock: Clock, log: Log): FollowQueue {
     log,
     readQueue: createQueueReader(clock, run),
     forgetWorkers: createForgetWorkers(run),
+    keepPlaceholders: createPlaceholderKeeper({ clock, log, run }),
   })
 }

@@ -8,6 +8,7 @@ import {
 } from '@muster/contexts/scaling/decide-machines.ts'
 import { queueOwner } from '@muster/contexts/scaling/scalable-services.ts'
 import { serviceLoads } from '@muster/contexts/scaling/service-loads.ts'
+import { workerShapes } from '@muster/contexts/scaling/worker-shapes.ts'
 import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
 import { ScaleAnswer, type ScaleRequest, type ScaleTarget } from '@muster/contexts/wire/scaling.ts'
 import { MeshError } from '@muster/mesh/fault.ts'
@@ -22,6 +23,7 @@ import { queueReading, unheardMachines } from './queue-workers.ts'
 import { createDefinitionReader } from './read-definition.ts'
 import type { ReadQueue } from './read-queue.ts'
 import { answersNow, haveAllTaken, type SettledClouds, wordOf } from './settled-clouds.ts'
+import type { KeepPlaceholders } from './slurm-placeholders.ts'
 
 /** Dependencies of `createQueueFollower`. */
 export interface QueueFollowerDeps {
@@ -29,6 +31,8 @@ export interface QueueFollowerDeps {
   readonly log: Log
   readonly readQueue: ReadQueue
   readonly forgetWorkers: ForgetWorkers
+  /** For a queue of Slurm; left out where no real one is read. */
+  readonly keepPlaceholders?: KeepPlaceholders
 }
 
 /** When to look at a queue again. */
@@ -58,7 +62,8 @@ const TRY_AGAIN_MS = 5_000
 const FIRST_ANSWERS_MS = 60_000
 
 /** Remembers what the agents have answered, and which machines have no work. */
-export function createQueueFollower({ clock, log, readQueue, forgetWorkers }: QueueFollowerDeps): FollowQueue {
+export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
+  const { clock, log, readQueue, forgetWorkers, keepPlaceholders } = deps
   const definitionOf = createDefinitionReader(clock)
   const heard = new Map<string, HeardCloud>()
   let memory: ScalingMemory = NO_SCALING_MEMORY
@@ -175,7 +180,7 @@ export function createQueueFollower({ clock, log, readQueue, forgetWorkers }: Qu
         targets: targets.map(explain),
         allowances: [...decision.allowances],
         ...(phase === undefined ? {} : { phase }),
-        ...(reading === undefined ? {} : { loads: serviceLoads(definition, reading, cloud) }),
+        ...(reading === undefined ? {} : { loads: serviceLoads(decision, reading, cloud) }),
         ...(trouble === '' ? {} : { trouble: trouble.slice(0, 1000) }),
       }
     })
@@ -210,6 +215,13 @@ export function createQueueFollower({ clock, log, readQueue, forgetWorkers }: Qu
     basis = { definition, text }
     const nextMs = decideAlone(definition, reading) ?? (await decide(session, definition, reading, signal))
     decideAt = clock.monotonic() + nextMs
+    if (
+      keepPlaceholders !== undefined &&
+      reading !== undefined &&
+      queueOwner(definition.services)?.demand?.source === 'slurm'
+    ) {
+      await keepPlaceholders(workerShapes({ definition, clouds: heard }, memory.shapes), signal)
+    }
     return nextLook(restMs, nextMs)
   }
 }

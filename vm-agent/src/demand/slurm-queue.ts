@@ -1,39 +1,80 @@
-import type { QueueReport } from '@muster/contexts/scaling/queue-report.ts'
+import type { QueueReport, WaitingJobs } from '@muster/contexts/scaling/queue-report.ts'
+import { decodeSlurmConstraint } from './slurm-constraint.ts'
+import { sumWaiting } from './waiting-jobs.ts'
 
 /** Asks for pending jobs, an array in one line. Its text form is the same in all releases. */
-export const SLURM_JOBS = ['squeue', '--noheader', '--all', '--states=PENDING', '--format=%i|%C|%D|%r'] as const
+export const SLURM_JOBS = [
+  ...['squeue', '--noheader', '--all', '--states=PENDING'],
+  // The constraint comes last, as it may have bars of its own.
+  '--Format=JobArrayID:|,NumCPUs:|,NumNodes:|,Reason:|,MinMemory:|,tres-alloc:|,Feature:',
+] as const
 /** Asks for the machines; with several partitions a machine comes more than once. */
-export const SLURM_NODES = ['sinfo', '--noheader', '--Node', '--format=%N|%t|%C|%o'] as const
+export const SLURM_NODES = [
+  ...['sinfo', '--noheader', '--Node'],
+  '--Format=NodeList:|,StateCompact:|,CPUsState:|,NodeAddr:|,Memory:|,AllocMem:|,Features:',
+] as const
 /** Else long arrays are cut. */
 export const SLURM_ENVIRONMENT = { SLURM_BITSTR_LEN: '0' } as const
 
 /** More machines would not help these. A cluster without machines says `PartitionConfig` of every job, which they would. */
 const OTHER_REASONS =
-  /^(Dependency|BeginTime|JobHeld|JobArrayTaskLimit|Assoc|QOS|Licenses|Reservation|BadConstraints|Invalid|PartitionDown|PartitionInactive)/
+  /^(Dependency|BeginTime|JobHeld|JobArrayTaskLimit|Assoc|QOS|Licenses|Reservation|Invalid|PartitionDown|PartitionInactive)/
+/** Slurm holds a job that no node could run any more, not even a placeholder. */
+const NO_NODE_FITS = 'BadConstraints'
+const NONE = '(null)'
 /** States of machines that take jobs; a star means that they do not answer. */
 const TAKING = /^(idle|mix|alloc|comp)[a-z]*$/
 
 /** Reads what `SLURM_JOBS` and `SLURM_NODES` have printed. Lines of another form are left out. */
 export function decodeSlurmQueue(jobs: string, nodes: string): QueueReport {
-  const waiting = new Map<number, number>()
+  const waiting: WaitingJobs[] = []
+  let unfit = 0
   for (const line of linesOf(jobs)) {
-    const [id = '', cpus = '', count = '', ...reason] = line.split('|')
+    const [id = '', cpus = '', count = '', reason = '', memory = '', total = '', ...rest] = line.split('|')
     const machines = Number(count)
     const slots = Math.ceil(Number(cpus) / machines)
-    if (!(slots >= 1) || OTHER_REASONS.test(reason.join('|'))) continue
-    waiting.set(slots, (waiting.get(slots) ?? 0) + machines * tasksOf(id))
+    if (!(slots >= 1) || OTHER_REASONS.test(reason)) continue
+    const constraint = rest.join('|')
+    const needs = constraint === NONE || constraint === '' ? {} : { needs: decodeSlurmConstraint(constraint, machines) }
+    if (reason === NO_NODE_FITS) unfit += tasksOf(id)
+    else waiting.push({ slots, jobs: machines * tasksOf(id), ...memoryOf(memory, total, slots), ...needs })
   }
-  const machines = linesOf(nodes).flatMap((line) => {
-    const [name = '', state = '', cpus = '', address = ''] = line.split('|')
-    const [used, , , slots] = cpus.split('/').map(Number)
-    if (!TAKING.test(state) || used === undefined || !(slots !== undefined && slots >= 1)) return []
+  const machines = new Map(linesOf(nodes).flatMap(machineOf))
+  return { waiting: sumWaiting(waiting), machines: [...machines.values()], unfit }
+}
+
+function machineOf(line: string) {
+  const [name = '', state = '', cpus = '', address = '', memory = '', usedMemory = '', features = ''] = line.split('|')
+  const [used, , , slots] = cpus.split('/').map(Number)
+  if (!TAKING.test(state) || used === undefined || !(slots !== undefined && slots >= 1)) return []
+  const machine = {
+    ...{ name, address, slots },
     // While a machine tidies up after a job, it counts as busy.
-    return [[name, { name, address, slots, usedSlots: state.startsWith('comp') ? Math.max(1, used) : used }] as const]
-  })
-  return {
-    waiting: Array.from(waiting, ([slots, count]) => ({ slots, jobs: count })),
-    machines: [...new Map(machines).values()],
+    usedSlots: state.startsWith('comp') ? Math.max(1, used) : used,
+    ...(Number(memory) > 0 ? { memoryMiB: Number(memory), usedMemoryMiB: Number(usedMemory) || 0 } : {}),
+    features: features === NONE || features === '' ? [] : features.split(','),
   }
+  return [[name, machine] as const]
+}
+
+/**
+ * Memory that a job needs in each machine. Slurm prints `--mem` and `--mem-per-cpu` alike; the sum tells them apart.
+ *
+ * @param total - of the whole job, such as `cpu=2,mem=2G,node=1`
+ */
+function memoryOf(asked: string, total: string, slots: number): Pick<WaitingJobs, 'memoryMiB'> {
+  const each = mebibytesOf(asked)
+  if (Number.isNaN(each)) return {}
+  const nodes = Number(/\bnode=(\d+)/.exec(total)?.[1] ?? 1)
+  const isPerCpu = mebibytesOf(/\bmem=([^,]+)/.exec(total)?.[1] ?? '') > each * nodes
+  // `--mem=0` takes all that a worker has, of any size: one whose memory is taken has no room for it.
+  return { memoryMiB: Math.max(1, Math.ceil(isPerCpu ? each * slots : each)) }
+}
+
+/** @returns NaN for a text that is no size */
+function mebibytesOf(text: string): number {
+  const [, number, unit] = /^([\d.]+)([MGTP]?)$/.exec(text) ?? []
+  return Number(number) * 1024 ** 'MGTP'.indexOf(unit || 'M')
 }
 
 /** Addresses of all machines that `SLURM_NODES` has printed, also of those that do not answer. */

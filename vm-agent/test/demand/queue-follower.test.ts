@@ -21,16 +21,17 @@ const DEFINITION: ClusterDefinition = {
 const MINUTE = 60_000
 
 /** A head without workers, whose queue and agent the test has in hand. */
-function startHead() {
+function startHead(definition = DEFINITION) {
   const clock = createVirtualClock()
   const queue = { jobs: 0 }
-  const agent = { isAway: false, heard: [] as ScaleRequest[] }
-  const document = JSON.stringify(DEFINITION)
+  const agent = { isAway: false, heard: [] as ScaleRequest[], coming: 0 }
+  const placeholders: string[] = []
+  const document = JSON.stringify(definition)
   const encode = (value: unknown) => new TextEncoder().encode(JSON.stringify(value))
-  const answer: ScaleAnswer = {
+  const answer = (): ScaleAnswer => ({
     ...{ number: 1, isReady: true, machines: 1 },
-    services: [{ service: 'worker', ...NO_MACHINES }],
-  }
+    services: [{ service: 'worker', ...NO_MACHINES, coming: agent.coming, allowed: agent.coming, memoryMiB: 10_000 }],
+  })
   const session = {
     mesh: {
       members: () => [],
@@ -43,13 +44,18 @@ function startHead() {
           if (protocol === DEFINITION_PROTOCOL) return new TextEncoder().encode(document)
           agent.heard.push(JSON.parse(new TextDecoder().decode(request)))
           if (agent.isAway) throw new MeshError('unreachable', 'away')
-          return encode(answer)
+          // Its machines never finish booting.
+          agent.coming = agent.heard.at(-1)?.targets?.[0]?.count ?? agent.coming
+          return encode(answer())
         },
       },
     },
   } as unknown as ClusterSession
   const follow = createQueueFollower({
     ...{ clock, log: silentLog, forgetWorkers: async () => undefined },
+    keepPlaceholders: async (shapes) => {
+      placeholders.push(shapes.map(({ service, cloud, memoryMiB }) => `${service.name} ${cloud} ${memoryMiB}`).join())
+    },
     readQueue: async () => ({ waiting: queue.jobs === 0 ? [] : [{ slots: 1, jobs: queue.jobs }], machines: [] }),
   })
   /** @returns what the agent has heard meanwhile */
@@ -61,7 +67,7 @@ function startHead() {
     }
     return agent.heard.slice(before)
   }
-  return { queue, agent, run }
+  return { queue, agent, placeholders, run }
 }
 
 test('the agents of a quiet cluster hear from the head often enough to believe it, and no more often', async () => {
@@ -79,6 +85,27 @@ test('jobs that come bring machines with the next look, though the clouds were l
   queue.jobs = 8
   const heard = await run(5_000)
   expect(heard.at(-1)?.targets).toMatchObject([{ service: 'worker', count: 2 }])
+})
+
+test('numbers that jump fill no cloud: a peak brings one limited step, and what is on its way is neither doubled nor ended', async () => {
+  const services = DEFINITION.services.map((one) => (one.kind === 'scalable' ? { ...one, max: 1000 } : one))
+  const { queue, agent, run } = startHead({ ...DEFINITION, services })
+  await run(2 * MINUTE)
+  const counts = []
+  for (const jobs of [1_000_000, 0, 128, 0, 4, 128, 0, 128]) {
+    queue.jobs = jobs
+    await run(5_000)
+    counts.push(agent.coming)
+  }
+  expect(counts).toEqual(Array(8).fill(32))
+})
+
+test('Slurm, and no other queue, is told which workers may come, with the flavor that the agent has chosen', async () => {
+  const services = DEFINITION.services.map((one) => (one.demand ? { ...one, demand: { source: 'htcondor' } } : one))
+  const [slurm, other] = [startHead(), startHead({ ...DEFINITION, services })]
+  for (const { run } of [slurm, other]) await run(5_000)
+  expect(slurm.placeholders).toEqual(['worker cern 8500'])
+  expect(other.placeholders).toEqual([])
 })
 
 test('an agent that does not answer is asked again and again', async () => {

@@ -26,9 +26,46 @@ test.each([
   'AssocGrpCpuLimit',
   'QOSMaxJobsPerUserLimit',
   'Licenses',
-  'BadConstraints',
 ])('a job with the reason %s is not helped by more machines', (reason) => {
   expect(jobsOf(`1|1|1|${reason}\n`)).toEqual([])
+})
+
+test.each([
+  ['--mem=4G', '1|1|None|4G|cpu=1,mem=4G,node=1', 4096],
+  ['--mem=1536 -c2', '2|1|None|1.50G|cpu=2,mem=1.50G,node=1', 1536],
+  ['--mem-per-cpu=1G -c2', '2|1|None|1G|cpu=2,mem=2G,node=1', 2048],
+  ['--mem=1000 -N2', '2|2|None|1000M|cpu=2,mem=2000M,node=2', 1000],
+  ['-n16, on two workers', '16|2|None|100M|cpu=16,mem=1600M,node=1', 800],
+  ['--mem=0', '1|1|None|0|cpu=1,mem=3000M,node=1', 1],
+])('the memory of a job with %s is counted for each machine', (_, line, memoryMiB) => {
+  expect(jobsOf(`1|${line},billing=1|(null)\n`)).toEqual([expect.objectContaining({ memoryMiB })])
+})
+
+test.each([
+  ['torino', 1, [['torino']]],
+  ['torino&fast', 1, [['torino', 'fast']]],
+  [
+    'cern|torino&fast',
+    1,
+    [
+      ['cern', 'fast'],
+      ['torino', 'fast'],
+    ],
+  ],
+  ['cern|(torino&fast)', 1, [['cern'], ['torino', 'fast']]],
+  ['[cern|torino]', 1, [['cern'], ['torino']]],
+  ['[cern|torino]', 2, [['cern']]],
+  ['[cern*1&torino*1]', 2, [['cern', 'torino']]],
+])('the constraint %s of a job for %i machines is read as sets of features', (constraint, machines, needs) => {
+  expect(jobsOf(`1|2|${machines}|None|100M|cpu=2|${constraint}\n`)[0]?.needs).toEqual(needs)
+})
+
+test('a constraint with a million choices is cut', () => {
+  expect(jobsOf(`1|1|1|None|100M|cpu=1|${'(a|b)&'.repeat(20)}c\n`)[0]?.needs).toHaveLength(64)
+})
+
+test('jobs that Slurm holds for want of a node are told, and not counted', () => {
+  expect(decodeSlurmQueue('1_[1-3]|1|1|BadConstraints\n', '')).toMatchObject({ waiting: [], unfit: 3 })
 })
 
 test('reasons are whole sentences, and lines of another form are left out', () => {
@@ -38,12 +75,25 @@ test('reasons are whole sentences, and lines of another form are left out', () =
 
 test('machines are those that take jobs, each once', () => {
   const lines = [
-    ...['w0|idle|0/4/0/4|10.0.0.2', 'w0|idle|0/4/0/4|10.0.0.2', 'w1|mix|3/1/0/4|10.0.0.3', 'w2|comp|0/4/0/4|10.0.0.4'],
+    ...[
+      'w0|idle|0/4/0/4|10.0.0.2',
+      'w0|idle|0/4/0/4|10.0.0.2',
+      'w1|mix|3/1/0/4|10.0.0.3|3600|300|cern,fast',
+      'w2|comp|0/4/0/4|10.0.0.4',
+    ],
     ...['w3|drng|1/0/3/4|10.0.0.5', 'w4|idle*|0/4/0/4|10.0.0.6', 'w5|down|0/0/4/4|10.0.0.7', 'w6|future|0/0/0/0|w6'],
   ]
   expect(decodeSlurmQueue('', `${lines.join('\n')}\n`).machines).toEqual([
-    { name: 'w0', address: '10.0.0.2', slots: 4, usedSlots: 0 },
-    { name: 'w1', address: '10.0.0.3', slots: 4, usedSlots: 3 },
-    { name: 'w2', address: '10.0.0.4', slots: 4, usedSlots: 1 },
+    { name: 'w0', address: '10.0.0.2', slots: 4, usedSlots: 0, features: [] },
+    {
+      name: 'w1',
+      address: '10.0.0.3',
+      slots: 4,
+      usedSlots: 3,
+      memoryMiB: 3600,
+      usedMemoryMiB: 300,
+      features: ['cern', 'fast'],
+    },
+    { name: 'w2', address: '10.0.0.4', slots: 4, usedSlots: 1, features: [] },
   ])
 })

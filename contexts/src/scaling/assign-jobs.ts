@@ -1,0 +1,82 @@
+import type { WaitingJobs } from './queue-report.ts'
+import { bySize, serviceForJob } from './scalable-services.ts'
+import type { ScalableService } from './sight.ts'
+import type { WorkerShape } from './worker-shapes.ts'
+
+/** Waiting jobs that are alike, and the service whose machines come for them. */
+export interface AssignedJobs {
+  readonly service: ScalableService
+  /** Undefined when those of every cloud can run them. */
+  readonly clouds?: readonly string[] | undefined
+  /** Of all these jobs together; with those that their memory keeps from other jobs, so it may be a fraction. */
+  readonly slots: number
+  /** Of each job. */
+  readonly memoryMiB: number
+}
+
+/** All waiting jobs. */
+export interface JobAssignment {
+  readonly assigned: readonly AssignedJobs[]
+  /** Those that no worker can run. */
+  readonly unfit: readonly WaitingJobs[]
+}
+
+/**
+ * Gives each job to the service with the smallest machines that can run it. One that can do so in fewer clouds than a larger one
+ * is passed over: the job would wait while those clouds are full.
+ *
+ * @param shapes - may be empty unless a job `asksForMore`
+ */
+export function assignJobs(
+  waiting: readonly WaitingJobs[],
+  services: readonly ScalableService[],
+  shapes: readonly WorkerShape[],
+): JobAssignment {
+  const assigned: AssignedJobs[] = []
+  const unfit: WaitingJobs[] = []
+  for (const jobs of waiting) {
+    if (jobs.jobs === 0) continue
+    const found = asksForMore(jobs) ? assignByShape(jobs, shapes) : assignBySlots(jobs, services)
+    if (found === undefined) unfit.push(jobs)
+    else assigned.push(found)
+  }
+  return { assigned, unfit }
+}
+
+/** Whether jobs need more than slots. */
+export function asksForMore({ memoryMiB, needs }: WaitingJobs): boolean {
+  return memoryMiB !== undefined || needs !== undefined
+}
+
+/** Whether an empty worker has the slots and the memory for a job. One of unknown size has to be tried. */
+export function isLargeEnough(shape: WorkerShape, { slots, memoryMiB = 0 }: WaitingJobs): boolean {
+  return shape.service.slots >= slots && (shape.memoryMiB ?? memoryMiB) >= memoryMiB
+}
+
+/** Slots that jobs wait for, as a whole number. */
+export function slotsOf(jobs: readonly AssignedJobs[]): number {
+  // Three thirds may add up to a little more than one.
+  return Math.ceil(Math.round(jobs.reduce((sum, { slots }) => sum + slots, 0) * 1000) / 1000)
+}
+
+function assignBySlots({ slots, jobs }: WaitingJobs, services: readonly ScalableService[]): AssignedJobs | undefined {
+  const service = serviceForJob(services, slots)
+  return service && { service, slots: slots * jobs, memoryMiB: 0 }
+}
+
+function assignByShape(waiting: WaitingJobs, shapes: readonly WorkerShape[]): AssignedJobs | undefined {
+  const { slots, jobs, memoryMiB = 0, needs = [[]] } = waiting
+  const hasFeatures = ({ features }: WorkerShape) => needs.some((all) => all.every((one) => features.includes(one)))
+  const fitting = shapes.filter((shape) => isLargeEnough(shape, waiting) && hasFeatures(shape))
+  const [best] = [...Map.groupBy(fitting, ({ service }) => service)].toSorted(
+    ([one, here], [other, there]) => there.length - here.length || bySize(one, other),
+  )
+  if (best === undefined) return undefined
+  const [service, places] = best
+  // Where the workers are smaller, more follow as soon as those are full.
+  const largest = Math.max(...places.map((shape) => shape.memoryMiB ?? Number.POSITIVE_INFINITY))
+  const share = memoryMiB === 0 ? 0 : service.slots / Math.floor(largest / memoryMiB)
+  const isEverywhere = places.length === shapes.filter((shape) => shape.service === service).length
+  const clouds = isEverywhere ? undefined : places.map(({ cloud }) => cloud)
+  return { service, clouds, slots: Math.max(slots, share) * jobs, memoryMiB }
+}

@@ -1,0 +1,96 @@
+import type { ClusterService } from '../wire/clusters.ts'
+import type { HeadSight, QueueWorker } from './decide-machines.ts'
+import { scalableServices } from './scalable-services.ts'
+import type { ScalableService } from './sight.ts'
+
+/** What a new worker of a service in one cloud will have for jobs. */
+export interface WorkerShape {
+  readonly service: ScalableService
+  readonly cloud: string
+  /** Undefined while nobody knows. */
+  readonly memoryMiB: number | undefined
+  readonly features: readonly string[]
+}
+
+type Equipment = Pick<WorkerShape, 'memoryMiB' | 'features'>
+
+/** What the queue has told of the workers of a service in one cloud. */
+interface SeenShape {
+  /** What was expected of them, as a text. When that changes, the next workers will be different. */
+  readonly expected: string
+  /** Places of workers that were there before that change. */
+  readonly older: readonly number[]
+  /** Undefined until a newer one has come. */
+  readonly seen: Equipment | undefined
+}
+
+/** By `SERVICE CLOUD`. It outlasts the workers: else each job that they cannot run would start them again. */
+export type SeenShapes = ReadonlyMap<string, SeenShape>
+
+type ShapeSight = Pick<HeadSight, 'definition' | 'clouds'>
+
+/** Part of a flavor's memory that is left for jobs: the kernel takes some, and Slurm gets nine tenths of the rest. */
+const MEMORY_FOR_JOBS = 0.85
+
+/** The workers that a cluster can get: as the queue has seen them, else as their flavors and parameters promise. */
+export function workerShapes(sight: ShapeSight, shapes: SeenShapes): readonly WorkerShape[] {
+  const { services, clouds } = sight.definition
+  return scalableServices(services)
+    .filter(({ max }) => max > 0)
+    .flatMap((service) =>
+      clouds
+        .filter(({ max }) => max !== 0)
+        .map(({ name: cloud }) => {
+          const expected = expectedOf(service.name, cloud, sight)
+          const known = shapes.get(`${service.name} ${cloud}`)
+          const seen = known?.expected === JSON.stringify(expected) ? known.seen : undefined
+          return { service, cloud, ...(seen ?? expected) }
+        }),
+    )
+}
+
+/** Takes note of the memory and the features of the workers in a queue. */
+export function nextSeenShapes(before: SeenShapes, workers: readonly QueueWorker[], sight: ShapeSight): SeenShapes {
+  const telling = workers.filter(({ memoryMiB, features }) => memoryMiB !== undefined || features !== undefined)
+  if (telling.length === 0 && before.size === 0) return before
+  const present = Map.groupBy(telling, ({ service, cloud }) => `${service} ${cloud}`)
+  const keys = new Set([...before.keys(), ...present.keys()])
+  return new Map(
+    Array.from(keys, (key) => {
+      const [service = '', cloud = ''] = key.split(' ')
+      return [key, nextSeenShape(before.get(key), present.get(key) ?? [], expectedOf(service, cloud, sight))]
+    }),
+  )
+}
+
+function nextSeenShape(before: SeenShape | undefined, workers: readonly QueueWorker[], promised: Equipment): SeenShape {
+  const expected = JSON.stringify(promised)
+  const places = workers.map(({ slot }) => slot)
+  if (before !== undefined && before.expected !== expected) return { expected, older: places, seen: undefined }
+  const older = before?.older.filter((slot) => places.includes(slot)) ?? []
+  const newer = workers.filter(({ slot }) => !older.includes(slot))
+  if (newer.length === 0) return { expected, older, seen: before?.seen }
+  const sizes = newer.flatMap(({ memoryMiB }) => memoryMiB ?? [])
+  const seen = {
+    memoryMiB: sizes.length === 0 ? promised.memoryMiB : Math.max(...sizes),
+    features: [...new Set(newer.flatMap(({ features }) => features ?? promised.features))].sort(),
+  }
+  return { expected, older, seen }
+}
+
+/** A definition names the least size only: the agent of the cloud knows which flavor was chosen. */
+function expectedOf(name: string, cloud: string, { definition, clouds }: ShapeSight): Equipment {
+  const service = definition.services.find((one) => one.name === name)
+  const chosen = clouds.get(cloud)?.answer.services.find((one) => one.service === name)
+  const memoryMiB = chosen?.memoryMiB ?? service?.flavor?.memoryMiB
+  return {
+    memoryMiB: memoryMiB === undefined ? undefined : Math.floor(memoryMiB * MEMORY_FOR_JOBS),
+    features: [...new Set([cloud, ...featuresOf(service)])].sort(),
+  }
+}
+
+/** As the ready contexts for workers take them. */
+function featuresOf(service: ClusterService | undefined): readonly string[] {
+  const { features = '' } = service?.parameters ?? {}
+  return String(features).match(/[^\s,]+/g) ?? []
+}

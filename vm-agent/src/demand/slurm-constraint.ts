@@ -1,0 +1,42 @@
+import { MAX_CHOICES } from '@muster/contexts/scaling/queue-report.ts'
+
+type Choices = readonly (readonly string[])[]
+
+/** The part of a constraint that has been read, and the operator that joins the next part to it. */
+interface Level {
+  readonly choices: Choices
+  readonly isOr: boolean
+}
+
+const BEGINNING: Level = { choices: [[]], isOr: false }
+
+/**
+ * Reads the `--constraint` of a job as sets of features, of which a worker needs one. Slurm reads it from left to right, with
+ * no precedence but that of parentheses.
+ *
+ * What it asks of several machines together is read as asked of each: `a*2&b*1` needs both features in one worker, and
+ * `[a|b]` the first one. So no machines are started that would not run the job.
+ *
+ * @param machines - of the job
+ */
+export function decodeSlurmConstraint(text: string, machines: number): string[][] {
+  const outer: Level[] = []
+  let level = BEGINNING
+  const join = (part: Choices) => {
+    const { choices, isOr } = level
+    const all = isOr ? [...choices, ...part] : choices.flatMap((one) => part.map((other) => [...one, ...other]))
+    level = { choices: all.slice(0, MAX_CHOICES), isOr: false }
+  }
+  for (const [token] of text.replaceAll(/\*\d+/g, '').matchAll(/[()[\]|]|[^()[\]|&,]+/g)) {
+    if (token === '|') level = { ...level, isOr: true }
+    else if (token === '(' || token === '[') {
+      outer.push(level)
+      level = BEGINNING
+    } else if (token === ')' || token === ']') {
+      const { choices } = level
+      level = outer.pop() ?? BEGINNING
+      join(token === ']' && machines > 1 ? choices.slice(0, 1) : choices)
+    } else join([[token]])
+  }
+  return level.choices.map((features) => [...new Set(features)])
+}

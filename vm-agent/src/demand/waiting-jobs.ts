@@ -1,0 +1,11 @@
+import { MAX_WAITING, type WaitingJobs } from '@muster/contexts/scaling/queue-report.ts'
+
+/** Counts jobs that need the same together. Those of further kinds than a report takes are seen when others have begun. */
+export function sumWaiting(waiting: readonly WaitingJobs[]): WaitingJobs[] {
+  const kinds = new Map<string, WaitingJobs>()
+  for (const one of waiting) {
+    const key = JSON.stringify([one.slots, one.memoryMiB, one.needs])
+    kinds.set(key, { ...one, jobs: one.jobs + (kinds.get(key)?.jobs ?? 0) })
+  }
+  return [...kinds.values()].slice(0, MAX_WAITING)
+}
