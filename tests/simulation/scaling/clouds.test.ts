@@ -24,7 +24,8 @@ const DEFINITION: ClusterDefinition = {
   ],
   clouds: [{ name: 'cern', weight: 3 }, { name: 'torino', weight: 2 }, { name: 'zagreb' }],
 }
-const SEEDS = Array.from({ length: 25 }, (_, index) => 3101 + index)
+/** `../cluster/cloud-scenarios.ts` has the same faults with the real agents, for any number of seeds. */
+const SEEDS = Array.from({ length: 5 }, (_, index) => 3101 + index)
 
 interface Run {
   readonly changes: readonly PhaseChange[]
