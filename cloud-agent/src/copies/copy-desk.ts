@@ -124,7 +124,7 @@ export function createCopyDesk(deps: CopyDeskDeps): CopyDesk {
     const place = storeOf(deployment, slot)
     const [newest] = await place.copies()
     if (newest !== undefined && newest.slot.generation > slot.generation) throw refused('The machine was replaced')
-    if (newest === undefined) await requireRoom(copiesFolder(deployment))
+    if (newest === undefined) await requireRoom(copiesFolder(deployment), placeKey(deployment, slot))
     const next = await inTurn(() => place.add(copy, offset, Buffer.from(piece, 'base64url')))
     return { type: 'store', offset: next }
   }
@@ -196,10 +196,10 @@ async function addWhole(store: CopyStore, copy: KeptCopy, sealed: Uint8Array): P
   }
 }
 
-/** @throws {MeshError} refused */
-async function requireRoom(folder: string): Promise<void> {
-  const places = await readdir(folder).catch(() => [])
-  if (places.length >= MAX_PLACES) throw refused('The cluster has copies of too many places')
+/** @param place - has a folder already when its first copy has begun to arrive @throws {MeshError} refused */
+async function requireRoom(folder: string, place: string): Promise<void> {
+  const others = (await readdir(folder).catch(() => [])).filter((name) => name !== place)
+  if (others.length >= MAX_PLACES) throw refused('The cluster has copies of too many places')
 }
 
 function refused(words: string): MeshError {

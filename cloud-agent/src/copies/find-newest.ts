@@ -43,15 +43,18 @@ export async function findNewest(
     ),
   )
   const silent = colleagues.filter((_, index) => answers[index] === undefined).map(({ cloud }) => cloud)
-  const offers = answers.flatMap((answer, index) =>
-    answer?.copy === undefined ? [] : [{ copy: answer.copy, peer: colleagues[index]?.peer ?? '' }],
-  )
+  const offers = colleagues.flatMap(({ peer, cloud }, index) => {
+    const copy = answers[index]?.copy
+    return copy === undefined ? [] : [{ copy, peer, cloud }]
+  })
   const better = offers
     .filter(({ copy }) => local === undefined || isNewer(copy, local))
     .toSorted((left, right) => (isNewer(left.copy, right.copy) ? -1 : 1))
-  for (const { copy, peer } of better) {
+  for (const { copy, peer, cloud } of better) {
     const sealed = await within(clock, READ_LIMIT_MS, signal, (limit) => requests.read(peer, slot, copy, limit))
     if (sealed !== undefined) return { copy, sealed, silent }
+    // It may have the only copy, which is worth waiting for.
+    silent.push(cloud)
   }
   return { copy: local, silent }
 }

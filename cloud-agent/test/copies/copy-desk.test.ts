@@ -4,8 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createCopyDesk } from '@muster/cloud-agent/copies/copy-desk.ts'
 import type { Deployment } from '@muster/cloud-agent/deployments/open-deployment.ts'
+import { decodeJson } from '@muster/contexts/json.ts'
 import type { ClusterSlot } from '@muster/contexts/wire/clusters.ts'
-import type { KeptCopy } from '@muster/contexts/wire/kept-copies.ts'
+import { KeepQuestion, type KeptCopy, PIECE_BYTES } from '@muster/contexts/wire/kept-copies.ts'
 import { MeshError } from '@muster/mesh/fault.ts'
 import type { MeshNode } from '@muster/mesh/mesh.ts'
 import { type CopyRequests, createCopyRequests } from '@muster/mesh/node/copy-requests.ts'
@@ -36,8 +37,11 @@ function createWorld() {
   const members = new Map<string, ClusterSlot>()
   const silent = new Set<string>()
   const events: string[] = []
+  const deaths = new Map<string, (question: KeepQuestion) => boolean>()
   const nodeFor = (self: string): MeshNode => {
     const ask: MeshNode['programs']['ask'] = async (agent, _, request) => {
+      const question = decodeJson(KeepQuestion, request)
+      if (question !== undefined && deaths.get(agent)?.(question) === true) silent.add(agent)
       const desk = desks[agent]
       if (desk === undefined || silent.has(agent)) throw new MeshError('unreachable', 'nobody is there')
       return await desk.answer(nodeFor(agent), request, self, signal)
@@ -58,6 +62,13 @@ function createWorld() {
     clock,
     silent,
     events,
+    /** An agent dies when it is asked this. */
+    killAt: (agent: string, isFatal: (question: KeepQuestion) => boolean) => void deaths.set(agent, isFatal),
+    restart(agent: string) {
+      deaths.delete(agent)
+      silent.delete(agent)
+      desks[agent] = deskOf(agent)
+    },
     /** A machine of a place, as its certificate says. */
     machine(slot: ClusterSlot): CopyRequests {
       const peer = `${slot.service} ${slot.cloud} ${slot.generation}`
@@ -135,4 +146,39 @@ test('machines reach copies of their own place alone, and a former one adds noth
   await expect(newest('north', slotOf(1, 'north', 'worker'))).rejects.toMatchObject(refused)
   await expect(cache.tell('nobody', 'x', false, signal)).rejects.toMatchObject({ code: 'unreachable' })
   expect(readdirSync(join(folder, 'north/copies'))).toEqual(['head.0'])
+})
+
+const TWO_PIECES = 'x'.repeat(PIECE_BYTES + 1)
+const isSecondPiece = (question: KeepQuestion) => 'offset' in question && question.offset > 0
+
+test('an agent that dies between two pieces gives the copy before, and takes the next one even in its last place', async () => {
+  await store('north', 'before', slotOf(1))
+  for (let slot = 1; slot < 15; slot += 1) await store('north', 'other', { ...slotOf(1, 'north', 'cache'), slot })
+  const last = slotOf(1, 'north', 'cache')
+  for (const slot of [slotOf(1), last]) {
+    world.killAt('north', isSecondPiece)
+    await expect(store('north', TWO_PIECES, slot)).rejects.toMatchObject({ code: 'unreachable' })
+    world.restart('north')
+  }
+  expect((await newest('north', slotOf(2))).copy).toEqual(copyOf('before', slotOf(1)))
+  await store('north', 'after', last)
+  await expect(store('north', 'too many', { ...last, slot: 15 })).rejects.toMatchObject({ code: 'refused' })
+})
+
+test('a machine waits for the only agent with a copy when that one dies after it has named the copy', async () => {
+  await store('south', 'queue', slotOf(1))
+  world.killAt('south', ({ type }) => type === 'read')
+  expect(await newest('north', slotOf(2))).toEqual({ type: 'newest', isWaiting: true })
+  world.restart('south')
+  expect((await newest('north', slotOf(2))).copy).toEqual(copyOf('queue', slotOf(1)))
+})
+
+test('a copy that was fetched for a machine is there for the next one when machine and agents die', async () => {
+  await store('south', 'queue', slotOf(1))
+  await newest('north', slotOf(2))
+  world.silent.add('south')
+  world.restart('north')
+  const copy = copyOf('queue', slotOf(1))
+  expect((await newest('north', slotOf(3))).copy).toEqual(copy)
+  expect(String(await world.machine(slotOf(3)).read('north', slotOf(3), copy, signal))).toBe('queue')
 })
