@@ -54,6 +54,13 @@ export function openCopyStore(folder: string): CopyStore {
     await rm(pathOf(digest), { force: true })
   }
 
+  /** Also removes what an agent that died has left half written, or half removed. */
+  const keepOnly = async (kept: readonly KeptCopy[]) => {
+    const isKept = (name: string) => kept.some(({ digest }) => name.startsWith(digest))
+    for (const old of await copies()) if (!isKept(old.digest)) await forget(old)
+    for (const name of await namesIn(folder)) if (!isKept(name)) await rm(join(folder, name), { force: true })
+  }
+
   const finish = async (copy: KeptCopy) => {
     if ((await digestOf(arriving)) !== copy.digest) {
       await rm(arriving, { force: true })
@@ -64,7 +71,7 @@ export function openCopyStore(folder: string): CopyStore {
     // The head is written last and counts: what has none is no copy.
     const order = Math.max(0, ...(await known()).map((head) => head.order)) + 1
     await replaceFile(join(folder, `${copy.digest}.json`), JSON.stringify({ order, copy } satisfies Head))
-    for (const old of (await known()).slice(KEPT)) await forget(old.copy)
+    await keepOnly((await copies()).slice(0, KEPT))
     return copy.bytes
   }
 

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto'
+import { createHash, randomUUID } from 'node:crypto'
 import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -61,3 +61,34 @@ test('a damaged copy is noticed, told and gone; the older one stays', async () =
   expect(await textsOf()).toEqual(['older'])
   expect(await openCopyStore(folder).removeDamaged()).toEqual([])
 })
+
+const THIRD = copyOf('third')
+const THIRD_HEAD = JSON.stringify({ order: 3, copy: THIRD })
+const STORED = { [`${THIRD.digest}.copy`]: 'third', [`${THIRD.digest}.json`]: THIRD_HEAD }
+
+/** What an agent with two copies has written, and removed, when it dies while it takes a third one. */
+const DEATHS: Readonly<Record<string, { readonly files: Record<string, string>; readonly removed?: string }>> = {
+  'in the middle of a piece': { files: { arriving: 'th' } },
+  'after the last piece': { files: { arriving: 'third' } },
+  'before the head': { files: { [`${THIRD.digest}.copy`]: 'third' } },
+  'in the middle of the head': { files: { [`${THIRD.digest}.copy`]: 'third', [`.${randomUUID()}.new`]: '{"or' } },
+  'after the head': { files: STORED },
+  'while it removes the oldest copy': { files: STORED, removed: `${copyOf('first').digest}.json` },
+}
+
+test.each(Object.entries(DEATHS))(
+  'an agent that dies %s has a whole copy, takes the next one, and keeps nothing else',
+  async (_, { files, removed }) => {
+    await store('first')
+    await store('second')
+    for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text, { mode: 0o600 })
+    if (removed !== undefined) rmSync(join(folder, removed))
+    const newest = files === STORED ? 'third' : 'second'
+    expect(await openCopyStore(folder).removeDamaged()).toEqual([])
+    expect((await textsOf())[0]).toBe(newest)
+    // A machine seals its folders anew for each try.
+    await store('fourth')
+    expect(await textsOf()).toEqual(['fourth', newest])
+    expect(readdirSync(folder)).toHaveLength(4)
+  },
+)
