@@ -32,8 +32,12 @@ export interface KeepDeps {
   readonly root: string
 }
 
-/** Gives the folders to the cloud agents that keep them, if those have not got them as they are. */
-export type CopyFolders = (session: KeepSession, kept: KeptFolders, signal: AbortSignal) => Promise<void>
+/**
+ * Gives the folders to the cloud agents that keep them, if those have not got them as they are.
+ *
+ * @returns false when the agent of this cloud has not taken a copy that was made for it
+ */
+export type CopyFolders = (session: KeepSession, kept: KeptFolders, signal: AbortSignal) => Promise<boolean>
 
 /** 64 MiB over a slow line between clouds. */
 const SEND_LIMIT_MS = 10 * 60_000
@@ -67,7 +71,7 @@ export function createFolderCopies({ clock, random, log, root }: KeepDeps): Copy
       try {
         await createCopyRequests(node.programs).store(peer, copy, sealed, limit.signal)
         Object.assign(holder, { peer, mark })
-        return
+        return true
       } catch (error) {
         signal.throwIfAborted()
         if (!(error instanceof CodedError) && !limit.signal.aborted) throw error
@@ -77,6 +81,7 @@ export function createFolderCopies({ clock, random, log, root }: KeepDeps): Copy
       }
     }
     holder.mark = undefined
+    return false
   }
 
   const copyNow: CopyFolders = async (session, { folders, key }, signal) => {
@@ -86,31 +91,36 @@ export function createFolderCopies({ clock, random, log, root }: KeepDeps): Copy
     const markOf = (mark: string) => digestText(`${key} ${mark}`)
     const before = await listFolders(root, folders)
     const lacking = holders.filter((one, index) => one.mark !== markOf(before.mark) && (agents[index] ?? []).length > 0)
-    if (slot === undefined || before.folders.length === 0 || lacking.length === 0) return
+    if (slot === undefined || before.folders.length === 0 || lacking.length === 0) return true
     const takenAt = clock.now()
     const { listing, archive } = await readFolders(root, folders, { clock, signal })
     const sealed = await sealArchive(archive, new Secret(key), random)
     const digest = createHash('sha256').update(sealed).digest('hex')
     const copy = { slot, takenAt: isoTime(takenAt), bytes: sealed.length, digest }
     const mark = listing.changedAt + COARSE_MS < takenAt ? markOf(listing.mark) : undefined
+    const taken: boolean[] = []
     for (const [index, holder] of holders.entries()) {
-      if (lacking.includes(holder)) await store(session, holder, agents[index] ?? [], { copy, sealed, mark }, signal)
+      const give = () => store(session, holder, agents[index] ?? [], { copy, sealed, mark }, signal)
+      taken.push(!lacking.includes(holder) || (await give()))
     }
     log.debug({ bytes: sealed.length, files: archive.contents.length }, 'copied the folders to keep')
+    return taken[0] === true
   }
 
   return async (session, kept, signal) => {
     try {
-      await copyNow(session, kept, signal)
+      const isTaken = await copyNow(session, kept, signal)
       if (trouble !== undefined) log.info({}, 'the folders to keep can be copied again')
       trouble = undefined
+      return isTaken
     } catch (error) {
       signal.throwIfAborted()
       if (!(error instanceof KeepError || error instanceof ApplyError)) throw error
-      if (trouble === error.message) return
+      if (trouble === error.message) return true
       trouble = error.message
       log.error({ error }, 'cannot copy the folders to keep')
       await tellOwner(session, { clock, text: `has no new copy of its folders: ${trouble}`, isTrouble: true }, signal)
+      return true
     }
   }
 }
@@ -123,20 +133,22 @@ function keepingAgents(mesh: Mesh): readonly [readonly PeerId[], readonly PeerId
   return [own, own.length === 0 ? [] : others.flatMap(({ agents }) => agents.map(({ peer }) => peer))]
 }
 
-/** An event of the cluster. Nobody waits for it: the log of this machine has it as well. */
+/** An event of the cluster. It is not repeated: the log of this machine has it as well. @returns whether an agent took it */
 export async function tellOwner(
   { mesh, node }: KeepSession,
   { clock, text, isTrouble }: { readonly clock: Clock; readonly text: string; readonly isTrouble: boolean },
   signal: AbortSignal,
-): Promise<void> {
+): Promise<boolean> {
   const [agent] = agentsFor(mesh)
-  if (agent === undefined) return
+  if (agent === undefined) return false
   const limit = timeoutSignal(clock, TELL_LIMIT_MS, signal)
   try {
     await createCopyRequests(node.programs).tell(agent, text.slice(0, MAX_WORDS), isTrouble, limit.signal)
+    return true
   } catch (error) {
     signal.throwIfAborted()
     if (!(error instanceof CodedError) && !limit.signal.aborted) throw error
+    return false
   } finally {
     limit.cancel()
   }

@@ -25,6 +25,8 @@ export interface KeepServiceDeps extends KeepDeps {
 const COPY_EVERY_MS = 60_000
 /** A machine that is about to end loses what it has written since the last copy. */
 const COPY_BEFORE_END_MS = 5_000
+const NO_LAST_COPY =
+  'could not give the last copy of its folders to the agent of its cloud; the newest changes may be lost'
 
 /** Copies the folders while the service runs. A machine without such folders loads nothing for it. */
 export function createKeepService(deps: KeepServiceDeps): KeepService {
@@ -38,8 +40,13 @@ export function createKeepService(deps: KeepServiceDeps): KeepService {
     const folders = kept()
     const isAtEnd = isDraining()
     if (session === undefined || folders === undefined) return
-    await copy(session, folders, signal)
+    const isTaken = await copy(session, folders, signal)
     if (isTriedAtEnd === isAtEnd) return
+    if (isAtEnd && !isTaken) {
+      // An agent that refuses looks like one that is dead, and only a dead one is waited for. It cannot take an event either.
+      const { tellOwner } = await import('./copy-folders.ts')
+      if (!(await tellOwner(session, { clock, text: NO_LAST_COPY, isTrouble: true }, signal))) return
+    }
     isTriedAtEnd = isAtEnd
     for (const listener of listeners) listener()
   }

@@ -7,7 +7,8 @@ import { MeshError } from '@muster/mesh/fault.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
-import { createFolderCopies, type KeepSession } from '@muster/vm-agent/keep/copy-folders.ts'
+import { createFolderCopies, type KeepDeps, type KeepSession } from '@muster/vm-agent/keep/copy-folders.ts'
+import { createKeepService } from '@muster/vm-agent/keep/keep-service.ts'
 import { restoreCopy } from '@muster/vm-agent/keep/restore-copy.ts'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 
@@ -27,6 +28,8 @@ function createAgents() {
   const stored: { readonly agent: string; readonly copy: KeptCopy; readonly sealed: Buffer }[] = []
   const silent = new Set<string>()
   const told: string[] = []
+  /** Questions that get no answer, as from an agent that has died or refuses. */
+  const unanswered = new Set<KeepQuestion['type']>()
   const answer = (agent: string, question: KeepQuestion): KeepAnswer => {
     switch (question.type) {
       case 'store': {
@@ -50,7 +53,7 @@ function createAgents() {
   const ask = async (agent: string, _: unknown, request: Uint8Array) => {
     const question = decodeJson(KeepQuestion, request)
     if (question === undefined) throw new Error('not a question about copies')
-    if (silent.has(agent)) throw new MeshError('unreachable', 'nobody is there')
+    if (silent.has(agent) || unanswered.has(question.type)) throw new MeshError('unreachable', 'nobody is there')
     return new TextEncoder().encode(JSON.stringify(answer(agent, question)))
   }
   const slot = { service: 'head', cloud: 'here', slot: 0, generation: 2 }
@@ -64,7 +67,7 @@ function createAgents() {
     definition: () => ({ clouds }),
   }
   const session = { mesh, node: { programs: { ask } } } as unknown as KeepSession
-  return { session, silent, told, stored, holders: () => stored.splice(0).map(({ agent }) => agent) }
+  return { session, silent, unanswered, told, stored, holders: () => stored.splice(0).map(({ agent }) => agent) }
 }
 
 /** A machine whose files were all written long ago. */
@@ -80,6 +83,23 @@ function machine(name: string) {
     read: () => readFileSync(join(root, 'queue/jobs'), 'utf8'),
     copy: (what = kept) => copy(agents.session, what, signal),
     restore: () => restoreCopy(deps, kept, () => agents.session, signal),
+    drain: () => startDraining(deps),
+  }
+}
+
+/** The agent of a machine that is told to drain. */
+function startDraining(deps: KeepDeps) {
+  const membership = { session: () => agents.session }
+  const told = { kept: () => kept, isDraining: () => true, onAssignment: () => () => undefined }
+  const { service, isLeft } = createKeepService({ ...deps, membership, ...told })
+  const stop = new AbortController()
+  const ended = service.run({ signal: stop.signal, ready: () => undefined })
+  return {
+    isLeft,
+    async [Symbol.asyncDispose]() {
+      stop.abort()
+      await ended
+    },
   }
 }
 
@@ -145,4 +165,59 @@ test('folders that cannot be copied are told once', async () => {
   await head.copy()
   expect(agents.told).toEqual([expect.stringMatching(/^has no new copy of its folders: .*65 MiB.*\/queue\/jobs/)])
   expect(agents.holders()).toEqual([])
+})
+
+/** Lets virtual time pass until real files have been read and written. */
+const passUntil = (clock: ReturnType<typeof createVirtualClock>, isOver: () => boolean) =>
+  expect.poll(() => clock.advance(5_000).then(isOver), { interval: 1 }).toBe(true)
+
+test('a machine waits for an agent that dies after it has named the copy', async () => {
+  const head = machine('head')
+  head.write('jobs')
+  await head.copy()
+  agents.unanswered.add('read')
+  const next = machine('next')
+  next.write('own')
+  const restored = next.restore()
+  await next.clock.advance(20_000)
+  expect(next.read()).toBe('own')
+  agents.unanswered.clear()
+  await next.clock.advance(60_000)
+  await restored
+  expect(next.read()).toBe('jobs')
+})
+
+test('a head whose agent has died between two holders gives both a copy after its start', async () => {
+  const head = machine('head')
+  head.write('jobs')
+  for (const agent of ['far-1', 'far-2']) agents.silent.add(agent)
+  await head.copy()
+  expect(agents.holders()).toEqual(['near'])
+  agents.silent.clear()
+  await machine('head').copy()
+  expect(agents.holders()).toEqual(['far-1', 'near'])
+})
+
+test('a machine is not drained while the agent that is to have its last copy is dead', async () => {
+  const head = machine('head')
+  head.write('1')
+  agents.silent.add('near')
+  await using keep = head.drain()
+  // With a second copy elsewhere, the first try is surely over.
+  await passUntil(head.clock, () => agents.stored.length === 1)
+  head.write('12')
+  await passUntil(head.clock, () => agents.stored.length > 1)
+  expect(keep.isLeft()).toBe(true)
+  agents.silent.clear()
+  await passUntil(head.clock, () => !keep.isLeft())
+  expect(agents.holders()).toContain('near')
+})
+
+test('a machine whose agent refuses the last copy is drained all the same, and its owner hears of it', async () => {
+  const head = machine('head')
+  head.write('jobs')
+  agents.unanswered.add('store')
+  await using keep = head.drain()
+  await passUntil(head.clock, () => !keep.isLeft())
+  expect(agents.told).toEqual([expect.stringContaining('last copy')])
 })
