@@ -1,5 +1,8 @@
 import { readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import { decodeJson } from '@muster/contexts/json.ts'
+import { KeepQuestion } from '@muster/contexts/wire/kept-copies.ts'
+import { KEEP_PROTOCOL } from '@muster/mesh/node/program-requests.ts'
 import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
 import { readApplyHistory } from '@muster/vm-agent/apply/apply-history.ts'
 import { takeApplyLock } from '@muster/vm-agent/apply/apply-lock.ts'
@@ -98,19 +101,35 @@ describe('a machine that a cloud agent has made', () => {
   )
 
   test(
-    'that is stopped in the middle begins again at its next start',
+    'that is stopped in the middle begins again at its next start, and asks for its kept folders only until it has them',
     async () => {
       cloud = await createCloud(1)
-      const machine = await cloud.machine('worker')
-      const lock = await holdApplies(machine)
-      cloud.assign(squid(1))
-      await expect.poll(() => toldOf()?.context, patient).toBe('applying')
-      await machine.stop()
+      const asked: (string | undefined)[] = []
+      let isWaiting = true
+      cloud.agents[0]?.node.programs.serve(KEEP_PROTOCOL, async (request) => {
+        asked.push(decodeJson(KeepQuestion, request)?.type)
+        return new TextEncoder().encode(JSON.stringify({ type: 'newest', isWaiting }))
+      })
+      cloud.assign({ ...squid(1), keep: { folders: ['/etc/muster'], key: 'ab'.repeat(32) } })
+      const first = await cloud.machine('worker')
+      await expect.poll(() => asked, patient).toContain('newest')
+      await first.stop()
+      // A copy of its own would hide that of the machine before it.
+      expect(asked.splice(0)).not.toContain('store')
+
+      const lock = await holdApplies(first)
+      isWaiting = false
+      const second = await cloud.machine('worker')
+      await expect.poll(() => asked, patient).toContain('store')
+      await second.stop()
       await lock.release()
-      expect(await appliesOf(machine)).toBe(0)
-      const again = await cloud.machine('worker')
+      expect(asked.splice(0)[0]).toBe('newest')
+      expect(await appliesOf(second)).toBe(0)
+
+      const third = await cloud.machine('worker')
       await expect.poll(() => toldOf()?.context, patient).toBe('configured')
-      expect(await cacheOf(again)).toBe('/srv/1/Zk3-pool_Password')
+      expect(await cacheOf(third)).toBe('/srv/1/Zk3-pool_Password')
+      expect(asked).not.toContain('newest')
     },
     LIMIT_MS,
   )

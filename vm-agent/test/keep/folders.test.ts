@@ -1,6 +1,7 @@
 import {
   chmodSync,
   chownSync,
+  cpSync,
   existsSync,
   lstatSync,
   mkdirSync,
@@ -17,6 +18,7 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { promiseHooks } from 'node:v8'
 import { Secret } from '@muster/contexts/secret.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
@@ -95,6 +97,38 @@ function makeTree(path: string, tree: Tree): void {
       utimesSync(place, file.mtime, file.mtime)
     } else makeTree(place, item as Tree)
   }
+}
+
+test('folders come back as they were when the agent has died at any step of restoring them', async () => {
+  const leaf = (text: string) => ({ text, mode: 0o640, mtime: 1 })
+  makeTree(join(from, QUEUE), { jobs: leaf('new'), last: 'jobs', spool: { script: leaf('new') } })
+  makeTree(join(from, '/srv/keys'), { key: leaf('new') })
+  makeTree(join(to, QUEUE), { jobs: leaf('old'), spool: { other: leaf('old') } })
+  const folders = [QUEUE, '/srv/keys']
+  const archive = await copy(folders)
+  const roots = await treesDuring(() => restoreFolders(to, archive, folders))
+  expect(roots.length).toBeGreaterThan(15)
+  for (const root of roots) {
+    await restoreFolders(root, archive, folders)
+    for (const path of folders) expect(factsOf(root, path), root).toEqual(factsOf(from, path))
+  }
+})
+
+/** Copies the machine whenever it has changed between two awaits: each copy is what SIGKILL would have left there. */
+async function treesDuring(change: () => Promise<void>): Promise<readonly string[]> {
+  const roots: string[] = []
+  let last = ''
+  const stop = promiseHooks.onBefore(() => {
+    const names = readdirSync(to, { recursive: true, encoding: 'utf8' })
+    const state = names.map((name) => `${name} ${lstatSync(join(to, name)).mode}`).join()
+    if (state === last) return
+    last = state
+    const root = join(folder, `step-${roots.length}`)
+    cpSync(to, root, { recursive: true, verbatimSymlinks: true })
+    roots.push(root)
+  })
+  await change().finally(() => stop())
+  return roots
 }
 
 test('a copy with another key, or with one bit changed, is refused', async () => {
