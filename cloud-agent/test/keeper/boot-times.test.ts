@@ -1,0 +1,53 @@
+import { type BootTimes, createBootTimes } from '@muster/cloud-agent/keeper/boot-times.ts'
+import type { Phase } from '@muster/cloud-agent/places/place.ts'
+import { expect, test } from 'vitest'
+import { samplePlace } from '../places/sample-place.ts'
+
+const MINUTE = 60_000
+const LEAST_MS = 15 * MINUTE
+
+/** A journal with one fact. */
+function journalWith(first?: unknown) {
+  const written = [first]
+  return { written, factOf: () => written.at(-1), saveFact: (_: string, value: unknown) => void written.push(value) }
+}
+
+const placeIn = (phase: Phase) => samplePlace({ phase, askedAt: MINUTE })
+
+function boot(times: BootTimes, minutes: number, count = 1): void {
+  const change = { before: placeIn('booting'), after: placeIn('joined') }
+  for (let index = 0; index < count; index += 1) times.learn(change, (1 + minutes) * MINUTE)
+}
+
+test('slow boots give later machines more time, also after a restart, until fifty fast ones have followed', () => {
+  const journal = journalWith()
+  boot(createBootTimes(journal), 12, 50)
+  const restarted = createBootTimes(journal)
+  expect(restarted.limitMs()).toBe(36 * MINUTE)
+  boot(restarted, 12, 50)
+  boot(restarted, 1, 50)
+  expect([restarted.limitMs(), createBootTimes(journal).limitMs()]).toEqual([LEAST_MS, LEAST_MS])
+})
+
+test('boots that leave the limit as it is are not written', () => {
+  const journal = journalWith()
+  boot(createBootTimes(journal), 1, 100)
+  expect(journal.written).toEqual([undefined])
+})
+
+test.each([
+  { what: 'was found without the journal', before: undefined, after: placeIn('joined') },
+  { what: 'has joined before', before: placeIn('joined'), after: placeIn('joined') },
+  { what: 'is taken back from draining', before: placeIn('draining'), after: placeIn('joined') },
+  { what: 'never joins', before: placeIn('booting'), after: placeIn('deleting') },
+  { what: 'was asked for at an unknown time', before: placeIn('booting'), after: samplePlace({ phase: 'joined' }) },
+])('a machine that $what tells nothing about boots', (change) => {
+  const times = createBootTimes(journalWith())
+  times.learn(change, 600 * MINUTE)
+  expect(times.limitMs()).toBe(LEAST_MS)
+})
+
+test('what is no time in the journal is left out', () => {
+  expect(createBootTimes(journalWith({ boots: 1 })).limitMs()).toBe(LEAST_MS)
+  expect(createBootTimes(journalWith([10 * MINUTE, 'long', null])).limitMs()).toBe(30 * MINUTE)
+})

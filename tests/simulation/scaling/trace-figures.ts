@@ -1,0 +1,80 @@
+import type { Boots, FarmOptions, FarmResult } from '@muster/contexts/scaling/farm.ts'
+import { runFarm, simulateCluster } from '@muster/contexts/scaling/simulate-cluster.ts'
+import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
+import { createSeededRandom } from '@muster/runtime/time/random.ts'
+import { createClusterAutoscaler } from './cluster-autoscaler.ts'
+import { TRACES } from './traces.ts'
+
+const MAX = 100
+const DEFINITION: ClusterDefinition = {
+  services: [{ name: 'worker', kind: 'scalable', max: MAX, slotsPerVm: 4 }],
+  clouds: [{ name: 'cern' }],
+}
+const WORKER = { name: 'worker', min: 0, max: MAX, slots: 4, idleMs: 300_000 }
+const BOOTS: Boots = { medianMs: 240_000, spread: 0.4, lost: 0.05 }
+
+/** How a rule has done, in the mean of several seeds. */
+export interface TraceFigures {
+  /** Part of the machines' time without work. */
+  readonly waste: number
+  readonly waitSeconds: number
+  /** Part of the machines. */
+  readonly neverUsed: number
+  readonly started: number
+}
+
+/** Jobs on machines that boot in some way, and the most that Muster may need for them. */
+export interface TraceCase {
+  readonly name: string
+  readonly trace: string
+  readonly boots: Boots
+  /** As in `TraceFigures`; `wait` as a multiple of the peer's, `started` of the machines that the jobs need. */
+  readonly limits: Partial<Record<Measure, number>>
+}
+
+/** What there can be a limit for. */
+export type Measure = 'waste' | 'wait' | 'neverUsed' | 'started'
+
+/** All that is compared. */
+export const TRACE_CASES: readonly TraceCase[] = [
+  { name: 'burst', trace: 'burst', boots: BOOTS, limits: { waste: 0.16, wait: 1.1, neverUsed: 0.01 } },
+  { name: 'trickle', trace: 'trickle', boots: BOOTS, limits: { waste: 0.24, wait: 1.3 } },
+  { name: 'on and off', trace: 'on and off', boots: BOOTS, limits: { waste: 0.49, wait: 1.1 } },
+  { name: 'short', trace: 'short', boots: BOOTS, limits: { waste: 0.69, wait: 1.1 } },
+  { name: 'few', trace: 'few', boots: BOOTS, limits: { waste: 0.35, wait: 1.1 } },
+  // One boot in twenty is longer than the 15 minutes that a machine has while no boots are known.
+  {
+    name: 'slow boots',
+    trace: 'burst',
+    boots: { ...BOOTS, medianMs: 700_000, spread: 0.15 },
+    limits: { started: 1.04 },
+  },
+]
+
+/** Gives the same jobs to Muster and to the rule of the Cluster Autoscaler. */
+export function compareOnTrace({ trace, boots, limits }: TraceCase, seeds: readonly number[]) {
+  const jobsOf = (seed: number) => TRACES[trace]?.(createSeededRandom(seed)) ?? []
+  const optionsOf = (seed: number): FarmOptions => ({ boots, chance: createSeededRandom(seed * 7 + 1).fraction })
+  const ours = figuresOf(seeds.map((seed) => simulateCluster(DEFINITION, jobsOf(seed), optionsOf(seed))))
+  const peer = figuresOf(
+    seeds.map((seed) => runFarm([WORKER], jobsOf(seed), optionsOf(seed), createClusterAutoscaler(WORKER, 'cern'))),
+  )
+  // A burst needs all machines that there may be.
+  const measured = { ...ours, wait: ours.waitSeconds / peer.waitSeconds, started: ours.started / MAX }
+  const judged = (['waste', 'wait', 'neverUsed', 'started'] as const).flatMap((measure) => {
+    const limit = limits[measure]
+    return limit === undefined ? [] : [{ measure, limit, measured: measured[measure] }]
+  })
+  return { ours, peer, judged }
+}
+
+function figuresOf(results: readonly FarmResult[]): TraceFigures {
+  const mean = (of: (result: FarmResult) => number) =>
+    results.reduce((sum, result) => sum + of(result), 0) / results.length
+  return {
+    waste: mean(({ machineMs, busyMs }) => machineMs - busyMs) / mean(({ machineMs }) => machineMs),
+    waitSeconds: mean(({ waits }) => waits.reduce((sum, wait) => sum + wait, 0) / waits.length / 1000),
+    neverUsed: mean(({ neverUsed }) => neverUsed) / mean(({ started }) => started),
+    started: mean(({ started }) => started),
+  }
+}
