@@ -5,6 +5,7 @@ import { parseArgs } from 'node:util'
 import { PROJECT_ROOT } from '../program.ts'
 import { agentStart } from './agent-start.ts'
 import { applyBesideCloudInit } from './apply-beside-cloud-init.ts'
+import { autonomy } from './autonomy/autonomy.ts'
 import { bootCost } from './boot-cost.ts'
 import { claimToApplied } from './claim-to-applied.ts'
 import { clouds } from './clouds.ts'
@@ -44,6 +45,7 @@ const BENCHMARKS: readonly Benchmark[] = [
   places,
   scenarios,
   meshScenarios,
+  autonomy,
   clouds,
   realCluster,
   scaling,
@@ -60,6 +62,7 @@ failed. Run it on a machine with nothing else to do.
   --seeds A-B   kills: only these runs, for example 41-50; all 100 when left out
                 scenarios, mesh-scenarios: each of them with these seeds; 1-20 when left out
                 places: these seeds; 1-10000 when left out
+                autonomy: traces with these seeds; 40 new ones when left out
   --resume      scenarios, mesh-scenarios, places: go on where a run of the same seeds was stopped;
                 those that have failed are tried again
 

@@ -10,17 +10,23 @@ export interface TwoClouds extends PersonAtTerminal {
   readonly south: CloudHere
 }
 
-/** Starts all of it; `stack` ends it. @param southern - further settings of the agent of `south` */
+/**
+ * Starts all of it; `stack` ends it.
+ *
+ * @param southern - further settings of the agent of `south`
+ * @param program - plays the machines
+ */
 export async function startTwoClouds(
   stack: AsyncDisposableStack,
   southern: readonly string[] = [],
+  program?: string,
 ): Promise<TwoClouds> {
   const coordinator = await startCoordinator()
   stack.defer(() => coordinator.stop())
   const person = await createPersonAtTerminal(stack, coordinator.url)
   const { api, muster } = person
   const startCloud = async (name: string, settings: readonly string[] = []) => {
-    const cloud = stack.use(await createCloudHere(settings))
+    const cloud = stack.use(await createCloudHere(settings, program))
     await cloud.enroll(coordinator.url, (await muster('cloud', 'add', name)).trim())
     cloud.start()
     return cloud

@@ -1,0 +1,20 @@
+import { join } from 'node:path'
+import { SHIPPED_PROGRAMS } from '@muster/packaging/shipped-program.ts'
+import { startProgram } from '../../program.ts'
+import { type Findings, joinFindings, timeFindings } from './findings.ts'
+
+const WORKERS = 1000
+const LIMIT_MS = 50
+
+/** Processor time from the report of a queue to the numbers for all clouds. */
+export async function decisionCost(turns: number): Promise<Findings> {
+  const { flags = [] } = SHIPPED_PROGRAMS.find(({ name }) => name === 'muster-agent') ?? {}
+  const args = [...flags, join(import.meta.dirname, 'decision-entry.ts'), String(WORKERS), String(turns)]
+  const { code, stdout, stderr } = await startProgram(process.execPath, args).ended
+  if (code !== 0) throw new Error(`the decisions ended with ${code}:\n${stderr}`)
+  const times = Object.entries(JSON.parse(stdout) as Record<string, readonly number[]>)
+  return joinFindings(
+    times.map(([state, all]) => timeFindings(`decision at ${WORKERS} workers, ${state}`, all, LIMIT_MS, 'ms')),
+    'decisions: processor time, interpreted as in the shipped agent, the first one included; without reading the queue',
+  )
+}

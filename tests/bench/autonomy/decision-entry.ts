@@ -1,0 +1,69 @@
+import { decideMachines, type HeardCloud, NO_SCALING_MEMORY } from '@muster/contexts/scaling/decide-machines.ts'
+import type { QueueReport } from '@muster/contexts/scaling/queue-report.ts'
+import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
+import { queueReading } from '@muster/vm-agent/demand/queue-workers.ts'
+
+/*
+ * `decision-entry.ts WORKERS TURNS`: decides as a head does, and prints the processor time of each decision in milliseconds, by the
+ * state of the queue, as JSON. A process of its own, as the agent runs with flags that keep V8 from compiling.
+ */
+
+const [workers = 0, turns = 0] = process.argv.slice(2).map(Number)
+const CLOUDS = ['north', 'south', 'east', 'west']
+const SLOTS = 4
+const TURN_MS = 60_000
+const DEFINITION: ClusterDefinition = {
+  services: [
+    { name: 'head', kind: 'singleton', demand: { source: 'slurm' } },
+    { name: 'worker', kind: 'scalable', max: 2 * workers, slotsPerVm: SLOTS, idleSeconds: 60 },
+  ],
+  clouds: CLOUDS.map((name) => ({ name })),
+}
+
+const members = Array.from({ length: workers }, (_, index) => {
+  const cloud = CLOUDS[index % CLOUDS.length] ?? ''
+  const slot = { service: 'worker', cloud, slot: Math.floor(index / CLOUDS.length), generation: 1 }
+  return {
+    role: 'worker',
+    status: 'alive',
+    slot,
+    address: `10.0.${index >> 8}.${index & 255}`,
+    isDraining: false,
+  } as const
+})
+
+function reportOf(jobs: number, usedSlots: number): QueueReport {
+  const machines = members.map(({ address }) => ({ address, slots: SLOTS, usedSlots, ended: 3, failed: 0 }))
+  return { waiting: [{ slots: 1, jobs }], machines }
+}
+
+function heardAt(at: number): ReadonlyMap<string, HeardCloud> {
+  const live = workers / CLOUDS.length
+  const services = [{ service: 'worker', live, coming: 0, draining: 0, drained: 0, allowed: live }]
+  return new Map(CLOUDS.map((name) => [name, { at, answer: { number: 1, isReady: true, machines: live, services } }]))
+}
+
+/** @param change - 1 when the cluster must grow, -1 when it must shrink, else 0 */
+function timesOf(report: QueueReport, change: number): readonly number[] {
+  let memory = NO_SCALING_MEMORY
+  return Array.from({ length: turns }, (_, turn) => {
+    const now = turn * TURN_MS
+    const clouds = heardAt(now)
+    const before = process.cpuUsage()
+    const reading = queueReading(report, members, now)
+    const decision = decideMachines({ now, startedAt: 0, definition: DEFINITION, reading, clouds }, memory)
+    const { user, system } = process.cpuUsage(before)
+    memory = decision.memory
+    const wanted = [...decision.targets.values()].flat().reduce((sum, { count }) => sum + count, 0)
+    if (turn === turns - 1 && Math.sign(wanted - workers) !== change) throw new Error(`${wanted} workers are wanted`)
+    return (user + system) / 1000
+  })
+}
+
+console.log(
+  JSON.stringify({
+    'all busy': timesOf(reportOf(0, SLOTS), 0),
+    'as many again are needed': timesOf(reportOf(workers * SLOTS, SLOTS), 1),
+    'all idle, half of them leave': timesOf(reportOf(0, 0), -1),
+  }),
+)

@@ -1,0 +1,101 @@
+import { systemClock } from '@muster/runtime/time/clock.ts'
+import { systemRandom } from '@muster/runtime/time/random.ts'
+import { startTwoClouds, type TwoClouds } from '../../clouds/two-clouds.ts'
+import type { BenchOptions } from '../report.ts'
+import { type Findings, joinFindings, timeFindings } from './findings.ts'
+import { type SpotMetadata, startSpotMetadata } from './spot-metadata.ts'
+import { deployWatched, type MadeMachine } from './watched-cluster.ts'
+
+const JOINED = /has joined the cluster/
+const COUNTED = /the queue needs \d+ of worker here/
+/** The head looks at its queue so often, and a machine for a notice. */
+const LOOK_MS = 5_000
+const NOTICE_MS = 120_000
+
+/** Both clouds are used from the start, and have room. */
+const openClouds = (demand: string) => `apiVersion: muster/v1
+kind: Cluster
+metadata: { name: open }
+services:
+  - { name: head, type: fixed, demand: ${demand} }
+  - { name: worker, type: scalable, max: 100, slotsPerVm: 1 }
+clouds: [{ agent: north }, { agent: south }]
+`
+
+/** The first cloud has no room for a worker, and the second one needs its squid first. */
+const spareCloud = (demand: string) => `apiVersion: muster/v1
+kind: Cluster
+metadata: { name: spare }
+services:
+  - { name: squid, type: fixed, placement: perCloud }
+  - { name: head, type: fixed, dependsOn: [squid], demand: ${demand} }
+  - { name: worker, type: scalable, max: 2, slotsPerVm: 1, dependsOn: [head, squid] }
+clouds: [{ agent: north, weight: 2, max: 2 }, { agent: south }]
+`
+
+/** How soon real heads and agents act, with the timers that they have by default. */
+export async function reactionTimes(options: BenchOptions, openings: number): Promise<Findings> {
+  await using stack = new AsyncDisposableStack()
+  const metadata = await startSpotMetadata(stack)
+  const clouds = await startTwoClouds(stack, [], metadata.program)
+  const reactions = await growAndEvict(clouds, metadata, options)
+  const opened: number[] = []
+  while (opened.length < openings) opened.push(await openSpareCloud(clouds, options))
+  return joinFindings(
+    [reactions, timeFindings('first cloud known to be full → worker in a new one, less boots', opened, 150, 's')],
+    'jobs, notices and a cloud that is known to be full: real processes on two clouds of this computer, with the default timers',
+  )
+}
+
+async function growAndEvict(clouds: TwoClouds, metadata: SpotMetadata, { runs, signal, say }: BenchOptions) {
+  const cluster = await deployWatched(clouds, 'open', openClouds, signal)
+  const busy: MadeMachine[] = []
+  const [counted, asked, replaced]: [number[], number[], number[]] = [[], [], []]
+  const takeIn = async (machine: MadeMachine) => {
+    busy.push(machine)
+    cluster.report(0, busy)
+    await cluster.eventAfter(machine.createdAt, JOINED)
+  }
+  for (let run = 0; run < runs; run += 1) {
+    await settle(signal)
+    const submittedAt = cluster.report(1, busy)
+    const worker = await cluster.machineAfter(submittedAt)
+    const countedAt = await cluster.eventAfter(submittedAt, COUNTED)
+    counted.push((countedAt - submittedAt) / 1000)
+    asked.push((worker.createdAt - countedAt) / 1000)
+    await takeIn(worker)
+
+    await settle(signal)
+    const noticedAt = systemClock.now()
+    metadata.evict(busy.pop()?.mark.name ?? '', noticedAt + NOTICE_MS)
+    const successor = await cluster.machineAfter(noticedAt)
+    replaced.push((successor.createdAt - noticedAt) / 1000)
+    await takeIn(successor)
+    say(`autonomy: job ${counted.at(-1)} s and ${asked.at(-1)} s, eviction ${replaced.at(-1)} s`)
+  }
+  await cluster.remove()
+  return joinFindings([
+    timeFindings('job submitted → an agent has the new count', counted, 15, 's'),
+    timeFindings('new count → machine asked for', asked, 1, 's'),
+    timeFindings('eviction notice → replacement asked for', replaced, 10, 's'),
+  ])
+}
+
+/** @returns seconds from the jobs until a worker is asked for, less those in which the squid has booted */
+async function openSpareCloud(clouds: TwoClouds, { signal, say }: BenchOptions): Promise<number> {
+  const cluster = await deployWatched(clouds, 'spare', spareCloud, signal)
+  await settle(signal)
+  const submittedAt = cluster.report(2, [])
+  const squid = await cluster.machineAfter(submittedAt)
+  const bootMs = (await cluster.eventAfter(squid.createdAt, JOINED)) - squid.createdAt
+  const worker = await cluster.machineAfter(squid.createdAt)
+  const seconds = (time: number) => (time - submittedAt) / 1000
+  say(`autonomy: new cloud: squid at ${seconds(squid.createdAt)} s, worker at ${seconds(worker.createdAt)} s`)
+  await cluster.remove()
+  return seconds(worker.createdAt - bootMs)
+}
+
+/** Until the head has seen the last change, and then until any moment between two looks. */
+function settle(signal: AbortSignal): Promise<void> {
+  return systemClock.sleep(LOOK_MS * (1 + systemRandom.fraction()), signal)
+}

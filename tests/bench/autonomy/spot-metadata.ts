@@ -1,0 +1,56 @@
+import { once } from 'node:events'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer, type IncomingMessage } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { isoTime } from '@muster/runtime/time/iso-time.ts'
+import { PROJECT_ROOT } from '../../program.ts'
+
+/** The metadata service of EC2 for machines of the driver `process`, all of which are spot machines. */
+export interface SpotMetadata {
+  /** For `agent_program`: the agent, on a machine that looks like one of EC2 and reaches this service as its proxy. */
+  readonly program: string
+  /** From now on, the machine of this name reads that it ends. @param endsAt - epoch milliseconds */
+  evict(name: string, endsAt: number): void
+}
+
+/** Starts the service; `stack` ends it. */
+export async function startSpotMetadata(stack: AsyncDisposableStack): Promise<SpotMetadata> {
+  const notices = new Map<string, string>()
+  const answerTo = (request: IncomingMessage) => {
+    const { url = '' } = request
+    if (url.endsWith('/api/token')) return 'token'
+    if (url.endsWith('/instance-life-cycle')) return 'spot'
+    return url.endsWith('/spot/instance-action') ? notices.get(askerOf(request)) : undefined
+  }
+  const server = createServer((request, response) => {
+    const text = answerTo(request)
+    response.writeHead(text === undefined ? 404 : 200).end(text)
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  stack.defer(() => server.close().closeAllConnections())
+  const folder = mkdtempSync(join(tmpdir(), 'muster-spot-'))
+  stack.defer(() => rmSync(folder, { recursive: true, force: true }))
+  const program = join(folder, 'spot-agent')
+  writeFileSync(program, scriptFor((server.address() as AddressInfo).port), { mode: 0o755 })
+  return {
+    program,
+    evict: (name, endsAt) => void notices.set(name, JSON.stringify({ action: 'terminate', time: isoTime(endsAt) })),
+  }
+}
+
+/** It runs in the folder of its machine, which has the machine's name. */
+function scriptFor(port: number): string {
+  return `#!/bin/sh
+mkdir -p root/sys/class/dmi/id
+echo 'Amazon EC2' >root/sys/class/dmi/id/sys_vendor
+export NODE_USE_ENV_PROXY=1 no_proxy=127.0.0.1 http_proxy="http://$(basename "$PWD"):none@127.0.0.1:${port}"
+exec '${join(PROJECT_ROOT, 'bin/muster-agent')}' "$@"
+`
+}
+
+function askerOf({ headers }: IncomingMessage): string {
+  const [, credentials = ''] = (headers['proxy-authorization'] ?? '').split(' ')
+  return Buffer.from(credentials, 'base64').toString().split(':')[0] ?? ''
+}

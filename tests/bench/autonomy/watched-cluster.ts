@@ -1,0 +1,81 @@
+import { readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { QueueReport } from '@muster/contexts/scaling/queue-report.ts'
+import type { ClusterLogEntry } from '@muster/contexts/wire/deployments.ts'
+import { systemClock } from '@muster/runtime/time/clock.ts'
+import type { CloudHere } from '../../clouds/cloud-agent.ts'
+import type { TwoClouds } from '../../clouds/two-clouds.ts'
+import { until } from '../../until.ts'
+
+/** A machine, as its cloud has written it down. Times are epoch milliseconds, all by the clock of this computer. */
+export interface MadeMachine {
+  readonly mark: { readonly name: string }
+  readonly address: string
+  readonly createdAt: number
+}
+
+/** A cluster whose queue says what it is told to. */
+export interface WatchedCluster {
+  /** @returns when the queue began to say it */
+  report(waitingJobs: number, busy: readonly MadeMachine[]): number
+  /** Waits for the first machine that a cloud was asked for after a time. */
+  machineAfter(time: number): Promise<MadeMachine>
+  /** Waits for the first such event after a time. @returns its time */
+  eventAfter(time: number, text: RegExp): Promise<number>
+  remove(): Promise<void>
+}
+
+/** Times are read from what was written down, so looks can be rare and leave the processors to the cluster. */
+const LOOKS = { everyMs: 500, timeoutMs: 300_000 }
+
+/** @param definitionOf - is given the `demand` of the head, and has to call the cluster `name` */
+export async function deployWatched(
+  { cli, muster, north, south }: TwoClouds,
+  name: string,
+  definitionOf: (demand: string) => string,
+  signal: AbortSignal,
+): Promise<WatchedCluster> {
+  const queue = join(cli.folder, `${name}.json`)
+  const report: WatchedCluster['report'] = (jobs, busy) => {
+    const machines = busy.map(({ address }) => ({ address, slots: 1, usedSlots: 1 }))
+    writeFileSync(`${queue}.new`, JSON.stringify({ waiting: [{ slots: 1, jobs }], machines } satisfies QueueReport))
+    renameSync(`${queue}.new`, queue)
+    return systemClock.now()
+  }
+  const earliest = <Found>(what: string, look: () => Promise<readonly Found[]>, timeOf: (one: Found) => number) => {
+    const first = async () => {
+      signal.throwIfAborted()
+      return (await look()).toSorted((one, other) => timeOf(one) - timeOf(other))[0]
+    }
+    return until(what, first, LOOKS)
+  }
+  const timesOf = async (text: RegExp) => {
+    const printed = await muster('cluster', 'events', name, '--json')
+    const { events } = JSON.parse(printed) as { readonly events: readonly ClusterLogEntry[] }
+    return events.filter((event) => text.test(event.text)).map(({ at }) => Date.parse(at))
+  }
+  report(0, [])
+  const definition = definitionOf(`{ source: command, command: [/bin/cat, ${queue}] }`)
+  await muster('cluster', 'deploy', cli.file(`${name}.yaml`, definition), '--yes')
+  return {
+    report,
+    machineAfter(time) {
+      const look = async () => [north, south].flatMap(machinesOf).filter(({ createdAt }) => createdAt > time)
+      return earliest('a new machine', look, ({ createdAt }) => createdAt)
+    },
+    eventAfter: (time, text) =>
+      earliest(`the event ${text}`, async () => (await timesOf(text)).filter((at) => at > time), Number),
+    remove: async () => void (await muster('cluster', 'delete', name, '--yes')),
+  }
+}
+
+function machinesOf(cloud: CloudHere): readonly MadeMachine[] {
+  return cloud.roots().flatMap((root) => {
+    try {
+      return [JSON.parse(readFileSync(join(root, '../instance.json'), 'utf8')) as MadeMachine]
+    } catch {
+      // It is being made or removed.
+      return []
+    }
+  })
+}
