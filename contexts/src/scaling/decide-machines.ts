@@ -12,7 +12,7 @@ import {
 } from './black-holes.ts'
 import { canBeTold, cloudSight, formerClouds } from './cloud-sight.ts'
 import { decideBoundGrowth } from './decide-bound-growth.ts'
-import type { Growth, GrowthOrder } from './decide-growth.ts'
+import { DECIDE_AGAIN_MS, type Growth, type GrowthOrder } from './decide-growth.ts'
 import { decideLeaving } from './decide-leaving.ts'
 import { type Departure, decideMoves, type Surges } from './decide-moves.ts'
 import { decidePhases, NO_PHASE_MEMORY, type PhaseMemory } from './decide-phases.ts'
@@ -162,7 +162,7 @@ export function decideMachines(heardSight: HeadSight, memory: ScalingMemory): Sc
   const growing = new Set(growth.orders.map(({ cloud }) => cloud))
   const opened = decidePhases({ now, clouds: heard, shortages: growth.shortages, growing }, memory.phases)
   const untilIdleMs = Math.min(...services.flatMap((service) => untilIdle(service, workers, idleSince, now)))
-  const untilDueMs = Math.min(untilIdleMs, opened.untilOpenMs)
+  const untilDueMs = Math.min(untilIdleMs, opened.untilOpenMs, heard.some(hasRefused) ? DECIDE_AGAIN_MS : Infinity)
   const quietMs = Math.min(untilDueMs, isQuiet(reading, clouds) ? QUIET_MS : growth.nextMs)
   const leftNow = [...left, ...idle.map(({ service }) => ({ service, at: now }))]
   return {
@@ -174,6 +174,13 @@ export function decideMachines(heardSight: HeadSight, memory: ScalingMemory): Sc
     nextMs: Math.min(growth.nextMs, untilDueMs),
     quietMs: leaving.length + departures.length > 0 ? 0 : quietMs,
   }
+}
+
+/** Whether machines that a cloud has refused still count against `max`: this decision gives them up, and the next can use them. */
+function hasRefused({ services }: CloudSight): boolean {
+  return services
+    .values()
+    .some(({ refusal, allowed, live, coming, drained }) => refusal !== undefined && allowed > live + coming + drained)
 }
 
 /** Whether no jobs wait, and no cloud may soon have something to tell. */
