@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import { loadavg } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { createApiClient } from '@muster/contexts/api/client.ts'
 import { Secret } from '@muster/contexts/secret.ts'
@@ -9,26 +10,37 @@ import { openStore } from '@muster/coordinator/store/store.ts'
 import { hashToken, issueToken } from '@muster/coordinator/token.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
+import { canBuildTrees } from '../capabilities.ts'
+import { readFilledIn } from '../library.ts'
 import { startProgram } from '../program.ts'
 import { type Person, signUp } from '../running/account.ts'
+import { startMachine } from '../running/agent.ts'
+import { proposalOf } from '../running/claim.ts'
 import { startCoordinator } from '../running/coordinator.ts'
+import { ownByPin } from '../running/own.ts'
+import { copyTree } from '../trees/debian-tree.ts'
 import { until } from '../until.ts'
 import { processUsage } from './process-usage.ts'
 import type { Benchmark, BenchResult } from './report.ts'
-import { quantile } from './statistics.ts'
+import { median } from './statistics.ts'
 
 const MACHINES = 1000
 /** Each machine asks twice in it. */
 const WATCH_MS = 2 * MAX_EXCHANGE_WAIT_MS
-const ORDERS = 50
+const PLANS = 20
+/** Nobody reads a plan faster. Without a pause the agent would reach its own limit of one request a second. */
+const READING_MS = 3000
 const STATUS: MachineStatus = { state: 'paired', hostname: 'vm', addresses: ['192.0.2.1'], agentVersion: '0.1.0' }
 const IDLE: MachineExchange = { status: STATUS, keyring: 0, answers: [], holding: [], waitMs: MAX_EXCHANGE_WAIT_MS }
 
-/** What machines cost that wait for orders, beside a bare Fastify that keeps as many requests open; and how soon they answer. */
+/**
+ * What machines cost that wait for orders, beside a bare Fastify that keeps as many requests open; and how soon a real
+ * agent among them has a plan.
+ */
 export const idleMachines: Benchmark = {
   name: 'machines',
-  title: `${MACHINES} idle machines at one coordinator, and an order to one of them`,
-  missing: () => undefined,
+  title: `${MACHINES} idle machines at one coordinator, and the plan of a real one among them`,
+  missing: () => (canBuildTrees() ? undefined : 'needs root and mmdebstrap'),
   async run({ runs, say }) {
     const ending = new AbortController()
     const coordinator = await startCoordinator({ hasMesh: false })
@@ -39,10 +51,10 @@ export const idleMachines: Benchmark = {
       const machines = await addMachines(coordinator.dataFolder, owner)
       const counts = { coordinator: 0, bare: 0 }
       say(`machines: ${MACHINES} connect within ${MAX_EXCHANGE_WAIT_MS / 1000} s`)
-      const running = machines.flatMap(({ id, token }, index) => {
+      const running = machines.flatMap(({ token }, index) => {
         const delayMs = (index / MACHINES) * MAX_EXCHANGE_WAIT_MS
         return [
-          runMachine(coordinator.url, { id, token, delayMs }, ending.signal, () => counts.coordinator++),
+          runMachine(coordinator.url, { token, delayMs }, ending.signal, () => counts.coordinator++),
           keepAsking(`${bareUrl}/wait`, delayMs, ending.signal, () => counts.bare++),
         ]
       })
@@ -59,9 +71,9 @@ export const idleMachines: Benchmark = {
           'memory MiB': usage.rssMiB,
         }))
         const perMinute = ((counts.coordinator - asked.coordinator) / MACHINES / WATCH_MS) * 60_000
-        say('machines: sending orders')
-        const answerMs = await timeOrders(owner, machines.slice(0, runs < 10 ? 5 : ORDERS))
-        return resultOf(rows, perMinute, answerMs)
+        say('machines: asking a real agent for plans')
+        const planMs = await timePlans(coordinator.url, runs < 10 ? 5 : PLANS)
+        return resultOf(rows, perMinute, planMs)
       }
       return await Promise.race([watch(), failed.then(() => Promise.reject(new Error('the machines ended')))])
     } finally {
@@ -105,21 +117,19 @@ async function addMachines(folder: string, owner: Person): Promise<readonly Mach
   return machines
 }
 
-/** A machine that answers each order at once. */
+/** A machine that waits for orders and gets none. */
 async function runMachine(
   baseUrl: string,
-  { token, delayMs }: Machine & { readonly delayMs: number },
+  { token, delayMs }: { readonly token: string; readonly delayMs: number },
   signal: AbortSignal,
   asks: () => void,
 ): Promise<void> {
   const api = createApiClient({ baseUrl, fetch, random: systemRandom, token: new Secret(token) })
-  let answers: MachineExchange['answers'] = []
   await untilEnd(signal, async () => {
     await systemClock.sleep(delayMs, signal)
     for (;;) {
       asks()
-      const { orders } = await api.machines.exchange({ ...IDLE, answers }, { signal })
-      answers = orders.map(({ orderId, body }) => ({ orderId, number: 1, isLast: true, body }))
+      await api.machines.exchange(IDLE, { signal })
     }
   })
 }
@@ -148,27 +158,39 @@ async function untilEnd(signal: AbortSignal, task: () => Promise<void>): Promise
   }
 }
 
-/** @returns milliseconds from sending each order to reading its answer */
-async function timeOrders({ api }: Person, machines: readonly Machine[]): Promise<readonly number[]> {
-  const times: number[] = []
-  for (const { id } of machines) {
-    const start = performance.now()
-    const { orderId } = await api.orders.send({ machines: [id], body: 'A'.repeat(10_000), delivery: 'now' })
-    const isAnswered = async () => (await api.orders.answers(orderId, id, { waitMs: 25_000 })).answers.length > 0
-    while (!(await isAnswered())) if (performance.now() - start > 60_000) throw new Error('a machine did not answer')
-    times.push(performance.now() - start)
+/**
+ * Pairs a real agent and asks it for plans as the pages do: each order is signed and sealed, and each answer opened and checked.
+ *
+ * @returns milliseconds from asking for each plan to having it
+ */
+async function timePlans(url: string, count: number): Promise<readonly number[]> {
+  using tree = await copyTree()
+  const agent = startMachine(url, tree.root)
+  try {
+    const machine = await ownByPin(await signUp(url, 'bob'), await agent.pin())
+    const proposal = proposalOf('atlas-desktop', readFilledIn('atlas-desktop'))
+    const times: number[] = []
+    while (times.length < count) {
+      const start = performance.now()
+      const plan = await machine.plan(proposal)
+      times.push(performance.now() - start)
+      if (plan.type !== 'planned' || plan.changes.length === 0) throw new Error('the machine planned no change')
+      await systemClock.sleep(READING_MS)
+    }
+    return times
+  } finally {
+    await agent.stop()
   }
-  return times
 }
 
 function resultOf(
   rows: readonly Readonly<Record<string, number>>[],
   perMinute: number,
-  answerMs: readonly number[],
+  planMs: readonly number[],
 ): BenchResult {
   const [own = {}, bare = {}] = rows
   const ratios = Object.entries(own).map(([name, value]) => [name, value / (bare[name] || 1)])
-  const slowest = Math.max(...answerMs)
+  const slowest = Math.max(...planMs)
   const processor = own['processor %'] ?? Number.NaN
   return {
     name: 'machines',
@@ -177,16 +199,20 @@ function resultOf(
       { what: 'coordinator', numbers: own },
       { what: 'bare Fastify', numbers: bare },
       { what: 'coordinator / bare Fastify', numbers: Object.fromEntries(ratios) },
-      { what: 'order to answer', numbers: { 'p50 ms': quantile(answerMs, 0.5), 'p99 ms': quantile(answerMs, 0.99) } },
+      {
+        what: 'click to plan',
+        numbers: { 'first ms': planMs[0] ?? Number.NaN, 'median ms': median(planMs), 'slowest ms': slowest },
+      },
     ],
     targets: [
       { wish: 'at most 5 % of a processor', measured: processor, isMet: processor <= 5 },
       { wish: 'at most 2 requests a minute from an idle machine', measured: perMinute, isMet: perMinute <= 2 },
-      { wish: 'an answer within 2000 ms', measured: slowest, isMet: slowest <= 2000 },
+      { wish: 'each plan within 2000 ms of the click', measured: slowest, isMet: slowest <= 2000 },
     ],
     notes: [
       'the coordinator looks for orders and writes down when each machine was last seen; the bare Fastify does nothing',
-      'machines and servers share the processors',
+      `the plans are of atlas-desktop.context in a Debian tree, ${READING_MS / 1000} s apart; no page is drawn`,
+      `machines and servers share the processors; load ${loadavg()[0]?.toFixed(1)} at the end`,
     ],
   }
 }
