@@ -21,7 +21,8 @@ const FASTIFY_CODES: Readonly<Record<string, ApiErrorCode>> = {
 /** Answers every failure as an RFC 9457 problem and logs those that are ours. */
 export function sendProblem(error: unknown, request: FastifyRequest, reply: FastifyReply, log: Log): FastifyReply {
   const known = toApiError(error)
-  const { status, title, hint } = ERROR_TABLE[known.code]
+  const { status, title } = ERROR_TABLE[known.code]
+  const hint = hintOf(known)
   if (status >= 500) {
     log.error(
       { requestId: request.id, method: request.method, route: request.routeOptions.url, error },
@@ -35,7 +36,7 @@ export function sendProblem(error: unknown, request: FastifyRequest, reply: Fast
     detail: known.message,
     instance: pathOf(request),
     code: known.code,
-    hint: known.hint ?? hint,
+    ...(hint === undefined ? {} : { hint }),
     requestId: request.id,
     ...(known.errors === undefined ? {} : { errors: known.errors }),
   }
@@ -45,6 +46,12 @@ export function sendProblem(error: unknown, request: FastifyRequest, reply: Fast
     .type('application/problem+json; charset=utf-8')
     .serializer(JSON.stringify)
     .send(problem)
+}
+
+/** The general advice for a bad request points at its fields, so it is left out when none is named. */
+function hintOf({ code, hint, errors = [] }: ApiError): string | undefined {
+  if (hint !== undefined) return hint
+  return code === 'invalid-request' && errors.length === 0 ? undefined : ERROR_TABLE[code].hint
 }
 
 /** What is looked at in an error that somebody else has thrown. */

@@ -62,6 +62,18 @@ test('what is shared with a group comes and goes with the membership, at the nex
   expect((await alice.call('DELETE', `${path}/members/alice`)).json['code']).toBe('invalid-request')
 })
 
+test('the advice to correct fields comes only where a field is named', async () => {
+  const { alice, path } = await start()
+  const senseless = await alice.call('DELETE', `${path}/members/alice`)
+  expect(senseless.json).toMatchObject({ code: 'invalid-request', detail: expect.stringContaining('cannot leave') })
+  expect(senseless.json).not.toHaveProperty('hint')
+  expect((await make(alice, GROUPS, { name: '' })).json).toMatchObject({
+    code: 'invalid-request',
+    errors: [{ pointer: expect.stringContaining('name') }],
+    hint: 'Correct the fields that are named.',
+  })
+})
+
 test('a link lets in as many people as it says, until its end or until it is taken back', async () => {
   const { testApp, alice, bob, carol, path, invite, join } = await start()
   const once = await invite()

@@ -104,9 +104,6 @@ const PAGE_HINTS: Readonly<Record<string, string>> = {
   'not-signed-in': 'Sign in again; what you typed stays on this page until you leave it.',
 }
 
-/** What the coordinator advises for every request that is not valid. */
-const FIELDS_HINT = 'Correct the fields that are named.'
-
 /** Details that differ on a page, or that the title makes needless there. */
 const PAGE_DETAILS: ReadonlyMap<string, string | undefined> = new Map([
   ['unreachable', 'There was no answer.'],
@@ -120,8 +117,7 @@ export function explainError(error: unknown): Explained {
     const code: string = error.code
     // The request was well-formed, and yet makes no sense: no field is named, and the detail says it all.
     if (code === 'invalid-request' && error instanceof ApiError && error.errors.length === 0) {
-      const hint = error.hint === FIELDS_HINT ? undefined : error.hint
-      return { title: 'This is not possible', detail: error.message, hint, items: [] }
+      return { title: 'This is not possible', detail: error.message, hint: error.hint, items: [] }
     }
     return {
       title: TITLES[code] ?? 'That did not work',

@@ -27,8 +27,7 @@ describe('an error in words', () => {
   })
 
   test('speaks of no fields when none is named', () => {
-    const hint = 'Correct the fields that are named.'
-    const error = new ApiError('invalid-request', 'It is yours already.', { status: 400, hint })
+    const error = new ApiError('invalid-request', 'It is yours already.', { status: 400 })
     const detail = 'It is yours already.'
     expect(explainError(error)).toEqual({ title: 'This is not possible', detail, hint: undefined, items: [] })
   })
