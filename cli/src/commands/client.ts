@@ -77,7 +77,7 @@ async function admitClient(world: CliWorld, text: string, options: ConfirmOption
   const newcomer = decodeLink(text.slice(text.lastIndexOf('=') + 1).trim())
   const client = await openOwnerClient(world, await openServer(world))
   const name = printable(newcomer.name)
-  world.terminal.note(`"${name}" will be able to change all your machines. Go on only if you have opened it yourself.`)
+  world.terminal.note(`"${name}" will be able to change all your machines. Only continue if this link is your own.`)
   await agree(world, options, `Let "${name}" in?`)
   await client.admit(newcomer, world.signal)
   world.terminal.print(`Your machines obey "${name}" now.`)

@@ -36,7 +36,7 @@ export function AdmitClient({ owner }: { readonly owner: Owner }) {
           title={`Let “${read.newcomer.name}” change your machines?`}
         >
           <Text size="sm" mb="sm">
-            Go on only if you have opened it yourself just now. It will be able to change every machine of yours.
+            It will be able to change all your machines. Only continue if this link is your own.
           </Text>
           <Group gap="xs">
             <Button
