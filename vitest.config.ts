@@ -19,7 +19,7 @@ const onMachines = [
   'tests/world/tour.test.ts',
   'tests/kills/kills.test.ts',
   'tests/simulation/scaling/moving.test.ts',
-  'tests/{browser/sharing,browser/whole-way,sso/pages}.test.ts',
+  'tests/{browser/sharing,browser/update-all,browser/whole-way,sso/pages}.test.ts',
   'vm-agent/test/update/{crash,update}.test.ts',
   'tests/clouds/{behind-nat,foreign-clients,full-cloud,imported-cluster,incus,kept-folders,lost-state,moving}.test.ts',
   'tests/clouds/{queue,shared-cloud,thrift,vacuum,without-coordinator}.test.ts',

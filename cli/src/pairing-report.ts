@@ -2,6 +2,7 @@ import { describeSize } from '@muster/contexts/cluster/offer-words.ts'
 import type { ProgressStep } from '@muster/contexts/orders/owned-machine.ts'
 import { CHANGE_SIGN } from '@muster/contexts/plan/render-change.ts'
 import { printable } from '@muster/contexts/userdata/printable.ts'
+import { hasSucceeded } from '@muster/contexts/wire/apply-success.ts'
 import type { ApplySummary } from '@muster/contexts/wire/machines.ts'
 import type { Planned, Refused, WireChange } from '@muster/contexts/wire/order-messages.ts'
 import type { Claim } from '@muster/contexts/wire/pairings.ts'
@@ -70,11 +71,15 @@ export function summarizeApply(terminal: Terminal, name: string, context: string
   const seconds = (summary.durationMs / 1000).toFixed(1)
   const rest = summary.notDone === 0 ? '' : `, ${summary.notDone} not done`
   const numbers = `${counted(summary.changes, 'change')}${rest}, ${counted(summary.warnings, 'warning')}, ${seconds} s`
+  const { failures = 0 } = summary
+  const but = failures === 0 ? '' : `, but ${counted(failures, 'step')} failed`
   switch (summary.outcome) {
     case 'applied':
-      return `${terminal.paint('green', 'Applied')} ${printable(context)} to ${machine}: ${numbers}.`
+      return `${terminal.paint(hasSucceeded(summary) ? 'green' : 'yellow', 'Applied')} ${printable(context)} to ${machine}${but}: ${numbers}.`
     case 'unchanged':
-      return `${machine} already matches ${printable(context)}.`
+      return hasSucceeded(summary)
+        ? `${machine} already matches ${printable(context)}.`
+        : `${printable(context)} changed nothing on ${machine}${but}: ${numbers}.`
     case 'rolled-back':
       return `Applying ${printable(context)} to ${machine} failed; the machine is as it was before.`
     case 'rollback-failed':

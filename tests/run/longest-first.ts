@@ -32,6 +32,7 @@ export const LONG_FILES: readonly string[] = [
   'tests/browser/sharing.test.ts',
   'tests/sso/pages.test.ts',
   'tests/browser/whole-way.test.ts',
+  'tests/browser/update-all.test.ts',
   'vm-agent/test/update/update.test.ts',
   'vm-agent/test/update/crash.test.ts',
 

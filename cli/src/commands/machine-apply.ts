@@ -122,7 +122,11 @@ async function machinesWith(world: CliWorld, api: ApiClient, name: string): Prom
 
 function lineOf(world: CliWorld, proposal: Proposal, one: Rolled<Machine, FinishedApply>): string {
   if (one.isDone) return summarizeApply(world.terminal, one.machine.name, nameOf(proposal), one.result.summary)
-  return `${printable(one.machine.name)}: ${printable(one.error instanceof Error ? one.error.message : 'not changed')}`
+  return `${printable(one.machine.name)}: ${printable(messageOf(one.error))}`
+}
+
+function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : 'not changed'
 }
 
 function jsonOf(one: Rolled<Machine, FinishedApply>) {
@@ -130,5 +134,5 @@ function jsonOf(one: Rolled<Machine, FinishedApply>) {
   if (one.isDone) return { ...machine, isDone: hasSucceeded(one.result.summary), summary: one.result.summary }
   if (one.error === undefined) return { ...machine, isDone: false, isLeft: true }
   const code = one.error instanceof OrderError || one.error instanceof CliError ? one.error.code : 'internal'
-  return { ...machine, isDone: false, error: { code, message: String(one.error) } }
+  return { ...machine, isDone: false, error: { code, message: messageOf(one.error) } }
 }

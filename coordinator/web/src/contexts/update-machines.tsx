@@ -1,5 +1,6 @@
-import { Button, Group, Loader, Stack, Text } from '@mantine/core'
+import { Badge, Button, Group, Loader, Stack, Text } from '@mantine/core'
 import { digestText } from '@muster/contexts/context/digest.ts'
+import { OrderError } from '@muster/contexts/orders/order-error.ts'
 import type { FinishedApply } from '@muster/contexts/orders/owned-machine.ts'
 import { type Rolled, rollOut } from '@muster/contexts/orders/roll-out.ts'
 import { hasSucceeded } from '@muster/contexts/wire/apply-success.ts'
@@ -64,7 +65,7 @@ function RollOut({ owner, context, text, machines: outdated, onClose }: RollOutP
   return (
     <Stack>
       <Text size="sm">
-        {first?.name} is updated first. The others follow after its success, and stay as they are without it.
+        {first?.name} is updated first. If that succeeds, the others follow; if not, they are left as they are.
       </Text>
       <Stack gap={6} component="ul" p={0} m={0} style={{ listStyle: 'none' }} aria-label="Machines">
         {machines.map((machine) => (
@@ -98,9 +99,9 @@ function MachineEnd({ rolled, isPending }: { rolled: RolledMachine | undefined; 
   if (rolled.isDone) {
     const words = describeOutcome(rolled.result.summary)
     return (
-      <Text size="sm" c={words.color}>
+      <Badge variant="light" color={words.color} tt="none">
         {words.title}
-      </Text>
+      </Badge>
     )
   }
   return (
@@ -114,6 +115,6 @@ async function applyTo(owner: Owner, machine: Machine, { id, name, latest }: Con
   const owned = speakWith(owner, machine, new AbortController().signal)
   const context = { id, name, version: latest.version, digest: digestText(text) }
   const plan = await owned.plan({ context, text, isStrict: false })
-  if (plan.type === 'refused') throw new Error(plan.message)
+  if (plan.type === 'refused') throw new OrderError('refused', plan.message, { details: { reason: plan.code } })
   return await owned.apply(plan.ticket, () => undefined)
 }

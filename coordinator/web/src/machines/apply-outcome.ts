@@ -1,3 +1,5 @@
+import { countWords } from '@muster/contexts/count-words.ts'
+import { hasSucceeded } from '@muster/contexts/wire/apply-success.ts'
 import { interruptedApply, interruptedWords } from '@muster/contexts/wire/interrupted-apply.ts'
 import type { ApplySummary } from '@muster/contexts/wire/machines.ts'
 import { waitsForValues } from '@muster/contexts/wire/unfilled-apply.ts'
@@ -37,7 +39,7 @@ const NOT_FILLED_IN: OutcomeWords = {
   color: 'yellow',
 }
 
-/** Words for a summary; steps that were left out turn a success into a warning. */
+/** Words for a summary; steps that failed or were left out turn a success into a warning. */
 export function describeOutcome(summary: ApplySummary): OutcomeWords {
   const interrupted = interruptedApply(summary)
   if (interrupted !== undefined) {
@@ -46,7 +48,12 @@ export function describeOutcome(summary: ApplySummary): OutcomeWords {
   }
   if (waitsForValues(summary)) return NOT_FILLED_IN
   const words = WORDS[summary.outcome]
-  if (words.color !== 'teal' || summary.notDone === 0) return words
+  if (words.color !== 'teal' || hasSucceeded(summary)) return words
+  const { failures = 0 } = summary
+  if (failures > 0) {
+    const text = `${countWords(failures, 'step')} failed or timed out on this machine; the warnings say why.`
+    return { title: `${words.title}, with failures`, text, color: 'yellow' }
+  }
   const steps = summary.notDone === 1 ? '1 step was' : `${summary.notDone} steps were`
   return {
     title: `${words.title}, not complete`,

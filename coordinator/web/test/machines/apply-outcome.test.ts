@@ -29,6 +29,15 @@ test('a success that left steps out is a warning and counts them', () => {
   expect(describeOutcome(summary('applied', 1)).text).toContain('1 step was')
 })
 
+test('a machine on which a script failed is not said to match its context; a mere remark changes nothing', () => {
+  expect(describeOutcome({ ...summary('applied'), warnings: 1, failures: 1 })).toEqual({
+    title: 'Applied, with failures',
+    text: '1 step failed or timed out on this machine; the warnings say why.',
+    color: 'yellow',
+  })
+  expect(describeOutcome({ ...summary('applied'), warnings: 1, failures: 0 }).color).toBe('teal')
+})
+
 test('an apply that was cut off is told from one that failed, with what had been changed by then', () => {
   const cutOff = { ...summary('rolled-back'), changes: 4, errorCode: 'interrupted', startedAt: '2026-01-01T00:00:00Z' }
   expect(describeOutcome(cutOff)).toMatchObject({
