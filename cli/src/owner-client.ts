@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import type { ApiClient } from '@muster/contexts/api/client.ts'
 import { ClientRecord, type ClientStore, type OwnerClient, openClient } from '@muster/contexts/orders/client.ts'
+import { knowsClient } from '@muster/contexts/orders/keyring.ts'
 import { type OwnedMachine, openMachine } from '@muster/contexts/orders/owned-machine.ts'
 import { openParty, type Party } from '@muster/contexts/orders/party.ts'
 import type { Machine } from '@muster/contexts/wire/machines.ts'
@@ -35,7 +36,7 @@ export async function openOwnerClient(world: CliWorld, api: ApiClient): Promise<
 
 /** Whether the other clients of the account know this one, so that machines and cloud agents obey it. */
 export function isKnownClient(client: OwnerClient): boolean {
-  return client.keyring().version > 0
+  return client.keyring().version > 0 && knowsClient(client.keyring(), client.party.keys.signing)
 }
 
 /** The next step for one that is not known. */

@@ -64,7 +64,7 @@ describe('the clients of an account', () => {
     expect(namesIn(desk)).toEqual(['desk'])
   })
 
-  test('one that was removed can let nobody in any more', async () => {
+  test('one that was removed knows it, can let nobody in any more, and can be let in again', async () => {
     const person = await signUp(coordinator.url, 'erin')
     const laptop = await openFor(person, 'laptop')
     await laptop.synchronize()
@@ -73,8 +73,10 @@ describe('the clients of an account', () => {
     await desk.synchronize()
     await laptop.synchronize()
     await laptop.remove(desk.party.keys.signing, [])
-    expect(await desk.synchronize()).toBe(true)
+    expect(await desk.synchronize()).toBe(false)
     expect(namesIn(laptop)).toEqual(['laptop'])
     expect(await failureCode(desk.admit(decodeLink((await openFor(person, 'phone')).link())))).toBe('unknown-client')
+    await laptop.admit(decodeLink(desk.link()))
+    expect(await desk.synchronize()).toBe(true)
   })
 })

@@ -74,7 +74,7 @@ export interface OwnerClient {
    * Keys of a machine that obeys this client.
    *
    * @throws {OrderError} unknown-machine - it was not paired by a client that this one knows · unknown-client - its owner has not
-   *   let this one in
+   *   let this one in, or has removed it
    */
   keysOf(machine: KeyedMachine): MachineKeys
   /** The newest list of who may use a machine or cloud that this client has seen. */
@@ -145,7 +145,7 @@ export async function openClient(options: ClientOptions): Promise<OwnerClient> {
     }
     const keyring = takeKeyrings(record.keyring, stored.statements.map(decodeBase64url))
     if (keyring !== record.keyring) await keep({ keyring })
-    if (record.keyring.version === stored.version) return true
+    if (record.keyring.version === stored.version) return isListed()
     const welcomed = stored.welcome === undefined ? undefined : await readWelcome(record, party, stored.welcome)
     if (welcomed === undefined || welcomed.version <= record.keyring.version) return false
     // Signed by this client too, so that machines which know no other one take it.
@@ -169,8 +169,13 @@ export async function openClient(options: ClientOptions): Promise<OwnerClient> {
     }
   }
 
+  /** False once another client has removed this one. */
+  function isListed(): boolean {
+    return knowsClient(record.keyring, party.keys.signing)
+  }
+
   function requireKnown(): Keyring {
-    if (record.keyring.version > 0 && knowsClient(record.keyring, party.keys.signing)) return record.keyring
+    if (record.keyring.version > 0 && isListed()) return record.keyring
     throw new OrderError('unknown-client', 'The other browsers of this account do not know this one yet', {
       hint: 'Open the link that this one shows in one of them.',
     })
@@ -182,6 +187,7 @@ export async function openClient(options: ClientOptions): Promise<OwnerClient> {
 
   function keysOf(machine: KeyedMachine): MachineKeys {
     if (machine.owner !== undefined) return keysForGuest(machine, machine.owner, party.keys.signing)
+    if (!isListed()) throw removedClient()
     const { id, keys } = machine
     const statement = keys === undefined ? undefined : readStatement('machine-keys', MachineKeys, decodeBase64url(keys))
     const isOurs = statement?.value.machineId === id && statement.value.accountId === accountId
@@ -284,6 +290,12 @@ async function readWelcome(record: ClientRecord, party: Party, sealed: string): 
 
 function signerOf(statement: string): string {
   return readStatement('machine-keys', MachineKeys, decodeBase64url(statement)).by
+}
+
+function removedClient(): OrderError {
+  return new OrderError('unknown-client', 'The key of this browser or command line was removed', {
+    hint: 'Let it in again: open its link in one that your machines obey (Settings; in a terminal "muster client link").',
+  })
 }
 
 function unknownMachine(hasNoKeys: boolean): OrderError {
