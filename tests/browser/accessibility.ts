@@ -26,10 +26,14 @@ interface Violation {
   readonly nodes: readonly { readonly html: string }[]
 }
 
-/** Rules of WCAG 2.2 A and AA, and those among them that look at colors. */
+/**
+ * Rules of WCAG 2.2 A and AA; those among them that look at colors; and the one that the name of a control contains its text,
+ * which axe-core runs only when asked.
+ */
 const RULES = {
   all: ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa'],
   colors: { type: 'rule', values: ['color-contrast', 'link-in-text-block'] },
+  labels: { type: 'rule', values: ['label-content-name-mismatch'] },
 } as const
 
 /** What keeps people out of the page as it is now (WCAG 2.2 A and AA), each with the parts it concerns. */
@@ -42,7 +46,7 @@ export async function findBarriers(page: Page, rules: keyof typeof RULES = 'all'
 }
 
 /** Two frames for those who are told that the window has changed, then until all that changes slowly has done so. */
-const SETTLED = `new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve))).then(() =>
+export const SETTLED = `new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve))).then(() =>
   Promise.allSettled(document.getAnimations().flatMap((one) => (one instanceof CSSTransition ? [one.finished] : []))))`
 
 /**

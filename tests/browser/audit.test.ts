@@ -5,7 +5,7 @@ import { readFilledIn } from '../library.ts'
 import { runMuster } from '../program.ts'
 import { type Person, signUp } from '../running/account.ts'
 import { type Coordinator, startCoordinator } from '../running/coordinator.ts'
-import { findBarriersInEachLook } from './accessibility.ts'
+import { findBarriers, findBarriersInEachLook, SETTLED } from './accessibility.ts'
 import { launchChromium, openPage, type WatchedPage } from './chromium.ts'
 import { pressOn, tabTo, typeInto } from './walk.ts'
 
@@ -19,7 +19,14 @@ describe.runIf(hasChromium())('in both color schemes', () => {
     coordinator = await startCoordinator()
     person = await signUp(coordinator.url)
     const version = { format: 'plain', body: readFilledIn('atlas-desktop'), note: 'first' } as const
-    contextId = (await person.api.contexts.create({ name: 'atlas', description: '', ...version })).value.id
+    const created = await person.api.contexts.create({ name: 'atlas', description: '', ...version })
+    contextId = created.value.id
+    // With two versions, their list has all its links.
+    await person.api.contexts.publish(
+      contextId,
+      { ...version, body: `${version.body}\n`, note: 'second' },
+      created.etag,
+    )
     browser = await launchChromium()
     opened = await openPage(browser, coordinator.url)
   })
@@ -33,12 +40,26 @@ describe.runIf(hasChromium())('in both color schemes', () => {
     const { page } = opened
     await page.goto(path)
     await page.getByText(shows).first().waitFor()
+    expect(await findBarriers(page, 'labels'), path).toEqual([])
     return await findBarriersInEachLook(page)
   }
 
   test('the pages for visitors keep nobody out', async () => {
     expect(await audit('/signup', 'Create account')).toEqual({})
     expect(await audit('/signin', 'Sign in')).toEqual({})
+  })
+
+  test('nor does the description of the API', async () => {
+    const { page } = opened
+    await page.emulateMedia({ colorScheme: 'light' })
+    // It reads all routes before it shows one, which takes a busy machine long.
+    await page.goto('/docs', { timeout: 120_000 })
+    await page.getByText('Create an account and sign in').waitFor({ timeout: 120_000 })
+    expect(await findBarriers(page)).toEqual([])
+    // What it does by itself when it is loaded in the dark.
+    await page.evaluate('document.documentElement.classList.add("dark-mode")')
+    await page.evaluate(SETTLED)
+    expect(await findBarriers(page, 'colors')).toEqual([])
   })
 
   test('the pages of a signed-in person keep nobody out', async () => {
@@ -52,6 +73,7 @@ describe.runIf(hasChromium())('in both color schemes', () => {
       ['/', 'atlas'],
       ['/contexts', 'atlas'],
       [`/contexts/${contextId}`, 'setupATLAS'],
+      [`/contexts/${contextId}?tab=versions`, 'Edit from here'],
       [`/contexts/${contextId}?tab=sharing`, 'It is shared with nobody'],
       [`/contexts/${contextId}/edit`, 'What this does'],
       ['/contexts/new', 'What this does'],

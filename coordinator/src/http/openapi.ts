@@ -13,6 +13,7 @@ const LOOKS = `
 }
 .swagger-ui .info .title small, .swagger-ui .info .title small.version-stamp { background: #0b7285 }
 .swagger-ui .btn.authorize { border-color: #0b7285; color: #0b7285 }
+.swagger-ui .info a, .swagger-ui .json-schema-2020-12-expand-deep-button { color: #0b7285 }
 .swagger-ui .btn.authorize svg { fill: #0b7285 }
 .swagger-ui .opblock.opblock-get .opblock-summary-method { background: #1c5fa8 }
 .swagger-ui .opblock.opblock-post .opblock-summary-method { background: #1b7a4b }
@@ -66,7 +67,8 @@ export async function describeApi(app: App): Promise<void> {
   })
   await app.register(fastifySwaggerUi, {
     routePrefix: '/docs',
-    uiConfig: { validatorUrl: null },
+    // Deep links put a link inside each button, which a screen reader cannot reach.
+    uiConfig: { validatorUrl: null, deepLinking: false },
     theme: { title: 'API · Muster', css: [{ filename: 'muster.css', content: LOOKS }] },
   })
 }
