@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { canBuildTrees, hasChromium } from '../capabilities.ts'
+import { fallSilent } from '../running/fall-silent.ts'
 import { hunt } from '../secrets/secret-hunt.ts'
 import { readAccount } from '../trees/accounts.ts'
 import { until } from '../until.ts'
@@ -26,6 +27,9 @@ const SEALING = { timeout: 150_000 }
 function contextFor(user: string, password = 'secret'): string {
   return `[amiconfig]\nplugins=cernvm\n\n[cernvm]\nusers=${user}:users:${password}\n`
 }
+
+/** Prints 25 lines, the last one as a complaint, and ends well all the same. */
+const SCRIPT = '#!/bin/sh\nseq -f "line %g." 24\nls /cvmfs/nothing\nexit 0\n'
 
 /** Leaves open what differs from machine to machine. @param more - further parameters, each with its type */
 function poolContext(more: Readonly<Record<string, string>> = {}): string {
@@ -107,7 +111,7 @@ describe.runIf(hasChromium() && canBuildTrees())('an owned machine, in a browser
   })
 
   test('is said to have an old version, shows the difference, and gets the new one', async () => {
-    await publish(contextFor('second'), 2)
+    await publish(`${SCRIPT}${contextFor('second')}`, 2)
     await page.getByText('1 machine has version 1').waitFor()
     await expectUpdateOnDashboard()
     await page.getByRole('link', { name: 'Preview the update' }).click()
@@ -119,6 +123,23 @@ describe.runIf(hasChromium() && canBuildTrees())('an owned machine, in a browser
     expect(await plan.textContent()).toContain('first')
     await applyPlan()
     expect([isOpen('first'), isOpen('second')]).toEqual([false, true])
+  })
+
+  test('shows the last lines of its script, and its hardware when asked', async () => {
+    await openMachine()
+    const printed = page.getByRole('region', { name: 'History' }).getByText("cannot access '/cvmfs/nothing'")
+    const lines = (await printed.textContent())?.split('\n')
+    expect(lines).toHaveLength(20)
+    expect(lines).toContain('line 24.')
+    expect(hunt(spine.stored(), [{ name: 'output', text: 'cannot access' }])).toEqual([])
+
+    const about = page.getByRole('region', { name: 'About' })
+    expect(await about.textContent()).not.toContain('Network cards')
+    await about.getByRole('button', { name: 'Show hardware' }).click()
+    await about.getByText('Network cards').waitFor({ timeout: 60_000 })
+    expect(await about.textContent()).toMatch(
+      /Disks.+Graphics.+Network cards.+Virtualization./,
+    )
   })
 
   test('goes back to the version before, and remembers both applies', async () => {
@@ -209,7 +230,7 @@ describe.runIf(hasChromium() && canBuildTrees())('an owned machine, in a browser
     expect(hunt(spine.recorder.transcript(), secrets), 'said').toEqual([])
   })
 
-  test('obeys a second browser after the first one has let it in', async () => {
+  test('obeys a second browser after the first one has let it in, until its key is removed', async () => {
     const second = await spine.openPage()
     await signInOnPage(second.page, 'ann', 'a long enough password')
     await openMachine(second.page)
@@ -224,7 +245,31 @@ describe.runIf(hasChromium() && canBuildTrees())('an owned machine, in a browser
     await second.page.getByRole('list', { name: 'Known clients' }).waitFor()
     await openMachine(second.page)
     await second.page.getByRole('region', { name: 'History' }).getByText('vault, version 1').first().waitFor()
+
+    const clients = page.getByRole('list', { name: 'Known clients' })
+    await clients.getByRole('button', { name: /^Remove/ }).click()
+    await page.getByText('Your machines no longer obey it.').waitFor()
+    expect(await clients.getByRole('listitem').allInnerTexts()).toEqual([expect.stringContaining('this browser')])
+    await second.page.reload()
+    await second.page.getByText('does not obey this browser yet').waitFor()
+    await second.page.getByRole('link', { name: 'settings', exact: true }).click()
+    await second.page.getByLabel('Link', { exact: true }).waitFor()
     await second.context.close()
+  })
+
+  test('shows how its last apply ended when it is offline, and nothing that only it can tell', async () => {
+    await openMachine()
+    await page.getByRole('region', { name: 'History' }).waitFor()
+    await spine.machine.stop()
+    const id = new URL(page.url()).pathname.split('/').at(-1) ?? ''
+    await fallSilent(spine.coordinator, { machines: [id] })
+    await page.reload()
+    await page.getByText('The history is on the machine itself, which is offline.').waitFor()
+    expect(await page.getByRole('region', { name: 'Context' }).textContent()).toMatch(
+      /pool, version 2.*The machine matches its context.*Changes[1-9]/s,
+    )
+    const live = page.getByRole('button', { name: /Show hardware|Undo last apply/ })
+    expect(await live.or(page.getByRole('region', { name: 'History' })).count()).toBe(0)
   })
 
   test('no page has complained, and no key of a browser has left it', () => {
