@@ -3,12 +3,15 @@ import { Secret } from '@muster/contexts/secret.ts'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { hasChromium } from '../capabilities.ts'
+import { playAgent } from '../cli/played-agent.ts'
 import { type CloudHere, createCloudHere } from '../clouds/cloud-agent.ts'
+import { createPersonAtTerminal } from '../clouds/person-at-terminal.ts'
 import { signUp } from '../running/account.ts'
 import { type Coordinator, startCoordinator } from '../running/coordinator.ts'
+import { fallSilent } from '../running/fall-silent.ts'
 import { until } from '../until.ts'
 import { findBarriers, findBarriersInEachLook, namelessControls } from './accessibility.ts'
-import { launchChromium, openPage, type WatchedPage } from './chromium.ts'
+import { launchChromium, openPage, openPageOf, type WatchedPage } from './chromium.ts'
 import { signUpInPage } from './walk.ts'
 
 /** Machines are programs that start one after the other, on computers that may be busy. */
@@ -28,6 +31,16 @@ services:
     context: worker
 clouds:
   - agent: here
+`
+
+/** Its workers follow a queue, and it has a cloud to go to. */
+const ON_TWO_CLOUDS = `apiVersion: muster/v1
+kind: Cluster
+metadata: { name: batch }
+services:
+  - { name: head, type: fixed, demand: { source: slurm } }
+  - { name: worker, type: scalable, max: 3, dependsOn: [head] }
+clouds: [{ agent: north, weight: 2 }, { agent: south }]
 `
 
 describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browser', () => {
@@ -207,5 +220,50 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     await page.getByText('No clouds yet').waitFor()
     // That a cluster was never deployed is an answer with status 404, which the browser notes by itself.
     expect(opened.complaints.filter((complaint) => !complaint.includes('status of 404'))).toEqual([])
+  })
+
+  test('a cluster is paused, its workers are sent out of a cloud, and its head is replaced where nobody answers', async () => {
+    await using stack = new AsyncDisposableStack()
+    const { api, cli, muster } = await createPersonAtTerminal(stack, coordinator.url, 'carol')
+    const playCloud = async (name: string) =>
+      stack.use(await playAgent(coordinator.url, (await muster('cloud', 'add', name)).trim()))
+    const agents = [await playCloud('north'), await playCloud('south')]
+    await muster('cluster', 'deploy', cli.file('batch.yaml', ON_TWO_CLOUDS), '--yes')
+    const id = (await api.clusters.list()).items[0]?.id ?? ''
+    const stored = () => api.clusters.deployment(id)
+    const { page } = await openPageOf({ login: 'carol', password: 'a long enough password' }, browser, coordinator.url)
+    await page.goto(`/clusters/${id}?tab=machines`)
+    const press = (name: string | RegExp) => page.getByRole('button', { name, exact: true }).click()
+
+    await press('Pause')
+    await page.getByText('The cluster is paused').waitFor()
+    expect((await stored()).isPaused).toBe(true)
+    await press('End the pause')
+    await page.getByText('The cluster is paused').waitFor({ state: 'detached' })
+    expect((await stored()).isPaused).not.toBe(true)
+
+    await press('Move workers out of north')
+    await page.getByText(/Workers leave this cloud.*stays: head/).waitFor()
+    expect((await stored()).leaving).toEqual(['north'])
+    await press('Use north again')
+    await page.getByText('Workers leave this cloud').waitFor({ state: 'detached' })
+    expect((await stored()).leaving ?? []).toEqual([])
+
+    for (const agent of agents) await agent[Symbol.asyncDispose]()
+    const { items } = await api.clouds.list()
+    await fallSilent(coordinator, { clouds: items.flatMap((one) => (one.name === 'north' ? [one.id] : [])) })
+    await page.reload()
+    await page.getByText('The agent of north is silent').waitFor()
+    expect(await findBarriers(page, 'labels')).toEqual([])
+    await press(/It is gone for good/)
+    const dialog = page.getByRole('dialog')
+    expect(await dialog.getByRole('button', { name: 'Replace' }).isDisabled()).toBe(true)
+    await dialog.getByRole('textbox').fill('head')
+    await dialog.getByRole('button', { name: 'Replace' }).click()
+    await page.getByText('Nobody can be asked').waitFor({ state: 'detached' })
+    expect((await stored()).machines.filter(({ service }) => service === 'head')).toMatchObject([
+      { cloud: 'north', count: 0, isLost: true },
+      { cloud: 'south', count: 1 },
+    ])
   })
 })

@@ -37,7 +37,13 @@ function ReplaceMachine({ clusterId, machine }: { readonly clusterId: string; re
   const replace = useReplaceMachine(clusterId)
   return (
     <>
-      <Button size="xs" variant="light" color="red" onClick={dialog.open} aria-label={`Replace ${service}`}>
+      <Button
+        size="xs"
+        variant="light"
+        color="red"
+        onClick={dialog.open}
+        aria-label={`It is gone for good: replace ${service}`}
+      >
         It is gone for good…
       </Button>
       <Dialog isOpen={isOpen} onClose={dialog.close} title={`Replace ${service}?`}>
