@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import type { Resource } from '@muster/contexts/plan/resource.ts'
 import { Secret } from '@muster/contexts/secret.ts'
 import { describe, expect, test } from 'vitest'
-import { applyResources, depsFor, ORIGIN } from './apply-fixture.ts'
+import { applyResources, applyText, depsFor, ORIGIN } from './apply-fixture.ts'
 import { roundTrip } from './round-trip.ts'
 import { fillTree, isRoot, makeTree, readTree, snapshot, temporaryDirectory } from './tree-fixture.ts'
 
@@ -200,6 +200,20 @@ describe('an edit of a file', () => {
     await expect(applyResources(depsFor(root), [edit('/etc/none.conf', 'fail')])).rejects.toMatchObject({
       code: 'write-failed',
     })
+  })
+
+  test('makes no squid.conf where squid is absent, says so, and edits it once squid is there', async () => {
+    const root = makeTree()
+    const deps = depsFor(root)
+    const context = '[amiconfig]\nplugins=squid\n[squid]\nbackends=stratum.example.org\n'
+    const { notDone } = await applyText(deps, context)
+    expect(existsSync(join(root, 'etc/squid/squid.conf'))).toBe(false)
+    expect(notDone.map(({ reason }) => reason)).toContainEqual(
+      expect.stringContaining('/etc/squid/squid.conf does not exist, and is not made'),
+    )
+    fillTree(root, { 'etc/squid/squid.conf': 'http_port 3128\n' })
+    await applyText(deps, context)
+    expect(readTree(root, 'etc/squid/squid.conf')).toBe('include /etc/squid/cernvm.conf\nhttp_port 3128\n')
   })
 
   test('leaves bytes that are not UTF-8 as they are', async () => {
