@@ -162,6 +162,9 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
     await page.getByRole('tab', { name: 'Members' }).click()
     const row = page.getByRole('table', { name: 'Members' }).getByRole('row')
     await row.filter({ hasText: 'squid-0' }).waitFor()
+    // The head of the page and the filter count the same members.
+    await page.getByText('2 alive', { exact: true }).waitFor()
+    await page.getByText('alive (2)').waitFor()
     await page.getByRole('button', { name: 'Status' }).click()
     await page.getByRole('searchbox', { name: 'Search members' }).fill('torino')
     await row.filter({ hasText: 'coordinator' }).waitFor({ state: 'detached' })

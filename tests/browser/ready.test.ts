@@ -1,4 +1,4 @@
-import type { Browser, Page } from 'playwright-core'
+import type { Browser, Locator, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { hasChromium } from '../capabilities.ts'
 import { readLibrary } from '../library.ts'
@@ -35,9 +35,56 @@ describe.runIf(hasChromium())('somebody who begins with nothing', () => {
     await page.goto('/contexts/new')
     await page.getByRole('button', { name: /^Cache for CernVM-FS/ }).click()
     expect(await page.getByLabel('Name', { exact: true }).inputValue()).toBe('squid-cache')
+    await expectFocusOn(page.getByRole('textbox', { name: 'Context text' }))
     await page.getByRole('button', { name: 'Save version 1' }).click()
     await page.getByRole('heading', { level: 1, name: 'squid-cache' }).waitFor()
     expect(await stored()).toEqual(new Map([['squid-cache', readLibrary('squid-cache')]]))
+  })
+
+  test('finds no dead tab without an agent to install, but one line that says how to get one', async () => {
+    const context = page.url()
+    await page.getByRole('link', { name: 'Machines', exact: true }).click()
+    await page.getByRole('button', { name: /Boot a stock image/ }).click()
+    const line = page.getByText('This coordinator has no agent to install yet')
+    expect(await line.textContent()).toContain('npm run release')
+    await expectHelp(line.getByRole('link'), '/help/guides/bootstrap.html')
+    // Within the app, which knows by now that there is no release.
+    await page.goBack()
+    await page.waitForURL(context)
+    await page.getByRole('tab', { name: 'Text' }).waitFor()
+    expect(await page.getByRole('tab', { name: 'Boot a machine' }).count()).toBe(0)
+  })
+
+  test('finds help for PINs, contexts and clusters, and in the menu of the account', async () => {
+    const places = [
+      ['/pair', 'pairing', '/help/guides/pairing.html'],
+      ['/contexts', 'contexts', '/help/reference/contexts.html'],
+      ['/clusters', 'clusters', '/help/guides/clusters.html'],
+    ] as const
+    for (const [path, about, document] of places) {
+      await page.goto(path)
+      await expectHelp(page.getByRole('link', { name: `Learn more about ${about}` }), document)
+    }
+    await page.getByRole('button', { name: 'Account ann' }).click()
+    expect(await expectHelp(page.getByRole('menuitem', { name: 'Help' }), '/help/')).toContain('href="/docs"')
+  })
+
+  test('is led to the field that keeps a context from being saved', async () => {
+    await page.goto('/contexts/new')
+    const name = page.getByLabel('Name', { exact: true })
+    const save = page.getByRole('button', { name: 'Save version 1' })
+    await save.press('Enter')
+    await expectFocusOn(name)
+    await name.fill('squid-cache')
+    await save.press('Enter')
+    await expectFocusOn(page.getByRole('textbox', { name: 'Context text' }))
+    await page.keyboard.insertText('[cernvm]')
+    await save.press('Enter')
+    await page.getByText('This name is taken').waitFor()
+    await expectFocusOn(name)
+    await page.getByRole('textbox', { name: 'Context text' }).press('Control+A')
+    await page.keyboard.press('Delete')
+    await name.clear()
   })
 
   test('makes a context with parameters of an abstract one of CernVM Online', async () => {
@@ -62,3 +109,16 @@ describe.runIf(hasChromium())('somebody who begins with nothing', () => {
     expect(names).toEqual(['slurm-head', 'slurm-lhc-worker', 'squid-cache'])
   })
 })
+
+async function expectFocusOn(element: Locator): Promise<void> {
+  await element.and(element.page().locator(':focus')).waitFor()
+}
+
+/** Fails unless a link leads to this page of the help, and the coordinator has it. @returns its HTML */
+async function expectHelp(link: Locator, path: string): Promise<string> {
+  expect(await link.getAttribute('href')).toBe(path)
+  const html = await (await link.page().request.get(path)).text()
+  // An unknown address may be answered with the app itself.
+  expect(html, path).toContain('<nav aria-label="Documents">')
+  return html
+}

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { canBuildTrees, hasChromium } from '../capabilities.ts'
 import { readFilledIn } from '../library.ts'
 import { verifiesPassword } from '../public-contexts/inspect-tree.ts'
+import { withWrongSecret } from '../running/claim.ts'
 import { hunt, huntPin } from '../secrets/secret-hunt.ts'
 import { readAccount } from '../trees/accounts.ts'
 import { namelessControls } from './accessibility.ts'
@@ -86,10 +87,25 @@ describe.runIf(hasChromium() && canBuildTrees())('from a fresh account to a conf
     await page.getByRole('tab', { name: 'Versions (3)' }).waitFor()
   })
 
-  test('types the PIN of the console and recognizes the machine', async () => {
+  test('mistypes a PIN, and the complaints are gone at the next key', async () => {
     pin = await spine.machine.pin()
     // A page loaded anew: what was opened in the editor is forgotten, so the version must be unsealed.
     await page.goto('/pair')
+    const field = page.getByLabel('PIN')
+    await field.fill(withWrongSecret(pin))
+    await page.getByRole('button', { name: 'Find the machine' }).click()
+    await page.getByRole('button', { name: 'Yes, this is my machine' }).click()
+    const complaint = page.getByRole('alert').filter({ hasText: 'Wrong PIN' })
+    await complaint.waitFor()
+    await field.press('Control+A')
+    await field.press('2')
+    await complaint.waitFor({ state: 'detached' })
+    await page.getByText('PINs never contain “2”').waitFor()
+    await field.press('B')
+    await page.getByText('PINs never contain').waitFor({ state: 'detached' })
+  })
+
+  test('types the PIN of the console and recognizes the machine', async () => {
     await page.getByLabel('PIN').fill(pin.toLowerCase().replace('-', ' '))
     expect(await namelessControls(page)).toEqual([])
     await page.getByRole('button', { name: 'Find the machine' }).click()
@@ -118,6 +134,8 @@ describe.runIf(hasChromium() && canBuildTrees())('from a fresh account to a conf
     await plan.getByText(/changes on/).waitFor()
     expect(await plan.textContent()).toContain('/etc/cernvm/site.conf')
     expect(await plan.textContent()).not.toContain(SEALED_PASSWORD)
+    // No console shows words to compare, so nobody is asked to.
+    expect(await page.textContent('main')).not.toMatch(/\bphrase/i)
   })
 
   test('reads the script that runs as root before starting it, without scrolling', async () => {
@@ -131,9 +149,14 @@ describe.runIf(hasChromium() && canBuildTrees())('from a fresh account to a conf
 
   test('watches the steps until the machine is what the context says', async () => {
     const stepsSeen = await watchList(page, 'Changes made')
+    const planned = await page.getByRole('heading', { name: /^\d+ changes on/ }).textContent()
     await page.getByRole('button', { name: 'Apply', exact: true }).click()
     await page.getByRole('region', { name: 'Result' }).getByRole('heading', { name: 'Applied', exact: true }).waitFor()
     expect((await stepsSeen()).join('\n')).toMatch(/user[: ]atlas/)
+    // One number for one thing: the machine looks at more than it changes, and those steps are not counted here.
+    const result = await page.getByRole('region', { name: 'Result' }).textContent()
+    expect(result?.match(/(\d+) changes in/)?.[1]).toBe(planned?.split(' ')[0])
+    expect(result).not.toMatch(/Applied \d+\/\d+/)
     const account = readAccount(spine.tree.root, 'atlas')
     expect(verifiesPassword(SEALED_PASSWORD, account?.shadow ?? '')).toBe(true)
     expect(await page.textContent('main')).not.toContain(SEALED_PASSWORD)

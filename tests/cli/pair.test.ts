@@ -43,6 +43,8 @@ describe('muster pair', () => {
     expect(ended.stdout).toMatch(/^Applied atlas@1 to testbed: 1 change, 0 warnings, 1\.2 s\.\n$/)
     expect(ended.stderr).toMatch(/machine +testbed[\s\S]*addresses +192\.0\.2\.7[\s\S]*gave you the PIN, stop/)
     expect(ended.stderr).toMatch(/\+ user alice\n1 change\.\n\[1\/1\] done user:alice/)
+    // No console shows words to compare, so nobody is asked to.
+    expect(ended.stderr).not.toMatch(/phrase|words/i)
     expect(served.login).toBe('alice')
     expect(served.said.map(({ type }) => type)).toEqual(['plan', 'apply'])
     expect(served.said[0]).toMatchObject({

@@ -10,7 +10,7 @@ import type { Person } from './account.ts'
 const CLAIM_LIMIT_MS = 120_000
 
 /** Claims the machine that shows a PIN, with the very code of the pages and the command line. */
-export function claimByPin({ api }: Person, pin: string): Promise<ClaimedMachine> {
+export function claimByPin({ api }: Pick<Person, 'api'>, pin: string): Promise<ClaimedMachine> {
   const signal = AbortSignal.timeout(CLAIM_LIMIT_MS)
   return claimMachine({ api, pin: parsePin(pin), random: systemRandom, clock: systemClock, signal })
 }

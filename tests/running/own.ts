@@ -18,7 +18,7 @@ export async function openClientOf(
 }
 
 /** Becomes the owner of the machine that shows a PIN, and known to it. */
-export async function ownByPin(person: Person, pin: string): Promise<OwnedMachine> {
+export async function ownByPin(person: Pick<Person, 'api'>, pin: string): Promise<OwnedMachine> {
   const client = await openClientOf(person.api)
   await client.synchronize()
   const claimed = await claimByPin(person, pin)

@@ -8,6 +8,7 @@ import { systemRandom } from '@muster/runtime/time/random.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { decodeWorldOptions } from '../../world/options.ts'
 import { PROJECT_ROOT, type RunningProgram, startProgram } from '../program.ts'
+import { ownByPin } from '../running/own.ts'
 import { until } from '../until.ts'
 
 /** The entry of `npm start`, which ends its parts when it is asked to end. */
@@ -74,6 +75,24 @@ test('jobs run by the commands that are printed, also without the coordinator, w
   await printed('its second return', /coordinator is back[\s\S]*(coordinator is back)/)
   expect(await world.stop()).toMatchObject({ code: 0 })
 }, 900_000)
+
+test('the command that is printed for pairing again gives the machine a new PIN', async () => {
+  const world = startWorld([])
+  onTestFinished(async () => void (await world.stop()))
+  const command = await until('the command', () => /^ +(bin\/muster-agent pair .*)$/m.exec(world.stdout())?.[1], LONG)
+  const shownPin = () => [...world.stdout().matchAll(/console │.*\bPIN +([A-Z]{4}-[A-Z]{4})/g)].at(-1)?.[1]
+  const first = await until('the first PIN', shownPin, LONG)
+  const [url = '', login = '', password = ''] = await accountOf(world)
+  const api = createApiClient({ baseUrl: url, random: systemRandom, fetch: createCookieFetch(fetch, url) })
+  await api.accounts.signIn({ login, password })
+  await ownByPin({ api }, first)
+
+  expect(await startProgram('sh', ['-c', `cd "$0" && ${command}`, PROJECT_ROOT]).ended).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining(`no longer belongs to ${login}`),
+  })
+  await until('a new PIN', () => shownPin() !== first || undefined, LONG)
+}, 600_000)
 
 test('a stop signal ends everything, also while the machine is still being made', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'muster-test-'))

@@ -3,6 +3,7 @@ import { createServer } from 'node:http'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
+import { savePairingRecord } from '../../src/machine/pairing-record.ts'
 import { applyText, depsFor } from '../apply/apply-fixture.ts'
 import { isRoot, makeTree, readTree, snapshot, temporaryDirectory } from '../apply/tree-fixture.ts'
 import { runAgent } from './agent-process.ts'
@@ -202,6 +203,19 @@ describe('muster-agent doctor', () => {
     const ill = await runAgent(['doctor', ...on, '--coordinator', url])
     expect(ill.code).toBe(1)
     expect(ill.stdout).toMatch(/fail +coordinator +.*ECONNREFUSED/)
+  })
+
+  test('asks the coordinator that the machine is paired with when none is configured', async () => {
+    const { on, state } = place()
+    mkdirSync(state, { mode: 0o700 })
+    await savePairingRecord(state, {
+      coordinatorUrl: 'http://127.0.0.1:2',
+      machineId: `mch_${'0'.repeat(26)}`,
+      machineToken: 'token',
+      owner: { accountId: `acc_${'0'.repeat(26)}`, login: 'ann' },
+      pairedAt: 0,
+    })
+    expect((await runAgent(['doctor', ...on])).stdout).toMatch(/fail +coordinator +http:\/\/127\.0\.0\.1:2 cannot be/)
   })
 })
 

@@ -149,3 +149,10 @@ test('a certificate that is not valid yet shows what time the machine believes i
   expect(text).toContain('The clock of this machine says 22 Nov 2026 15:04 UTC.')
   expect(text).toContain('The PIN appears as soon as it works.')
 })
+
+test('steps of an apply are not counted before their number is known', () => {
+  const activity = { step: 'applying', context: 'atlas, version 3', done: 0, total: 0 } as const
+  const text = said(viewOf(pairedBody), viewOf({ ...pairedBody, activity }))
+  expect(text).toContain('Now: applying atlas, version 3')
+  expect(text).not.toContain('0 of 0')
+})
