@@ -137,9 +137,7 @@ describe.runIf(hasChromium() && canBuildTrees())('an owned machine, in a browser
     expect(await about.textContent()).not.toContain('Network cards')
     await about.getByRole('button', { name: 'Show hardware' }).click()
     await about.getByText('Network cards').waitFor({ timeout: 60_000 })
-    expect(await about.textContent()).toMatch(
-      /Disks.+Graphics.+Network cards.+Virtualization./,
-    )
+    expect(await about.textContent()).toMatch(/Disks.+Graphics.+Network cards.+Virtualization./)
   })
 
   test('goes back to the version before, and remembers both applies', async () => {

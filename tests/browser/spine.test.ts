@@ -15,6 +15,9 @@ import { chooseContext, expectInView, pasteContext, signUpInPage, watchList } fr
 /** Programs start one after the other, on machines that may be busy. */
 vi.setConfig({ testTimeout: 180_000 })
 
+/** Sealing and opening take two seconds of a processor, which may have much else to do. */
+const SEALING = { timeout: 150_000 }
+
 const atlas = readFilledIn('atlas-desktop')
 const MISTAKE = atlas.replace('repositories=', 'repositores=')
 const MISTAKE_LINE = MISTAKE.slice(0, MISTAKE.indexOf('repositores=')).split('\n').length
@@ -84,7 +87,7 @@ describe.runIf(hasChromium() && canBuildTrees())('from a fresh account to a conf
     await dialog.getByLabel('Passphrase again').fill(PASSPHRASE)
     expect(await namelessControls(page)).toEqual([])
     await dialog.getByRole('button', { name: 'Seal and save version 3' }).click()
-    await page.getByRole('tab', { name: 'Versions (3)' }).waitFor()
+    await page.getByRole('tab', { name: 'Versions (3)' }).waitFor(SEALING)
   })
 
   test('mistypes a PIN, and the complaints are gone at the next key', async () => {
@@ -126,10 +129,10 @@ describe.runIf(hasChromium() && canBuildTrees())('from a fresh account to a conf
       .getByRole('alert')
       .filter({ hasText: /passphrase/i })
       .first()
-      .waitFor()
+      .waitFor(SEALING)
     await choose.getByLabel('Passphrase', { exact: true }).fill(PASSPHRASE)
     await choose.getByRole('button', { name: 'Open' }).click()
-    await page.getByRole('button', { name: 'Preview changes' }).click()
+    await page.getByRole('button', { name: 'Preview changes' }).click(SEALING)
     const plan = page.getByRole('region', { name: 'Plan of the machine' })
     await plan.getByText(/changes on/).waitFor()
     expect(await plan.textContent()).toContain('/etc/cernvm/site.conf')
