@@ -145,7 +145,7 @@ export async function openClient(options: ClientOptions): Promise<OwnerClient> {
     }
     const keyring = takeKeyrings(record.keyring, stored.statements.map(decodeBase64url))
     if (keyring !== record.keyring) await keep({ keyring })
-    if (record.keyring.version === stored.version) return isListed()
+    if (record.keyring.version === stored.version) return isListed(record, party)
     const welcomed = stored.welcome === undefined ? undefined : await readWelcome(record, party, stored.welcome)
     if (welcomed === undefined || welcomed.version <= record.keyring.version) return false
     // Signed by this client too, so that machines which know no other one take it.
@@ -169,13 +169,8 @@ export async function openClient(options: ClientOptions): Promise<OwnerClient> {
     }
   }
 
-  /** False once another client has removed this one. */
-  function isListed(): boolean {
-    return knowsClient(record.keyring, party.keys.signing)
-  }
-
   function requireKnown(): Keyring {
-    if (record.keyring.version > 0 && isListed()) return record.keyring
+    if (record.keyring.version > 0 && isListed(record, party)) return record.keyring
     throw new OrderError('unknown-client', 'The other browsers of this account do not know this one yet', {
       hint: 'Open the link that this one shows in one of them.',
     })
@@ -187,7 +182,7 @@ export async function openClient(options: ClientOptions): Promise<OwnerClient> {
 
   function keysOf(machine: KeyedMachine): MachineKeys {
     if (machine.owner !== undefined) return keysForGuest(machine, machine.owner, party.keys.signing)
-    if (!isListed()) throw removedClient()
+    if (!isListed(record, party)) throw removedClient()
     const { id, keys } = machine
     const statement = keys === undefined ? undefined : readStatement('machine-keys', MachineKeys, decodeBase64url(keys))
     const isOurs = statement?.value.machineId === id && statement.value.accountId === accountId
@@ -252,6 +247,11 @@ export async function openClient(options: ClientOptions): Promise<OwnerClient> {
       await api.machines.takeOver(machineId, { statement, keys }, { signal })
     },
   }
+}
+
+/** False once another client has removed this one. */
+function isListed({ keyring }: ClientRecord, party: Party): boolean {
+  return knowsClient(keyring, party.keys.signing)
 }
 
 type News = Partial<Pick<ClientRecord, 'keyring' | 'lists'>>
