@@ -19,7 +19,8 @@ const onMachines = [
   'tests/world/tour.test.ts',
   'tests/kills/kills.test.ts',
   'tests/simulation/scaling/moving.test.ts',
-  'tests/{browser/sharing,browser/update-all,browser/whole-way,sso/pages}.test.ts',
+  'tests/browser/{clouds,clusters,owned-machine,settings,sharing,update-all,whole-way}.test.ts',
+  'tests/sso/pages.test.ts',
   'vm-agent/test/update/{crash,update}.test.ts',
   'tests/clouds/{behind-nat,foreign-clients,full-cloud,imported-cluster,incus,kept-folders,lost-state,moving}.test.ts',
   'tests/clouds/{queue,shared-cloud,thrift,vacuum,without-coordinator}.test.ts',
@@ -28,14 +29,24 @@ const onMachines = [
 /** Test files that are about PostgreSQL alone. */
 const onPostgres = ['coordinator/test/postgres/*.test.ts', 'tests/postgres/*.test.ts']
 
-/** Test files that reach all of the coordinator's queries, and are run once more on a PostgreSQL server. */
+/** Test files of the store, which are run once more on a PostgreSQL server. */
 const onEachStore = [
   'coordinator/test/{storage-quota,store/store,store/cluster-log,store/cluster-usage}.test.ts',
   'coordinator/test/clusters/mesh/cluster-keeping.test.ts',
   'coordinator/test/market/publish-ready.test.ts',
+]
+
+/** With these, all of the coordinator's queries are reached. Their second run takes long: `npm run test:machines`. */
+const routesOnEachStore = [
   'coordinator/test/routes/{clusters,clouds,cloud-access,cloud-users,contexts,deployments,devices,events,exchange,keyring,machines,market,market-clusters,orders,own-account,owned-pairings,pairings,providers,sessions,sharing,groups,shared-clusters,shared-machines,machine-access,usage}.test.ts',
   'tests/sso/replies.test.ts',
 ]
+
+const withPostgres = {
+  exclude,
+  globalSetup: 'tests/postgres/global-setup.ts',
+  setupFiles: 'tests/postgres/skip-without-server.ts',
+}
 
 export default defineConfig({
   test: {
@@ -65,16 +76,8 @@ export default defineConfig({
         },
       },
       { extends: true, test: { name: 'machines', include: onMachines, exclude } },
-      {
-        extends: true,
-        test: {
-          name: 'postgres',
-          include: [...onEachStore, ...onPostgres],
-          exclude,
-          globalSetup: 'tests/postgres/global-setup.ts',
-          setupFiles: 'tests/postgres/skip-without-server.ts',
-        },
-      },
+      { extends: true, test: { name: 'postgres', include: [...onEachStore, ...onPostgres], ...withPostgres } },
+      { extends: true, test: { name: 'postgres-routes', include: routesOnEachStore, ...withPostgres } },
     ],
   },
 })

@@ -26,8 +26,8 @@ const TASKS = {
   'test:machines': {
     needsPages: true,
     script: 'tests/run/test.ts',
-    args: ['--project', 'machines'],
-    does: 'whole machines, networks with faults, and packages; minutes each',
+    args: ['--project', 'machines', '--project', 'postgres-routes'],
+    does: 'whole machines, networks with faults, packages, long ways through the pages',
   },
   check: { needsPages: false, script: 'tests/run/check.ts', does: 'types, lint, format' },
   bench: { needsPages: true, script: 'tests/bench/main.ts', does: 'benchmarks, each beside its peer' },

@@ -29,6 +29,10 @@ export const LONG_FILES: readonly string[] = [
   'tests/packaging/packages.test.ts',
   'tests/rig/slow-link.test.ts',
   'tests/world/tour.test.ts',
+  'tests/browser/owned-machine.test.ts',
+  'tests/browser/clouds.test.ts',
+  'tests/browser/clusters.test.ts',
+  'tests/browser/settings.test.ts',
   'tests/browser/sharing.test.ts',
   'tests/sso/pages.test.ts',
   'tests/browser/whole-way.test.ts',
@@ -37,16 +41,12 @@ export const LONG_FILES: readonly string[] = [
   'vm-agent/test/update/crash.test.ts',
 
   // With `npm test`.
-  'tests/browser/clouds.test.ts',
-  'tests/browser/clusters.test.ts',
-  'tests/browser/settings.test.ts',
   'tests/browser/audit.test.ts',
   'tests/simulation/mesh/membership.test.ts',
   'tests/faults/pairing-faults.test.ts',
   'vm-agent/test/apply/crash.test.ts',
   'coordinator/test/serve.test.ts',
-  // These would come earlier, and would wait for the Debian tree, which is built beside the first ones.
-  'tests/browser/owned-machine.test.ts',
+  // This one would come earlier, and would wait for the Debian tree, which is built beside the first ones.
   'tests/browser/spine.test.ts',
 
   'tests/simulation/cluster/scenarios.test.ts',
