@@ -1,7 +1,7 @@
 import { type Log, silentLog } from '@muster/runtime/logging/log.ts'
 import { describe, expect, test } from 'vitest'
 import { type DefinitionContent, signDefinition } from '../../src/trust/definition.ts'
-import { CERTIFICATE_LIFE_MS, type PeerId } from '../../src/trust/membership.ts'
+import { CERTIFICATE_LIFE_MS, MAX_CLOCK_SKEW_MS, type PeerId } from '../../src/trust/membership.ts'
 import { signRevocations } from '../../src/trust/revocation.ts'
 import { agentA, CLUSTER, CONTENT, coordinator, START, stranger } from '../trust/cluster.ts'
 import { createNodeWorld, FORGED, type Machine, type NodeWorld, SERVED, slotOf } from './node-world.ts'
@@ -34,7 +34,7 @@ describe('a certificate', () => {
     const { world, one } = await withTwoWorkers()
     const { keeping } = world.agent
     world.hosts.kill(agentA.peer)
-    world.clock.jump(CERTIFICATE_LIFE_MS + 60_000)
+    world.clock.jump(CERTIFICATE_LIFE_MS + MAX_CLOCK_SKEW_MS + 30_000)
     await world.pass(20_000)
     expect(one.node.mesh.phase().phase).toBe('lapsed')
     expect(one.node.mesh.counts().connectionsNow).toBe(0)
