@@ -42,5 +42,8 @@ function linesOf({ move, isDraining }: MoveMessage): readonly string[] {
   const state = move === null ? 'This worker does not ask to be moved.' : 'This worker asks to be moved.'
   if (isDraining) return [state, 'It is draining already, and this command does not change that.']
   if (move === null) return [state]
-  return [state, 'It takes jobs until others can take over. Its owner sees what follows: muster cluster events NAME']
+  return [
+    state,
+    'Its cloud agent decides; until then it takes jobs. The owner sees what follows: muster cluster events NAME',
+  ]
 }

@@ -6,8 +6,8 @@ import { timeoutSignal } from '@muster/runtime/time/clock.ts'
 import type { DoctorCheck, DoctorResult } from './doctor-check.ts'
 
 const TIMEOUT_MS = 10_000
-/** A larger difference of the clocks is reported. */
-const LARGE_SKEW_MS = 5 * 60_000
+/** A larger difference of the clocks is reported: at two and a half minutes, members of a cluster refuse each other. */
+const LARGE_SKEW_MS = 2 * 60_000
 
 /** Whether the coordinator answers, and whether its clock agrees. */
 export const coordinatorCheck: DoctorCheck = {
