@@ -9,6 +9,8 @@ export interface Mutation {
   /** Made anew for each run: some count. */
   readonly tampering: () => Tampering
   readonly scenario: Scenario
+  /** Where the search begins; it only saves time. */
+  readonly firstSeed?: number
 }
 
 export const MUTATIONS: readonly Mutation[] = [
@@ -51,6 +53,7 @@ export const MUTATIONS: readonly Mutation[] = [
     without: 'counting machines that were allowed and are not there yet',
     tampering: () => ({ changeExchange: changeAnswers(onlyPresent) }),
     scenario: SCENARIOS.storm,
+    firstSeed: 7,
   },
   {
     without: 'agents that know what other clouds may have',
