@@ -227,7 +227,7 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready cont
     expect((await read()).waiting).toEqual([
       { slots: 1, jobs: 1, memoryMiB: 20_480 },
       { slots: 1, jobs: 1, memoryMiB: 100, needs: [['west']] },
-      { slots: 8, jobs: 3, memoryMiB: 8192, needs: [['fast', 'west']] },
+      { slots: 8, machines: 3, jobs: 1, memoryMiB: 8192, needs: [['fast', 'west']] },
     ])
     await head.run('scancel --user=root')
   })

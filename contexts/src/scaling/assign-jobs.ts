@@ -44,8 +44,8 @@ export function assignJobs(
 }
 
 /** Whether jobs need more than slots. */
-export function asksForMore({ memoryMiB, needs }: WaitingJobs): boolean {
-  return memoryMiB !== undefined || needs !== undefined
+export function asksForMore({ machines, memoryMiB, needs }: WaitingJobs): boolean {
+  return machines !== undefined || memoryMiB !== undefined || needs !== undefined
 }
 
 /** Whether an empty worker has the slots and the memory for a job. One of unknown size has to be tried. */
@@ -64,13 +64,26 @@ function assignBySlots({ slots, jobs }: WaitingJobs, services: readonly Scalable
   return service && { service, slots: slots * jobs, memoryMiB: 0 }
 }
 
+/** Whether a worker could run a job, or its part of one for several machines. */
+export function canRun(shape: WorkerShape, jobs: WaitingJobs): boolean {
+  const { needs = [[]] } = jobs
+  return isLargeEnough(shape, jobs) && needs.some((all) => all.every((one) => shape.features.includes(one)))
+}
+
 function assignByShape(waiting: WaitingJobs, shapes: readonly WorkerShape[]): AssignedJobs | undefined {
-  const { slots, jobs, memoryMiB = 0, needs = [[]] } = waiting
-  const hasFeatures = ({ features }: WorkerShape) => needs.some((all) => all.every((one) => features.includes(one)))
-  const fitting = shapes.filter((shape) => isLargeEnough(shape, waiting) && hasFeatures(shape))
-  const [best] = [...Map.groupBy(fitting, ({ service }) => service)].toSorted(
-    ([one, here], [other, there]) => there.length - here.length || bySize(one, other),
+  const { slots, jobs, machines = 1, memoryMiB = 0 } = waiting
+  const fitting = Map.groupBy(
+    shapes.filter((shape) => canRun(shape, waiting)),
+    ({ service }) => service,
   )
+  const areEnough = ([{ max }, places]: readonly [ScalableService, readonly WorkerShape[]]) =>
+    Math.min(
+      max,
+      places.reduce((sum, { most }) => sum + most, 0),
+    ) >= machines
+  const [best] = [...fitting]
+    .filter(areEnough)
+    .toSorted(([one, here], [other, there]) => there.length - here.length || bySize(one, other))
   if (best === undefined) return undefined
   const [service, places] = best
   // Where the workers are smaller, more follow as soon as those are full.
@@ -78,5 +91,7 @@ function assignByShape(waiting: WaitingJobs, shapes: readonly WorkerShape[]): As
   const share = memoryMiB === 0 ? 0 : service.slots / Math.floor(largest / memoryMiB)
   const isEverywhere = places.length === shapes.filter((shape) => shape.service === service).length
   const clouds = isEverywhere ? undefined : places.map(({ cloud }) => cloud)
-  return { service, clouds, slots: Math.max(slots, share) * jobs, memoryMiB }
+  // Several such jobs may share their workers, but each needs that many different ones.
+  const least = machines > 1 ? machines * service.slots : 0
+  return { service, clouds, slots: Math.max(least, Math.max(slots, share) * machines * jobs), memoryMiB }
 }

@@ -1,6 +1,6 @@
 import { sumOf } from '../cluster/spread-machines.ts'
 import type { ClusterDefinition } from '../wire/clusters.ts'
-import type { Allowance, CloudPhase, ScaleAnswer, ScaleTarget } from '../wire/scaling.ts'
+import { type Allowance, type CloudPhase, MAX_REASONS, type ScaleAnswer, type ScaleTarget } from '../wire/scaling.ts'
 import { asksForMore, assignJobs } from './assign-jobs.ts'
 import {
   type BlackHoleMemory,
@@ -264,7 +264,7 @@ function targetOf(
     ),
     idle: [...idle, ...lost].map(({ slot }) => slot),
     ...(moved[0] && { moves: { slots: moved.map(({ slot }) => slot), why: moved[0].why.slice(0, MAX_WORDS) } }),
-    why: [need, ...words, ...notes, ...obstacles].map((text) => text.slice(0, MAX_WORDS)),
+    why: [need, ...words, ...notes, ...obstacles].slice(0, MAX_REASONS).map((text) => text.slice(0, MAX_WORDS)),
   }
 }
 

@@ -66,7 +66,7 @@ function move(moves: Moves, sight: MoveSight, movers: Movers): Moves {
   const { workers, why, isUrgent } = movers
   if (workers.length === 0) {
     const draining = countWords(total(service, clouds, 'moving'), 'worker')
-    return explain(moves, service, `after the last jobs of ${draining}, more move ${why}`, [])
+    return explain(moves, service, `waiting for the jobs of ${draining}; then more move ${why}`, [])
   }
   const free = freeSlots(sight, movers)
   const spared = workers.filter((_, index) => canDoWithout(workers.slice(0, index + 1), sight, free))

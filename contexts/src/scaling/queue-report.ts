@@ -15,6 +15,13 @@ const features = (description: string) =>
 export const WaitingJobs = Type.Object({
   slots: slots('Slots that each job needs in one machine.'),
   jobs: jobs('How many such jobs wait.'),
+  machines: Type.Optional(
+    Type.Integer({
+      minimum: 1,
+      maximum: 100_000,
+      description: 'Machines that each job needs at once; 1 when left out.',
+    }),
+  ),
   memoryMiB: memory('Memory that each job needs in one machine.'),
   needs: Type.Optional(
     Type.Array(features('A worker that has all of these features can run the jobs.'), {

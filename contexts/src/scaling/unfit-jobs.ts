@@ -1,5 +1,5 @@
 import { countWords } from '../count-words.ts'
-import { isLargeEnough } from './assign-jobs.ts'
+import { canRun, isLargeEnough } from './assign-jobs.ts'
 import type { WaitingJobs } from './queue-report.ts'
 import { serviceForJob } from './scalable-services.ts'
 import type { ScalableService } from './sight.ts'
@@ -19,8 +19,9 @@ export function unfitWords(
   services: readonly ScalableService[],
   shapes: readonly WorkerShape[],
 ): readonly string[] {
-  const { slots, memory, features } = Object.groupBy(unfit, (jobs) => {
+  const { slots, memory, machines, features } = Object.groupBy(unfit, (jobs) => {
     if (serviceForJob(services, jobs.slots) === undefined) return 'slots'
+    if (shapes.some((shape) => canRun(shape, jobs))) return 'machines'
     return shapes.some((shape) => isLargeEnough(shape, jobs)) ? 'features' : 'memory'
   })
   const count = refused + countOf(features ?? [])
@@ -29,6 +30,7 @@ export function unfitWords(
   return [
     ...(slots === undefined ? [] : [slotWords(slots, services)]),
     ...(memory === undefined ? [] : [memoryWords(memory, shapes)]),
+    ...(machines === undefined ? [] : [machineWords(machines)]),
     ...(count === 0 ? [] : [`no worker has what they ask for: ${jobs}. Compare their requirements with the workers`]),
   ]
 }
@@ -37,6 +39,11 @@ function slotWords(jobs: readonly WaitingJobs[], services: readonly ScalableServ
   const need = countWords(Math.max(...jobs.map(({ slots }) => slots)), 'slot')
   const most = Math.max(0, ...services.map(({ slots }) => slots))
   return `too large for every worker: ${countWords(countOf(jobs), 'job')} (up to ${need}; a worker has ${most}). ${LARGER}`
+}
+
+function machineWords(jobs: readonly WaitingJobs[]): string {
+  const need = Math.max(...jobs.map(({ machines = 1 }) => machines))
+  return `more machines at once than a service may have: ${countWords(countOf(jobs), 'job')} (up to ${need}). Raise its max, or ask for fewer`
 }
 
 function memoryWords(jobs: readonly WaitingJobs[], shapes: readonly WorkerShape[]): string {

@@ -13,8 +13,11 @@ const Count = Type.Integer({ minimum: 0, maximum: 100_000 })
 export const MAX_MOVABLE = 500
 const MachineNumbers = Type.Array(Count, { maxItems: MAX_MOVABLE })
 
+/** Most sentences about one service. */
+export const MAX_REASONS = 70
+
 /** How a number came about, for people: what the queue needs, then what is in the way of more. */
-export const Reasons = Type.Array(Type.String({ maxLength: 300 }), { maxItems: 70 })
+export const Reasons = Type.Array(Type.String({ maxLength: 300 }), { maxItems: MAX_REASONS })
 
 /**
  * Whether a cloud is used that has to run services of its own before it can have workers: `closed` it has no machines ·

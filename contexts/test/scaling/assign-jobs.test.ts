@@ -98,6 +98,28 @@ describe('memory', () => {
   })
 })
 
+test('what a broken worker has shown counts for an hour after it', () => {
+  const waiting = [jobs(1, { memoryMiB: 6000 })]
+  const left = decide([], { memory: decide([], { workers: [worker({ memoryMiB: 1 })] }).memory })
+  const countsAt = (now: number) => decide(waiting, { memory: left.memory, now }).counts
+  expect([countsAt(3_599_000), countsAt(3_600_000)]).toEqual([{ 'large a': 1 }, { 'small a': 1 }])
+})
+
+describe('jobs for several machines', () => {
+  test('get that many workers, however little they need of each, and share them', () => {
+    expect(decide([jobs(1, { machines: 4 })]).counts).toEqual({ 'small a': 4 })
+    expect(decide([jobs(4, { machines: 4 })]).counts).toEqual({ 'small a': 4 })
+    expect(decide([jobs(6, { machines: 4 })]).counts).toEqual({ 'small a': 6 })
+    expect(decide([jobs(1, { machines: 4 })], { workers: [worker()] }).counts).toEqual({ 'small a': 4 })
+  })
+
+  test('start none when no service may have that many, and their owner is told', () => {
+    const { counts, why } = decide([jobs(2, { machines: 50_000 })])
+    expect(counts).toEqual({})
+    expect(why?.[1]).toMatch(/^more machines at once than a service may have: 2 jobs \(up to 50000\)/)
+  })
+})
+
 describe('features', () => {
   const inB = (count: number) => jobs(count, { needs: [['b']] })
 
@@ -154,6 +176,12 @@ describe('features', () => {
     expect(why?.[1]).toContain('no worker has what they ask for: 8 jobs (such as gpu)')
     const { memory } = decide([], { workers: [worker({ features: ['a', 'gpu'] })] })
     expect(decide(waiting, { memory }).counts).toEqual({ 'small a': 2 })
+  })
+
+  test('one that a single host has starts no more workers, also when that one is the last', () => {
+    const odd = worker({ usedSlots: 4, features: ['a', 'avx512'] })
+    const { memory } = decide([], { workers: [odd, worker({ slot: 1, features: ['a'] })] })
+    expect(decide([jobs(8, { needs: [['avx512']] })], { workers: [odd], memory }).counts).toEqual({ 'small a': 1 })
   })
 
   test('one that the workers turn out to lack starts no more of them', () => {

@@ -8,6 +8,8 @@ interface Level {
   readonly isOr: boolean
 }
 
+/** Anybody can submit thousands of jobs, and the head reads them all at each look. */
+const MAX_TOKENS = 64
 const BEGINNING: Level = { choices: [[]], isOr: false }
 
 /**
@@ -15,7 +17,7 @@ const BEGINNING: Level = { choices: [[]], isOr: false }
  * no precedence but that of parentheses.
  *
  * What it asks of several machines together is read as asked of each: `a*2&b*1` needs both features in one worker, and
- * `[a|b]` the first one. So no machines are started that would not run the job.
+ * `[a|b]` the first one. So no machines are started that would not run the job. One that is too long to be read fits no worker.
  *
  * @param machines - of the job
  */
@@ -27,7 +29,9 @@ export function decodeSlurmConstraint(text: string, machines: number): string[][
     const all = isOr ? [...choices, ...part] : choices.flatMap((one) => part.map((other) => [...one, ...other]))
     level = { choices: all.slice(0, MAX_CHOICES), isOr: false }
   }
-  for (const [token] of text.replaceAll(/\*\d+/g, '').matchAll(/[()[\]|]|[^()[\]|&,]+/g)) {
+  const tokens = text.replaceAll(/\*\d+/g, '').match(/[()[\]|]|[^()[\]|&,]+/g) ?? []
+  if (tokens.length > MAX_TOKENS) return []
+  for (const token of tokens) {
     if (token === '|') level = { ...level, isOr: true }
     else if (token === '(' || token === '[') {
       outer.push(level)

@@ -35,6 +35,8 @@ const ANY_MEMORY_MIB = 16 * 1024 * 1024
 /** Slurm keeps them with its queue, but somebody may have deleted either. */
 const CHECK_AGAIN_MS = 600_000
 const TRY_AGAIN_MS = 60_000
+/** One argument of a program has at most 128 KiB. */
+const RELEASE_AT_ONCE = 5_000
 
 /**
  * Slurm refuses a job that none of its nodes could run, and then no worker would ever come for it. So it gets nodes in the state
@@ -47,7 +49,9 @@ export function createPlaceholderKeeper({ clock, log, run }: PlaceholderDeps): K
     const text = wanted.map(({ prefix }) => prefix).join()
     if (text === last.text && clock.monotonic() < last.nextAt) return
     try {
-      await replacePlaceholders(run, wanted, signal)
+      const areNew = await replacePlaceholders(run, wanted, signal)
+      // A try that has failed may have made new ones.
+      if (areNew || last.trouble !== '') await releaseJobs(run, signal)
       last = { text, nextAt: clock.monotonic() + CHECK_AGAIN_MS, trouble: '' }
     } catch (error) {
       if (!(error instanceof QueueError)) throw error
@@ -61,8 +65,8 @@ export function createPlaceholderKeeper({ clock, log, run }: PlaceholderDeps): K
 
 function placeholdersFor(shapes: readonly WorkerShape[]): readonly Placeholders[] {
   const share = Math.max(1, Math.floor(MOST_IN_ALL / shapes.length))
-  return shapes.slice(0, MOST_IN_ALL).map(({ service, cloud, memoryMiB = ANY_MEMORY_MIB, features }) => {
-    const count = Math.min(service.max, MOST_ALIKE, share)
+  return shapes.slice(0, MOST_IN_ALL).map(({ service, cloud, most, memoryMiB = ANY_MEMORY_MIB, features }) => {
+    const count = Math.min(most, MOST_ALIKE, share)
     const words = features.filter((word) => /^[\w.-]{1,64}$/.test(word))
     const options = [
       ...[`CPUs=${service.slots}`, `RealMemory=${Math.max(1, memoryMiB)}`],
@@ -73,6 +77,7 @@ function placeholdersFor(shapes: readonly WorkerShape[]): readonly Placeholders[
   })
 }
 
+/** @returns whether any was made */
 async function replacePlaceholders(run: RunQueueProgram, wanted: readonly Placeholders[], signal: AbortSignal) {
   const present = Array.from((await run(ALL_NODES, signal)).matchAll(PLACEHOLDER), ([, name, prefix]) => ({
     name,
@@ -85,11 +90,14 @@ async function replacePlaceholders(run: RunQueueProgram, wanted: readonly Placeh
   }
   const old = present.filter((node) => !wanted.some(({ prefix }) => node.prefix === prefix))
   if (old.length > 0) await run(['scontrol', 'delete', `NodeName=${old.map(({ name }) => name).join(',')}`], signal)
-  if (missing.length > 0) await releaseJobs(run, signal)
+  return missing.length > 0
 }
 
 /** Jobs that Slurm has held for want of a node may fit the new ones; if not, it holds them again. */
 async function releaseJobs(run: RunQueueProgram, signal: AbortSignal): Promise<void> {
   const held = Array.from((await run(PENDING_JOBS, signal)).matchAll(/^(\d+)\|BadConstraints$/gm), ([, id]) => id)
-  if (held.length > 0) await run(['scontrol', 'release', [...new Set(held)].join(',')], signal)
+  const ids = [...new Set(held)]
+  for (let first = 0; first < ids.length; first += RELEASE_AT_ONCE) {
+    await run(['scontrol', 'release', ids.slice(first, first + RELEASE_AT_ONCE).join(',')], signal)
+  }
 }

@@ -36,8 +36,9 @@ export function decodeSlurmQueue(jobs: string, nodes: string): QueueReport {
     if (!(slots >= 1) || OTHER_REASONS.test(reason)) continue
     const constraint = rest.join('|')
     const needs = constraint === NONE || constraint === '' ? {} : { needs: decodeSlurmConstraint(constraint, machines) }
+    const size = { slots, ...(machines > 1 ? { machines } : {}), ...memoryOf(memory, total, slots) }
     if (reason === NO_NODE_FITS) unfit += tasksOf(id)
-    else waiting.push({ slots, jobs: machines * tasksOf(id), ...memoryOf(memory, total, slots), ...needs })
+    else waiting.push({ ...size, jobs: tasksOf(id), ...needs })
   }
   const machines = new Map(linesOf(nodes).flatMap(machineOf))
   return { waiting: sumWaiting(waiting), machines: [...machines.values()], unfit }

@@ -4,7 +4,7 @@ import { MAX_WAITING, type WaitingJobs } from '@muster/contexts/scaling/queue-re
 export function sumWaiting(waiting: readonly WaitingJobs[]): WaitingJobs[] {
   const kinds = new Map<string, WaitingJobs>()
   for (const one of waiting) {
-    const key = JSON.stringify([one.slots, one.memoryMiB, one.needs])
+    const key = JSON.stringify([one.slots, one.machines, one.memoryMiB, one.needs])
     kinds.set(key, { ...one, jobs: one.jobs + (kinds.get(key)?.jobs ?? 0) })
   }
   return [...kinds.values()].slice(0, MAX_WAITING)

@@ -13,7 +13,7 @@ test('waiting jobs are counted by their slots, arrays by the tasks that may run'
   ]
   expect(jobsOf(`${lines.join('\n')}\n`)).toEqual([
     { slots: 1, jobs: 7 },
-    { slots: 4, jobs: 2 },
+    { slots: 4, machines: 2, jobs: 1 },
     { slots: 2, jobs: 5 },
   ])
 })
@@ -60,8 +60,10 @@ test.each([
   expect(jobsOf(`1|2|${machines}|None|100M|cpu=2|${constraint}\n`)[0]?.needs).toEqual(needs)
 })
 
-test('a constraint with a million choices is cut', () => {
-  expect(jobsOf(`1|1|1|None|100M|cpu=1|${'(a|b)&'.repeat(20)}c\n`)[0]?.needs).toHaveLength(64)
+test('a constraint with a thousand choices is cut, and a longer one is not read', () => {
+  const needsOf = (pairs: number) => jobsOf(`1|1|1|None|100M|cpu=1|${'(a|b)&'.repeat(pairs)}c\n`)[0]?.needs
+  expect(needsOf(10)).toHaveLength(64)
+  expect(needsOf(20)).toEqual([])
 })
 
 test('jobs that Slurm holds for want of a node are told, and not counted', () => {
