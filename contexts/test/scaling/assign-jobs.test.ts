@@ -13,7 +13,13 @@ import { describe, expect, test } from 'vitest'
 /** Its workers have 6800 and 54,400 MiB for jobs. */
 const DEFINITION: ClusterDefinition = {
   services: [
-    { name: 'large', kind: 'scalable', flavor: { cpus: 4, memoryMiB: 64_000 }, parameters: { features: 'fast,ssd' } },
+    {
+      name: 'large',
+      kind: 'scalable',
+      max: 60,
+      flavor: { cpus: 4, memoryMiB: 64_000 },
+      parameters: { features: 'fast,ssd' },
+    },
     { name: 'small', kind: 'scalable', max: 50, moveForPrice: true, flavor: { cpus: 4, memoryMiB: 8000 } },
   ],
   clouds: [{ name: 'a', weight: 100 }, { name: 'b' }, { name: 'c', weight: 0 }],
@@ -114,9 +120,9 @@ describe('jobs for several machines', () => {
   })
 
   test('start none when no service may have that many, and their owner is told', () => {
-    const { counts, why } = decide([jobs(2, { machines: 50_000 })])
+    const { counts, why } = decide([jobs(2, { machines: 61 })])
     expect(counts).toEqual({})
-    expect(why?.[1]).toMatch(/^more machines at once than a service may have: 2 jobs \(up to 50000\)/)
+    expect(why?.[1]).toMatch(/^more machines at once than a service may have: 2 jobs \(up to 61\)/)
   })
 })
 
