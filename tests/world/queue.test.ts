@@ -8,7 +8,7 @@ import { openQueue } from '../../world/queue/queue.ts'
 import { startProgram } from '../program.ts'
 import { until } from '../until.ts'
 
-test('a job of a lost worker waits again, and runs on another one', async () => {
+async function openTestQueue() {
   const folder = await mkdtemp(join(tmpdir(), 'muster-test-'))
   onTestFinished(() => rm(folder, { recursive: true, force: true, maxRetries: 10 }))
   const queue = await openQueue(join(folder, 'queue'))
@@ -22,11 +22,31 @@ test('a job of a lost worker waits again, and runs on another one', async () => 
       await worker.ended
     }
     onTestFinished(lose)
-    return { lose }
+    const tell = async (word: 'drain' | 'resume') =>
+      (await startProgram(join(queue.folder, 'drain'), [settings, word]).ended).code === 0
+    return { lose, tell }
   }
-  const waiting = (jobs: number) => [{ slots: 1, jobs }]
-
   await queue.add(2, 'until [ -e ready ]; do sleep 0.1; done; echo "$MACHINE"')
+  return { queue, report, startWorker }
+}
+
+const waiting = (jobs: number) => [{ slots: 1, jobs }]
+
+test('a worker that drains finishes its job, and takes the next one only when it is resumed', async () => {
+  const { queue, report, startWorker } = await openTestQueue()
+  const worker = await startWorker('worker-0@meadow')
+  await until('a job to begin', async () => (await queue.begun()).length === 1 || undefined)
+  expect(await worker.tell('drain')).toBe(false)
+  await writeFile(join(queue.folder, 'ready'), '')
+  await until('the drain', async () => (await worker.tell('drain')) || undefined)
+  expect(await queue.begun()).toEqual([{ output: 'worker-0@meadow', isEnded: true }])
+  expect((await report())?.waiting).toEqual(waiting(1))
+  await worker.tell('resume')
+  await until('the next job', async () => (await queue.begun()).length === 2 || undefined)
+})
+
+test('a job of a lost worker waits again, and runs on another one', async () => {
+  const { queue, report, startWorker } = await openTestQueue()
   expect(await report()).toEqual({ waiting: waiting(2), machines: [] })
   const first = await startWorker('worker-0@meadow')
   await until('a job to run', async () => (await report())?.machines[0]?.usedSlots === 1 || undefined)

@@ -17,7 +17,13 @@ run_program() {
   . "$settings"
   case $PROGRAM in
     web-server) exec "$WORLD_NODE" "$WORLD_CODE/web-server.ts" "$ADDRESS" "$WORLD_WEB_PORT" "$MACHINE" ;;
-    queue-worker) exec "$WORLD_QUEUE/work" "$settings" ;;
+    queue-worker)
+      mkdir -p root/etc/muster
+      # shellcheck disable=SC2016 # The program gets this argument.
+      printf '#!/bin/sh\nexec "%s/drain" "%s" "$1"\n' "$WORLD_QUEUE" "$PWD/$settings" > root/etc/muster/drain
+      chmod +x root/etc/muster/drain
+      exec "$WORLD_QUEUE/work" "$settings"
+      ;;
   esac
 }
 run_program &

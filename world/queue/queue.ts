@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { startProgram } from '../program.ts'
 import { WorldError } from '../world-error.ts'
 
-/** The queue of the sample cluster: files in a folder that its machines share, and three programs beside them. */
+/** The queue of the sample cluster: files in a folder that its machines share, and four programs beside them. */
 export interface JobQueue {
   /** Jobs run in it. */
   readonly folder: string
@@ -25,9 +25,12 @@ export interface BegunJob {
   readonly isEnded: boolean
 }
 
-const PROGRAMS = ['submit', 'work', 'report'] as const
-/** `jobs` wait or run, `ended` have run to their end, `output` is what they print; `workers` has a file for each worker. */
-const FOLDERS = ['jobs', 'ended', 'output', 'workers'] as const
+const PROGRAMS = ['submit', 'work', 'drain', 'report'] as const
+/**
+ * `jobs` wait or run, `ended` have run to their end, `output` is what they print; `workers` has a file for each worker, and
+ * `draining` for each that takes no new job.
+ */
+const FOLDERS = ['jobs', 'ended', 'output', 'workers', 'draining'] as const
 
 /** Makes the folder, or opens that of an earlier time with its jobs. */
 export async function openQueue(folder: string): Promise<JobQueue> {

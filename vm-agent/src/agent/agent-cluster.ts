@@ -87,7 +87,8 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
   const isDraining = () => assignments.words()?.draining !== undefined || isEvicted(evictions)
   const drainChanged = createBell()
   evictions.onChange(drainChanged.ring)
-  const queues = { clock, log, ...installedQueues(root, clock), isDraining, changed: drainChanged }
+  const installed = installedQueues(root, clock, () => assignments.words() !== undefined)
+  const queues = { clock, log, ...installed, isDraining, changed: drainChanged }
   const jobs = [createSlurmJobs(queues), createCondorJobs(queues), createProgramJobs(queues)]
   const keep = createKeepService({
     ...{ clock, random, log, root, membership, isDraining },

@@ -5,7 +5,8 @@ export const DRAIN_PROGRAM = '/etc/muster/drain'
 
 /** Dependencies of `createProgramJobs`. */
 export interface ProgramJobsDeps extends Pick<BatchJobsDeps, 'clock' | 'isDraining' | 'changed'> {
-  hasDrainProgram(): boolean
+  /** Its path; undefined when the machine has none. */
+  drainProgram(): string | undefined
   /** Runs a program. @returns its output; undefined when it failed */
   run(argv: readonly [string, ...string[]], signal: AbortSignal): Promise<string | undefined>
 }
@@ -14,11 +15,13 @@ export interface ProgramJobsDeps extends Pick<BatchJobsDeps, 'clock' | 'isDraini
  * Jobs of any other queue. `DRAIN_PROGRAM drain` keeps new jobs away, and succeeds once none is left; `DRAIN_PROGRAM
  * resume` takes jobs again. Each is asked again until it succeeds.
  */
-export function createProgramJobs({ hasDrainProgram, run, ...deps }: ProgramJobsDeps): BatchJobs {
+export function createProgramJobs({ drainProgram, run, ...deps }: ProgramJobsDeps): BatchJobs {
   return createBatchJobs({
     ...deps,
     name: 'jobs of other queues',
-    step: async (isDraining, signal) =>
-      !hasDrainProgram() || (await run([DRAIN_PROGRAM, isDraining ? 'drain' : 'resume'], signal)) !== undefined,
+    async step(isDraining, signal) {
+      const program = drainProgram()
+      return program === undefined || (await run([program, isDraining ? 'drain' : 'resume'], signal)) !== undefined
+    },
   })
 }

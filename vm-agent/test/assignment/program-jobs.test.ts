@@ -11,7 +11,7 @@ test('a program of the context keeps jobs away, and says when none is left', asy
   const state = { isDraining: true, hasJobs: true, isThere: true }
   const jobs = createProgramJobs({
     ...shared,
-    hasDrainProgram: () => state.isThere,
+    drainProgram: () => (state.isThere ? '/etc/muster/drain' : undefined),
     run: async ([, word = '']) => {
       told.push(word)
       return word === 'drain' && state.hasJobs ? undefined : ''
