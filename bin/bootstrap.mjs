@@ -3,8 +3,11 @@
 // Node 24 included, and goes on in that.
 import { spawn, spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
+import { once } from 'node:events'
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:net'
 import { delimiter, dirname, join } from 'node:path'
+import { setTimeout } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)))
@@ -58,18 +61,20 @@ const TASKS = {
   'build:bin': { needsPages: true, script: 'packaging/src/main.ts', does: 'programs and packages below dist/' },
 }
 
-main()
+await main()
 
-function main() {
+async function main() {
   const [name, ...rest] = process.argv.slice(2)
   const task = Object.hasOwn(TASKS, name ?? '') ? TASKS[name] : undefined
   if (task === undefined) fail(64, `usage: node bin/bootstrap.mjs ${Object.keys(TASKS).join('|')} [options]`)
   if (process.platform !== 'linux') {
     fail(78, 'Muster runs on Linux. On another system, use a Linux virtual machine or container.')
   }
+  const turn = await waitForTurn()
   installPackages()
   const node = findNode()
   if (task.needsPages) buildPages(node)
+  turn.close()
   const path = [dirname(node), join(modules, '.bin'), process.env.PATH].join(delimiter)
   const [program, ...args] = [...withParent(), node, join(root, task.script), ...(task.args ?? []), ...rest]
   const child = spawn(program, args, {
@@ -104,6 +109,25 @@ function endWithCaller(child) {
     child.kill('SIGTERM')
   }, 500)
   timer.unref()
+}
+
+/**
+ * Two commands in one checkout would install and build into the same folders. The lock is a socket without a file, which the kernel
+ * closes when its process is killed.
+ */
+async function waitForTurn() {
+  const name = `\0muster-prepare-${createHash('sha256').update(root).digest('hex')}`
+  for (let tries = 0; ; tries += 1) {
+    const server = createServer().listen(name)
+    const error = await once(server, 'listening').then(
+      () => undefined,
+      (reason) => reason,
+    )
+    // Where there are no such sockets, go on without a lock.
+    if (error?.code !== 'EADDRINUSE') return server
+    if (tries === 4) say('Waiting for another command that prepares this checkout …')
+    await setTimeout(250)
+  }
 }
 
 /** Installs the npm packages unless they are those of the lockfile already. */
