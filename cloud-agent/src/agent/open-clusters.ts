@@ -11,6 +11,7 @@ import { type Clusters, createClusters } from '../clusters/clusters.ts'
 import { createCopyDesk } from '../copies/copy-desk.ts'
 import { mayJoin } from '../places/next-place.ts'
 import { createHeadAnswers } from '../scaling/answer-head.ts'
+import { scalingProgram } from '../scaling/scaling-program.ts'
 import type { AgentDeps, AgentParts } from './agent-parts.ts'
 import { createCoordinatorRelay } from './coordinator-relay.ts'
 
@@ -56,7 +57,7 @@ export function openClusters(
       programs.serve(AGENT_PROTOCOL, (question, peer, signal) =>
         partsOf().desk.answerColleague(mesh.cluster, question, peer, signal),
       )
-      programs.serve(SCALING_PROTOCOL, createHeadAnswers(node, { ...partsOf(), ...deps }))
+      programs.serve(SCALING_PROTOCOL, scalingProgram(createHeadAnswers(node, { ...partsOf(), ...deps })))
     },
     onMeshChange: () => changed.ring(),
   })

@@ -1,11 +1,9 @@
-import { decodeJson } from '@muster/contexts/json.ts'
 import { queueOwner } from '@muster/contexts/scaling/scalable-services.ts'
 import type { Price } from '@muster/contexts/wire/clouds.ts'
 import type { ClusterService, SpotWish } from '@muster/contexts/wire/clusters.ts'
-import { type ScaleAnswer, ScaleRequest, type ScaleState, type ScaleTarget } from '@muster/contexts/wire/scaling.ts'
+import type { ScaleAnswer, ScaleRequest, ScaleState, ScaleTarget } from '@muster/contexts/wire/scaling.ts'
 import { MeshError } from '@muster/mesh/fault.ts'
 import type { MemberView, MeshNode, PeerId } from '@muster/mesh/mesh.ts'
-import type { AnswerProgram } from '@muster/mesh/node/program-requests.ts'
 import type { Bell } from '@muster/runtime/async/bell.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
@@ -65,16 +63,19 @@ export interface HeadAnswersDeps {
   readonly changed: Bell
 }
 
+/** @throws {MeshError} refused - the asker is not the head of this cluster, or it has no machines here */
+export type AnswerHead = (request: ScaleRequest, peer: PeerId) => ScaleAnswer
+
 /** Answers have numbers from here on, drawn anew with each start: what was said before it must not count any more. */
 const FIRST_NUMBERS = 2 ** 32
 
 /** Answers the head of the cluster that this node takes part in. */
-export function createHeadAnswers(node: MeshNode, deps: HeadAnswersDeps): AnswerProgram {
+export function createHeadAnswers(node: MeshNode, deps: HeadAnswersDeps): AnswerHead {
   const { clock, keeper, deployments, scaling, offers, power, events, changed } = deps
   const { cluster } = node.mesh
   let number = deps.random.integer(FIRST_NUMBERS)
   const countIdle = createIdleTime((idleMs) => keeper.tell({ type: 'idle', cluster, idleMs }))
-  return async (request, peer) => {
+  return (request, peer) => {
     const deployment = deployments.all().get(cluster)
     if (deployment === undefined) throw new MeshError('refused', 'This cluster has no machines here')
     const inPhase = deploymentInPhase(deployment, scaling.of(cluster))
@@ -123,12 +124,10 @@ const MAX_WORDS = 1000
 /**
  * Takes the numbers of a cluster's head, and tells how its services are here.
  *
- * @throws {MeshError} refused - the asker is not the head of this cluster; malformed
+ * @throws {MeshError} refused - the asker is not the head of this cluster
  */
-export function answerHead(request: Uint8Array, peer: PeerId, question: HeadQuestion): Uint8Array {
+export function answerHead(asked: ScaleRequest, peer: PeerId, question: HeadQuestion): ScaleAnswer {
   const { deployment, targets, now } = question
-  const asked = decodeJson(ScaleRequest, request)
-  if (asked === undefined) throw new MeshError('malformed', 'The request of the head has an unknown format')
   const generation = generationOfHead(question, peer)
   const { trouble, phase, loads, allowances } = asked
   const before = targets.of(deployment.cluster)
@@ -148,9 +147,9 @@ export function answerHead(request: Uint8Array, peer: PeerId, question: HeadQues
     }
   }
   const gone = asked.unheard === undefined ? [] : goneAmong(asked.unheard, question)
-  const answer: ScaleAnswer = { ...answerOf(question), ...(gone.length === 0 ? {} : { gone }) }
+  const answer = answerOf(question)
   targets.changeEvicted(deployment.cluster, afterAnswer)
-  return new TextEncoder().encode(JSON.stringify(answer))
+  return gone.length === 0 ? answer : { ...answer, gone }
 }
 
 /** A cloud gives the address of a machine that is gone to a new one. */
@@ -177,8 +176,8 @@ function changeWords({ service, count, why }: ScaleTarget, before: readonly Scal
   return former === count ? [] : [`the queue needs ${count} of ${service} here instead of ${former}: ${why.join('; ')}`]
 }
 
-function answerOf(asked: HeadQuestion): ScaleAnswer {
-  const { deployment, number, targets, places, offer, isReady, bootLimitMs, now, ...question } = asked
+function answerOf(question: HeadQuestion): ScaleAnswer {
+  const { deployment, number, targets, places, offer, isReady, bootLimitMs, now } = question
   const room = offer?.room.instances
   const known = targets.of(deployment.cluster)
   const phase = phaseHere(deployment, known)
@@ -200,7 +199,7 @@ function answerOf(asked: HeadQuestion): ScaleAnswer {
       [...refusals.values()].find((words) => words !== undefined)
     return {
       service,
-      ...countPlaces(service, own, (place) => refusals.get(place.name) !== undefined, asked),
+      ...countPlaces(service, own, (place) => refusals.get(place.name) !== undefined, question),
       ...movingState(defined, own, { known, wishes, price, isLost: question.isLost, now }),
       ...(price === undefined ? {} : { price: price.amount }),
       ...(offered === undefined ? {} : { memoryMiB: Math.floor(offered.memoryMiB) }),
@@ -212,7 +211,7 @@ function answerOf(asked: HeadQuestion): ScaleAnswer {
   // Their room is still free, but not for others.
   const waiting =
     places.filter((place) => isServing(place) && place.phase === 'wanted').length +
-    scalable.reduce((sum, { name }) => sum + countUnplaced(name, placesOfService(name), asked), 0)
+    scalable.reduce((sum, { name }) => sum + countUnplaced(name, placesOfService(name), question), 0)
   return {
     number: number + 1,
     ...(known?.allowances === undefined ? {} : { allowances: known.allowances }),

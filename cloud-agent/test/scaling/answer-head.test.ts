@@ -39,7 +39,7 @@ beforeEach(() => {
 })
 
 function ask(peer: string, request: ScaleRequest, change: Partial<HeadQuestion> = {}): ScaleAnswer {
-  const bytes = answerHead(new TextEncoder().encode(JSON.stringify(request)), peer, {
+  return answerHead(request, peer, {
     deployment: DEPLOYMENT,
     number: 1,
     members: MEMBERS,
@@ -56,7 +56,6 @@ function ask(peer: string, request: ScaleRequest, change: Partial<HeadQuestion> 
     onTargets: (text) => void said.push(text),
     ...change,
   })
-  return JSON.parse(new TextDecoder().decode(bytes)) as ScaleAnswer
 }
 
 const wish = (number: number, count: number): ScaleRequest => ({

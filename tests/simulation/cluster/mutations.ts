@@ -1,5 +1,5 @@
 import type { ScalingTargets } from '@muster/cloud-agent/scaling/scaling-targets.ts'
-import type { ScaleAnswer, ScaleRequest } from '@muster/contexts/wire/scaling.ts'
+import type { ScaleAnswer } from '@muster/contexts/wire/scaling.ts'
 import type { Scenario, Tampering } from './scenario.ts'
 import { SCENARIOS } from './scenarios.ts'
 
@@ -75,7 +75,7 @@ export const MUTATIONS: readonly Mutation[] = [
 type ChangeExchange = NonNullable<Tampering['changeExchange']>
 
 function changeAnswers(change: (answer: ScaleAnswer) => ScaleAnswer): ChangeExchange {
-  return (_, answer) => async (request) => encode(change(decode(await answer(request))))
+  return (_, answer) => (request) => change(answer(request))
 }
 
 function onlyPresent(answer: ScaleAnswer): ScaleAnswer {
@@ -85,19 +85,11 @@ function onlyPresent(answer: ScaleAnswer): ScaleAnswer {
 
 function takesOldWords(): ChangeExchange {
   const numbers = new Map<string, number>()
-  return (agent, answer) => async (request) => {
-    const answered = await answer(encode({ ...decode<ScaleRequest>(request), number: numbers.get(agent) ?? 0 }))
-    numbers.set(agent, decode<ScaleAnswer>(answered).number)
+  return (agent, answer) => (request) => {
+    const answered = answer({ ...request, number: numbers.get(agent) ?? 0 })
+    numbers.set(agent, answered.number)
     return answered
   }
-}
-
-function encode(value: ScaleAnswer | ScaleRequest): Uint8Array {
-  return new TextEncoder().encode(JSON.stringify(value))
-}
-
-function decode<Message extends ScaleAnswer | ScaleRequest>(bytes: Uint8Array): Message {
-  return JSON.parse(new TextDecoder().decode(bytes)) as Message
 }
 
 function believesForever(targets: ScalingTargets): ScalingTargets {

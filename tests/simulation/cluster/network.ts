@@ -1,5 +1,8 @@
+import type { ScaleAnswer, ScaleRequest } from '@muster/contexts/wire/scaling.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
+import { AGENT_LIMIT_MS } from '@muster/vm-agent/demand/ask-program.ts'
+import { MeshError } from '@muster/mesh/fault.ts'
 
 /** How messages travel. Parts are from 0 to 1. */
 export interface Travel {
@@ -10,8 +13,8 @@ export interface Travel {
   readonly late: number
 }
 
-/** Asks one place of the network, which answers. */
-export type Answering = (request: Uint8Array) => Promise<Uint8Array>
+/** An agent that answers the head. @throws {MeshError} when it refuses */
+export type Answering = (request: ScaleRequest) => ScaleAnswer
 
 /** Messages between the clouds of a cluster. */
 export interface Network {
@@ -19,8 +22,17 @@ export interface Network {
   isOpen(from: string, to: string): boolean
   cut(from: string, to: string): void
   heal(): void
-  /** @throws the signal's reason when no answer comes */
-  ask(from: string, to: string, answer: Answering, request: Uint8Array, signal: AbortSignal): Promise<Uint8Array>
+  /**
+   * @returns undefined after a refusal, or when the head has waited in vain
+   * @throws the signal's reason
+   */
+  ask(
+    from: string,
+    to: string,
+    answer: Answering,
+    request: ScaleRequest,
+    signal: AbortSignal,
+  ): Promise<ScaleAnswer | undefined>
 }
 
 const LONGEST_WAY_MS = 400
@@ -31,11 +43,11 @@ export function createNetwork(clock: Clock, random: Random, travel: Travel): Net
   const cuts = new Set<string>()
   const isOpen = (from: string, to: string) => cuts.size === 0 || !cuts.has(`${from} ${to}`)
   const happens = (part: number) => random.fraction() < part
-  const wait = (longestMs: number) => clock.sleep(random.integer(longestMs))
+  const inVain = (ms: number, signal: AbortSignal) => clock.sleep(ms, signal).then(() => undefined)
   /** Nobody hears of the answer, or that there is none. */
-  const arriveLate = async (from: string, to: string, arrive: () => Promise<Uint8Array>) => {
-    await wait(LATEST_MS)
-    if (isOpen(from, to)) await arrive().catch(() => undefined)
+  const arriveLate = async (from: string, to: string, answer: Answering, request: ScaleRequest) => {
+    await clock.sleep(random.integer(LATEST_MS))
+    if (isOpen(from, to)) unlessRefused(answer, request)
   }
 
   return {
@@ -44,24 +56,27 @@ export function createNetwork(clock: Clock, random: Random, travel: Travel): Net
     heal: () => cuts.clear(),
     async ask(from, to, answer, request, signal) {
       const isFar = from !== to
-      const isLost = () => isFar && happens(travel.lost)
-      const arrive = () => answer(request)
-      if (isFar && happens(travel.repeated)) void arriveLate(from, to, arrive)
+      const arrives = (start: string, end: string) => isOpen(start, end) && !(isFar && happens(travel.lost))
+      if (isFar && happens(travel.repeated)) void arriveLate(from, to, answer, request)
       if (isFar && happens(travel.late)) {
-        void arriveLate(from, to, arrive)
-        return endOf(signal)
+        void arriveLate(from, to, answer, request)
+        return inVain(AGENT_LIMIT_MS, signal)
       }
-      await wait(LONGEST_WAY_MS)
-      const word = !isOpen(from, to) || isLost() ? undefined : await arrive()
+      const wayMs = random.integer(LONGEST_WAY_MS)
+      await clock.sleep(wayMs)
+      if (!arrives(from, to)) return inVain(AGENT_LIMIT_MS - wayMs, signal)
+      const word = unlessRefused(answer, request)
       signal.throwIfAborted()
-      return word === undefined || !isOpen(to, from) || isLost() ? endOf(signal) : word
+      return word === undefined || arrives(to, from) ? word : inVain(AGENT_LIMIT_MS - wayMs, signal)
     },
   }
 }
 
-/** Rejects when nobody waits any more. */
-function endOf(signal: AbortSignal): Promise<never> {
-  return new Promise((_, reject) => {
-    signal.addEventListener('abort', () => reject(signal.reason), { once: true })
-  })
+function unlessRefused(answer: Answering, request: ScaleRequest): ScaleAnswer | undefined {
+  try {
+    return answer(request)
+  } catch (error) {
+    if (!(error instanceof MeshError)) throw error
+    return undefined
+  }
 }

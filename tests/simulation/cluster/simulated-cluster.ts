@@ -8,7 +8,9 @@ import { createIdentity } from '@muster/mesh/trust/identity.ts'
 import { createVirtualClock, settlePromises, type VirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { createSeededRandom, type Random } from '@muster/runtime/time/random.ts'
+import type { AskAgent } from '@muster/vm-agent/demand/ask-program.ts'
 import type { ClusterMesh, ClusterMeshOptions } from './cluster-mesh.ts'
+import { encoded } from './encoded.ts'
 import { runHead } from './head.ts'
 import { createInvariants } from './invariants.ts'
 import { createJobMachines } from './job-machines.ts'
@@ -20,6 +22,8 @@ import { createSite, type Site } from './site.ts'
 
 /** One step of a simulated cloud agent. */
 const STEP_MS = 5_000
+/** With one seed of so many, head and agents speak JSON: that takes a quarter of the time, and changes no decision. */
+const ENCODED_EVERY = 20
 /** The first moment of each simulated cloud. */
 const START = 1_800_000_000_000
 
@@ -94,17 +98,24 @@ export function createSimulatedCluster(options: ClusterOptions): SimulatedCluste
     head = undefined
   }
   const agents = definition.clouds.map(() => createIdentity(random.bytes(32)).peer)
-  const siteOf = (agent: string) => site(definition.clouds[agents.indexOf(agent)]?.name ?? '')
   const startHead = (peer: string) => {
     const stop = new AbortController()
     head = { peer, stop }
-    const ask = (agent: string, request: Uint8Array, signal: AbortSignal) => {
-      const answer: Answering = async (asked) => siteOf(agent).answer(asked, peer, signal)
-      const changed = options.changeExchange?.(agent, answer) ?? answer
-      return network.ask(home, siteOf(agent).name, changed, request, signal)
+    const ways = new Map(
+      sites.map(({ name, answer }, index) => {
+        const agent = agents[index] ?? ''
+        const plain: Answering = (request) => answer(request, peer)
+        const changed = options.changeExchange?.(agent, plain) ?? plain
+        return [agent, { name, answer: seed % ENCODED_EVERY === 1 ? encoded(changed) : changed }]
+      }),
+    )
+    const askAgent: AskAgent = (_, agent, request, signal) => {
+      const way = ways.get(agent)
+      if (way === undefined) throw new RangeError(`no agent ${agent}`)
+      return network.ask(home, way.name, way.answer, request, signal)
     }
     void runHead(
-      { clock: headClock, definition: withAgents(definition, agents), queue, members: mesh.viewOfHead, ask },
+      { clock: headClock, definition: withAgents(definition, agents), queue, members: mesh.viewOfHead, askAgent },
       stop.signal,
     )
   }

@@ -8,7 +8,7 @@ import { placesOf } from '@muster/cloud-agent/places/ledger.ts'
 import { DEFAULT_LIMITS } from '@muster/cloud-agent/places/limits.ts'
 import type { Place } from '@muster/cloud-agent/places/place.ts'
 import { DEFAULT_SILENCE_LIMIT_MS, isLost } from '@muster/cloud-agent/places/silence.ts'
-import { createHeadAnswers } from '@muster/cloud-agent/scaling/answer-head.ts'
+import { type AnswerHead, createHeadAnswers } from '@muster/cloud-agent/scaling/answer-head.ts'
 import { withPlaceChange } from '@muster/cloud-agent/scaling/evicted-workers.ts'
 import {
   isFresh,
@@ -23,7 +23,6 @@ import { CLUSTER, World } from '@muster/cloud-agent/simulator/world.ts'
 import type { MoveWish } from '@muster/contexts/wire/assignments.ts'
 import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
 import type { MemberView, MeshNode } from '@muster/mesh/mesh.ts'
-import type { AnswerProgram } from '@muster/mesh/node/program-requests.ts'
 import { createBell } from '@muster/runtime/async/bell.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
@@ -53,7 +52,7 @@ export interface SiteOptions {
 export interface Site {
   readonly name: string
   readonly world: World
-  readonly answer: AnswerProgram
+  readonly answer: AnswerHead
   /** A machine that has joined, as others see it who know all about it. */
   memberOf(place: Place): MemberView
   /** Those that others can hear; the same array until one of them changes. */
@@ -93,7 +92,7 @@ export function createSite(options: SiteOptions): Site {
   return {
     name,
     world,
-    answer: (request, peer, signal) => agent.answer(request, peer, signal),
+    answer: (request, peer) => agent.answer(request, peer),
     memberOf: (place) => memberOf(place, definition),
     members: () => heard().all,
     fixedMembers: () => heard().fixed,

@@ -1,4 +1,3 @@
-import { decodeJson } from '@muster/contexts/json.ts'
 import {
   decideMachines,
   type HeardCloud,
@@ -10,17 +9,16 @@ import { queueOwner } from '@muster/contexts/scaling/scalable-services.ts'
 import { serviceLoads } from '@muster/contexts/scaling/service-loads.ts'
 import { workerShapes } from '@muster/contexts/scaling/worker-shapes.ts'
 import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
-import { ScaleAnswer, type ScaleRequest, type ScaleTarget } from '@muster/contexts/wire/scaling.ts'
-import { MeshError } from '@muster/mesh/fault.ts'
-import { SCALING_PROTOCOL } from '@muster/mesh/node/program-requests.ts'
+import type { ScaleRequest, ScaleTarget } from '@muster/contexts/wire/scaling.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
-import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
+import type { Clock } from '@muster/runtime/time/clock.ts'
+import type { AskAgent } from './ask-program.ts'
 import type { ClusterSession } from './demand-service.ts'
 import type { ForgetWorkers } from './forget-workers.ts'
 import { restAfterLook, textOfLook } from './queue-looks.ts'
 import { QueueError } from './queue-program.ts'
 import { queueReading, unheardMachines } from './queue-workers.ts'
-import { createDefinitionReader } from './read-definition.ts'
+import type { ReadDefinition } from './read-definition.ts'
 import type { ReadQueue } from './read-queue.ts'
 import { answersNow, haveAllTaken, type SettledClouds, wordOf } from './settled-clouds.ts'
 import type { KeepPlaceholders } from './slurm-placeholders.ts'
@@ -29,6 +27,8 @@ import type { KeepPlaceholders } from './slurm-placeholders.ts'
 export interface QueueFollowerDeps {
   readonly clock: Clock
   readonly log: Log
+  readonly readDefinition: ReadDefinition
+  readonly askAgent: AskAgent
   readonly readQueue: ReadQueue
   readonly forgetWorkers: ForgetWorkers
   /** For a queue of Slurm; left out where no real one is read. */
@@ -51,8 +51,6 @@ export interface NextLook {
  */
 export type FollowQueue = (session: ClusterSession, signal: AbortSignal) => Promise<NextLook>
 
-/** An agent is left out of a decision when it needs longer. */
-const ASK_LIMIT_MS = 5_000
 const MAX_WORDS = 300
 /** A new head is configured, and its queue started, within this time: until then its silence is no trouble. */
 const STARTING_MS = 180_000
@@ -63,8 +61,7 @@ const FIRST_ANSWERS_MS = 60_000
 
 /** Remembers what the agents have answered, and which machines have no work. */
 export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
-  const { clock, log, readQueue, forgetWorkers, keepPlaceholders } = deps
-  const definitionOf = createDefinitionReader(clock)
+  const { clock, log, readDefinition, askAgent, readQueue, forgetWorkers, keepPlaceholders } = deps
   const heard = new Map<string, HeardCloud>()
   let memory: ScalingMemory = NO_SCALING_MEMORY
   let trouble = ''
@@ -78,20 +75,6 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
   /** Until something else is to be said. */
   let settled: SettledClouds | undefined
 
-  const ask = async ({ node }: ClusterSession, agent: string, request: ScaleRequest, signal: AbortSignal) => {
-    const limit = timeoutSignal(clock, ASK_LIMIT_MS, signal)
-    try {
-      const question = new TextEncoder().encode(JSON.stringify(request))
-      return decodeJson(ScaleAnswer, await node.programs.ask(agent, SCALING_PROTOCOL, question, limit.signal))
-    } catch (error) {
-      signal.throwIfAborted()
-      if (!(error instanceof MeshError) && !limit.signal.aborted) throw error
-      return undefined
-    } finally {
-      limit.cancel()
-    }
-  }
-
   /** Asks the first agent of a cloud that answers. */
   const askCloud = async (
     session: ClusterSession,
@@ -100,7 +83,7 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
     signal: AbortSignal,
   ) => {
     for (const { peer } of agents) {
-      const answer = await ask(session, peer, request, signal)
+      const answer = await askAgent(session, peer, request, signal)
       if (answer === undefined) continue
       heard.set(name, { at: clock.now(), answer })
       return answer
@@ -203,7 +186,7 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
   }
 
   return async (session, signal) => {
-    const definition = await definitionOf(session, signal)
+    const definition = await readDefinition(session, signal)
     if (definition === undefined) return { lookMs: TRY_AGAIN_MS, decideMs: 0 }
     const lookAt = clock.monotonic()
     const reading = await look(session, definition, signal)

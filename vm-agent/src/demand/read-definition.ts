@@ -1,10 +1,9 @@
 import { digestText } from '@muster/contexts/context/digest.ts'
 import { decodeJson } from '@muster/contexts/json.ts'
 import { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
-import { MeshError } from '@muster/mesh/fault.ts'
-import type { PeerId } from '@muster/mesh/mesh.ts'
 import { DEFINITION_PROTOCOL } from '@muster/mesh/node/program-requests.ts'
-import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
+import type { Clock } from '@muster/runtime/time/clock.ts'
+import { askProgram } from './ask-program.ts'
 import type { ClusterSession } from './demand-service.ts'
 
 /** Whoever needs longer is passed over. */
@@ -20,21 +19,6 @@ export type ReadDefinition = (session: ClusterSession, signal: AbortSignal) => P
 export function createDefinitionReader(clock: Clock): ReadDefinition {
   let known: { readonly digest: string; readonly definition: ClusterDefinition | undefined } | undefined
 
-  const ask = async ({ node }: ClusterSession, peer: PeerId, signal: AbortSignal) => {
-    const limit = timeoutSignal(clock, ASK_LIMIT_MS, signal)
-    try {
-      return new TextDecoder().decode(
-        await node.programs.ask(peer, DEFINITION_PROTOCOL, new Uint8Array(), limit.signal),
-      )
-    } catch (error) {
-      signal.throwIfAborted()
-      if (!(error instanceof MeshError) && !limit.signal.aborted) throw error
-      return undefined
-    } finally {
-      limit.cancel()
-    }
-  }
-
   return async (session, signal) => {
     const signed = session.mesh.definition()
     const digest = signed?.document
@@ -43,9 +27,10 @@ export function createDefinitionReader(clock: Clock): ReadDefinition {
     const own = session.mesh.membership()?.slot.cloud
     const clouds = signed.clouds.toSorted((left, right) => Number(right.name === own) - Number(left.name === own))
     for (const peer of [...clouds.flatMap(({ agents }) => agents.map((agent) => agent.peer)), signed.coordinator]) {
-      const text = await ask(session, peer, signal)
+      const question = { peer, protocol: DEFINITION_PROTOCOL, body: new Uint8Array(), limitMs: ASK_LIMIT_MS }
+      const text = new TextDecoder().decode(await askProgram(clock, session, question, signal))
       // One that has not heard of this version yet, or lies, gives another text.
-      if (text === undefined || digestText(text) !== digest) continue
+      if (digestText(text) !== digest) continue
       known = { digest, definition: decodeJson(ClusterDefinition, text) }
       return known.definition
     }

@@ -8,8 +8,10 @@ import { createIdentity } from '@muster/mesh/trust/identity.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { expect, test } from 'vitest'
+import { createAskAgent } from '../../src/demand/ask-program.ts'
 import type { ClusterSession } from '../../src/demand/demand-service.ts'
 import { createQueueFollower } from '../../src/demand/queue-follower.ts'
+import { createDefinitionReader } from '../../src/demand/read-definition.ts'
 
 const DEFINITION: ClusterDefinition = {
   services: [
@@ -53,6 +55,8 @@ function startHead(definition = DEFINITION) {
   } as unknown as ClusterSession
   const follow = createQueueFollower({
     ...{ clock, log: silentLog, forgetWorkers: async () => undefined },
+    readDefinition: createDefinitionReader(clock),
+    askAgent: createAskAgent(clock),
     keepPlaceholders: async (shapes) => {
       placeholders.push(shapes.map(({ service, cloud, memoryMiB }) => `${service.name} ${cloud} ${memoryMiB}`).join())
     },

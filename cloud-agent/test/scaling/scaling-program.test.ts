@@ -1,0 +1,16 @@
+import { scalingProgram } from '@muster/cloud-agent/scaling/scaling-program.ts'
+import { expect, test } from 'vitest'
+
+const serve = scalingProgram(({ number = 0 }) => ({ number: number + 1, isReady: true, machines: 0, services: [] }))
+const ask = (text: string) => serve(new TextEncoder().encode(text), 'head', new AbortController().signal)
+
+test('a request is answered in JSON', async () => {
+  expect(JSON.parse(new TextDecoder().decode(await ask('{"number":4}')))).toMatchObject({ number: 5 })
+})
+
+test.each(['', '[]', '{"number":-1}', '{"targets":[{"service":"worker","count":1e9,"idle":[],"why":[]}]}'])(
+  'one that cannot be read is refused: %j',
+  async (text) => {
+    await expect(ask(text)).rejects.toMatchObject({ code: 'malformed' })
+  },
+)
