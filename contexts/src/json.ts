@@ -21,3 +21,17 @@ export function decodeJson<S extends TSchema>(
   const value = text === null || text === undefined ? undefined : parseJson(text)
   return Value.Check(schema, value) ? value : undefined
 }
+
+/** Whether two values have the same JSON, but for the order of keys. Stops at the first difference. */
+export function isSameJson(one: unknown, other: unknown): boolean {
+  if (one === other) return true
+  if (typeof one !== 'object' || typeof other !== 'object' || one === null || other === null) return false
+  if (Array.isArray(one) && Array.isArray(other)) {
+    return one.length === other.length && one.every((item, index) => isSameJson(item, other[index]))
+  }
+  if (Array.isArray(one) || Array.isArray(other)) return false
+  const [left, right] = [one as Record<string, unknown>, other as Record<string, unknown>]
+  for (const key in left) if (!isSameJson(left[key], right[key])) return false
+  for (const key in right) if (left[key] === undefined && right[key] !== undefined) return false
+  return true
+}

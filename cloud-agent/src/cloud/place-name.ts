@@ -23,9 +23,13 @@ export function placeName(cluster: string, { service, cloud, slot, generation }:
   return PREFIX + clusterTag(cluster) + encodeGeneration(generation) + rest
 }
 
+/** Asked for again and again in each step of a cluster. */
+let lastTag: { readonly cluster: string; readonly tag: string } | undefined
+
 /** What names of all places of a cluster begin with, after the prefix. */
 export function clusterTag(cluster: string): string {
-  return digestOf([cluster]).slice(0, CLUSTER_CHARS)
+  if (lastTag?.cluster !== cluster) lastTag = { cluster, tag: digestOf([cluster]).slice(0, CLUSTER_CHARS) }
+  return lastTag.tag
 }
 
 /** Whether a text has the form of a place's name. */

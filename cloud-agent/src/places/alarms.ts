@@ -28,7 +28,10 @@ export function compareWithCloud(ledger: Ledger, instances: readonly Instance[],
   if (reason === 'other-account' || reason === 'other-agent') return { ledger, effects: [], changes: [] }
   const former = noteFormer(ledger.former, surplus, rules.now)
   const alarm = reason === 'many-missing' ? undefined : ledger.alarm
-  const step = tellPlaces({ ...ledger, alarm, former, backoffs: resumeAnswered(ledger.backoffs) }, events, rules)
+  const backoffs = resumeAnswered(ledger.backoffs)
+  // Most lists show nothing new.
+  const isSame = alarm === ledger.alarm && former === ledger.former && backoffs === ledger.backoffs
+  const step = tellPlaces(isSame ? ledger : { ...ledger, alarm, former, backoffs }, events, rules)
   // Those of an agent before this one go on until their cluster is deployed again.
   const removals = surplus
     .filter(({ name, isEnding }) => !isEnding && ledger.deployed.has(readPlaceName(name)?.clusterTag ?? ''))

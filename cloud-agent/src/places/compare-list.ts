@@ -37,12 +37,9 @@ export function compareList(
   listed: readonly Instance[],
   agent: string,
 ): ListFindings {
-  const own = new Map<string, Instance[]>()
-  for (const instance of listed) {
-    // What other agents have made is never touched.
-    if (instance.mark?.agent !== agent) continue
-    own.set(instance.mark.name, [...(own.get(instance.mark.name) ?? []), instance])
-  }
+  // What other agents have made is never touched.
+  const marked = listed.filter(({ mark }) => mark?.agent === agent)
+  const own = Map.groupBy(marked, ({ mark }) => mark?.name ?? '')
   const events: PlaceNews[] = []
   const surplus: SurplusInstance[] = []
   for (const [name, instances] of own) {

@@ -10,12 +10,13 @@ import { toPurpose } from './usage.ts'
 /** Tells places their news, in order, and learns from what becomes of them. The ledger is the same one if nothing changes. */
 export function tellPlaces(ledger: Ledger, news: readonly PlaceNews[], rules: LedgerRules): LedgerStep {
   if (news.length === 0) return { ledger, effects: [], changes: [] }
-  const places = new Map(ledger.places)
+  // Most news change nothing.
+  let copy: Map<string, Place> | undefined
   const effects: LedgerEffect[] = []
   const changes: PlaceChange[] = []
   let { backoffs, spending, costs } = ledger
   for (const { place: name, event } of news) {
-    const before = places.get(name)
+    const before = (copy ?? ledger.places).get(name)
     if (before === undefined) continue
     const { place, effects: wanted } = nextPlace(before, event, rules)
     backoffs = learn(backoffs, before, place, rules)
@@ -23,12 +24,18 @@ export function tellPlaces(ledger: Ledger, news: readonly PlaceNews[], rules: Le
       spending = addCost(spending, rules.limits.userOf(before.cluster).account, before, rules.now)
       costs = addMachine(costs, before, rules.now)
     }
-    if (place.phase === 'gone') places.delete(name)
-    else places.set(name, place)
-    if (place !== before) changes.push({ before, after: place })
-    effects.push(...wanted.map((effect): LedgerEffect => ({ type: 'place', place: name, effect })))
+    for (const effect of wanted) effects.push({ type: 'place', place: name, effect })
+    if (place === before) continue
+    copy ??= new Map(ledger.places)
+    if (place.phase === 'gone') copy.delete(name)
+    else copy.set(name, place)
+    changes.push({ before, after: place })
   }
-  return { ledger: changes.length === 0 ? ledger : { ...ledger, places, backoffs, spending, costs }, effects, changes }
+  return {
+    ledger: copy === undefined ? ledger : { ...ledger, places: copy, backoffs, spending, costs },
+    effects,
+    changes,
+  }
 }
 
 /** What one machine's fate says about the next ones. */

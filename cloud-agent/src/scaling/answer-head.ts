@@ -26,7 +26,7 @@ import { type CountFacts, countPlaces, countUnplaced } from './count-places.ts'
 import { afterAnswer, afterWord } from './evicted-workers.ts'
 import { createIdleTime } from './idle-time.ts'
 import { movingState } from './moving-state.ts'
-import type { ScalingTargets } from './scaling-targets.ts'
+import type { KnownTargets, ScalingTargets } from './scaling-targets.ts'
 import { deploymentInPhase, phaseHere } from './spare-cloud.ts'
 
 /** What the answer to a head depends on. */
@@ -127,17 +127,14 @@ const MAX_WORDS = 1000
  * @throws {MeshError} refused - the asker is not the head of this cluster
  */
 export function answerHead(asked: ScaleRequest, peer: PeerId, question: HeadQuestion): ScaleAnswer {
-  const { deployment, targets, now } = question
+  const { deployment, targets } = question
   const generation = generationOfHead(question, peer)
-  const { trouble, phase, loads, allowances } = asked
+  const { trouble, phase } = asked
   const before = targets.of(deployment.cluster)
-  const words = { ...(trouble && { trouble }), ...(phase && { phase }), ...(loads && { loads }) }
-  const numbers = asked.targets && { targets: asked.targets, ...(allowances && { allowances }) }
-  const evicted = before?.evicted && { evicted: afterWord(before.evicted, question.places) }
-  const said = numbers && { generation, at: now, ...numbers, ...words, ...evicted }
   // The head has decided on our last answer, or it would not know what there is now.
   const isCurrent = asked.number === question.number
-  if (said !== undefined && isCurrent && targets.take(deployment.cluster, said)) {
+  const said = isCurrent ? wordOf(asked, generation, question) : undefined
+  if (said !== undefined && targets.take(deployment.cluster, said)) {
     const changes = said.targets.flatMap((target) => changeWords(target, before?.targets ?? []))
     for (const text of changes) question.onTargets(text, false)
     if (trouble !== undefined && trouble !== before?.trouble) question.onTargets(trouble, true)
@@ -150,6 +147,20 @@ export function answerHead(asked: ScaleRequest, peer: PeerId, question: HeadQues
   const answer = answerOf(question)
   targets.changeEvicted(deployment.cluster, afterAnswer)
   return gone.length === 0 ? answer : { ...answer, gone }
+}
+
+/** What is kept of a request; undefined for one that only asks. */
+function wordOf(asked: ScaleRequest, generation: number, question: HeadQuestion): KnownTargets | undefined {
+  const { targets, allowances, trouble, phase, loads } = asked
+  if (targets === undefined) return undefined
+  const evicted = question.targets.of(question.deployment.cluster)?.evicted
+  const word: KnownTargets = { generation, at: question.now, targets }
+  if (allowances !== undefined) word.allowances = allowances
+  if (trouble !== undefined && trouble !== '') word.trouble = trouble
+  if (phase !== undefined) word.phase = phase
+  if (loads !== undefined) word.loads = loads
+  if (evicted !== undefined) word.evicted = afterWord(evicted, question.places)
+  return word
 }
 
 /** A cloud gives the address of a machine that is gone to a new one. */
@@ -177,52 +188,56 @@ function changeWords({ service, count, why }: ScaleTarget, before: readonly Scal
 }
 
 function answerOf(question: HeadQuestion): ScaleAnswer {
-  const { deployment, number, targets, places, offer, isReady, bootLimitMs, now } = question
-  const room = offer?.room.instances
+  const { deployment, number, targets, places, offer, isReady, bootLimitMs } = question
   const known = targets.of(deployment.cluster)
   const phase = phaseHere(deployment, known)
-  const placesOfService = (service: string) => places.filter(({ slot }) => slot.service === service)
-  const wishes = targets.wishes.of(deployment.cluster)
-  const stateOf = (defined: ClusterService): ScaleState => {
-    const { name: service, spot } = defined
-    const own = placesOfService(service)
-    const backoff = question.backoffOf(service)
-    const isRefused = (since: number) => (backoff !== undefined && isFull(backoff)) || now - since > REFUSED_AFTER_MS
-    const wanted = own.filter((place) => isServing(place) && place.phase === 'wanted' && isRefused(place.since))
-    const refusals = new Map(wanted.map((place) => [place.name, question.whyWaiting(place)]))
-    const flavor = machinesHere(deployment, service)?.flavor
-    const offered = offer?.flavors.find(({ id }) => id === flavor)
-    const price = meanPrice(offered, spot)
-    const refusal =
-      question.whyHeld(service, price) ??
-      (backoff !== undefined && isRefused(backoff.since) ? `${backoff.code}: ${backoff.words}` : undefined) ??
-      [...refusals.values()].find((words) => words !== undefined)
-    return {
-      service,
-      ...countPlaces(service, own, (place) => refusals.get(place.name) !== undefined, question),
-      ...movingState(defined, own, { known, wishes, price, isLost: question.isLost, now }),
-      ...(price === undefined ? {} : { price: price.amount }),
-      ...(offered === undefined ? {} : { memoryMiB: Math.floor(offered.memoryMiB) }),
-      ...(flavor === undefined ? { refusal: 'no flavor and image were planned for it' } : {}),
-      ...(refusal === undefined ? {} : { refusal: refusal.slice(0, MAX_WORDS) }),
-    }
-  }
   const scalable = deployment.definition.services.filter(({ kind }) => kind === 'scalable')
+  const placesOfService = (service: string) => places.filter(({ slot }) => slot.service === service)
+  const serving = places.filter(isServing)
+  const services = scalable.map((service) => stateOf(service, placesOfService(service.name), question))
+  const answer: ScaleAnswer = { number: number + 1, isReady, bootLimitMs, machines: serving.length, services }
+  if (known?.allowances !== undefined) answer.allowances = known.allowances
+  if (phase !== undefined) answer.phase = phase
+  if (deployment.leaving.includes(deployment.cloud)) answer.isLeaving = true
+  const room = offer?.room.instances
+  if (room === undefined) return answer
   // Their room is still free, but not for others.
   const waiting =
-    places.filter((place) => isServing(place) && place.phase === 'wanted').length +
+    serving.filter((place) => place.phase === 'wanted').length +
     scalable.reduce((sum, { name }) => sum + countUnplaced(name, placesOfService(name), question), 0)
-  return {
-    number: number + 1,
-    ...(known?.allowances === undefined ? {} : { allowances: known.allowances }),
-    isReady,
-    bootLimitMs,
-    ...(phase === undefined ? {} : { phase }),
-    ...(deployment.leaving.includes(deployment.cloud) ? { isLeaving: true } : {}),
-    ...(room === undefined ? {} : { room: Math.max(0, room - waiting) }),
-    machines: places.filter(isServing).length,
-    services: scalable.map(stateOf),
-  }
+  return { ...answer, room: Math.max(0, room - waiting) }
+}
+
+/** @param own - the places of the service */
+function stateOf(defined: ClusterService, own: readonly Place[], question: HeadQuestion): ScaleState {
+  const { deployment, targets, offer, isLost, now } = question
+  const { name: service, spot } = defined
+  const backoff = question.backoffOf(service)
+  const isRefused = (since: number) => (backoff !== undefined && isFull(backoff)) || now - since > REFUSED_AFTER_MS
+  const wanted = own.filter((place) => place.phase === 'wanted' && isServing(place) && isRefused(place.since))
+  const refusals = wanted.map((place) => question.whyWaiting(place))
+  const refused = new Set(wanted.filter((_, index) => refusals[index] !== undefined))
+  const flavor = machinesHere(deployment, service)?.flavor
+  const offered = offer?.flavors.find(({ id }) => id === flavor)
+  const price = meanPrice(offered, spot)
+  const refusal =
+    question.whyHeld(service, price) ??
+    (backoff !== undefined && isRefused(backoff.since) ? `${backoff.code}: ${backoff.words}` : undefined) ??
+    refusals.find((words) => words !== undefined) ??
+    (flavor === undefined ? 'no flavor and image were planned for it' : undefined)
+  const [known, wishes] = [targets.of(deployment.cluster), targets.wishes.of(deployment.cluster)]
+  const { live, coming, draining, drained, allowed } = countPlaces(
+    service,
+    own,
+    (place) => refused.has(place),
+    question,
+  )
+  const moving = movingState(defined, own, { known, wishes, price, isLost, now })
+  const state: ScaleState = { service, live, coming, draining, drained, allowed, ...moving }
+  if (price !== undefined) state.price = price.amount
+  if (offered !== undefined) state.memoryMiB = Math.floor(offered.memoryMiB)
+  if (refusal !== undefined) state.refusal = refusal.slice(0, MAX_WORDS)
+  return state
 }
 
 /** What a machine of a service costs in the mean, as clouds are compared by it. */

@@ -24,16 +24,18 @@ export function countPlaces(
 ): Pick<ScaleState, 'live' | 'coming' | 'draining' | 'drained' | 'allowed'> {
   const serving = places.filter(isServing)
   const heard = serving.filter((place) => !question.isLost(place))
-  const unplaced = countUnplaced(service, places, question)
+  const wanted = countWanted(service, serving.length, question)
+  const joined = heard.filter(({ phase }) => phase === 'joined')
+  const working = joined.filter(isWorking).length
+  const refused = serving.filter((place) => !mayExist(place) && isRefused(place)).length
+  // Only one that works can be lost.
+  const unjoined = heard.length - joined.length
   return {
-    live: heard.filter(isWorking).length - countLeaving(service, heard, question),
-    coming: serving.filter((place) => place.phase !== 'joined' && !isRefused(place)).length + unplaced,
+    live: working - Math.min(working, countSurplus(service, joined.length, question)),
+    coming: unjoined - refused + (question.isReady ? Math.max(0, wanted - heard.length) : 0),
     draining: places.filter(({ phase }) => phase === 'draining').length,
-    drained: serving.filter((place) => place.phase === 'joined' && !isWorking(place)).length,
-    allowed: Math.max(
-      countWanted(service, places, question),
-      serving.filter((place) => mayExist(place) || !isRefused(place)).length,
-    ),
+    drained: joined.length - working,
+    allowed: Math.max(wanted, serving.length - refused),
   }
 }
 
@@ -41,11 +43,9 @@ export function countPlaces(
  * Workers that are too many by the head's word: they drain in a moment. By its next decision the queue may have lost them, and it
  * would take them for new ones that are on their way.
  */
-function countLeaving(service: string, heard: readonly Place[], { deployment, targets }: CountFacts): number {
+function countSurplus(service: string, joined: number, { deployment, targets }: CountFacts): number {
   const target = targets.of(deployment.cluster)?.targets.find((one) => one.service === service)
-  const joined = heard.filter(({ phase }) => phase === 'joined')
-  const surplus = target === undefined ? 0 : Math.max(0, joined.length - target.count)
-  return Math.min(surplus, joined.filter(isWorking).length)
+  return target === undefined ? 0 : Math.max(0, joined - target.count)
 }
 
 /** Machines that are wanted and have no place yet: they get one in a moment. */
@@ -53,11 +53,10 @@ export function countUnplaced(service: string, places: readonly Place[], questio
   if (!question.isReady) return 0
   // Another one takes the place of a lost one: with both, the head would ask for ever more.
   const heard = places.filter((place) => isServing(place) && !question.isLost(place))
-  return Math.max(0, countWanted(service, places, question) - heard.length)
+  return Math.max(0, countWanted(service, places.filter(isServing).length, question) - heard.length)
 }
 
-function countWanted(service: string, places: readonly Place[], { deployment, targets, now }: CountFacts): number {
-  const serving = places.filter(isServing).length
+function countWanted(service: string, serving: number, { deployment, targets, now }: CountFacts): number {
   const known = targets.of(deployment.cluster)
   const target = known?.targets.find((one) => one.service === service)
   const planned = machinesHere(deployment, service)?.count ?? 0

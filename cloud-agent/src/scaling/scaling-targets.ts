@@ -1,4 +1,4 @@
-import { decodeJson } from '@muster/contexts/json.ts'
+import { decodeJson, isSameJson } from '@muster/contexts/json.ts'
 import { Allowance, CloudPhase, ScaleTarget, ServiceLoad } from '@muster/contexts/wire/scaling.ts'
 import { type Static, Type } from 'typebox'
 import type { Journal } from '../journal/journal.ts'
@@ -66,9 +66,8 @@ export function openScalingTargets(
       const before = known.get(cluster)
       if (before !== undefined && said.generation < before.generation) return false
       // The same numbers again only say that the head lives: not worth a write each time.
-      const wordsOf = (one?: KnownTargets) =>
-        JSON.stringify([one?.targets, one?.phase, one?.trouble, one?.allowances, one?.evicted])
-      if (wordsOf(before) !== wordsOf(said)) journal.saveFact(FACT + cluster, said)
+      const wordsOf = (one?: KnownTargets) => [one?.targets, one?.phase, one?.trouble, one?.allowances, one?.evicted]
+      if (!isSameJson(wordsOf(before), wordsOf(said))) journal.saveFact(FACT + cluster, said)
       known.set(cluster, said)
       return true
     },

@@ -1,7 +1,8 @@
 import { spanWords } from '../span-words.ts'
 import type { GrowthOrder } from './decide-growth.ts'
-import type { QueueWorker, WorkerPlace } from './decide-machines.ts'
+import type { QueueWorker } from './decide-machines.ts'
 import type { CloudSight } from './sight.ts'
+import { keyOf, sinceWhen, type WorkerPlace } from './worker-place.ts'
 
 /** What the head remembers of workers that fail every job at once, and so would eat the queue. */
 export interface BlackHoleMemory {
@@ -25,7 +26,7 @@ const FORGET_MS = 6 * 3_600_000
 
 /** Finds new ones. A worker that came after the last one and does its work clears its cloud. */
 export function nextBlackHoles(memory: BlackHoleMemory, workers: readonly QueueWorker[], now: number): BlackHoleMemory {
-  const seenSince = new Map(workers.map(keyOf).map((key) => [key, memory.seenSince.get(key) ?? now]))
+  const seenSince = sinceWhen(workers, memory.seenSince, now)
   const sinceOf = (worker: WorkerPlace) => seenSince.get(keyOf(worker)) ?? now
   const proven = memory.found.length === 0 ? [] : workers.filter(({ ended = 0, failed = 0 }) => ended > failed)
   const known = memory.found.filter(
@@ -56,6 +57,7 @@ export function blackHolesAmong<Worker extends WorkerPlace>(
 
 /** The cloud with a refusal for each service whose new workers fail there, and none of them on their way. */
 export function closeBlackHoles(cloud: CloudSight, memory: BlackHoleMemory, now: number): CloudSight {
+  if (memory.found.length === 0) return cloud
   const services = Array.from(cloud.services, ([service, here]) => {
     const holes = memory.found.filter((hole) => isBeside(hole, { service, cloud: cloud.name }))
     const refusal = here.refusal ?? refusalFor(holes, here.coming > 0 || hasTrial(memory, holes), now)
@@ -100,8 +102,4 @@ function lastOf(holes: BlackHoleMemory['found']): number {
 
 function isBeside(one: Omit<WorkerPlace, 'slot'>, other: Omit<WorkerPlace, 'slot'>): boolean {
   return one.service === other.service && one.cloud === other.cloud
-}
-
-function keyOf({ service, cloud, slot }: WorkerPlace): string {
-  return `${service} ${cloud} ${slot}`
 }

@@ -1,8 +1,9 @@
 import type { ClusterCloud, ClusterDefinition } from '../wire/clusters.ts'
 import type { ScaleAnswer } from '../wire/scaling.ts'
 import { bootLimitMs as usualBootLimitMs } from './boot-limit.ts'
-import type { HeadSight, HeardCloud, WorkerPlace } from './decide-machines.ts'
+import type { HeadSight, HeardCloud } from './decide-machines.ts'
 import { type CloudSight, NO_MACHINES, type SpareCloud } from './sight.ts'
+import type { WorkerPlace } from './worker-place.ts'
 
 /** An agent that is silent for so long is asked for no more machines. */
 const SILENT_MS = 20_000
@@ -17,15 +18,17 @@ export function canBeTold(heard: HeardCloud | undefined, now: number): boolean {
 }
 
 /**
- * Clouds that this head has never heard, as the former one has left them by the word of the others. Agents that were away
- * for long know old numbers: the highest one counts.
+ * Adds clouds that this head has never heard, as the former one has left them by the word of the others. Agents that were
+ * away for long know old numbers: the highest one counts.
  */
-export function formerClouds({ startedAt, clouds }: HeadSight): ReadonlyMap<string, HeardCloud> {
+export function withFormerClouds(sight: HeadSight): HeadSight {
+  const { startedAt, clouds } = sight
   const allowances = [...clouds.values()].flatMap(({ answer }) => answer.allowances ?? [])
-  const byCloud = Map.groupBy(allowances, ({ cloud }) => cloud)
-  const unheard = [...byCloud].filter(([name]) => !clouds.has(name))
-  return new Map(
-    unheard.map(([name, known]) => {
+  const unheard = allowances.filter(({ cloud }) => !clouds.has(cloud))
+  if (unheard.length === 0) return sight
+  const former = Array.from(
+    Map.groupBy(unheard, ({ cloud }) => cloud),
+    ([name, known]): [string, HeardCloud] => {
       const told = Array.from(
         Map.groupBy(known, ({ service }) => service),
         ([service, all]) => {
@@ -34,8 +37,9 @@ export function formerClouds({ startedAt, clouds }: HeadSight): ReadonlyMap<stri
       )
       const services = told.map(({ service }) => ({ service, ...NO_MACHINES }))
       return [name, { at: startedAt, answer: { number: 0, isReady: false, machines: 0, services }, told }]
-    }),
+    },
   )
+  return { ...sight, clouds: new Map([...former, ...clouds]) }
 }
 
 /**
@@ -56,7 +60,8 @@ export function cloudSight(
   const { isReady, isLeaving = false, room = Number.POSITIVE_INFINITY, machines, services } = heard.answer
   const silence = canBeTold(heard, now) ? {} : { refusal: 'its agent does not answer', unreplaced: 0 }
   const isGivenUp = now - heard.at >= LOST_MS
-  const byName = services.map(({ service, live, coming, ...here }) => {
+  const byName = services.map((here) => {
+    const { service, live, coming } = here
     const countOf = (places: readonly WorkerPlace[]) =>
       places.filter((place) => place.service === service && place.cloud === name).length
     const told = heard.told?.find((target) => target.service === service)?.count ?? 0

@@ -10,7 +10,7 @@ import {
   NO_BLACK_HOLES,
   nextBlackHoles,
 } from './black-holes.ts'
-import { canBeTold, cloudSight, formerClouds } from './cloud-sight.ts'
+import { canBeTold, cloudSight, withFormerClouds } from './cloud-sight.ts'
 import { decideBoundGrowth } from './decide-bound-growth.ts'
 import { DECIDE_AGAIN_MS, type Growth, type GrowthOrder } from './decide-growth.ts'
 import { decideLeaving } from './decide-leaving.ts'
@@ -21,14 +21,8 @@ import { queueSight } from './queue-sight.ts'
 import { scalableServices } from './scalable-services.ts'
 import type { CloudSight, QueueSight, ScalableService } from './sight.ts'
 import { unfitWords } from './unfit-jobs.ts'
+import { keyOf, sinceWhen, type WorkerPlace } from './worker-place.ts'
 import { nextSeenShapes, type SeenShapes, workerShapes } from './worker-shapes.ts'
-
-/** A place of the cluster. */
-export interface WorkerPlace {
-  readonly service: string
-  readonly cloud: string
-  readonly slot: number
-}
 
 /** A machine that takes jobs of the queue. */
 export interface QueueWorker extends WorkerPlace {
@@ -130,7 +124,7 @@ const MAX_WORDS = 300
  * that have had no work for long enough go.
  */
 export function decideMachines(heardSight: HeadSight, memory: ScalingMemory): ScalingDecision {
-  const sight = { ...heardSight, clouds: new Map([...formerClouds(heardSight), ...heardSight.clouds]) }
+  const sight = withFormerClouds(heardSight)
   const { now, definition, reading } = sight
   const services = scalableServices(definition.services)
   const { workers = [], unlisted = [] } = reading ?? {}
@@ -145,13 +139,13 @@ export function decideMachines(heardSight: HeadSight, memory: ScalingMemory): Sc
   const seen = { now, services, queues, clouds }
   const { growth: wished, departures, surges } = decideMoves(seen, workers, decideBoundGrowth(seen), memory.surges)
   const growth = { ...wished, orders: limitTrials(wished.orders, blackHoles) }
-  const isIdle = ({ usedSlots }: QueueWorker) => usedSlots === 0
-  const idleSince = sinceWhen(workers.filter(isIdle), memory.idleSince, now)
+  const unused = workers.filter(({ usedSlots }) => usedSlots === 0)
+  const idleSince = sinceWhen(unused, memory.idleSince, now)
   const left = memory.left.filter(({ at }) => now - at < MINUTE_MS)
   // Workers that move have counted on the free slots of the others.
   const needed = new Set([...growth.orders, ...departures].map(({ service }) => service))
   const idle = services.flatMap((one) =>
-    needed.has(one.name) ? [] : idleWorkers(one, { workers, clouds, idleSince, left, now }),
+    needed.has(one.name) ? [] : idleWorkers(one, { workers: unused, clouds, idleSince, left, now }),
   )
   const leaving = [...new Set([...blackHolesAmong(workers, blackHoles), ...idle])]
   const heard = clouds.filter(({ name }) => canBeTold(sight.clouds.get(name), now))
@@ -161,7 +155,7 @@ export function decideMachines(heardSight: HeadSight, memory: ScalingMemory): Sc
   )
   const growing = new Set(growth.orders.map(({ cloud }) => cloud))
   const opened = decidePhases({ now, clouds: heard, shortages: growth.shortages, growing }, memory.phases)
-  const untilIdleMs = Math.min(...services.flatMap((service) => untilIdle(service, workers, idleSince, now)))
+  const untilIdleMs = Math.min(...services.flatMap((service) => untilIdle(service, unused, idleSince, now)))
   const untilDueMs = Math.min(untilIdleMs, opened.untilOpenMs, heard.some(hasRefused) ? DECIDE_AGAIN_MS : Infinity)
   const quietMs = Math.min(untilDueMs, isQuiet(reading, clouds) ? QUIET_MS : growth.nextMs)
   const leftNow = [...left, ...idle.map(({ service }) => ({ service, at: now }))]
@@ -290,16 +284,4 @@ function demandOf(sight: HeadSight, services: readonly ScalableService[], seen: 
     queues: new Map(services.map(({ name }) => [name, queueSight(name, assigned, reading)])),
     notes: unfitWords(unfit, reading.unfit ?? 0, services, shapes),
   }
-}
-
-function sinceWhen(
-  places: readonly WorkerPlace[],
-  before: ReadonlyMap<string, number>,
-  now: number,
-): ReadonlyMap<string, number> {
-  return new Map(places.map(keyOf).map((key) => [key, before.get(key) ?? now]))
-}
-
-function keyOf({ service, cloud, slot }: WorkerPlace): string {
-  return `${service} ${cloud} ${slot}`
 }

@@ -1,3 +1,4 @@
+import { isSameJson } from '@muster/contexts/json.ts'
 import {
   decideMachines,
   type HeardCloud,
@@ -15,7 +16,7 @@ import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { AskAgent } from './ask-program.ts'
 import type { ClusterSession } from './demand-service.ts'
 import type { ForgetWorkers } from './forget-workers.ts'
-import { restAfterLook, textOfLook } from './queue-looks.ts'
+import { isSameLook, restAfterLook } from './queue-looks.ts'
 import { QueueError } from './queue-program.ts'
 import { queueReading, unheardMachines } from './queue-workers.ts'
 import type { ReadDefinition } from './read-definition.ts'
@@ -70,7 +71,7 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
   let unheard: readonly string[] = []
   const startedMs = clock.monotonic()
   /** Of the last decision. */
-  let basis: { readonly definition: ClusterDefinition; readonly text: string } | undefined
+  let basis: { readonly definition: ClusterDefinition; readonly reading: QueueReading | undefined } | undefined
   let decideAt = startedMs
   /** Until something else is to be said. */
   let settled: SettledClouds | undefined
@@ -147,10 +148,8 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
     const startedAt = now - (clock.monotonic() - startedMs)
     const decision = decideMachines({ now, startedAt, definition, reading, clouds: heard }, memory)
     memory = decision.memory
-    const explain = ({ why, ...target }: ScaleTarget) => ({
-      ...target,
-      why: trouble === '' ? why : [trouble.slice(0, MAX_WORDS), ...why.slice(1)],
-    })
+    const explain = (target: ScaleTarget) =>
+      trouble === '' ? target : { ...target, why: [trouble.slice(0, MAX_WORDS), ...target.why.slice(1)] }
     await tellAll((cloud) => {
       const targets = decision.targets.get(cloud)
       const known = heard.get(cloud)
@@ -180,7 +179,7 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
     const startedAt = now - (clock.monotonic() - startedMs)
     const clouds = answersNow(heard, now)
     const decision = decideMachines({ now, startedAt, definition, reading, clouds }, memory)
-    if (decision.quietMs === 0 || wordOf(definition, decision, reading) !== settled?.word) return undefined
+    if (decision.quietMs === 0 || !isSameJson(wordOf(definition, decision, reading), settled?.word)) return undefined
     memory = decision.memory
     return Math.min(decision.quietMs, leftMs)
   }
@@ -192,10 +191,9 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
     const reading = await look(session, definition, signal)
     const now = clock.monotonic()
     const restMs = restAfterLook(now - lookAt)
-    const text = textOfLook(reading)
-    const isNew = basis?.definition !== definition || basis.text !== text
-    if (!isNew && now < decideAt) return nextLook(restMs, decideAt - now)
-    basis = { definition, text }
+    const isDecided = now < decideAt && basis?.definition === definition && isSameLook(basis.reading, reading)
+    if (isDecided) return nextLook(restMs, decideAt - now)
+    basis = { definition, reading }
     const nextMs = decideAlone(definition, reading) ?? (await decide(session, definition, reading, signal))
     decideAt = clock.monotonic() + nextMs
     if (

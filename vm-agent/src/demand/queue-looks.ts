@@ -1,3 +1,4 @@
+import { isSameJson } from '@muster/contexts/json.ts'
 import type { QueueReading } from '@muster/contexts/scaling/decide-machines.ts'
 
 const LOOK_EVERY_MS = 5_000
@@ -10,7 +11,7 @@ export function restAfterLook(lookMs: number): number {
   return Math.min(LONGEST_REST_MS, Math.max(LOOK_EVERY_MS, lookMs * LOOK_SHARE))
 }
 
-/** Jobs and machines as a text, to compare two looks; undefined is a queue that did not answer. */
-export function textOfLook(reading: QueueReading | undefined): string {
-  return JSON.stringify({ ...reading, readAt: 0 })
+/** Whether two looks show the same jobs and machines; undefined is a queue that did not answer. */
+export function isSameLook(one: QueueReading | undefined, other: QueueReading | undefined): boolean {
+  return isSameJson(one && { ...one, readAt: 0 }, other && { ...other, readAt: 0 })
 }

@@ -1,5 +1,5 @@
 import { machineName } from '@muster/contexts/cluster/slots.ts'
-import type { QueueReading } from '@muster/contexts/scaling/decide-machines.ts'
+import type { QueueReading, QueueWorker } from '@muster/contexts/scaling/decide-machines.ts'
 import type { QueueReport } from '@muster/contexts/scaling/queue-report.ts'
 import { MAX_UNHEARD } from '@muster/contexts/wire/scaling.ts'
 import type { MemberView } from '@muster/mesh/mesh.ts'
@@ -24,14 +24,25 @@ export function queueReading(
     byName ??= membersByName(workers)
     return byName.get(name)
   }
-  const known = new Map(
-    machines.flatMap(({ address = '', name = '', ...load }) => {
-      // Machines behind one address are told apart by their names only.
-      const [alone, ...others] = address === '' ? [] : (byAddress.get(address) ?? [])
-      const member = others.length === 0 && alone !== undefined ? alone : memberNamed(name)
-      return member === undefined ? [] : [[member, { ...placeOf(member), ...load }] as const]
-    }),
-  )
+  const known = new Map<Pick<MemberView, 'slot'>, QueueWorker>()
+  for (const {
+    address = '',
+    name = '',
+    slots,
+    usedSlots,
+    memoryMiB,
+    usedMemoryMiB,
+    features,
+    ended,
+    failed,
+  } of machines) {
+    // Machines behind one address are told apart by their names only.
+    const there = address === '' ? undefined : byAddress.get(address)
+    const member = there?.length === 1 ? there[0] : memberNamed(name)
+    if (member === undefined) continue
+    const { service, cloud, slot } = member.slot
+    known.set(member, { service, cloud, slot, slots, usedSlots, memoryMiB, usedMemoryMiB, features, ended, failed })
+  }
   return {
     readAt,
     waiting,
@@ -67,9 +78,8 @@ export function unheardMachines(
   awaited: readonly string[],
   members: readonly Pick<MemberView, 'status' | 'address'>[],
 ): readonly string[] {
-  const heard = new Set(
-    members.flatMap(({ status, address }) => (status === 'gone' || status === 'left' ? [] : address)),
-  )
+  const present = members.filter(({ status }) => status !== 'gone' && status !== 'left')
+  const heard = new Set(present.map(({ address }) => address))
   return awaited.filter((address) => !heard.has(address)).slice(0, MAX_UNHEARD)
 }
 

@@ -5,27 +5,29 @@ import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
 export interface SettledClouds {
   readonly definition: ClusterDefinition
   /** See `wordOf`. */
-  readonly word: string
+  readonly word: unknown
   /** Until then it need not be repeated; by the monotonic clock. */
   readonly until: number
 }
 
 /**
- * What agents act on, as a text to compare decisions: how many machines there shall be, and how many have no work, for their costs.
+ * What agents act on, to compare decisions by `isSameJson`: how many machines there shall be, and how many have no work, for their costs.
  * The reasons, which people read, may be a little old.
  */
 export function wordOf(
   { services }: ClusterDefinition,
   { targets, phases, allowances }: ScalingDecision,
   reading: QueueReading | undefined,
-): string {
+): unknown {
   const counts = Array.from(targets, ([cloud, all]) => [cloud, all.map(({ count, idle }) => [count, idle])])
-  const unused = reading?.workers.flatMap(({ service, cloud, usedSlots }) => (usedSlots === 0 ? [service, cloud] : []))
+  const unused = reading?.workers
+    .filter(({ usedSlots }) => usedSlots === 0)
+    .map(({ service, cloud }) => [service, cloud])
   // A spot worker that takes no more jobs may have an eviction notice, which only its agent can tell.
   const onSpot = services.flatMap(({ name, spot }) =>
     spot === undefined ? [] : reading?.workers.filter(({ service }) => service === name).length,
   )
-  return JSON.stringify([counts, [...phases], allowances, unused, onSpot])
+  return [counts, [...phases], allowances, unused, onSpot]
 }
 
 /** Whether the agents of all clouds have answered since then, and none has left the last word open. */

@@ -1,6 +1,6 @@
 import type { QueueReading } from '@muster/contexts/scaling/decide-machines.ts'
 import { expect, test } from 'vitest'
-import { restAfterLook, textOfLook } from '../../src/demand/queue-looks.ts'
+import { isSameLook, restAfterLook } from '../../src/demand/queue-looks.ts'
 
 const READING: QueueReading = {
   readAt: 1_000,
@@ -14,9 +14,9 @@ test('a queue that answers at once is looked at every 5 seconds, a slow one less
 })
 
 test('jobs and machines make a new look different, its time does not', () => {
-  const text = textOfLook(READING)
-  expect(textOfLook({ ...READING, readAt: 6_000 })).toBe(text)
-  expect(textOfLook({ ...READING, waiting: [{ slots: 1, jobs: 6 }] })).not.toBe(text)
-  expect(textOfLook({ ...READING, workers: [] })).not.toBe(text)
-  expect(textOfLook(undefined)).not.toBe(text)
+  expect(isSameLook(READING, structuredClone({ ...READING, readAt: 6_000 }))).toBe(true)
+  expect(isSameLook(READING, { ...READING, waiting: [{ slots: 1, jobs: 6 }] })).toBe(false)
+  expect(isSameLook(READING, { ...READING, workers: [] })).toBe(false)
+  expect(isSameLook(READING, undefined)).toBe(false)
+  expect(isSameLook(undefined, undefined)).toBe(true)
 })
