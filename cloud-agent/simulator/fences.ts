@@ -6,24 +6,21 @@ import type { Ledger } from '../src/places/ledger.ts'
  * a ledger are counted once, as this is asked for all machines in each step.
  */
 export function createFences(): (ledger: Ledger, slot: Slot) => boolean {
-  let counted: Ledger | undefined
+  let counted: Ledger['places'] | undefined
   let latest: ReadonlyMap<string, number> = new Map()
-  let isAnyFenced = false
-  const isFenced = (slot: Slot) => (latest.get(keyOf(slot)) ?? 0) > slot.generation
   return (ledger, slot) => {
-    if (counted !== ledger) {
-      latest = latestGenerations(ledger)
-      isAnyFenced = [...ledger.places.values()].some((place) => isFenced(place.slot))
-    }
-    counted = ledger
-    return isAnyFenced && isFenced(slot)
+    if (counted !== ledger.places) latest = latestGenerations(ledger)
+    counted = ledger.places
+    return latest.size > 0 && (latest.get(keyOf(slot)) ?? 0) > slot.generation
   }
 }
 
 function latestGenerations({ places }: Ledger): ReadonlyMap<string, number> {
   const latest = new Map<string, number>()
   for (const { slot, peer } of places.values()) {
-    if (peer !== undefined) latest.set(keyOf(slot), Math.max(latest.get(keyOf(slot)) ?? 0, slot.generation))
+    // The first generation fences nobody off.
+    if (peer === undefined || slot.generation === 1) continue
+    latest.set(keyOf(slot), Math.max(latest.get(keyOf(slot)) ?? 0, slot.generation))
   }
   return latest
 }

@@ -1,36 +1,27 @@
 /** Time in which an agent has nothing to do: it needs not be asked again and again. */
 export interface QuietTime {
-  /**
-   * The agent has just found nothing to do.
-   *
-   * @param until - when something happens by itself
-   * @param inputs - all that its decisions depend on besides time
-   */
-  begin(until: number, inputs: Iterable<unknown>): void
-  /** Whether it would find nothing to do now. @param inputs - are read up to the first one that has changed */
-  lasts(now: number, inputs: Iterable<unknown>): boolean
+  /** The agent has just found nothing to do. @param until - when something happens by itself */
+  begin(until: number): void
+  /** Whether it would find nothing to do now. */
+  lasts(now: number): boolean
 }
 
-/** Creates the quiet time of one agent, which has not begun. */
-export function createQuietTime(): QuietTime {
+/**
+ * Creates the quiet time of one agent, which has not begun.
+ *
+ * @param inputs - gives all that its decisions depend on besides time
+ */
+export function createQuietTime(inputs: () => readonly unknown[]): QuietTime {
   let endsAt = Number.NEGATIVE_INFINITY
   let known: readonly unknown[] = []
   return {
-    begin(until, inputs) {
+    begin(until) {
       endsAt = until
-      known = [...inputs]
+      known = inputs()
     },
-    lasts(now, inputs) {
-      if (now >= endsAt) return false
-      let index = 0
-      for (const input of inputs) {
-        if (input !== known[index]) {
-          endsAt = Number.NEGATIVE_INFINITY
-          return false
-        }
-        index += 1
-      }
-      return true
+    lasts(now) {
+      if (now < endsAt && inputs().some((input, index) => input !== known[index])) endsAt = Number.NEGATIVE_INFINITY
+      return now < endsAt
     },
   }
 }

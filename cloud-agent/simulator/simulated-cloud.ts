@@ -153,8 +153,11 @@ export class SimulatedCloud {
 
   /** When the next machine boots, is gone or is heard again, if nobody does anything. */
   nextChangeAt(now: number): number {
-    const times = this.living(now).flatMap(({ bootsAt, gonesAt, silentUntil }) => [bootsAt, gonesAt, silentUntil])
-    return Math.min(Infinity, ...times.filter((time) => time > now))
+    const ahead = (time: number) => (time > now ? time : Infinity)
+    return this.living(now).reduce(
+      (next, { bootsAt, gonesAt, silentUntil }) => Math.min(next, ahead(bootsAt), ahead(gonesAt), ahead(silentUntil)),
+      Infinity,
+    )
   }
 
   #happens(part: number): boolean {

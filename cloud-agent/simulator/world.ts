@@ -9,7 +9,6 @@ import {
   type Ledger,
   type LedgerEffect,
   type LedgerEvent,
-  type LedgerRules,
   nextLedger,
   type PlaceChange,
 } from '../src/places/ledger.ts'
@@ -30,7 +29,8 @@ import { createViolations, type Violations } from './violations.ts'
 
 const AGENT = 'simulated'
 const silenceLimitMs = DEFAULT_SILENCE_LIMIT_MS
-const RULES = { silenceLimitMs, agent: AGENT, limits: DEFAULT_LIMITS, bootLimitMs: 900_000 }
+const limits = DEFAULT_LIMITS
+const bootLimitMs = 900_000
 /** The cluster of each simulated world. */
 export const CLUSTER = 'clu_1'
 const STEP_MS = 5_000
@@ -75,7 +75,7 @@ export class World {
   onChange: (change: PlaceChange) => void = () => undefined
   readonly #isFenced = createFences()
   readonly #silenceOf = createSilenceWatch()
-  readonly #quiet = createQuietTime()
+  readonly #quiet = createQuietTime(() => this.#inputs())
   /** Those whose machines finish their work in the quiet time. */
   #draining: readonly Place[] = []
   /** When anything may have changed last that others can see. */
@@ -138,7 +138,7 @@ export class World {
     for (let step = 0; step < steps; step += 1) {
       this.now += STEP_MS
       this.#oldLedger = this.ledger
-      if (this.#quiet.lasts(this.now, this.#inputs())) this.#passQuietly()
+      if (this.#quiet.lasts(this.now)) this.#passQuietly()
       else this.#steer()
       if (this.now >= this.#listAt) {
         this.#listAt = this.now + LIST_EVERY_MS
@@ -172,7 +172,7 @@ export class World {
     if (isWaiting || this.ledger.alarm !== undefined || this.ledger.silent.size > 0) return
     this.#draining = this.isBusy === undefined ? [] : places.filter(({ phase }) => phase === 'draining')
     const until = Math.min(this.cloud.nextChangeAt(this.now), ...places.map(({ dueAt }) => dueAt))
-    this.#quiet.begin(until, this.#inputs())
+    this.#quiet.begin(until)
   }
 
   /** A step in which the agent would hear nothing new. It draws as many numbers as any other: a seed gives one run. */
@@ -182,11 +182,11 @@ export class World {
   }
 
   /** All that the agent's decisions depend on besides time. */
-  *#inputs(): Iterable<unknown> {
-    yield* [this.ledger, this.wishes, this.drained, this.isCutOff, this.cloud.changes, this.evictions.isAny]
-    yield this.meshView
-    yield this.#draining.every((place) => this.#isWorking(place))
-    for (const { dependsOn } of this.wishes) yield* dependsOn.map((service) => this.isReady(service))
+  #inputs(): readonly unknown[] {
+    const isBusy = this.#draining.every((place) => this.#isWorking(place))
+    const ready = this.wishes.flatMap(({ dependsOn }) => dependsOn.map((service) => this.isReady(service)))
+    const { ledger, wishes, drained, isCutOff, cloud, evictions, meshView } = this
+    return [ledger, wishes, drained, isCutOff, cloud.changes, evictions.isAny, meshView, isBusy, ...ready]
   }
 
   /** Cuts a member off from the others, though its cloud says that it runs. @param forMs - from now */
@@ -247,14 +247,11 @@ export class World {
     return this.members(service).length
   }
 
-  #rules(): LedgerRules {
-    const { now, isCreateRepeatable } = this
-    return { ...RULES, now, isCreateRepeatable, chance: this.random.fraction() }
-  }
-
   #tell(event: LedgerEvent): void {
     const believed = misunderstand(event, this.#without, this.cloud, this.now)
-    const { ledger, effects, changes } = nextLedger(this.ledger, believed, this.#rules())
+    const [{ now, isCreateRepeatable }, chance] = [this, this.random.fraction()]
+    const rules = { now, isCreateRepeatable, chance, agent: AGENT, silenceLimitMs, limits, bootLimitMs }
+    const { ledger, effects, changes } = nextLedger(this.ledger, believed, rules)
     if (ledger !== this.ledger) this.changedAt = this.now
     this.ledger = ledger
     for (const { after } of changes) if (after.phase === 'gone') this.#requests.delete(after.name)

@@ -22,7 +22,7 @@ import { places } from './places.ts'
 import { realCluster } from './real-cluster.ts'
 import { type Benchmark, type BenchOptions, type BenchResult, renderResult } from './report.ts'
 import { scaling } from './scaling.ts'
-import { meshScenarios, scenarios } from './scenarios.ts'
+import { meshScenarios, moreScenarios, scenarios } from './scenarios.ts'
 import { search } from './search.ts'
 import { signIn } from './sign-in.ts'
 
@@ -44,6 +44,7 @@ const BENCHMARKS: readonly Benchmark[] = [
   kills,
   places,
   scenarios,
+  moreScenarios,
   meshScenarios,
   autonomy,
   clouds,
@@ -60,10 +61,10 @@ failed. Run it on a machine with nothing else to do.
   --quick       fewer repetitions: a look, not a measurement
   --minutes N   soak: watch for so long, 1 to 10080 (a week); 30 when left out
   --seeds A-B   kills: only these runs, for example 41-50; all 100 when left out
-                scenarios, mesh-scenarios: each of them with these seeds; 1-20 when left out
+                the three of scenarios: each with these seeds; 1-20 when left out
                 places: these seeds; 1-10000 when left out
                 autonomy: traces with these seeds; 40 new ones when left out
-  --resume      scenarios, mesh-scenarios, places: go on where a run of the same seeds was stopped;
+  --resume      the three of scenarios, places: go on where a run of the same seeds was stopped;
                 those that have failed are tried again
 
 ${BENCHMARKS.map(({ name, title }) => `  ${name.padEnd(16)}${title}`).join('\n')}

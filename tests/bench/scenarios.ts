@@ -35,7 +35,17 @@ export const scenarios: Benchmark = {
   },
 }
 
-/** The same, and faults that last for hours, with the real mesh core on each machine instead of a model of it. */
+/** The same with moves, heads that are lost, several faults at once, and a cut of more than a day. */
+export const moreScenarios: Benchmark = {
+  name: 'more-scenarios',
+  title: 'The same clusters while they move, lose their heads, or have all faults at once',
+  missing: () => undefined,
+  async run(options) {
+    return { name: this.name, title: this.title, ...(await runScenarios('more-scenarios', options)) }
+  },
+}
+
+/** All of them with the real mesh core on each machine instead of a model of it. */
 export const meshScenarios: Benchmark = {
   name: 'mesh-scenarios',
   title: 'The same clusters with the real mesh core on each machine',
@@ -46,7 +56,7 @@ export const meshScenarios: Benchmark = {
 }
 
 async function runScenarios(
-  name: 'scenarios' | 'mesh-scenarios',
+  name: Exclude<keyof typeof SIMULATIONS, 'places'>,
   { runs, seeds = { first: 1, last: runs < FULL_RUNS ? 2 : 20 }, isResumed, say }: BenchOptions,
 ): Promise<Pick<BenchResult, 'rows' | 'targets' | 'notes'>> {
   const { rows, failures } = await runOnAllProcessors(name, { seeds, isResumed, say })

@@ -1,11 +1,13 @@
 import { parentPort, workerData } from 'node:worker_threads'
 import { compileSchemas } from './compiled-schemas.ts'
+import { usePlainBuiltins } from './plain-builtins.ts'
 import type { SeedOutcome } from './seed-runs.ts'
 import type { SIMULATIONS, Simulation } from './simulations.ts'
 
 /** Runs all simulations of a benchmark with one seed after the other, as a thread of `seed-workers.ts`. */
 async function main(benchmark: keyof typeof SIMULATIONS): Promise<void> {
   compileSchemas()
+  usePlainBuiltins()
   // Questions time out by the thousand, and nobody reads where.
   Error.stackTraceLimit = 0
   const loaded = await import('./simulations.ts')

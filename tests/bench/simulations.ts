@@ -1,6 +1,8 @@
 import { problemsOf } from '@muster/cloud-agent/simulator/troubled-cluster.ts'
-import { LONG_SCENARIOS } from '../simulation/cluster/long-scenarios.ts'
+import { dayApart } from '../simulation/cluster/day-apart.ts'
+import { MORE_SCENARIOS } from '../simulation/cluster/more-scenarios.ts'
 import { createRealMesh } from '../simulation/cluster/real-mesh.ts'
+import type { Scenario, Variant } from '../simulation/cluster/scenario.ts'
 import { SCENARIOS } from '../simulation/cluster/scenarios.ts'
 
 /** What can be run with any seed. */
@@ -16,10 +18,13 @@ export interface Simulation {
 /** By name of the benchmark that runs them. */
 export const SIMULATIONS = {
   places: [{ name: 'places', title: 'simulated clusters', run: async (seed) => problemsOf(seed) }],
-  scenarios: Object.entries(SCENARIOS).map(([name, scenario]) => {
-    return { name, title: scenario.name, run: (seed) => scenario.run(seed) }
-  }),
-  'mesh-scenarios': Object.entries({ ...SCENARIOS, ...LONG_SCENARIOS }).map(([name, scenario]) => {
-    return { name, title: scenario.name, run: (seed) => scenario.run(seed, { createMesh: createRealMesh }) }
-  }),
+  scenarios: simulationsOf(SCENARIOS),
+  'more-scenarios': simulationsOf({ ...MORE_SCENARIOS, dayApart }),
+  'mesh-scenarios': simulationsOf({ ...SCENARIOS, ...MORE_SCENARIOS, dayApart }, { createMesh: createRealMesh }),
 } satisfies Record<string, readonly Simulation[]>
+
+function simulationsOf(scenarios: Record<string, Scenario>, variant: Variant = {}): readonly Simulation[] {
+  return Object.entries(scenarios).map(([name, scenario]) => {
+    return { name, title: scenario.name, run: (seed) => scenario.run(seed, variant) }
+  })
+}

@@ -1,6 +1,7 @@
-import { atMost, HOUR, MINUTE, made, SECOND, scenario, submit } from './scenario.ts'
+import { atMost, HOUR, MINUTE, SECOND, scenario, submit } from './scenario.ts'
 
-const dayApart = scenario({
+/** It takes longer than all other scenarios together, and is left out of everyday tests. */
+export const dayApart = scenario({
   name: 'a cloud is cut off for 26 hours, one way or both: its jobs go on, and a minute after the heal there is one cluster',
   async play(cluster) {
     const { network, random, mesh, sites } = cluster
@@ -27,15 +28,3 @@ const dayApart = scenario({
   },
   judge: (cluster) => atMost(0, cluster.queue.lost, 'jobs lost'),
 })
-
-const lossyHour = scenario({
-  name: 'a quarter of all that is sent is lost for more than an hour: no machine is ended or replaced',
-  travel: { lost: 0.25, repeated: 0, late: 0 },
-  async play(cluster) {
-    submit(cluster, 12, 90)
-  },
-  judge: (cluster) => [...atMost(12, made(cluster), 'workers made'), ...atMost(0, cluster.queue.lost, 'jobs lost')],
-})
-
-/** What long faults do to the mesh. Its model has nothing that wears out with time, so they run with the real core only. */
-export const LONG_SCENARIOS = { dayApart, lossyHour } as const

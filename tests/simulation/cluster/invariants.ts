@@ -1,4 +1,5 @@
 import { isServing, type Place } from '@muster/cloud-agent/places/place.ts'
+import type { SimulatedMachine } from '@muster/cloud-agent/simulator/simulated-cloud.ts'
 import type { JobQueue } from './jobs.ts'
 import type { Site } from './site.ts'
 
@@ -16,7 +17,7 @@ export interface InvariantsOptions {
 /** @returns looks at the cluster, and gives what must not be, as sentences; each once */
 export function createInvariants({ sites, queue, max }: InvariantsOptions): () => readonly string[] {
   const told = new Set<string>()
-  const unownedSince = new Map<string, number>()
+  const unownedSince = new Map<SimulatedMachine, number>()
   /** Whether a machine without a place may stay for too long, though nothing changes. */
   let isAnyUnowned = false
   let queueChanges = -1
@@ -44,19 +45,19 @@ export function createInvariants({ sites, queue, max }: InvariantsOptions): () =
   }
 
   const unowned = ({ name, world }: Site) =>
-    world.cloud.living(world.now).flatMap(({ id, mark, listedFrom }) => {
+    world.cloud.living(world.now).flatMap((machine) => {
+      const { id, mark, listedFrom } = machine
       const place = world.ledger.places.get(mark.name)
       const isOwned = place !== undefined && (place.instance === undefined || place.instance === id)
-      const key = `${name} ${id}`
       if (isOwned) {
-        unownedSince.delete(key)
+        if (unownedSince.size > 0) unownedSince.delete(machine)
         return []
       }
       isAnyUnowned = true
       // During an alarm an agent ends nothing.
       const isAlarmed = world.ledger.alarm !== undefined
-      const since = isAlarmed ? world.now : Math.max(unownedSince.get(key) ?? world.now, listedFrom)
-      unownedSince.set(key, since)
+      const since = isAlarmed ? world.now : Math.max(unownedSince.get(machine) ?? world.now, listedFrom)
+      unownedSince.set(machine, since)
       return world.now - since > UNOWNED_MS ? [`${name}: nobody ends ${id}, which has no place`] : []
     })
 
@@ -72,6 +73,7 @@ export function createInvariants({ sites, queue, max }: InvariantsOptions): () =
       ...[...queue.wronged].map((address) => `${address} counts as gone, and exists`),
       ...sites.flatMap((site) => [...killed(site), ...early(site), ...unowned(site), ...site.world.violations]),
     ]
+    if (found.length === 0) return found
     const fresh = [...new Set(found)].filter((text) => !told.has(text))
     for (const text of fresh) told.add(text)
     return fresh

@@ -1,3 +1,4 @@
+import { isSameJson } from '@muster/contexts/json.ts'
 import { workersOf } from './invariants.ts'
 import type { JobMachine } from './jobs.ts'
 import type { Site } from './site.ts'
@@ -14,10 +15,10 @@ export interface JobMachinesOptions {
 /** @returns the workers of a cloud as machines of the queue; the same array as long as nothing changes there */
 export function createJobMachines(site: Site, { slots, ...now }: JobMachinesOptions): () => readonly JobMachine[] {
   const { world } = site
-  let known: { readonly key: string; readonly at: number; readonly machines: readonly JobMachine[] } | undefined
+  let known: { readonly key: number; readonly at: number; readonly machines: readonly JobMachine[] } | undefined
   return () => {
     const [isReached, isBlackHole] = [now.isReached(), now.isBlackHole()]
-    const key = `${isReached} ${isBlackHole}`
+    const key = Number(isReached) + 2 * Number(isBlackHole)
     if (known?.key === key && known.at >= world.changedAt) return known.machines
     const machines = workersOf(site)
       .filter(({ name }) => (world.machineOf(name)?.gonesAt ?? 0) > world.now)
@@ -27,7 +28,7 @@ export function createJobMachines(site: Site, { slots, ...now }: JobMachinesOpti
         takesJobs: place.phase === 'joined' && isReached && world.isMember(place),
         isBlackHole,
       }))
-    known = { key, at: world.now, machines }
-    return machines
+    known = { key, at: world.now, machines: known && isSameJson(known.machines, machines) ? known.machines : machines }
+    return known.machines
   }
 }

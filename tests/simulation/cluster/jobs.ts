@@ -62,8 +62,10 @@ export function createJobQueue(): JobQueue {
   let known: readonly JobMachine[] = []
   const used = new Set<string>()
   const wronged = new Set<string>()
-  /** When the machines that the queue waits for have existed last. */
-  const seenAt = new Map<string, number>()
+  /** Machines that the queue waits for. */
+  const awaited = new Set<string>()
+  /** When those of them that do not exist any more were seen last. */
+  const missedSince = new Map<string, number>()
   let present: ReadonlySet<string> = new Set()
   const ended = new Map<string, { ended: number; failed: number }>()
   let [lost, failed] = [0, 0]
@@ -95,13 +97,15 @@ export function createJobQueue(): JobQueue {
     running = running.filter(({ address }) => !addresses.has(address))
     for (const address of addresses) {
       slotsInUse.delete(address)
-      seenAt.delete(address)
+      awaited.delete(address)
+      missedSince.delete(address)
       if (present.has(address)) wronged.add(address)
     }
     change()
   }
 
   const begin = (now: number, { address, slots, isBlackHole }: JobMachine): readonly RunningJob[] => {
+    if (usedSlots(address) === slots) return []
     const jobs = waiting.splice(0, slots - usedSlots(address))
     if (jobs.length > 0) used.add(address)
     slotsInUse.set(address, usedSlots(address) + jobs.length)
@@ -112,29 +116,32 @@ export function createJobQueue(): JobQueue {
   }
 
   /** Takes in which machines there are. */
-  const see = (now: number, machines: readonly JobMachine[]) => {
-    // Those that were there until now were seen last when time went on last.
-    for (const address of seenAt.keys()) if (present.has(address)) seenAt.set(address, advancedAt)
+  const see = (machines: readonly JobMachine[]) => {
     present = new Set(machines.map(({ address }) => address))
+    for (const address of awaited) {
+      // One that was there until now was seen last when time went on last.
+      if (!present.has(address) && !missedSince.has(address)) missedSince.set(address, advancedAt)
+    }
     known = machines.filter(({ takesJobs }) => takesJobs)
     told = machines
-    for (const { address } of known) seenAt.set(address, now)
+    for (const { address } of known) awaited.add(address)
   }
 
   /** When the next job ends, or the queue has waited for a machine for too long. */
   const nextMoment = () => {
     let next = Number.POSITIVE_INFINITY
     for (const { address, endsAt } of running) if (endsAt < next && present.has(address)) next = endsAt
-    for (const [address, at] of seenAt) if (!present.has(address)) next = Math.min(next, at + TIMEOUT_MS)
+    for (const at of missedSince.values()) next = Math.min(next, at + TIMEOUT_MS)
     return next
   }
 
   const report = (): QueueLook => ({
     waiting: waiting.length === 0 ? [] : [{ slots: 1, jobs: waiting.length }],
     machines: known.map(({ address, slots }) => {
-      return { address, slots, usedSlots: usedSlots(address), ...(ended.get(address) ?? { ended: 0, failed: 0 }) }
+      const counts = ended.get(address)
+      return { address, slots, usedSlots: usedSlots(address), ended: counts?.ended ?? 0, failed: counts?.failed ?? 0 }
     }),
-    awaited: [...seenAt.keys()],
+    awaited: [...awaited],
   })
 
   return {
@@ -144,13 +151,13 @@ export function createJobQueue(): JobQueue {
     },
     advance(now, machines) {
       if (machines !== told || now >= nextAt) {
-        see(now, machines)
-        const isOver = (address: string, at: number) => !present.has(address) && now - at >= TIMEOUT_MS
-        const vanished = [...seenAt].flatMap(([address, at]) => (isOver(address, at) ? address : []))
+        if (machines !== told) see(machines)
+        const vanished = [...missedSince].flatMap(([address, at]) => (now - at >= TIMEOUT_MS ? address : []))
         if (vanished.length > 0) forget(new Set(vanished))
-        const over = new Set(running.filter(({ address, endsAt }) => endsAt <= now && present.has(address)))
+        const isOver = ({ address, endsAt }: RunningJob) => endsAt <= now && present.has(address)
+        const over = running.filter(isOver)
         over.forEach(end)
-        if (over.size > 0) running = running.filter((job) => !over.has(job))
+        if (over.length > 0) running = running.filter((job) => !isOver(job))
         if (waiting.length > 0) running = [...running, ...known.flatMap((machine) => begin(now, machine))]
         change()
         nextAt = nextMoment()

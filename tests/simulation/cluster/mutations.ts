@@ -1,5 +1,6 @@
 import type { ScalingTargets } from '@muster/cloud-agent/scaling/scaling-targets.ts'
 import type { ScaleAnswer } from '@muster/contexts/wire/scaling.ts'
+import { MORE_SCENARIOS } from './more-scenarios.ts'
 import type { Scenario, Tampering } from './scenario.ts'
 import { SCENARIOS } from './scenarios.ts'
 
@@ -42,7 +43,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     without: 'waiting for jobs before a machine leaves',
     tampering: () => ({ missing: 'drain' }),
-    scenario: SCENARIOS.move,
+    scenario: MORE_SCENARIOS.move,
   },
   {
     without: 'refusing words of the head that do not follow from the last answer',
@@ -52,18 +53,18 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     without: 'counting machines that were allowed and are not there yet',
     tampering: () => ({ changeExchange: changeAnswers(onlyPresent) }),
-    scenario: SCENARIOS.storm,
+    scenario: MORE_SCENARIOS.storm,
     firstSeed: 7,
   },
   {
     without: 'agents that know what other clouds may have',
     tampering: () => ({ changeExchange: changeAnswers(({ allowances: _, ...answer }) => answer) }),
-    scenario: SCENARIOS.lateCloud,
+    scenario: MORE_SCENARIOS.lateCloud,
   },
   {
     without: 'agents that remember which machines are gone',
     tampering: () => ({ changeTargets: (targets) => ({ ...targets, gone: { ...targets.gone, of: () => [] } }) }),
-    scenario: SCENARIOS.lostTogether,
+    scenario: MORE_SCENARIOS.lostTogether,
   },
   {
     without: 'an age limit for the words of the head',

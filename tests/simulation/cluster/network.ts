@@ -1,8 +1,8 @@
 import type { ScaleAnswer, ScaleRequest } from '@muster/contexts/wire/scaling.ts'
+import { MeshError } from '@muster/mesh/fault.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { AGENT_LIMIT_MS } from '@muster/vm-agent/demand/ask-program.ts'
-import { MeshError } from '@muster/mesh/fault.ts'
 
 /** How messages travel. Parts are from 0 to 1. */
 export interface Travel {

@@ -9,6 +9,9 @@ export const HOUR = 60 * MINUTE
 export const SLOTS = 4
 
 export const HONEST: CloudLies = { lostAnswers: 0, refusals: 0, listDelayMs: 0, omissions: 0, badBoots: 0 }
+export const LYING: CloudLies = {
+  ...{ lostAnswers: 0.3, refusals: 0.1, listDelayMs: 4 * MINUTE, omissions: 0.1, badBoots: 0, doubles: 0.1 },
+}
 const GOOD_WAY: Travel = { lost: 0, repeated: 0, late: 0 }
 
 /** Two clouds that are always used. */
@@ -59,7 +62,9 @@ export function scenario({ name, play, judge = () => [], ...options }: Play): Sc
     async run(seed, variant = {}) {
       // Clocks differ by up to two minutes.
       const headAheadMs = ((seed % 3) - 1) * 2 * MINUTE
-      const common = { seed, headAheadMs, definition: FARM, lies: HONEST, travel: GOOD_WAY }
+      // JSON takes a quarter of the time.
+      const isEncoded = seed % 20 === 1
+      const common = { seed, headAheadMs, isEncoded, definition: FARM, lies: HONEST, travel: GOOD_WAY }
       const cluster = createSimulatedCluster({ ...common, ...options, ...variant })
       await runUntil(cluster, HOUR, () => cluster.sites.every(isComplete))
       const found = (await play(cluster)) ?? []

@@ -1,14 +1,32 @@
 import { expect, test } from 'vitest'
+import { MORE_SCENARIOS } from './more-scenarios.ts'
 import { MUTATIONS } from './mutations.ts'
+import { FARM, LYING, MINUTE, submit } from './scenario.ts'
 import { SCENARIOS } from './scenarios.ts'
+import { createSimulatedCluster } from './simulated-cluster.ts'
 
 /** In each run, one cloud takes a request twice, and the other does not. `npm run bench -- scenarios` has more seeds. */
 const SEED = 1
 /** Not each run needs each protection, but one of so many does. */
 const SEARCHED = 30
 
-test.each(Object.values(SCENARIOS))('$name', async ({ run }) => {
+test.each(Object.values({ ...SCENARIOS, ...MORE_SCENARIOS }))('$name', async ({ run }) => {
   expect(await run(SEED)).toEqual([])
+})
+
+test('one seed gives one run, whether head and agents speak JSON or not', async () => {
+  const machinesOf = async (seed: number, isEncoded: boolean) => {
+    const travel = { lost: 0.1, repeated: 0.3, late: 0.1 }
+    const cluster = createSimulatedCluster({ seed, isEncoded, definition: FARM, lies: LYING, travel })
+    submit(cluster, 10)
+    await cluster.run(30 * MINUTE)
+    cluster.stop()
+    return cluster.sites.flatMap(({ world }) => [...world.cloud.machines.values()])
+  }
+  const machines = await machinesOf(SEED, true)
+  expect(machines.length).toBeGreaterThan(10)
+  expect(await machinesOf(SEED, false)).toEqual(machines)
+  expect(await machinesOf(SEED + 1, true)).not.toEqual(machines)
 })
 
 test.each(MUTATIONS)('without $without, it would go wrong', async ({ tampering, scenario, firstSeed = SEED }) => {

@@ -4,7 +4,6 @@ import type { CloudLies } from '@muster/cloud-agent/simulator/simulated-cloud.ts
 import { queueOwner, scalableServices } from '@muster/contexts/scaling/scalable-services.ts'
 import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
 import type { MemberView } from '@muster/mesh/mesh.ts'
-import { createIdentity } from '@muster/mesh/trust/identity.ts'
 import { createVirtualClock, settlePromises, type VirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { createSeededRandom, type Random } from '@muster/runtime/time/random.ts'
@@ -22,8 +21,6 @@ import { createSite, type Site } from './site.ts'
 
 /** One step of a simulated cloud agent. */
 const STEP_MS = 5_000
-/** With one seed of so many, head and agents speak JSON: that takes a quarter of the time, and changes no decision. */
-const ENCODED_EVERY = 20
 /** The first moment of each simulated cloud. */
 const START = 1_800_000_000_000
 
@@ -39,6 +36,8 @@ export interface ClusterOptions {
   readonly surge?: number
   /** By how much the clock of the head is ahead of those of the agents. */
   readonly headAheadMs?: number
+  /** Whether head and agents speak JSON, which is checked against its schemas. It changes no decision. @default false */
+  readonly isEncoded?: boolean
   /** Taken out, to see that it is needed. */
   readonly missing?: MissingProtection | undefined
   /** The same for what agents remember of the head's word. */
@@ -97,25 +96,23 @@ export function createSimulatedCluster(options: ClusterOptions): SimulatedCluste
     head?.stop.abort()
     head = undefined
   }
-  const agents = definition.clouds.map(() => createIdentity(random.bytes(32)).peer)
   const startHead = (peer: string) => {
     const stop = new AbortController()
     head = { peer, stop }
-    const ways = new Map(
-      sites.map(({ name, answer }, index) => {
-        const agent = agents[index] ?? ''
+    const answers = new Map(
+      sites.map(({ name, answer }) => {
         const plain: Answering = (request) => answer(request, peer)
-        const changed = options.changeExchange?.(agent, plain) ?? plain
-        return [agent, { name, answer: seed % ENCODED_EVERY === 1 ? encoded(changed) : changed }]
+        const changed = options.changeExchange?.(name, plain) ?? plain
+        return [name, options.isEncoded === true ? encoded(changed) : changed]
       }),
     )
     const askAgent: AskAgent = (_, agent, request, signal) => {
-      const way = ways.get(agent)
-      if (way === undefined) throw new RangeError(`no agent ${agent}`)
-      return network.ask(home, way.name, way.answer, request, signal)
+      const answer = answers.get(agent)
+      if (answer === undefined) throw new RangeError(`no agent ${agent}`)
+      return network.ask(home, agent, answer, request, signal)
     }
     void runHead(
-      { clock: headClock, definition: withAgents(definition, agents), queue, members: mesh.viewOfHead, askAgent },
+      { clock: headClock, definition: withAgents(definition), queue, members: mesh.viewOfHead, askAgent },
       stop.signal,
     )
   }
@@ -161,10 +158,8 @@ export function createSimulatedCluster(options: ClusterOptions): SimulatedCluste
   return cluster
 }
 
-/** @param agents - of its clouds, in their order */
-function withAgents(definition: ClusterDefinition, agents: readonly string[]): ClusterDefinition {
-  const clouds = definition.clouds.map((cloud, index) => {
-    return { ...cloud, agents: [{ peer: agents[index] ?? '', addresses: [] }] }
-  })
+/** Each agent is named after its cloud. */
+function withAgents(definition: ClusterDefinition): ClusterDefinition {
+  const clouds = definition.clouds.map((cloud) => ({ ...cloud, agents: [{ peer: cloud.name, addresses: [] }] }))
   return { ...definition, clouds }
 }

@@ -1,9 +1,8 @@
-import { isDeepStrictEqual } from 'node:util'
 import type { CloudOffer } from '@muster/cloud-agent/cloud/cloud.ts'
 import { isServiceReady } from '@muster/cloud-agent/clusters/readiness.ts'
 import { clusterWishOf } from '@muster/cloud-agent/deployments/cluster-wish.ts'
 import type { Deployment } from '@muster/cloud-agent/deployments/open-deployment.ts'
-import type { ClusterWish } from '@muster/cloud-agent/places/change-places.ts'
+import type { ClusterWish, ServiceWish } from '@muster/cloud-agent/places/change-places.ts'
 import { placesOf } from '@muster/cloud-agent/places/ledger.ts'
 import { DEFAULT_LIMITS } from '@muster/cloud-agent/places/limits.ts'
 import type { Place } from '@muster/cloud-agent/places/place.ts'
@@ -20,8 +19,10 @@ import { deploymentInPhase } from '@muster/cloud-agent/scaling/spare-cloud.ts'
 import type { MissingProtection } from '@muster/cloud-agent/simulator/missing-protection.ts'
 import type { CloudLies } from '@muster/cloud-agent/simulator/simulated-cloud.ts'
 import { CLUSTER, World } from '@muster/cloud-agent/simulator/world.ts'
+import { isSameJson } from '@muster/contexts/json.ts'
 import type { MoveWish } from '@muster/contexts/wire/assignments.ts'
 import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
+import type { CloudPhase } from '@muster/contexts/wire/scaling.ts'
 import type { MemberView, MeshNode } from '@muster/mesh/mesh.ts'
 import { createBell } from '@muster/runtime/async/bell.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
@@ -151,10 +152,16 @@ function startAgent(
   scaling: ScalingTargets,
 ) {
   const node = { mesh: { cluster: CLUSTER, members: heard, resolve: () => [] } } as unknown as MeshNode
-  const present = () => deploymentInPhase(deployment, scaling.of(CLUSTER))
+  let inPhase: { readonly phase: CloudPhase | undefined; readonly deployment: Deployment } | undefined
+  const present = () => {
+    const known = scaling.of(CLUSTER)
+    if (inPhase === undefined || !isSameJson(inPhase.phase, known?.phase)) {
+      inPhase = { phase: known?.phase, deployment: deploymentInPhase(deployment, known) }
+    }
+    return inPhase.deployment
+  }
   let planned: { readonly deployment: Deployment; readonly wish: ClusterWish } | undefined
   const wishOf = (current: Deployment) => {
-    // The same one in each step, unless the cloud is a spare one.
     if (planned?.deployment !== current) {
       planned = { deployment: current, wish: clusterWishOf(current, { flavors: [SIZE], hasSpot: true }, () => 0) }
     }
@@ -191,10 +198,16 @@ function startAgent(
       if (next.every((one, index) => one === basis[index])) return wishes
       basis = next
       const { services } = scaleWish(wishOf(present()), known, placesOf(world.ledger, CLUSTER), now)
-      if (!isDeepStrictEqual(services, wishes)) wishes = services
+      if (services.length !== wishes.length || !services.every((one, at) => isSameWish(one, wishes[at])))
+        wishes = services
       return wishes
     },
   }
+}
+
+function isSameWish(one: ServiceWish, other: ServiceWish | undefined): boolean {
+  // A set has no JSON.
+  return one === other || (isSameJson(one, other) && isSameJson([...(one.idle ?? [])], [...(other?.idle ?? [])]))
 }
 
 function memberOf({ slot, phase, peer = '', address }: Place, { services }: ClusterDefinition): MemberView {
