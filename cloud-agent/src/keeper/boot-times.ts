@@ -1,9 +1,7 @@
-import { bootLimitMs } from '@muster/contexts/scaling/boot-limit.ts'
+import { type Boot, bootLimitMs, withBoot } from '@muster/contexts/scaling/boot-limit.ts'
 import type { Journal } from '../journal/journal.ts'
 import type { PlaceChange } from '../places/ledger.ts'
 
-/** Boots that are remembered. */
-const MAX_SEEN = 50
 const FACT = 'boot-times'
 
 /** How long machines need here from the request until they join. */
@@ -16,17 +14,21 @@ export interface BootTimes {
 /** Boot times that outlive the agent. */
 export function createBootTimes(journal: Pick<Journal, 'factOf' | 'saveFact'>): BootTimes {
   const kept = journal.factOf(FACT)
-  let seen: readonly number[] = Array.isArray(kept) ? kept.filter((value) => typeof value === 'number') : []
+  const former = Array.isArray(kept) ? kept.filter((value) => typeof value === 'number') : []
+  let seen: readonly Boot[] = former.map((ms) => ({ order: 0, ms }))
+  let limitMs = bootLimitMs(former)
   return {
     learn({ before, after }, now) {
       // One that was found without the journal has joined long ago.
       const hasJoined = before === undefined || before.phase === 'joined' || before.phase === 'draining'
       if (after.phase !== 'joined' || after.askedAt === undefined || hasJoined) return
-      const former = bootLimitMs(seen)
-      seen = [...seen, now - after.askedAt].slice(-MAX_SEEN)
+      seen = withBoot(seen, { order: after.askedAt, ms: now - after.askedAt })
+      const times = seen.map(({ ms }) => ms)
+      const next = bootLimitMs(times)
       // Thousands of machines may join within minutes, and nearly all change nothing.
-      if (bootLimitMs(seen) !== former) journal.saveFact(FACT, seen)
+      if (next !== limitMs) journal.saveFact(FACT, times)
+      limitMs = next
     },
-    limitMs: () => bootLimitMs(seen),
+    limitMs: () => limitMs,
   }
 }

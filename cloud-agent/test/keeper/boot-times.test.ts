@@ -29,6 +29,17 @@ test('slow boots give later machines more time, also after a restart, until fift
   expect([restarted.limitMs(), createBootTimes(journal).limitMs()]).toEqual([LEAST_MS, LEAST_MS])
 })
 
+test('the slowest of a burst, which join last, do not set the limit', () => {
+  const times = createBootTimes(journalWith())
+  const numbers = Array.from({ length: 200 }, (_, number) => number)
+  const minutesOf = (number: number) => (number % 20 === 0 ? 14 : 6)
+  for (const askedAt of numbers.toSorted((one, other) => minutesOf(one) - minutesOf(other))) {
+    const change = { before: placeIn('booting'), after: samplePlace({ phase: 'joined', askedAt }) }
+    times.learn(change, askedAt + minutesOf(askedAt) * MINUTE)
+  }
+  expect(times.limitMs()).toBe(18 * MINUTE)
+})
+
 test('boots that leave the limit as it is are not written', () => {
   const journal = journalWith()
   boot(createBootTimes(journal), 1, 100)

@@ -1,6 +1,6 @@
 import type { ClusterDefinition } from '../wire/clusters.ts'
 import type { CloudPhase, ScaleTarget } from '../wire/scaling.ts'
-import { bootLimitMs } from './boot-limit.ts'
+import { type Boot, bootLimitMs, withBoot } from './boot-limit.ts'
 import { FIRST_PHASE, isSpareCloud } from './cloud-phase.ts'
 import type { HeardCloud, ScalingDecision } from './decide-machines.ts'
 import { bootMs, type Farm, type FarmMachine, type FarmOptions } from './farm.ts'
@@ -52,16 +52,15 @@ interface FarmCloud {
 /** Until a full cloud is asked again, as agents do: twice as long after each time. */
 const FIRST_PAUSE_MS = 180_000
 const LONGEST_PAUSE_MS = 1_800_000
-/** Boots by which the limit of the next ones is known. */
-const MAX_BOOTS = 50
 
 export function createFarmClouds(definition: ClusterDefinition, options: FarmCloudsOptions): FarmClouds {
   const services = scalableServices(definition.services)
   const clouds = farmClouds(definition, options.troubles ?? new Map())
-  const boots = new Map<FarmMachine, number>()
+  const joined = new WeakSet<FarmMachine>()
+  let boots: readonly Boot[] = []
   const changes: PhaseChange[] = []
   let [heardAt, spareMs] = [0, 0]
-  const limitMs = () => bootLimitMs([...boots.values()].slice(-MAX_BOOTS))
+  const limitMs = () => bootLimitMs(boots.map(({ ms }) => ms))
 
   const fixedIn = ({ name, phase }: FarmCloud) =>
     definition.services.reduce((sum, { kind, count = 1 }) => {
@@ -124,8 +123,11 @@ export function createFarmClouds(definition: ClusterDefinition, options: FarmClo
     },
     hear(farm) {
       for (const machine of farm.machines) {
-        if (machine.joinsAt <= farm.now) boots.set(machine, machine.joinsAt - machine.askedAt)
-        else if (farm.now - machine.askedAt > limitMs()) farm.end(machine)
+        if (joined.has(machine)) continue
+        if (machine.joinsAt <= farm.now) {
+          joined.add(machine)
+          boots = withBoot(boots, { order: machine.slot, ms: machine.joinsAt - machine.askedAt })
+        } else if (farm.now - machine.askedAt > limitMs()) farm.end(machine)
       }
       for (const cloud of clouds) if (cloud.phase !== undefined) spareMs += fixedIn(cloud) * (farm.now - heardAt)
       heardAt = farm.now
