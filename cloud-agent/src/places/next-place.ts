@@ -282,8 +282,11 @@ function due(place: Place, rules: PlaceRules): PlaceStep {
   switch (place.phase) {
     case 'ambiguous':
       return stay(lookLater(place, rules), ['find'])
-    case 'booting':
-      return end(place, endingOf('not-joined'), rules)
+    case 'booting': {
+      // Others may have shown meanwhile that boots are slow here.
+      const dueAt = place.since + rules.bootLimitMs
+      return rules.now < dueAt ? stay({ ...place, dueAt }) : end(place, endingOf('not-joined'), rules)
+    }
     case 'deleting':
       return stay(tryLater(place, rules), place.instance === undefined ? ['release'] : ['remove'])
     default:

@@ -16,3 +16,13 @@ test.each<PlaceEvent>([
   const { place, effects } = nextPlace(unwanted.place, answer, RULES)
   expect([place.phase, place.instance, effects]).toEqual(['deleting', 'vm-1', ['remove']])
 })
+
+test('a machine that boots gets more time when others have turned out to be slow', () => {
+  const { place } = nextPlace(samplePlace({ phase: 'asked' }), { type: 'created', instance: 'vm-1' }, RULES)
+  const due = (one: typeof place, bootLimitMs: number) =>
+    nextPlace(one, { type: 'due' }, { ...RULES, now: one.dueAt, bootLimitMs }).place
+  expect(due(place, 900_000).ending?.reason).toBe('not-joined')
+  const spared = due(place, 2_000_000)
+  expect(spared).toMatchObject({ phase: 'booting', dueAt: 2_001_000 })
+  expect(due(spared, 2_000_000).ending?.reason).toBe('not-joined')
+})
