@@ -9,7 +9,7 @@ import type { Clock } from '@muster/runtime/time/clock.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import type { Assignments } from '../assignments/assignments.ts'
-import type { CloudOffer, Flavor } from '../cloud/cloud.ts'
+import type { CloudOffer, Flavor, Room } from '../cloud/cloud.ts'
 import { clusterReadiness } from '../clusters/cluster-readiness.ts'
 import { machinesHere } from '../deployments/cluster-wish.ts'
 import type { Deployments } from '../deployments/deployments.ts'
@@ -25,6 +25,7 @@ import { whyWaiting } from '../places/why-waiting.ts'
 import { type CountFacts, countPlaces, countUnplaced } from './count-places.ts'
 import { afterAnswer, afterWord } from './evicted-workers.ts'
 import { createIdleTime } from './idle-time.ts'
+import { mostMachines, roomOfUser } from './most-machines.ts'
 import { movingState } from './moving-state.ts'
 import type { KnownTargets, ScalingTargets } from './scaling-targets.ts'
 import { deploymentInPhase, phaseHere } from './spare-cloud.ts'
@@ -38,6 +39,8 @@ export interface HeadQuestion extends CountFacts {
   /** Of this cluster. */
   readonly places: readonly Place[]
   readonly offer: CloudOffer | undefined
+  /** What the cluster's owner may still take of a shared cloud. */
+  readonly ownRoom?: Room | undefined
   readonly bootLimitMs: number
   /** Why a wanted machine is not asked for now. */
   whyWaiting(place: Place): string | undefined
@@ -95,6 +98,7 @@ export function createHeadAnswers(node: MeshNode, deps: HeadAnswersDeps): Answer
       targets: scaling,
       places: placesOf(ledger, cluster),
       offer: offers.current(),
+      ownRoom: roomOfUser(limits.userOf(cluster), usage),
       isReady: clusterReadiness(inPhase, node, { ...deps, ledger }).areFixedReady(),
       isLost: keeper.isLost,
       bootLimitMs: keeper.bootLimitMs(),
@@ -210,10 +214,11 @@ function answerOf(question: HeadQuestion): ScaleAnswer {
 
 /** @param own - the places of the service */
 function stateOf(defined: ClusterService, own: readonly Place[], question: HeadQuestion): ScaleState {
-  const { deployment, targets, offer, isLost, now } = question
+  const { deployment, targets, offer, ownRoom, isLost, now } = question
   const { name: service, spot } = defined
   const backoff = question.backoffOf(service)
-  const isRefused = (since: number) => (backoff !== undefined && isFull(backoff)) || now - since > REFUSED_AFTER_MS
+  const isCloudFull = backoff !== undefined && isFull(backoff)
+  const isRefused = (since: number) => isCloudFull || now - since > REFUSED_AFTER_MS
   const wanted = own.filter((place) => place.phase === 'wanted' && isServing(place) && isRefused(place.since))
   const refusals = wanted.map((place) => question.whyWaiting(place))
   const refused = new Set(wanted.filter((_, index) => refusals[index] !== undefined))
@@ -234,6 +239,7 @@ function stateOf(defined: ClusterService, own: readonly Place[], question: HeadQ
   )
   const moving = movingState(defined, own, { known, wishes, price, isLost, now })
   const state: ScaleState = { service, live, coming, draining, drained, allowed, ...moving }
+  Object.assign(state, mostMachines(own, { rooms: [offer?.room, ownRoom], flavor: offered, isFull: isCloudFull }))
   if (price !== undefined) state.price = price.amount
   if (offered !== undefined) state.memoryMiB = Math.floor(offered.memoryMiB)
   if (refusal !== undefined) state.refusal = refusal.slice(0, MAX_WORDS)

@@ -1,5 +1,8 @@
+import { NO_LIMIT } from '@muster/cloud-agent/places/limits.ts'
 import { endingOf, type Place } from '@muster/cloud-agent/places/place.ts'
+import { usageOf } from '@muster/cloud-agent/places/usage.ts'
 import { answerHead, type HeadQuestion } from '@muster/cloud-agent/scaling/answer-head.ts'
+import { roomOfUser } from '@muster/cloud-agent/scaling/most-machines.ts'
 import { openScalingTargets } from '@muster/cloud-agent/scaling/scaling-targets.ts'
 import { deploymentInPhase } from '@muster/cloud-agent/scaling/spare-cloud.ts'
 import type { ScaleAnswer, ScaleRequest } from '@muster/contexts/wire/scaling.ts'
@@ -109,6 +112,24 @@ describe('the head of a cluster', () => {
 
   test('hears how much memory the chosen flavor has', () => {
     expect(ask('head', {}, { offer: OFFER }).services).toMatchObject([{ memoryMiB: 4096 }])
+  })
+
+  test('hears how many machines there can be at once, by the narrowest limit, and with how many the cloud was full', () => {
+    const places = [
+      samplePlace({ phase: 'joined', instance: 'vm-1' }),
+      samplePlace({ slot: { slot: 1 }, phase: 'asked' }),
+    ]
+    const stateWith = (change: Partial<HeadQuestion>) => ask('head', {}, { places, ...change }).services[0]
+    expect(stateWith({})).not.toHaveProperty('most')
+    expect(stateWith({ offer: OFFER })?.most).toBe(2 + ROOM)
+    expect(stateWith({ offer: OFFER, places: [samplePlace({ phase: 'deleting' })] })?.most).toBe(ROOM)
+    const taken = places.reduce((sum, { size }) => sum + size.memoryMiB, 0)
+    const user = { account: 'guest', allowance: { ...NO_LIMIT, memoryMiB: taken + 10_000 } }
+    const ledger = { places: new Map(places.map((place) => [place.name, place])), spending: new Map() }
+    const ownRoom = roomOfUser(user, () => usageOf(ledger, NOW, () => user))
+    expect(stateWith({ offer: OFFER, ownRoom })?.most).toBe(2 + 2)
+    expect(stateWith({ backoffOf: () => ({ since: NOW, code: 'quota', words: 'no more' }) })?.fullWith).toBe(1)
+    expect(stateWith({ backoffOf: () => ({ since: 0, code: 'auth', words: 'who?' }) })?.fullWith).toBeUndefined()
   })
 
   test('hears of no room that is meant for machines to come', () => {

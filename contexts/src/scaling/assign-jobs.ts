@@ -12,6 +12,8 @@ export interface AssignedJobs {
   readonly slots: number
   /** Of each job. */
   readonly memoryMiB: number
+  /** Each needs several machines at once. */
+  readonly isParallel?: boolean
 }
 
 /** All waiting jobs. */
@@ -70,19 +72,28 @@ export function canRun(shape: WorkerShape, jobs: WaitingJobs): boolean {
   return isLargeEnough(shape, jobs) && needs.some((all) => all.every((one) => shape.features.includes(one)))
 }
 
+/** The most workers of these shapes that one service can have at once: by the definition, or now. */
+export function mostAtOnce(shapes: readonly WorkerShape[], limit: 'most' | 'mostNow'): number {
+  const sums = Array.from(
+    Map.groupBy(shapes, ({ service }) => service),
+    ([{ max }, places]) =>
+      Math.min(
+        max,
+        places.reduce((sum, shape) => sum + (shape[limit] ?? shape.most), 0),
+      ),
+  )
+  return Math.max(0, ...sums)
+}
+
 function assignByShape(waiting: WaitingJobs, shapes: readonly WorkerShape[]): AssignedJobs | undefined {
   const { slots, jobs, machines = 1, memoryMiB = 0 } = waiting
   const fitting = Map.groupBy(
     shapes.filter((shape) => canRun(shape, waiting)),
     ({ service }) => service,
   )
-  const areEnough = ([{ max }, places]: readonly [ScalableService, readonly WorkerShape[]]) =>
-    Math.min(
-      max,
-      places.reduce((sum, { most }) => sum + most, 0),
-    ) >= machines
+  // A job for one machine starts none in vain: it waits for room.
   const [best] = [...fitting]
-    .filter(areEnough)
+    .filter(([, places]) => machines === 1 || mostAtOnce(places, 'mostNow') >= machines)
     .toSorted(([one, here], [other, there]) => there.length - here.length || bySize(one, other))
   if (best === undefined) return undefined
   const [service, places] = best
@@ -93,5 +104,6 @@ function assignByShape(waiting: WaitingJobs, shapes: readonly WorkerShape[]): As
   const clouds = isEverywhere ? undefined : places.map(({ cloud }) => cloud)
   // Several such jobs may share their workers, but each needs that many different ones.
   const least = machines > 1 ? machines * service.slots : 0
-  return { service, clouds, slots: Math.max(least, Math.max(slots, share) * machines * jobs), memoryMiB }
+  const needed = Math.max(least, Math.max(slots, share) * machines * jobs)
+  return { service, clouds, slots: needed, memoryMiB, isParallel: machines > 1 }
 }

@@ -39,7 +39,8 @@ export function decideBoundGrowth(sight: ClusterSight): Growth {
     let ordered = 0
     for (const jobs of queue.bound ?? []) {
       const result = growFor(jobs, service, clouds, limit - ordered)
-      results.push(result)
+      const urgent = queue.hasParallelJobs === true ? { isUrgent: true } : {}
+      results.push({ ...result, shortages: result.shortages.map((shortage) => ({ ...shortage, ...urgent })) })
       clouds = result.clouds
       ordered += sumOf(result.orders)
     }

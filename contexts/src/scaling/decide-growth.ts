@@ -93,11 +93,12 @@ function growService(service: ScalableService, { now, clouds, queues }: ClusterS
   const missing = need.count - sumOf(resumed) - sumOf(started)
   const full = missing > 0 ? clouds.map((cloud) => obstacleIn(service, cloud)) : []
   const present = total(service, clouds, 'live') + total(service, clouds, 'coming') + need.count - missing
+  const isUrgent = moving > 0 || present < Math.max(1, service.min) || (missing > 0 && queue?.hasParallelJobs === true)
   return {
     orders: [...resumed, ...started],
     moves: canLeave ? leave(service, clouds, moving) : [],
     reason: { service: service.name, need: need.words, obstacles: [...need.obstacles, ...full] },
-    shortage: { service: service.name, count: missing, isUrgent: moving > 0 || present < Math.max(1, service.min) },
+    shortage: { service: service.name, count: missing, isUrgent },
     isLimited: need.isLimited,
   }
 }

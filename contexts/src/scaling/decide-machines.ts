@@ -10,6 +10,7 @@ import {
   NO_BLACK_HOLES,
   nextBlackHoles,
 } from './black-holes.ts'
+import { type Ceilings, nextCeilings, withRoom } from './cloud-room.ts'
 import { canBeTold, cloudSight, withFormerClouds } from './cloud-sight.ts'
 import { decideBoundGrowth } from './decide-bound-growth.ts'
 import { DECIDE_AGAIN_MS, type Growth, type GrowthOrder } from './decide-growth.ts'
@@ -69,6 +70,7 @@ export interface ScalingMemory {
   readonly blackHoles: BlackHoleMemory
   readonly surges: Surges
   readonly shapes: SeenShapes
+  readonly ceilings: Ceilings
 }
 
 export const NO_SCALING_MEMORY: ScalingMemory = {
@@ -79,6 +81,7 @@ export const NO_SCALING_MEMORY: ScalingMemory = {
   blackHoles: NO_BLACK_HOLES,
   surges: new Map(),
   shapes: new Map(),
+  ceilings: new Map(),
 }
 
 /** All that the head knows. */
@@ -135,7 +138,8 @@ export function decideMachines(heardSight: HeadSight, memory: ScalingMemory): Sc
     .flatMap((cloud) => cloudSight(cloud, sight, useless))
     .map((cloud) => closeBlackHoles(cloud, blackHoles, now))
   const shapes = reading === undefined ? memory.shapes : nextSeenShapes(memory.shapes, workers, sight)
-  const { queues, notes } = demandOf(sight, services, shapes)
+  const ceilings = nextCeilings(memory.ceilings, sight)
+  const { queues, notes } = demandOf(sight, services, shapes, ceilings)
   const seen = { now, services, queues, clouds }
   const { growth: wished, departures, surges } = decideMoves(seen, workers, decideBoundGrowth(seen), memory.surges)
   const growth = { ...wished, orders: limitTrials(wished.orders, blackHoles) }
@@ -164,7 +168,7 @@ export function decideMachines(heardSight: HeadSight, memory: ScalingMemory): Sc
     phases: opened.phases,
     allowances: allowancesAfter(clouds, targets),
     queues,
-    memory: { idleSince, unlistedSince, left: leftNow, phases: opened.memory, blackHoles, surges, shapes },
+    memory: { idleSince, unlistedSince, left: leftNow, phases: opened.memory, blackHoles, surges, shapes, ceilings },
     nextMs: Math.min(growth.nextMs, untilDueMs),
     quietMs: leaving.length + departures.length > 0 ? 0 : quietMs,
   }
@@ -275,10 +279,10 @@ function allowancesAfter(
 }
 
 /** What waits for each service, and what people are told of the jobs that none of them can run. */
-function demandOf(sight: HeadSight, services: readonly ScalableService[], seen: SeenShapes) {
+function demandOf(sight: HeadSight, services: readonly ScalableService[], seen: SeenShapes, ceilings: Ceilings) {
   const { reading } = sight
   if (reading === undefined) return { queues: new Map<string, QueueSight>(), notes: [] }
-  const shapes = reading.waiting.some(asksForMore) ? workerShapes(sight, seen) : []
+  const shapes = reading.waiting.some(asksForMore) ? withRoom(workerShapes(sight, seen), sight, ceilings) : []
   const { assigned, unfit } = assignJobs(reading.waiting, services, shapes)
   return {
     queues: new Map(services.map(({ name }) => [name, queueSight(name, assigned, reading)])),

@@ -34,7 +34,7 @@ export function queueSight(
   })
   const fits = hasMemoryFor(anywhere)
   const free = rooms.reduce((sum, room) => sum + (fits(room.worker) ? room.free : 0), 0)
-  return { readAt, waiting: slotsOf(anywhere), free, bound }
+  return { readAt, waiting: slotsOf(anywhere), free, bound, hasParallelJobs: own.some((jobs) => jobs.isParallel) }
 }
 
 /** Slots of a worker whose memory is taken are of no use to the jobs that wait. */

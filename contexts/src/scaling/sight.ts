@@ -34,6 +34,8 @@ export interface QueueSight {
   readonly readAt: number
   /** Further jobs; their slots are in neither of the numbers above. */
   readonly bound?: readonly BoundJobs[]
+  /** Some jobs need several machines at once: for want of one, all the others stand idle. */
+  readonly hasParallelJobs?: boolean
   /** Machines that this decision has ordered for those already. */
   readonly ordered?: number
 }

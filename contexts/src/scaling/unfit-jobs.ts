@@ -1,5 +1,5 @@
 import { countWords } from '../count-words.ts'
-import { canRun, isLargeEnough } from './assign-jobs.ts'
+import { canRun, isLargeEnough, mostAtOnce } from './assign-jobs.ts'
 import type { WaitingJobs } from './queue-report.ts'
 import { serviceForJob } from './scalable-services.ts'
 import type { ScalableService } from './sight.ts'
@@ -19,9 +19,10 @@ export function unfitWords(
   services: readonly ScalableService[],
   shapes: readonly WorkerShape[],
 ): readonly string[] {
-  const { slots, memory, machines, features } = Object.groupBy(unfit, (jobs) => {
+  const { slots, memory, machines, room, features } = Object.groupBy(unfit, (jobs) => {
     if (serviceForJob(services, jobs.slots) === undefined) return 'slots'
-    if (shapes.some((shape) => canRun(shape, jobs))) return 'machines'
+    const fitting = shapesFor(jobs, shapes)
+    if (fitting.length > 0) return mostAtOnce(fitting, 'most') < (jobs.machines ?? 1) ? 'machines' : 'room'
     return shapes.some((shape) => isLargeEnough(shape, jobs)) ? 'features' : 'memory'
   })
   const count = refused + countOf(features ?? [])
@@ -31,6 +32,7 @@ export function unfitWords(
     ...(slots === undefined ? [] : [slotWords(slots, services)]),
     ...(memory === undefined ? [] : [memoryWords(memory, shapes)]),
     ...(machines === undefined ? [] : [machineWords(machines)]),
+    ...(room === undefined ? [] : [roomWords(room, shapes)]),
     ...(count === 0 ? [] : [`no worker has what they ask for: ${jobs}. Compare their requirements with the workers`]),
   ]
 }
@@ -44,6 +46,17 @@ function slotWords(jobs: readonly WaitingJobs[], services: readonly ScalableServ
 function machineWords(jobs: readonly WaitingJobs[]): string {
   const need = Math.max(...jobs.map(({ machines = 1 }) => machines))
   return `more machines at once than a service may have: ${countWords(countOf(jobs), 'job')} (up to ${need}). Raise its max, or ask for fewer`
+}
+
+function roomWords(jobs: readonly WaitingJobs[], shapes: readonly WorkerShape[]): string {
+  const largest = jobs.reduce((one, other) => ((other.machines ?? 1) > (one.machines ?? 1) ? other : one))
+  const sizes = `up to ${largest.machines}; there is room for ${mostAtOnce(shapesFor(largest, shapes), 'mostNow')}`
+  const next = 'Workers come when there may be more room. Get more quota or another cloud, or ask for fewer'
+  return `more machines at once than the clouds have room for now: ${countWords(countOf(jobs), 'job')} (${sizes}). ${next}`
+}
+
+function shapesFor(jobs: WaitingJobs, shapes: readonly WorkerShape[]): readonly WorkerShape[] {
+  return shapes.filter((shape) => canRun(shape, jobs))
 }
 
 function memoryWords(jobs: readonly WaitingJobs[], shapes: readonly WorkerShape[]): string {

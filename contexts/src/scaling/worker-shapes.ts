@@ -9,6 +9,8 @@ export interface WorkerShape {
   readonly cloud: string
   /** How many of them the definition allows. */
   readonly most: number
+  /** How many the cloud has room for now; left out while nobody knows. */
+  readonly mostNow?: number
   /** Undefined while nobody knows. */
   readonly memoryMiB: number | undefined
   readonly features: readonly string[]

@@ -115,6 +115,10 @@ export const ScaleState = Type.Object({
   unreplaced: Type.Optional(Count),
   /** Of the flavor that was chosen here. */
   memoryMiB: Type.Optional(Type.Integer({ minimum: 0 })),
+  /** As many as quota and limits have room for, with those that exist; left out when none is known. */
+  most: Type.Optional(Count),
+  /** While the cloud refuses more for want of room: those that it has made. */
+  fullWith: Type.Optional(Count),
   /** Why none can be started now. */
   refusal: Type.Optional(Type.String({ maxLength: 1000 })),
 })

@@ -124,6 +124,46 @@ describe('jobs for several machines', () => {
     expect(counts).toEqual({})
     expect(why?.[1]).toMatch(/^more machines at once than a service may have: 2 jobs \(up to 61\)/)
   })
+
+  /** Only the cloud `a` has room. */
+  const only = (a: Partial<ScaleState>) => {
+    const none = { most: 0 }
+    return { 'small a': a, 'large a': none, 'small b': none, 'large b': none, 'small c': none, 'large c': none }
+  }
+  const five = [jobs(1, { machines: 5 })]
+
+  test('start none while the quota is too small, unlike other jobs, and their owner is told', () => {
+    const { counts, why } = decide([...five, jobs(1, { memoryMiB: 1 })], { states: only({ most: 4 }) })
+    expect(counts).toEqual({ 'small a': 1 })
+    expect(why?.[1]).toMatch(/^more machines at once than the clouds have room for now: 1 job \(up to 5; .* for 4\)/)
+    expect(decide(five, { states: only({ most: 5 }) }).counts).toEqual({ 'small a': 5 })
+    expect(decide(five, { states: only({ most: 5, drained: 1 }) }).counts).toEqual({ 'small a': 1 })
+    const two = { ...only({ most: 4 }), 'small b': { most: 1 } }
+    expect(decide(five, { states: two, answers: { a: { room: 4 } } }).counts).toEqual({ 'small a': 4, 'small b': 1 })
+  })
+
+  test('are not tried again after a refusal until there may be more room', () => {
+    const workers = [0, 1, 2].map((slot) => worker({ slot }))
+    const refused = decide(five, { workers, states: only({ most: 9, fullWith: 3, refusal: 'quota: no more' }) })
+    expect(refused.counts).toEqual({ 'small a': 3 })
+    expect(refused.why?.[1]).toContain('there is room for 3')
+    const later = (now: number, most: number, more: Scene = {}) =>
+      decide(five, { now, states: only({ most }), memory: refused.memory, ...more }).counts
+    expect(later(180_000, 9, { workers })).toEqual({ 'small a': 5 })
+    const dipped = decide(five, { states: only({ most: 7, fullWith: 3 }), memory: refused.memory })
+    expect(later(600_000, 9, { memory: dipped.memory })).toEqual({})
+    expect(later(3_599_000, 9)).toEqual({})
+    expect([later(3_600_000, 9), later(600_000, 10)]).toEqual([{ 'small a': 5 }, { 'small a': 5 }])
+  })
+
+  test.each([five, [jobs(1, { machines: 5, needs: [['a'], ['b']] })]])('open a cloud for a single machine', (job) => {
+    const phase = { state: 'closed', since: 0, failures: 0, why: '' } as const
+    const workers = [0, 1, 2, 3].map((slot) => worker({ slot }))
+    const scene = { workers, answers: { a: { room: 0 }, b: { phase }, c: { room: 0 } } }
+    let last = decide([job], scene)
+    for (const now of [60_000, 120_000]) last = decide([job], { ...scene, now, memory: last.memory })
+    expect(last.phases.get('b')?.state).toBe('opening')
+  })
 })
 
 describe('features', () => {
