@@ -9,7 +9,7 @@ const DEFAULT_DRAIN_SECONDS = 24 * 3600
 
 /** What is known of a machine that drains. All times are epoch milliseconds. */
 export interface DrainFacts {
-  /** Undefined when the definition no longer has it. */
+  /** Undefined when nothing is known of it any more. */
   readonly service: Pick<ClusterService, 'drainSeconds'> | undefined
   /** When it asked its agent last; undefined when it never did since the agent runs. */
   readonly heardAt: number | undefined

@@ -10,6 +10,7 @@ import type { SeenInstances } from '../cloud/seen-instances.ts'
 import { clusterWishOf, machinesHere } from '../deployments/cluster-wish.ts'
 import type { Deployments } from '../deployments/deployments.ts'
 import { type Deployment, hasOwnScaling } from '../deployments/open-deployment.ts'
+import { drainSettingOf } from '../deployments/removed-services.ts'
 import type { EventBook } from '../exchange/event-book.ts'
 import type { OfferWatch } from '../exchange/offer-watch.ts'
 import type { Keeper } from '../keeper/keeper.ts'
@@ -118,7 +119,7 @@ export function createSteering(deps: SteeringDeps): Service {
       // Its owner has replaced it elsewhere: it must not run beside the other one, whatever it does.
       const isLost = deployment !== undefined && machinesHere(deployment, place.slot.service)?.isLost === true
       if (!isLost && place.phase !== 'draining') continue
-      const service = deployment?.definition.services.find(({ name }) => name === place.slot.service)
+      const service = deployment && drainSettingOf(deployment, place.slot.service)
       const heardAt = deps.assignments.wordOf(place.name)?.at
       const why = whyDrainIsOver(place, { service, heardAt, agentSince, now: clock.now() })
       if (!isLost && why === undefined) continue

@@ -12,6 +12,7 @@ import { type HeldAmendment, isNewer, openAmendment } from './amendment.ts'
 import { changedDeployment, type DeploymentChanges } from './changed-deployment.ts'
 import { DeploymentError } from './deployment-error.ts'
 import { type Deployment, openDeployment, type Recipient } from './open-deployment.ts'
+import { RemovedServices, removedServices } from './removed-services.ts'
 
 /** The newest deployment of each cluster, on disk. */
 export interface Deployments {
@@ -70,6 +71,7 @@ const HandOvers = Type.Array(HandOver)
 const FACT = 'deployment '
 const AMENDMENT = 'amendment '
 const HAND_OVERS = 'hand-overs '
+const REMOVED = 'removed-services '
 
 /** The deployments in the journal, each checked again. */
 export async function openDeployments(deps: DeploymentsDeps): Promise<Deployments> {
@@ -88,7 +90,8 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
   for (const name of journal.factNames(FACT)) {
     const order = stored(name)
     const opened = order === undefined ? undefined : await open(order, recipient)
-    if (opened !== undefined && !(opened instanceof CodedError)) hold(opened, storedChanges(opened, deps))
+    if (opened !== undefined && !(opened instanceof CodedError))
+      hold(withStoredRemoved(opened, deps), storedChanges(opened, deps))
     else log.error({ name, error: opened }, 'a stored deployment cannot be used; its machines stay as they are')
   }
 
@@ -114,9 +117,12 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
       }
       // Another one may have come while this one was checked.
       if (opened.revision <= revisionOf() || (opened.isEnding && from === 'agent')) return undefined
+      const removed = removedServices(signed.get(opened.cluster), opened.definition.services)
+      // First: once the former definition is overwritten, nothing else knows of them.
+      journal.saveFact(REMOVED + opened.cluster, removed)
       journal.saveFact(FACT + opened.cluster, order)
       const handOvers = handOversOf(opened.cluster).filter((one) => !isSettled(opened.machines, one))
-      hold(opened, { amendment: undefined, handOvers })
+      hold({ ...opened, removedServices: removed }, { amendment: undefined, handOvers })
       journal.removeFact(AMENDMENT + opened.cluster)
       log.info({ cluster: opened.cluster, revision: opened.revision }, 'following a deployment')
       deps.onChange(opened.cluster)
@@ -161,6 +167,7 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
       journal.removeFact(FACT + cluster)
       journal.removeFact(AMENDMENT + cluster)
       journal.removeFact(HAND_OVERS + cluster)
+      journal.removeFact(REMOVED + cluster)
       signed.delete(cluster)
       if (followed.delete(cluster)) deps.onChange(cluster)
     },
@@ -171,6 +178,11 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
 function isOfAgent({ cluster, definition }: Deployment, handOver: HandOver): boolean {
   const isAgent = definition.clouds.some(({ agents = [] }) => agents.some(({ peer }) => peer === handOver.by))
   return isAgent && isHandOverSigned(cluster, handOver)
+}
+
+function withStoredRemoved(deployment: Deployment, { journal }: DeploymentsDeps): Deployment {
+  const stored = JSON.stringify(journal.factOf(REMOVED + deployment.cluster) ?? [])
+  return { ...deployment, removedServices: decodeJson(RemovedServices, stored) ?? [] }
 }
 
 /** What the journal has for a deployment: the amendment of this revision, and hand-overs that it does not know. */

@@ -43,6 +43,8 @@ export interface Deployment {
   readonly isEnding: boolean
   readonly definition: ClusterDefinition
   readonly definitionVersion: number
+  /** As this agent remembers them; not part of what was signed. */
+  readonly removedServices?: readonly { readonly name: string; readonly drainSeconds: number }[]
   /** The signed one, for the mesh. */
   readonly signedDefinition: string
   /** The whole definition as its members fetch it. */

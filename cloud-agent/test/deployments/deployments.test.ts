@@ -2,11 +2,12 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { openDeployments } from '@muster/cloud-agent/deployments/deployments.ts'
+import { drainSettingOf } from '@muster/cloud-agent/deployments/removed-services.ts'
 import { openJournal } from '@muster/cloud-agent/journal/journal.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { createMemoryFacts } from '../scaling/memory-facts.ts'
-import { CLUSTER, drawParties, signOrder } from './signed-deployment.ts'
+import { CLUSTER, drawParties, SERVICES, signOrder } from './signed-deployment.ts'
 
 test('keeps the newest deployment over restarts, never goes back, and counts what it refuses', async () => {
   const parties = await drawParties()
@@ -81,4 +82,24 @@ test('ends a cluster at its time without the coordinator, until it is deployed a
   expect(changes).toHaveLength(2)
   await deployments.accept(await signOrder(parties, { revision: 2, endsAt: '2026-02-28T12:00:00Z' }))
   expect(endingAt('2026-01-31T12:00:20Z')).toEqual([0, false])
+})
+
+test('machines of a removed service keep its time to drain, over further changes and restarts', async () => {
+  const parties = await drawParties()
+  const deps = {
+    ...{ journal: createMemoryFacts(), recipient: parties.recipient, users: { refusalOf: () => undefined } },
+    ...{ log: silentLog, onChange: () => undefined },
+  }
+  let deployments = await openDeployments(deps)
+  const secondsAfter = async (revision: number, old?: { drainSeconds?: number }) => {
+    const services = old === undefined ? SERVICES : [...SERVICES, { name: 'old', kind: 'scalable', ...old } as const]
+    await deployments.accept(await signOrder(parties, { revision, services }))
+    const deployment = deployments.all().get(CLUSTER)
+    expect(deployment?.revision).toBe(revision)
+    return deployment && drainSettingOf(deployment, 'old')?.drainSeconds
+  }
+  expect([await secondsAfter(1, { drainSeconds: 600 }), await secondsAfter(2)]).toEqual([600, 600])
+  deployments = await openDeployments(deps)
+  expect(await secondsAfter(3)).toBe(600)
+  expect([await secondsAfter(4, {}), await secondsAfter(5)]).toEqual([undefined, undefined])
 })

@@ -51,6 +51,7 @@ export interface SignOptions {
   readonly cluster?: string
   readonly revision?: number
   readonly isEnding?: boolean
+  readonly services?: readonly ClusterService[]
   readonly machines?: readonly DeployedMachines[]
   readonly drained?: DrainedMachines
   readonly parcel?: Parcel
@@ -73,7 +74,7 @@ export async function signOrder(
   options: SignOptions = {},
 ): Promise<DeploymentOrder> {
   const { revision = 1, isEnding = false, agent = recipient.self, login = 'alice', cluster = CLUSTER } = options
-  const { parcel = { ...PARCEL, cluster } } = options
+  const { parcel = { ...PARCEL, cluster }, services: defined = SERVICES } = options
   const cloudOf = (name: string, peer: string) => ({
     name,
     agents: [{ peer, addresses: ['/ip4/192.0.2.1/tcp/4002'] }],
@@ -85,13 +86,13 @@ export async function signOrder(
     apiVersion: 'muster/v1',
     kind: 'Cluster',
     metadata,
-    services: SERVICES,
+    services: defined,
     clouds,
     endsAt: options.endsAt,
   }
   const document = JSON.stringify(file)
   const shared = { cluster, issuedAt: 0 }
-  const services = SERVICES.map(({ name, kind }) => ({ name, kind, ownsDemand: false }))
+  const services = defined.map(({ name, kind }) => ({ name, kind, ownsDemand: false }))
   const content = { ...shared, name: 'farm', version: 1, clouds, services, document: digestText(document) }
   const { token: definition } = await signDefinition(content, coordinator)
   const sealed = await sealParcel(parcel, [sealing, ...(options.recipients ?? [])])
