@@ -5,6 +5,7 @@ import {
   countUnreplaced,
   withPlaceChange,
 } from '@muster/cloud-agent/scaling/evicted-workers.ts'
+import { countNow } from '@muster/cloud-agent/scaling/scaling-targets.ts'
 import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
 import { expect, test } from 'vitest'
 import { samplePlace } from '../places/sample-place.ts'
@@ -35,4 +36,12 @@ test('a notice that is withdrawn needs no replacement, and a second one is answe
 
 test('without a queue there is no head to wait for', () => {
   expect(withPlaceChange([], { before, after }, { ...DEFINITION, services: DEFINITION.services.slice(1) })).toEqual([])
+})
+
+test('while the head is silent, an evicted worker is not replaced: nobody knows whether jobs wait', () => {
+  const target = { service: 'worker', count: 3, idle: [], why: [] }
+  const known = { generation: 1, at: 0, targets: [target] }
+  expect(countNow({ ...known, evicted: [...EVICTED] }, target, 2, 1000)).toBe(2)
+  // With a fallback the agent replaces it by itself, but only on a recent word.
+  expect([countNow(known, target, 2, 119_000), countNow(known, target, 2, 120_000)]).toEqual([3, 2])
 })
