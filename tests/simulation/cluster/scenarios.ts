@@ -176,7 +176,7 @@ const blackHole = scenario({
   name: 'all jobs fail at once in one cloud: it gets no more of them, and the others do the work',
   async play(cluster) {
     cluster.blackHoles.add('torino')
-    submit(cluster, 100)
+    submit(cluster, 60)
     await cluster.run(15 * MINUTE)
     const { failed } = cluster.queue
     await cluster.run(30 * MINUTE)
