@@ -65,8 +65,14 @@ test('a worker that asks to be moved goes once another cloud has its replacement
   await coordinator.kill()
 
   expect((await move(head)).stderr).toContain('only workers can ask to be moved')
-  expect((await move(worker, '--reason', 'disk errors')).stdout).toContain('This worker asks to be moved.')
+  expect((await move(worker, '--cancel')).stdout).toContain('There is no request to withdraw.')
+  expect((await move(worker, '--reason', 'disk errors')).stdout).toMatch(/asks to be moved\..*cluster events farm/s)
   await until('its replacement', () => south.roots().length === 1 || undefined, LONG)
+  await until('the worker to know', async () => (await statusOf(worker)).includes('on its way') || undefined, LONG)
+  expect(JSON.parse((await move(worker, '--json')).stdout)).toMatchObject({
+    ...{ cluster: 'farm', wasAsking: true },
+    move: { reason: 'disk errors', answer: { state: 'replacing' } },
+  })
   const status = await statusOf(worker)
   expect(status).toMatch(/^move: +asked for at .*: disk errors$/m)
   expect(status).not.toContain('draining')
@@ -76,7 +82,7 @@ test('a worker that asks to be moved goes once another cloud has its replacement
   await coordinator.start()
   const logged = async () => {
     const log = await muster('cluster', 'events', 'farm')
-    return log.includes('it moves on request') && log.includes('1 worker is to move on request') ? log : undefined
+    return log.includes('it moves on request') && log.includes('to move on request (worker-0@north)') ? log : undefined
   }
   expect(await until('the events', logged, LONG)).toMatch(/worker-0.*asks to be moved \("disk errors"\)/)
   expect(south.roots()).toHaveLength(1)

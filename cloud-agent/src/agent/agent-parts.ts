@@ -35,6 +35,7 @@ import { evictionNews } from '../places/eviction-news.ts'
 import { placesOf } from '../places/ledger.ts'
 import type { CloudLimits } from '../places/limits.ts'
 import { usageOf } from '../places/usage.ts'
+import { answerMover } from '../scaling/answer-mover.ts'
 import { openScalingTargets, type ScalingTargets } from '../scaling/scaling-targets.ts'
 import type { AgentKeys } from './agent-keys.ts'
 import type { AgentSettings, ChosenDriver } from './agent-settings.ts'
@@ -223,6 +224,13 @@ function openAssignments(
       events.add({ cluster, at: isoTime(clock.now()), machine: machineName(slot), text, isTrouble: false })
       changed.ring()
     },
+    answerMover: (place, { definition }) =>
+      answerMover(place, {
+        scaling,
+        services: definition.services,
+        places: () => placesOf(keeper.ledger(), place.cluster),
+        now: clock.now(),
+      }),
     onDrained: ({ name }) => keeper.tell({ type: 'place', news: { place: name, event: { type: 'drained' } } }),
   })
 }

@@ -1,6 +1,11 @@
 import { decodeJson } from '@muster/contexts/json.ts'
 import { hasSucceeded } from '@muster/contexts/wire/apply-success.ts'
-import { type Assignment, AssignmentRequest } from '@muster/contexts/wire/assignments.ts'
+import {
+  type Assignment,
+  type AssignmentNews,
+  AssignmentRequest,
+  type MoveAnswer,
+} from '@muster/contexts/wire/assignments.ts'
 import { MeshError } from '@muster/mesh/fault.ts'
 import type { PeerId } from '@muster/mesh/mesh.ts'
 import type { Bell } from '@muster/runtime/async/bell.ts'
@@ -39,6 +44,8 @@ export interface AssignmentsDeps {
   onEviction(place: Place, eviction: AssignmentRequest['eviction']): void
   /** A machine says whether it wants to be moved; said again and again. */
   onMove(place: Place, wish: AssignmentRequest['move']): void
+  /** What has become of that wish. */
+  answerMover(place: Place, deployment: Deployment): MoveAnswer | undefined
   /** A machine that was told to drain has no more work; said again and again. */
   onDrained(place: Place): void
 }
@@ -81,6 +88,18 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     return isWorking(place) ? working : draining
   }
 
+  /** Undefined while the machine knows all. */
+  const newsOf = (cluster: string, peer: PeerId, request: AssignmentRequest): AssignmentNews | undefined => {
+    const assignment = assignmentOf(cluster, peer)
+    const isNew = assignment?.digest !== request.holding
+    const known = request.moveAnswer
+    if (assignment === undefined || known === undefined) return isNew ? assignment : undefined
+    const [place, deployment] = [placeOf(cluster, peer), deps.deploymentOf(cluster)]
+    const moveAnswer = place && deployment && deps.answerMover(place, deployment)
+    if (!isNew && moveAnswer?.state === known?.state) return undefined
+    return moveAnswer === undefined ? assignment : { ...assignment, moveAnswer }
+  }
+
   const listen = (cluster: string, peer: PeerId, request: AssignmentRequest) => {
     const place = placeOf(cluster, peer)
     const deployment = deps.deploymentOf(cluster)
@@ -108,12 +127,11 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     async answer(cluster, bytes, peer, signal) {
       const request = decodeJson(AssignmentRequest, bytes)
       if (request === undefined) throw new MeshError('malformed', 'The question has an unknown format')
-      const isAnswer = (found: Assignment | undefined) => found !== undefined && found.digest !== request.holding
       const limitMs = assignmentOf(cluster, peer) === undefined ? UNKNOWN_LIMIT_MS : request.waitMs
       listen(cluster, peer, request)
       const deadline = timeoutSignal(clock, limitMs, signal)
       let told: Place | undefined
-      while (!isAnswer(assignmentOf(cluster, peer)) && !deadline.signal.aborted) {
+      while (newsOf(cluster, peer, request) === undefined && !deadline.signal.aborted) {
         const next = changed.rung(deadline.signal).catch(() => undefined)
         const drained = drainedPlace(cluster, peer, request)
         // Its end may be wanted long after the question.
@@ -123,9 +141,10 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
       }
       deadline.cancel()
       signal.throwIfAborted()
-      const assignment = assignmentOf(cluster, peer)
-      if (assignment === undefined) throw new MeshError('refused', 'This member holds no place of this agent')
-      return isAnswer(assignment) ? new TextEncoder().encode(JSON.stringify(assignment)) : new Uint8Array()
+      if (assignmentOf(cluster, peer) === undefined)
+        throw new MeshError('refused', 'This member holds no place of this agent')
+      const news = newsOf(cluster, peer, request)
+      return news === undefined ? new Uint8Array() : new TextEncoder().encode(JSON.stringify(news))
     },
   }
 }

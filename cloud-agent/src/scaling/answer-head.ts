@@ -117,6 +117,8 @@ export function createHeadAnswers(node: MeshNode, deps: HeadAnswersDeps): Answer
     })
     number += 1
     countIdle(scaling.of(cluster))
+    // Workers that have asked to be moved wait for this news.
+    if (scaling.of(cluster)?.targets.some(({ requests }) => requests !== undefined) === true) changed.ring()
     return answer
   }
 }

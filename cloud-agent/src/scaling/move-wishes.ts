@@ -1,6 +1,6 @@
 import { decodeJson } from '@muster/contexts/json.ts'
 import { printable } from '@muster/contexts/userdata/printable.ts'
-import type { MoveWish } from '@muster/contexts/wire/assignments.ts'
+import type { MoveAnswer, MoveWish } from '@muster/contexts/wire/assignments.ts'
 import type { ClusterService } from '@muster/contexts/wire/clusters.ts'
 import { type Static, Type } from 'typebox'
 import type { Journal } from '../journal/journal.ts'
@@ -16,6 +16,8 @@ export interface MoveWishes {
    * @returns the text of an event; undefined when nothing is new
    */
   hear(place: Place, wish: MoveWish | undefined, facts: WishFacts): string | undefined
+  /** Whether the wish of a machine counts; undefined when it has none. */
+  answerTo(place: Place, service: ClusterService | undefined): MoveAnswer | undefined
   forget(cluster: string): void
 }
 
@@ -55,6 +57,7 @@ const DAY_MS = 86_400_000
 const MOST_TIMES = 3
 /** Of a service in a day, or as many as it has machines here: a broken context may have every new machine ask. */
 const LEAST_A_DAY = 5
+const WHY_DEFERRED = 'too many workers of its service have asked in this cloud within a day'
 
 export function openMoveWishes(journal: Pick<Journal, 'factOf' | 'factNames' | 'saveFact' | 'removeFact'>): MoveWishes {
   const read = (name: string) => decodeJson(Known, JSON.stringify(journal.factOf(name))) ?? NOTHING
@@ -84,6 +87,13 @@ export function openMoveWishes(journal: Pick<Journal, 'factOf' | 'factNames' | '
       known.set(FACT + place.cluster, after)
       journal.saveFact(FACT + place.cluster, after)
       return text
+    },
+    answerTo(place, service) {
+      const { state = 'withdrawn', times = 0 } =
+        knownOf(place.cluster).wishes.find((one) => one.place === place.name) ?? {}
+      if (state === 'withdrawn') return undefined
+      const why = { accepted: undefined, deferred: WHY_DEFERRED, refused: whyRefused(service, times) }[state]
+      return why === undefined ? { state } : { state, why }
     },
     forget(cluster) {
       if (known.delete(FACT + cluster)) journal.removeFact(FACT + cluster)

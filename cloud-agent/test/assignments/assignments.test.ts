@@ -6,7 +6,7 @@ import type { Place } from '@muster/cloud-agent/places/place.ts'
 import { clusterSecret } from '@muster/contexts/cluster/secrets.ts'
 import { decodeJson } from '@muster/contexts/json.ts'
 import { Secret } from '@muster/contexts/secret.ts'
-import { Assignment, type AssignmentRequest } from '@muster/contexts/wire/assignments.ts'
+import { AssignmentNews, type AssignmentRequest, type MoveAnswer } from '@muster/contexts/wire/assignments.ts'
 import { createBell } from '@muster/runtime/async/bell.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { beforeEach, expect, test } from 'vitest'
@@ -19,6 +19,7 @@ const placeOf = (service: string, peer: string) => samplePlace({ slot: { service
 
 let places: ReadonlyMap<string, Place>
 let drained: string[]
+let moveAnswer: MoveAnswer | undefined
 const evictions: unknown[] = []
 const facts = new Map<string, unknown>()
 const saveFact = (name: string, value: unknown) => void facts.set(name, value)
@@ -37,12 +38,14 @@ const create = () =>
     onWord: () => undefined,
     onEviction: (_, eviction) => evictions.push(eviction),
     onMove: () => undefined,
+    answerMover: () => moveAnswer,
     onDrained: ({ slot }) => drained.push(slot.service),
   })
 let assignments: ReturnType<typeof create>
 beforeEach(() => {
   setPlaces(placeOf('head', 'peer-1'), placeOf('worker', 'peer-2'))
   drained = []
+  moveAnswer = undefined
   facts.clear()
   assignments = create()
 })
@@ -57,7 +60,7 @@ const send = (peer: string, request: Partial<AssignmentRequest>, signal = foreve
   return assignments.answer(CLUSTER, new TextEncoder().encode(JSON.stringify(question)), peer, signal)
 }
 const ask = async (peer: string, request: Partial<AssignmentRequest> = {}) => {
-  const assignment = decodeJson(Assignment, await send(peer, request))
+  const assignment = decodeJson(AssignmentNews, await send(peer, request))
   if (assignment === undefined) throw new Error('the answer is no assignment')
   return assignment
 }
@@ -96,7 +99,7 @@ test('a machine that asks before it was written down is answered as soon as it i
 
 test('an answer waits for something new: here, that the machine is to drain', async () => {
   const { digest: holding } = await ask('peer-2')
-  let answer: Assignment | undefined
+  let answer: AssignmentNews | undefined
   const waiting = ask('peer-2', { holding, context: 'configured', waitMs: 50_000 }).then((one) => {
     answer = one
   })
@@ -177,4 +180,18 @@ test('what there is to say about a context reaches its machines, which have the 
   const after = serviceAssignment({ ...deployment, parcel }, 'worker', said).working
   expect(after).toEqual({ ...before, digest: after.digest, notice: { isWithdrawn: true } })
   expect(after.digest).not.toBe(before.digest)
+})
+
+test('a worker hears each new answer to its wish to be moved once, and an older one none', async () => {
+  const { digest: holding } = await ask('peer-2')
+  moveAnswer = { state: 'accepted' }
+  expect(await ask('peer-2', { holding, move: {}, moveAnswer: null })).toMatchObject({ digest: holding, moveAnswer })
+  const older = send('peer-2', { holding, move: {}, waitMs: 50_000 })
+  const waiting = ask('peer-2', { holding, move: {}, moveAnswer, waitMs: 50_000 })
+  await clock.advance(1000)
+  moveAnswer = { state: 'replacing' }
+  changed.ring()
+  expect((await waiting).moveAnswer).toEqual({ state: 'replacing' })
+  await clock.advance(50_000)
+  expect(await older).toHaveLength(0)
 })

@@ -4,6 +4,7 @@ import type { Deployment } from '../wire/deployments.ts'
 import { describeBudget } from './budget.ts'
 import { deploymentProgress, type MachineState } from './deployment-progress.ts'
 import { neededMachines } from './needed-machines.ts'
+import { nameMachines } from './slots.ts'
 
 /** Why a service has as many machines as it has, for people. */
 export interface ServiceExplanation {
@@ -12,7 +13,7 @@ export interface ServiceExplanation {
   readonly ready: number
   readonly starting: number
   readonly leaving: number
-  /** What has led to the wanted number. */
+  /** What has led to the wanted number, and which machines drain. */
   readonly why: readonly string[]
   /** What is in the way of more; empty when no more are needed. */
   readonly obstacles: readonly string[]
@@ -36,7 +37,7 @@ export function explainCluster(definition: ClusterDefinition, deployment: Deploy
       ready: sum('ready'),
       starting: sum('starting') + sum('updating'),
       leaving: sum('leaving'),
-      why: whyWanted(service, definition, deployment, wanted),
+      why: [...whyWanted(service, definition, deployment, wanted), ...whyLeaving(service, deployment)],
       obstacles,
       ways: waysOf(service, definition, deployment, { wanted, obstacles }),
     }
@@ -60,6 +61,19 @@ function whyWanted(
   if (owner === undefined) return [`You have asked for ${wanted}.`]
   const [need] = reasons
   return [need === undefined ? `The queue of ${owner.name} has not been read yet.` : sentence(need)]
+}
+
+/** One sentence for each reason. */
+function whyLeaving({ name }: ClusterService, { clouds }: Deployment): readonly string[] {
+  const draining = clouds.flatMap(({ name: cloud, machines }) =>
+    machines.flatMap(({ service, slot, phase, reason }) =>
+      service === name && phase === 'draining' && reason !== undefined ? { service, cloud, slot, reason } : [],
+    ),
+  )
+  return Array.from(
+    Map.groupBy(draining, ({ reason }) => reason),
+    ([reason, machines]) => `Leaving: ${nameMachines(machines)} (${reason}).`,
+  )
 }
 
 function obstaclesOf(

@@ -38,6 +38,15 @@ export function machineName({ service, slot }: Pick<ClusterSlot, 'service' | 'sl
   return `${service}-${slot}`
 }
 
+/** Machines that a sentence names. */
+const MAX_NAMED = 3
+
+/** The first of some machines, as commands take them: `worker-3@cern, worker-0@aws, worker-1@aws and 2 more`. */
+export function nameMachines(machines: readonly Pick<ClusterSlot, 'service' | 'cloud' | 'slot'>[]): string {
+  const named = machines.slice(0, MAX_NAMED).map((one) => `${machineName(one)}@${one.cloud}`)
+  return named.join(', ') + (machines.length > MAX_NAMED ? ` and ${machines.length - MAX_NAMED} more` : '')
+}
+
 /** The end of a PeerId, which tells one from another: all begin alike. */
 export function shortPeer(peer: string): string {
   return peer.length <= 10 ? peer : `…${peer.slice(-8)}`

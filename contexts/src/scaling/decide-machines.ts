@@ -15,7 +15,7 @@ import { canBeTold, cloudSight, withFormerClouds } from './cloud-sight.ts'
 import { decideBoundGrowth } from './decide-bound-growth.ts'
 import { DECIDE_AGAIN_MS, type Growth, type GrowthOrder } from './decide-growth.ts'
 import { decideLeaving } from './decide-leaving.ts'
-import { type Departure, decideMoves, type Surges } from './decide-moves.ts'
+import { type Departure, decideMoves, requestsOf, type Surges, type WaitingMover } from './decide-moves.ts'
 import { decidePhases, NO_PHASE_MEMORY, type PhaseMemory } from './decide-phases.ts'
 import type { WaitingJobs } from './queue-report.ts'
 import { queueSight } from './queue-sight.ts'
@@ -141,7 +141,12 @@ export function decideMachines(heardSight: HeadSight, memory: ScalingMemory): Sc
   const ceilings = nextCeilings(memory.ceilings, sight)
   const { queues, notes } = demandOf(sight, services, shapes, ceilings)
   const seen = { now, services, queues, clouds }
-  const { growth: wished, departures, surges } = decideMoves(seen, workers, decideBoundGrowth(seen), memory.surges)
+  const {
+    growth: wished,
+    departures,
+    waiting,
+    surges,
+  } = decideMoves(seen, workers, decideBoundGrowth(seen), memory.surges)
   const growth = { ...wished, orders: limitTrials(wished.orders, blackHoles) }
   const unused = workers.filter(({ usedSlots }) => usedSlots === 0)
   const idleSince = sinceWhen(unused, memory.idleSince, now)
@@ -153,7 +158,7 @@ export function decideMachines(heardSight: HeadSight, memory: ScalingMemory): Sc
   )
   const leaving = [...new Set([...blackHolesAmong(workers, blackHoles), ...idle])]
   const heard = clouds.filter(({ name }) => canBeTold(sight.clouds.get(name), now))
-  const going = { leaving, useless, departures, notes }
+  const going = { leaving, useless, departures, waiting, notes }
   const targets = new Map(
     heard.map((cloud) => [cloud.name, services.map((one) => targetOf(one, cloud, growth, going))]),
   )
@@ -237,9 +242,11 @@ function targetOf(
     leaving,
     useless,
     departures,
+    waiting,
     notes,
   }: Record<'leaving' | 'useless', readonly WorkerPlace[]> & {
     readonly departures: readonly Departure[]
+    readonly waiting: readonly WaitingMover[]
     readonly notes: readonly string[]
   },
 ): ScaleTarget {
@@ -262,6 +269,7 @@ function targetOf(
     ),
     idle: [...idle, ...lost].map(({ slot }) => slot),
     ...(moved[0] && { moves: { slots: moved.map(({ slot }) => slot), why: moved[0].why.slice(0, MAX_WORDS) } }),
+    ...requestsOf(waiting.filter(isHere)),
     why: [need, ...words, ...notes, ...obstacles].slice(0, MAX_REASONS).map((text) => text.slice(0, MAX_WORDS)),
   }
 }

@@ -1,5 +1,7 @@
+import { nameMachines } from '../cluster/slots.ts'
 import { sumOf } from '../cluster/spread-machines.ts'
 import { countWords } from '../count-words.ts'
+import { MAX_MOVABLE, type ScaleTarget } from '../wire/scaling.ts'
 import { start } from './choose-clouds.ts'
 import { chooseMovers, type Movers, priceObstacles } from './choose-movers.ts'
 import { type Growth, type GrowthOrder, isFresh } from './decide-growth.ts'
@@ -11,6 +13,12 @@ export interface Departure extends QueueWorker {
   readonly why: string
 }
 
+/** A worker that has asked to be moved, and goes on until others can take over. */
+export interface WaitingMover extends QueueWorker {
+  /** Whether a cloud has room for its replacement. */
+  readonly hasRoom: boolean
+}
+
 /** By service, how many machines it may have above its `max` because of moves. */
 export type Surges = ReadonlyMap<string, number>
 
@@ -18,6 +26,7 @@ export type Surges = ReadonlyMap<string, number>
 export interface Moves {
   readonly growth: Growth
   readonly departures: readonly Departure[]
+  readonly waiting: readonly WaitingMover[]
   readonly surges: Surges
 }
 
@@ -46,7 +55,7 @@ export function decideMoves(
   growth: Growth,
   before: Surges,
 ): Moves {
-  let moves: Moves = { growth, departures: [], surges: before }
+  let moves: Moves = { growth, departures: [], waiting: [], surges: before }
   for (const service of services) {
     const queue = queues.get(service.name)
     if (!isFresh(queue, now)) continue
@@ -59,6 +68,14 @@ export function decideMoves(
     moves = limitSurge(moves, sight, movers?.workers.length ?? 0)
   }
   return moves
+}
+
+/** What the waiting workers of one service in one cloud are told. */
+export function requestsOf(waiting: readonly WaitingMover[]): Pick<ScaleTarget, 'requests'> {
+  if (waiting.length === 0) return {}
+  const numbers = (hasRoom: boolean) =>
+    waiting.flatMap((one) => (one.hasRoom === hasRoom ? one.slot : [])).slice(0, MAX_MOVABLE)
+  return { requests: { replacing: numbers(true), noRoom: numbers(false) } }
 }
 
 function move(moves: Moves, sight: MoveSight, movers: Movers): Moves {
@@ -76,13 +93,17 @@ function move(moves: Moves, sight: MoveSight, movers: Movers): Moves {
   for (const group of movers.destinations) orders.push(...start(service, group, rooms, wanted - sumOf(orders)))
   const missing = wanted - sumOf(orders)
   const shortages = isUrgent && missing > 0 ? [{ service: service.name, count: missing, isUrgent }] : []
-  const { growth, departures, surges } = moves
+  const { growth, departures, waiting, surges } = moves
+  const coming = total(service, clouds, 'coming') + sight.ordered + sumOf(orders)
+  const staying = isUrgent && coming + missing > 0 ? workers.slice(spared.length) : []
+  const hasRoom = (index: number) => coming > 0 && index < staying.length - missing
   const next = {
     growth: { ...growth, rooms, orders: [...growth.orders, ...orders], shortages: [...growth.shortages, ...shortages] },
     departures: [...departures, ...spared.map((worker) => ({ ...worker, why }))],
+    waiting: [...waiting, ...staying.map((worker, index) => ({ ...worker, hasRoom: hasRoom(index) }))],
     surges,
   }
-  const words = `${countWords(workers.length, 'worker')} ${workers.length === 1 ? 'is' : 'are'} to move ${why}`
+  const words = `${countWords(workers.length, 'worker')} ${workers.length === 1 ? 'is' : 'are'} to move ${why} (${nameMachines(workers)})`
   const full = `no room for ${countWords(missing, 'replacement')}; a worker stays until others can take over`
   return explain(next, service, words, missing > 0 ? [full] : [])
 }

@@ -5,7 +5,7 @@ import { ApplySummary } from './machines.ts'
 
 /*
  * Between a machine of a cluster and the cloud agent that has made it, over `/muster/context/1`: the machine asks what it
- * shall be, tells how far it is, and asks again. The agent answers with an `Assignment` as soon as there is something new, else
+ * shall be, tells how far it is, and asks again. The agent answers with `AssignmentNews` as soon as there is something new, else
  * with nothing (no bytes) after `waitMs`: a context may be large, and machines are many.
  */
 
@@ -29,6 +29,25 @@ export const MAX_MOVE_REASON = 200
 export const MoveWish = Type.Object({ reason: Type.Optional(Type.String({ maxLength: MAX_MOVE_REASON })) })
 export type MoveWish = Static<typeof MoveWish>
 
+/**
+ * What has become of that wish.
+ *
+ * `accepted` it is not its turn yet, or the head has not decided · `replacing` another machine is on its way · `no-room` no cloud has
+ * room for one · `deferred` too many have asked lately · `refused` for good
+ */
+export const MoveAnswer = Type.Object({
+  state: Type.Union([
+    Type.Literal('accepted'),
+    Type.Literal('replacing'),
+    Type.Literal('no-room'),
+    Type.Literal('deferred'),
+    Type.Literal('refused'),
+  ]),
+  /** For people; of a wish that is deferred or refused. */
+  why: Type.Optional(Type.String({ maxLength: 300 })),
+})
+export type MoveAnswer = Static<typeof MoveAnswer>
+
 /** What a machine asks its agent. */
 export const AssignmentRequest = Type.Object({
   /** Of the assignment that it has; left out before the first. */
@@ -47,6 +66,8 @@ export const AssignmentRequest = Type.Object({
   eviction: Type.Optional(Type.Union([Type.Null(), Eviction])),
   /** With each question, until it is withdrawn. */
   move: Type.Optional(MoveWish),
+  /** With `move`: the answer that it has, null before the first. Another one is news. Older machines leave it out, and get none. */
+  moveAnswer: Type.Optional(Type.Union([Type.Null(), MoveAnswer])),
   waitMs: Type.Integer({ minimum: 0, maximum: MAX_ASSIGNMENT_WAIT_MS }),
 })
 export type AssignmentRequest = Static<typeof AssignmentRequest>
@@ -79,3 +100,7 @@ export const Assignment = Type.Object({
   isDraining: Type.Boolean(),
 })
 export type Assignment = Static<typeof Assignment>
+
+/** What the agent answers. `moveAnswer` is for one machine only, and no part of the digest. */
+export const AssignmentNews = Type.Object({ ...Assignment.properties, moveAnswer: Type.Optional(MoveAnswer) })
+export type AssignmentNews = Static<typeof AssignmentNews>

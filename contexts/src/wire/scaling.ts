@@ -42,6 +42,8 @@ export const ScaleTarget = Type.Object({
   idle: Type.Array(Count, { maxItems: 2000 }),
   /** Those of them that go because others have taken over, and why. They may have work, and are not taken back. */
   moves: Type.Optional(Type.Object({ slots: MachineNumbers, why: Type.String({ maxLength: 300 }) })),
+  /** Those that have asked to be moved and go next: their replacements are on the way, or find no room. Only to tell them. */
+  requests: Type.Optional(Type.Object({ replacing: MachineNumbers, noRoom: MachineNumbers })),
   why: Reasons,
 })
 export type ScaleTarget = Static<typeof ScaleTarget>

@@ -97,3 +97,16 @@ test('a cloud that its owner has left can be used again', () => {
   const needed = needs(1, 'jobs wait', 'there: its owner has moved the workers elsewhere')
   expect(workersOf([cloud('here', needed)], { leaving: ['there'] })?.ways).toContain('Use the cloud there again.')
 })
+
+test('machines that drain are named with their reason, a few for each', () => {
+  const draining = (slot: number, reason: string) => machine(slot, { phase: 'draining', reason })
+  const machines = [
+    draining(0, 'it moves on request'),
+    ...[1, 2, 3, 4, 5].map((slot) => draining(slot, 'no longer needed')),
+  ]
+  expect(workersOf([cloud('here', { machines, ...needs(0, 'no jobs wait') })])?.why).toEqual([
+    'No jobs wait.',
+    'Leaving: worker-0@here (it moves on request).',
+    'Leaving: worker-1@here, worker-2@here, worker-3@here and 2 more (no longer needed).',
+  ])
+})

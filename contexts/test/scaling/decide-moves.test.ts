@@ -38,6 +38,7 @@ function decide(service: Partial<ClusterService>, clouds: Readonly<Record<string
     counts: each.map(({ count }) => count),
     moves: each.flatMap(({ moves }) => moves?.slots ?? []),
     why: each[0]?.why,
+    requests: each[0]?.requests,
   }
 }
 
@@ -49,10 +50,11 @@ test('a worker that asks to be moved drains once others have room for its work',
   const a = { used: [4, 3], wishing: [1] }
   expect(decide({}, { a, b: { used: [2] } })).toEqual({
     ...{ counts: [2, 2], moves: [] },
-    why: ['no jobs wait; 3 slots are free; 1 worker is to move on request'],
+    why: ['no jobs wait; 3 slots are free; 1 worker is to move on request (worker-1@a)'],
+    requests: { replacing: [1], noRoom: [] },
   })
   expect(decide({}, { a, b: { used: [2], coming: 1 } })).toMatchObject({ counts: [2, 2], moves: [] })
-  expect(decide({}, { a, b: { used: [2, 0] } })).toMatchObject({ counts: [1, 2], moves: [1] })
+  expect(decide({}, { a, b: { used: [2, 0] } })).toMatchObject({ counts: [1, 2], moves: [1], requests: undefined })
 })
 
 test('an idle one is replaced first when min needs it', () => {
@@ -61,9 +63,10 @@ test('an idle one is replaced first when min needs it', () => {
   expect(decide({}, { a, b: {} })).toMatchObject({ counts: [0, 0], moves: [0] })
 })
 
-test('it stays while no cloud has room, and its owner is told', () => {
-  const { counts, why } = decide({}, { a: { used: [4], wishing: [0], room: 0 }, b: { room: 0 } })
+test('it stays while no cloud has room, and it and its owner are told', () => {
+  const { counts, why, requests } = decide({}, { a: { used: [4], wishing: [0], room: 0 }, b: { room: 0 } })
   expect([counts, why?.[1]]).toEqual([[1, 0], 'no room for 1 replacement; a worker stays until others can take over'])
+  expect(requests).toEqual({ replacing: [], noRoom: [0] })
 })
 
 test('all moves share one budget, and a worker that moves is not taken back', () => {

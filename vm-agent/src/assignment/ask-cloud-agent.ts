@@ -1,6 +1,6 @@
 import { CodedError } from '@muster/contexts/fault.ts'
 import { decodeJson } from '@muster/contexts/json.ts'
-import { Assignment, type AssignmentRequest, MAX_ASSIGNMENT_WAIT_MS } from '@muster/contexts/wire/assignments.ts'
+import { AssignmentNews, type AssignmentRequest, MAX_ASSIGNMENT_WAIT_MS } from '@muster/contexts/wire/assignments.ts'
 import { MeshError } from '@muster/mesh/fault.ts'
 import type { Mesh, MeshNode, PeerId } from '@muster/mesh/mesh.ts'
 import { CONTEXT_PROTOCOL } from '@muster/mesh/node/program-requests.ts'
@@ -55,7 +55,7 @@ export interface CloudAgentQuestion {
  * @returns undefined when there is nothing new, or it did not answer as it should; after a wait, when all have failed
  * @throws the signal's reason
  */
-export type AskCloudAgent = (question: CloudAgentQuestion, signal: AbortSignal) => Promise<Assignment | undefined>
+export type AskCloudAgent = (question: CloudAgentQuestion, signal: AbortSignal) => Promise<AssignmentNews | undefined>
 
 export function createCloudAgentAsking(
   deps: { readonly clock: Clock; readonly random: Random; readonly log: Log },
@@ -72,7 +72,7 @@ export function createCloudAgentAsking(
     try {
       const question = new TextEncoder().encode(JSON.stringify({ ...request, waitMs: waits.newsMs }))
       const bytes = await node.programs.ask(agent, CONTEXT_PROTOCOL, question, limit.signal)
-      const answer = decodeJson(Assignment, bytes)
+      const answer = decodeJson(AssignmentNews, bytes)
       if (answer === undefined && bytes.length > 0)
         throw new MeshError('malformed', 'The answer of the cloud agent is not an assignment')
       if (failures > 0) log.info({ agent }, 'a cloud agent answers again')

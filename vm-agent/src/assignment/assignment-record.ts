@@ -1,10 +1,10 @@
 import { join } from 'node:path'
 import { decodeJson } from '@muster/contexts/json.ts'
-import { Assignment, MoveWish } from '@muster/contexts/wire/assignments.ts'
+import { Assignment } from '@muster/contexts/wire/assignments.ts'
 import { ApplySummary } from '@muster/contexts/wire/machines.ts'
 import { Type } from 'typebox'
 import { readStateText, writeStateText } from '../apply/state-text.ts'
-import type { AssignmentRecord } from './assignment-state.ts'
+import { type AssignmentRecord, MoveRequest } from './assignment-state.ts'
 
 /** Name of the record in the state directory, mode 0600: it has the secrets of the cluster. */
 const ASSIGNMENT_FILE = 'assignment.json'
@@ -28,7 +28,7 @@ const Stored = Type.Object({
   outcome: Type.Union([Outcome, Type.Null()]),
   /** Older versions restored nothing. */
   isRestored: Type.Optional(Type.Boolean()),
-  move: Type.Optional(Type.Object({ ...MoveWish.properties, since: Type.String() })),
+  move: Type.Optional(MoveRequest),
 })
 
 /**

@@ -57,8 +57,10 @@ export interface Assignments {
   kept(): Assignment['keep']
   /** Undefined without an assignment. */
   words(): AssignmentWords | undefined
-  /** Asks for this machine to be moved; undefined withdraws that. @returns undefined without an assignment */
-  move(wish: MoveWish | undefined): Promise<AssignmentRecord | undefined>
+  /** Undefined without an assignment. */
+  record(): AssignmentRecord | undefined
+  /** Asks for this machine to be moved; undefined withdraws that. Does nothing without an assignment. */
+  move(wish: MoveWish | undefined): Promise<void>
   /** Calls the listener when the words may have changed. @returns stops */
   onChange(listener: () => void): () => void
   /** Calls the listener after each apply of this service. @returns stops */
@@ -184,10 +186,10 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     secrets: () => assignment()?.secrets ?? {},
     kept: () => (kept.state().record?.isRestored === true ? assignment()?.keep : undefined),
     words: () => assignmentWords(kept.state().record),
+    record: () => (running === undefined ? undefined : kept.state().record),
     async move(wish) {
-      if (running === undefined) return undefined
+      if (running === undefined) return
       await take({ type: 'move', move: wish && { ...wish, since: isoTime(clock.now()) } }, running)
-      return kept.state().record
     },
     onChange: (listener) => listenTo(listeners.change, listener),
     onApplied: (listener) => listenTo(listeners.applied, listener),
@@ -205,10 +207,10 @@ function evictionOf(notice: EvictionNotice | null | undefined): AssignmentReques
   return { from: notice.from, ...(notice.endsAt === undefined ? {} : { endsAt: isoTime(notice.endsAt) }) }
 }
 
-function moveOf(record: AssignmentRecord | undefined): Pick<AssignmentRequest, 'move'> {
+function moveOf(record: AssignmentRecord | undefined): Pick<AssignmentRequest, 'move' | 'moveAnswer'> {
   if (record?.move === undefined) return {}
-  const { since: _, ...move } = record.move
-  return { move }
+  const { since: _, answer = null, ...move } = record.move
+  return { move, moveAnswer: answer }
 }
 
 function factsOf({ context, isDraining }: Assignment) {

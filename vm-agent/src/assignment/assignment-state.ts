@@ -1,5 +1,6 @@
-import type { Assignment, AssignmentRequest, MoveWish } from '@muster/contexts/wire/assignments.ts'
+import { type Assignment, type AssignmentRequest, MoveAnswer, MoveWish } from '@muster/contexts/wire/assignments.ts'
 import type { ApplySummary } from '@muster/contexts/wire/machines.ts'
+import { type Static, Type } from 'typebox'
 
 /**
  * What the context of an assignment has come to.
@@ -18,10 +19,14 @@ export interface ContextOutcome {
 }
 
 /** What root of a worker has asked for. */
-export interface MoveRequest extends MoveWish {
+export const MoveRequest = Type.Object({
+  ...MoveWish.properties,
   /** RFC 3339. */
-  readonly since: string
-}
+  since: Type.String(),
+  /** The last word of its cloud agent; left out before the first. */
+  answer: Type.Optional(MoveAnswer),
+})
+export type MoveRequest = Static<typeof MoveRequest>
 
 /** The part that outlives a restart. */
 export interface AssignmentRecord {

@@ -1,4 +1,4 @@
-import type { Assignment } from '@muster/contexts/wire/assignments.ts'
+import type { Assignment, AssignmentNews } from '@muster/contexts/wire/assignments.ts'
 import type { ApplySummary } from '@muster/contexts/wire/machines.ts'
 import type { AssignmentRecord, AssignmentState, ContextOutcome, MoveRequest } from './assignment-state.ts'
 
@@ -9,7 +9,7 @@ export const MAX_CUTS = 5
 export type AssignmentEvent =
   /** The machine takes part in this cluster: at each start, and after a change of its join file. */
   | { readonly type: 'joined'; readonly cluster: string }
-  | { readonly type: 'answered'; readonly cluster: string; readonly assignment: Assignment }
+  | { readonly type: 'answered'; readonly cluster: string; readonly assignment: AssignmentNews }
   /** @param retryMs - wait before the next try, if one is needed */
   | { readonly type: 'ended'; readonly summary: ApplySummary; readonly retryMs: number }
   /** The context of the assignment was applied with new values of the cluster. */
@@ -88,11 +88,22 @@ function note(state: AssignmentState, event: AssignmentEvent, now: number): Assi
   }
 }
 
-function noteAnswer(state: AssignmentState, { cluster, assignment }: Extract<AssignmentEvent, { type: 'answered' }>) {
-  const { record } = state
-  if (record?.assignment.digest === assignment.digest) return state
+function noteAnswer(state: AssignmentState, event: Extract<AssignmentEvent, { type: 'answered' }>) {
+  const { cluster } = event
+  const { moveAnswer, ...assignment } = event.assignment
+  const record = withMoveAnswer(state.record, moveAnswer)
+  if (record?.assignment.digest === assignment.digest) return record === state.record ? state : { ...state, record }
   const outcome = record !== undefined && isSameContext(record.assignment, assignment) ? record.outcome : null
   return { ...state, record: { ...record, cluster, assignment, outcome, isRestored: record?.isRestored ?? false } }
+}
+
+function withMoveAnswer(
+  record: AssignmentRecord | undefined,
+  answer: MoveRequest['answer'],
+): AssignmentRecord | undefined {
+  if (record?.move === undefined || record.move.answer?.state === answer?.state) return record
+  const { answer: _, ...move } = record.move
+  return { ...record, move: answer === undefined ? move : { ...move, answer } }
 }
 
 /** A health check may ask every minute: the first request stands. */

@@ -4,9 +4,9 @@ import type { CommandIo } from '@muster/runtime/commands/command-io.ts'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
 import { type Command, Option } from 'commander'
 import { askAgent } from '../control/ask-agent.ts'
-import type { MoveMessage } from '../control/questions.ts'
 import { type AskOptions, agentPlaceOf, withAskOptions } from './ask-options.ts'
 import { runCommand } from './command-error.ts'
+import { moveLines } from './move-words.ts'
 import { showMessages } from './show-messages.ts'
 
 interface MoveFlags extends AskOptions {
@@ -17,6 +17,7 @@ interface MoveFlags extends AskOptions {
 const HELP = `
 The worker goes on until others can take over, in another cloud if one has room. Then it finishes its jobs and is deleted.
 Asking again changes nothing, so a health check may do it each time that it fails.
+Prints the answer of the cloud agent; "muster-agent status" shows the later ones. Exit code 1: the request is refused.
 
 Example:
   muster-agent move --reason "disk errors on /dev/vda"`
@@ -34,16 +35,6 @@ async function move(io: CommandIo, flags: MoveFlags) {
   const { reason, cancel } = flags
   const wish = reason === undefined ? {} : { reason: shorten(reason, MAX_MOVE_REASON) }
   const question = { ask: 'move', wish: cancel === true ? null : wish } as const
-  await showMessages(io, flags, askAgent(await agentPlaceOf(io, flags), question, io.signal), linesOf)
-  return EXIT.done
-}
-
-function linesOf({ move, isDraining }: MoveMessage): readonly string[] {
-  const state = move === null ? 'This worker does not ask to be moved.' : 'This worker asks to be moved.'
-  if (isDraining) return [state, 'It is draining already, and this command does not change that.']
-  if (move === null) return [state]
-  return [
-    state,
-    'Its cloud agent decides; until then it takes jobs. The owner sees what follows: muster cluster events NAME',
-  ]
+  const message = await showMessages(io, flags, askAgent(await agentPlaceOf(io, flags), question, io.signal), moveLines)
+  return message?.move?.answer?.state === 'refused' ? EXIT.failed : EXIT.done
 }

@@ -3,6 +3,7 @@ import { timeWords } from '@muster/contexts/time-words.ts'
 import { printable } from '@muster/contexts/userdata/printable.ts'
 import type { AssignmentRecord, MoveRequest } from '../assignment/assignment-state.ts'
 import { assignmentWords } from '../assignment/assignment-words.ts'
+import { moveAnswerWords } from './move-words.ts'
 
 /** `assignment` of `status --json`; without text and secrets. */
 export function assignmentFacts(record: AssignmentRecord | undefined) {
@@ -22,11 +23,15 @@ export function assignmentLines(record: AssignmentRecord | undefined): readonly 
   return [
     ['assigned', context],
     ...noticeLines(notice),
-    ...(record?.move === undefined ? [] : [['move', moveWords(record.move)] as const]),
+    ...(record?.move === undefined ? [] : requestLines(record.move, record.assignment.isDraining)),
     ...(draining === undefined ? [] : [['draining', draining] as const]),
   ]
 }
 
-function moveWords({ since, reason }: MoveRequest): string {
-  return `asked for at ${timeWords(since)}${reason ? `: ${printable(reason)}` : ''}`
+function requestLines(
+  { since, reason, answer }: MoveRequest,
+  isDraining: boolean,
+): readonly (readonly [string, string])[] {
+  const asked = ['move', `asked for at ${timeWords(since)}${reason ? `: ${printable(reason)}` : ''}`] as const
+  return isDraining ? [asked] : [asked, ['', moveAnswerWords(answer)]]
 }

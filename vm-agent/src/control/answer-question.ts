@@ -1,4 +1,3 @@
-import type { MoveWish } from '@muster/contexts/wire/assignments.ts'
 import { Refusal } from '@muster/runtime/control/control-error.ts'
 import type { ControlClient } from '@muster/runtime/control/conversation.ts'
 import type { Fields } from '@muster/runtime/control/protocol.ts'
@@ -9,14 +8,9 @@ import { clusterStatusOf } from '../cluster/cluster-status.ts'
 import type { UpdateService } from '../update/update-service.ts'
 import { type ApplyingAgent, sendApply, sendPlan } from './answer-apply.ts'
 import { sendMembers, sendServices, sendTrace } from './answer-cluster.ts'
+import { answerMove } from './answer-move.ts'
 import { listenForChange } from './changes.ts'
-import {
-  decodeQuestion,
-  type MoveMessage,
-  type PairMessage,
-  type StatusMessage,
-  type UpdateMessage,
-} from './questions.ts'
+import { decodeQuestion, type PairMessage, type StatusMessage, type UpdateMessage } from './questions.ts'
 
 /** The running agent, as far as its answers need it. */
 export interface AnsweringAgent extends ApplyingAgent {
@@ -50,7 +44,7 @@ export async function answerQuestion(agent: AnsweringAgent, fields: Fields, clie
       await sendUpdate(agent, question.isToCheck, client)
       return true
     case 'move':
-      await client.send(await move(agent, question.wish ?? undefined))
+      await client.send(await answerMove(agent, question.wish ?? undefined, client.signal))
       return true
     case 'plan':
       await sendPlan(agent, question, client)
@@ -74,24 +68,6 @@ function statusOf({ cluster: { membership, replanning }, updates }: AnsweringAge
   const view = membership.view()
   const cluster = view === undefined ? null : clusterStatusOf(view, replanning.standing())
   return { type: 'status', pid: process.pid, cluster, update: updates?.status() ?? null }
-}
-
-async function move(
-  { cluster: { membership, assignments } }: AnsweringAgent,
-  wish: MoveWish | undefined,
-): Promise<MoveMessage> {
-  const role = membership.session()?.mesh.membership()?.role
-  if (role !== undefined && role !== 'worker') {
-    const hint = 'Its owner moves a fixed service: muster cluster deploy with --on.'
-    throw new Refusal('not-a-worker', 'only workers can ask to be moved, and this machine is not one', hint)
-  }
-  const record = await assignments.move(wish)
-  if (record === undefined) {
-    const hint =
-      'Only machines that a cloud agent has made can be moved. If this one is new, try again when it has joined.'
-    throw new Refusal('no-cluster', 'no cloud agent looks after this machine', hint)
-  }
-  return { type: 'move', move: record.move ?? null, isDraining: record.assignment.isDraining }
 }
 
 async function sendUpdate(

@@ -2,6 +2,7 @@ import { MoveWish } from '@muster/contexts/wire/assignments.ts'
 import type { Fields } from '@muster/runtime/control/protocol.ts'
 import { type Static, Type } from 'typebox'
 import { Value } from 'typebox/value'
+import { MoveRequest } from '../assignment/assignment-state.ts'
 import { ClusterStatus } from '../cluster/cluster-status.ts'
 import { UpdateStatus } from '../update/update-status.ts'
 import { ApplyMessage, ApplyQuestion, PlanMessage, PlanQuestion } from './apply-messages.ts'
@@ -132,8 +133,11 @@ const UpdateMessage = Type.Object({
 /** What this worker asks of its cluster from now on. */
 const MoveMessage = Type.Object({
   type: Type.Literal('move'),
-  /** `since` is RFC 3339. */
-  move: Type.Union([Type.Object({ ...MoveWish.properties, since: Text }), Type.Null()]),
+  move: Type.Union([MoveRequest, Type.Null()]),
+  /** Whether it did so before this question. Older agents leave out this and the next. */
+  wasAsking: Type.Optional(Type.Boolean()),
+  /** Name of its cluster; the id while that is not known. */
+  cluster: Type.Optional(Text),
   isDraining: Type.Boolean(),
 })
 

@@ -1,4 +1,4 @@
-import type { Assignment } from '@muster/contexts/wire/assignments.ts'
+import type { AssignmentNews } from '@muster/contexts/wire/assignments.ts'
 import type { ApplySummary } from '@muster/contexts/wire/machines.ts'
 import { type AssignmentState, reportOf, restoredState } from '@muster/vm-agent/assignment/assignment-state.ts'
 import { type AssignmentEvent, MAX_CUTS, nextAssignment } from '@muster/vm-agent/assignment/next-assignment.ts'
@@ -7,7 +7,7 @@ import { describe, expect, test } from 'vitest'
 const CLUSTER = 'clu_a'
 let digests = 0
 
-function answer(more: Partial<Assignment> = {}): AssignmentEvent {
+function answer(more: Partial<AssignmentNews> = {}): AssignmentEvent {
   const digest = `${++digests}`.padStart(64, '0')
   const context = { name: 'worker', version: 1, text: 'one' }
   return {
@@ -161,5 +161,11 @@ test('the first request to be moved stands through new assignments, until it is 
   const asked: readonly AssignmentEvent[] = [answer(), { type: 'move', move }]
   expect(moveAfter(...asked, { type: 'move', move: { since: 'later' } }, answer())).toEqual(move)
   expect(moveAfter(...asked, { type: 'move', move: undefined })).toBeUndefined()
+  const accepted = answer({ moveAnswer: { state: 'accepted' } })
+  expect(moveAfter(...asked, accepted)).toEqual({ ...move, answer: { state: 'accepted' } })
+  expect(moveAfter(...asked, accepted, answer())).toEqual(move)
+  expect(moveAfter(...asked, accepted, { type: 'move', move: undefined }, accepted, { type: 'move', move })).toEqual(
+    move,
+  )
   expect(moveAfter(...asked, { type: 'joined', cluster: 'clu_b' }, answer())).toBeUndefined()
 })

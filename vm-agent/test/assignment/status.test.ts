@@ -25,4 +25,13 @@ test('status tells in words what the cloud agent wants, and shows neither text n
     move,
   })
   expect(stdout + json.stdout).not.toMatch(/Zk3-pool|text-of-it/)
+
+  const waiting = {
+    assignment: { ...assignment, isDraining: false },
+    move: { ...move, answer: { state: 'no-room' } },
+  } as const
+  await writeAssignment(state, { cluster: 'clu_a', outcome, isRestored: true, ...waiting })
+  expect((await runAgent(['status', '--root', root])).stdout).toMatch(
+    /disk errors\n +Accepted, but no cloud in use has room/,
+  )
 })
