@@ -17,6 +17,7 @@ import { whyHeld } from '../clusters/hold.ts'
 import { roomFor } from '../clusters/homeless.ts'
 import { answerQuestion } from '../consoles/answer-question.ts'
 import { createConsoleOf } from '../consoles/console-of.ts'
+import { createFreshQuestions } from '../consoles/fresh-questions.ts'
 import { type Deployments, openDeployments } from '../deployments/deployments.ts'
 import type { Recipient } from '../deployments/open-deployment.ts'
 import { reportOf } from '../exchange/agent-news.ts'
@@ -139,7 +140,7 @@ export async function createAgentParts(deps: AgentDeps): Promise<AgentParts> {
   const offers = openOffers(deps, { changed, seen, power, keeper })
   const consoleOf = createConsoleOf({ ...deps, cloud: seen.cloud, ledger: keeper.ledger })
   const keyringOf = (cluster: string) => keyrings.of(deployments.all().get(cluster)?.owner ?? '')
-  const asked = { consoleOf, keyringOf, now: () => clock.now() }
+  const asked = { consoleOf, keyringOf, requireFresh: createFreshQuestions(clock) }
   const answerConsole = (question: string, signal: AbortSignal) => answerQuestion(question, asked, signal)
   const working = { ...shared, keeper, assignments, clusters, offers, answerConsole }
   const ask = createAskColleague(clock, clusters)

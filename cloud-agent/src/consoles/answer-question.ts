@@ -4,17 +4,17 @@ import { knowsClient } from '@muster/contexts/orders/keyring.ts'
 import { sealFor } from '@muster/contexts/orders/sealed.ts'
 import { readStatement, type Statement } from '@muster/contexts/orders/statement.ts'
 import { decodeBase64url } from '@muster/contexts/pairing/bytes.ts'
-import { type ConsoleAnswer, ConsoleQuestion, MAX_QUESTION_LIFE_MS } from '@muster/contexts/wire/consoles.ts'
+import { type ConsoleAnswer, ConsoleQuestion } from '@muster/contexts/wire/consoles.ts'
 import type { Keyring } from '@muster/contexts/wire/keyring.ts'
 import type { ConsoleOf } from './console-of.ts'
+import type { RequireFresh } from './fresh-questions.ts'
 
 /** What answering depends on. */
 export interface AnswerDeps {
   readonly consoleOf: ConsoleOf
   /** Clients of the owner of a cluster; undefined when the agent knows none, or does not serve it. */
   keyringOf(cluster: string): Keyring | undefined
-  /** Epoch milliseconds. */
-  now(): number
+  readonly requireFresh: RequireFresh
 }
 
 /**
@@ -47,21 +47,16 @@ function read(question: string): Statement<ConsoleQuestion> | undefined {
 }
 
 async function answerFor(
-  { by, value }: Statement<ConsoleQuestion>,
-  { consoleOf, keyringOf, now }: AnswerDeps,
+  asked: Statement<ConsoleQuestion>,
+  { consoleOf, keyringOf, requireFresh }: AnswerDeps,
   signal: AbortSignal,
 ): Promise<ConsoleAnswer> {
+  const { by, value } = asked
   if (!knowsClient(keyringOf(value.cluster), by)) {
     throw new ConsoleError('unknown-client', 'The agent of this cloud does not know this browser or command line', {
       hint: 'Let it in: "muster client link" shows how on a command line, the settings page in a browser.',
     })
   }
-  const leftMs = Date.parse(value.expiresAt) - now()
-  // One that is valid for long could be kept back and asked again later.
-  if (!(leftMs > 0 && leftMs <= MAX_QUESTION_LIFE_MS)) {
-    throw new ConsoleError('expired', 'The question is not valid at this time', {
-      hint: 'Try again. If it happens again, the clock here or that of the cloud agent is wrong.',
-    })
-  }
+  requireFresh(asked)
   return { type: 'console', text: await consoleOf(value.cluster, value.machine, signal) }
 }

@@ -2,6 +2,7 @@ import type { Cloud } from '@muster/cloud-agent/cloud/cloud.ts'
 import { CloudError } from '@muster/cloud-agent/cloud/cloud-error.ts'
 import { answerQuestion } from '@muster/cloud-agent/consoles/answer-question.ts'
 import { createConsoleOf } from '@muster/cloud-agent/consoles/console-of.ts'
+import { createFreshQuestions } from '@muster/cloud-agent/consoles/fresh-questions.ts'
 import { decodeJson } from '@muster/contexts/json.ts'
 import { drawParty, openParty, type Party } from '@muster/contexts/orders/party.ts'
 import { openSealed } from '@muster/contexts/orders/sealed.ts'
@@ -77,7 +78,7 @@ describe('a question through the coordinator', async () => {
   const deps = {
     consoleOf: login,
     keyringOf: (cluster: string) => (cluster === SAMPLE_CLUSTER ? keyring : undefined),
-    now: () => NOW,
+    requireFresh: createFreshQuestions(createVirtualClock(NOW)),
   }
   const ask = async (signer: Party, change: Partial<ConsoleQuestion> = {}, known: Partial<typeof deps> = {}) => {
     const expiresAt = new Date(NOW + 30_000).toISOString()
@@ -100,7 +101,25 @@ describe('a question through the coordinator', async () => {
     expect(await ask(owner, {}, { keyringOf: () => ({ ...keyring, clients: [] }) })).toMatchObject(refused)
   })
 
-  test.each([-1, 3_600_000])('that is kept back or valid for long is not answered (%d ms)', async (leftMs) => {
+  // Clients let a question expire in 45 seconds.
+  test.each([-150_000, 150_000])('is answered while the clocks differ by %d ms', async (skewMs) => {
+    const expiresAt = new Date(NOW + skewMs + 45_000).toISOString()
+    expect(await ask(owner, { expiresAt })).toMatchObject({ answer: { type: 'console' } })
+  })
+
+  test('is answered again only for as long as the coordinator may wait for it', async () => {
+    const own = createVirtualClock(NOW)
+    const known = { requireFresh: createFreshQuestions(own) }
+    await ask(owner, {}, known)
+    await own.advance(10_000)
+    expect(await ask(owner, {}, known)).toMatchObject({ answer: { type: 'console' } })
+    await own.advance(10_000)
+    expect(await ask(owner, {}, known)).toMatchObject({ answer: { type: 'refused', code: 'expired' } })
+    const expiresAt = new Date(own.now() + 45_000).toISOString()
+    expect(await ask(owner, { expiresAt }, known)).toMatchObject({ answer: { type: 'console' } })
+  })
+
+  test.each([-150_000, 210_001])('that is kept back or valid for long is not answered (%d ms)', async (leftMs) => {
     const expiresAt = new Date(NOW + leftMs).toISOString()
     expect(await ask(owner, { expiresAt })).toMatchObject({ answer: { type: 'refused', code: 'expired' } })
   })

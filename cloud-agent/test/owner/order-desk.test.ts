@@ -50,6 +50,15 @@ describe('an order', () => {
     expect((await world.speak(world.here).show()).deployment.clouds[1]).toMatchObject({ isOnline: false })
   })
 
+  test('and its amendment are obeyed while the clock of the owner is ahead or behind', async () => {
+    for (const skewMs of [150_000, -150_000]) {
+      const world = await start()
+      const client = world.speak(world.here, world.client, OWNER, skewMs)
+      await client.amend(await client.show(), wantedWorkers(3, 1))
+      expect(world.countsAt(world.here), `${skewMs} ms`).toContain(3)
+    }
+  })
+
   test('for its costs is answered with those of all clouds, from the wished day on', async () => {
     const world = await start()
     const costs = await world.speak(world.here).costs('2026-01-31')

@@ -145,11 +145,11 @@ export async function createOwnerWorld() {
       keyrings.takeFrom(deployments.all().get(cluster))
     }
   }
-  const speak = (agent: TestAgent, by = client, account = OWNER): AgentClient =>
+  const speak = (agent: TestAgent, by = client, account = OWNER, skewMs = 0): AgentClient =>
     createAgentClient({
       ...{ signer: by.signer, account, agent: agent.peer, cluster: 'farm' },
       send: (order) => agent.desk.answer(order, new AbortController().signal),
-      now: () => clock.now(),
+      now: () => clock.now() + skewMs,
     })
   return {
     ...{ clock, client, silent, deploy, speak },

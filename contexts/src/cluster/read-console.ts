@@ -20,7 +20,7 @@ export interface ConsoleWish {
   readonly signal?: AbortSignal | undefined
 }
 
-/** Below the most that agents take, and enough for clocks that differ. */
+/** Below the most that agents take. They allow for clocks that differ. */
 const VALID_MS = 45_000
 
 /**

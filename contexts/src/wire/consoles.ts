@@ -10,7 +10,7 @@ import { SealingKey, StatementText } from './keyring.ts'
 
 /** Longest console that is shown; of a longer one, the end. */
 export const MAX_CONSOLE_CHARS = 64_000
-/** Longest time for which a question may be valid. */
+/** Longest time for which a question may be valid, by the clock of who asks. */
 export const MAX_QUESTION_LIFE_MS = 60_000
 
 /** What a client asks the agent of a cloud (purpose `console`). */

@@ -1,3 +1,4 @@
+import { MAX_CLOCK_SKEW_MS } from '@muster/mesh/trust/membership.ts'
 import { createRemoteJWKSet, errors, type JWTVerifyGetKey, jwtVerify } from 'jose'
 import { ApiError } from '../http/api-error.ts'
 
@@ -42,7 +43,7 @@ export async function readLogoutToken(token: string, { issuer, clientId, keys, n
     issuer,
     audience: clientId,
     maxTokenAge: MAX_AGE_SECONDS,
-    clockTolerance: 60,
+    clockTolerance: MAX_CLOCK_SKEW_MS / 1000,
     currentDate: new Date(now),
   }
   try {

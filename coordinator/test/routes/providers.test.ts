@@ -169,7 +169,8 @@ describe('a provider at which somebody signs out', () => {
     for (const claims of wrong) expect(await send({ ...right, ...claims }), JSON.stringify(claims)).toBe(400)
     expect(await send({ ...right, sub: 'nobody here' })).toBe(200)
     expect(await isSignedIn(alice)).toBe(true)
-    expect(await send(right)).toBe(200)
+    // The provider's clock may be ahead.
+    expect(await send({ ...right, iat: now + 120 })).toBe(200)
     expect([await isSignedIn(alice), await isSignedIn(bob)]).toEqual([false, true])
   })
 
