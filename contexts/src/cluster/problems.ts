@@ -114,30 +114,36 @@ function problemsOfService(
   return [...found, ...repeated(portNames, pathOfPort, 'Two ports of this service have this name')]
 }
 
-const FIXED_ONLY = ['count', 'demand', 'keep', 'access'] as const
-const SCALABLE_ONLY = [
-  'min',
-  'max',
-  'slotsPerVm',
-  'idleSeconds',
-  'vacuum',
-  'fizzleSeconds',
-  'spot',
-  'moveForPrice',
-] as const
+type Hints = readonly (readonly [field: keyof ClusterService, hint: string])[]
+
+const FIXED_ONLY: Hints = [
+  ['count', 'It has min and max.'],
+  ['demand', 'Write it at the fixed service that runs the queue.'],
+  ['keep', 'Its machines come and go. Keep the data on a fixed service.'],
+  ['access', 'Write it at the fixed service that people use.'],
+]
+const FOR_WORKERS = 'Write it at the scalable service whose machines run the jobs.'
+const SCALABLE_ONLY: Hints = [
+  ['min', 'It has a count.'],
+  ['max', 'It has a count.'],
+  ['slotsPerVm', FOR_WORKERS],
+  ['idleSeconds', 'Its machines stay when they are idle. Remove it, or make the service scalable.'],
+  ['vacuum', FOR_WORKERS],
+  ['fizzleSeconds', 'Write it at a scalable service with "vacuum".'],
+  ['spot', 'A cloud may take spot machines back at any time, so only a scalable service can have them.'],
+  [
+    'moveForPrice',
+    'Only workers move for price. Write it at a scalable service, or move this one: muster cluster deploy with --on.',
+  ],
+]
 
 function misplacedFields(service: ClusterService, path: Path): readonly ClusterProblem[] {
   const isScalable = service.kind === 'scalable'
   const found = (isScalable ? FIXED_ONLY : SCALABLE_ONLY)
-    .filter((field) => service[field] !== undefined)
-    .map((field): ClusterProblem => {
+    .filter(([field]) => service[field] !== undefined)
+    .map(([field, hint]): ClusterProblem => {
       const message = isScalable ? `A scalable service has no "${field}"` : `A fixed service has no "${field}"`
-      return {
-        path: [...path, field],
-        isKey: true,
-        message,
-        hint: isScalable ? 'It has min and max.' : 'It has a count.',
-      }
+      return { path: [...path, field], isKey: true, message, hint }
     })
   const { min = 0, max } = service
   if (max === undefined || max >= min) return found

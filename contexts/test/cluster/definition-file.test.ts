@@ -119,6 +119,23 @@ clouds: [{ agent: north }]
     ])
   })
 
+  test('says where a field of the other type of service belongs', () => {
+    const text = `apiVersion: muster/v1
+kind: Cluster
+metadata: { name: farm }
+services:
+  - { name: head, type: fixed, demand: { source: slurm }, moveForPrice: true }
+  - { name: worker, type: scalable, context: worker, keep: [/srv/data] }
+clouds: [{ agent: north }]
+`
+    expect(lines(text)).toEqual([
+      expect.stringContaining(
+        'A fixed service has no "moveForPrice" (Only workers move for price. Write it at a scalable',
+      ),
+      expect.stringContaining('A scalable service has no "keep" (Its machines come and go.'),
+    ])
+  })
+
   test('names the list of a wrong entry, and takes a misspelled type as it was meant', () => {
     const text = `apiVersion: muster/v1
 kind: Cluster
