@@ -63,10 +63,11 @@ test('workers without a queue are not simulated as if they had one', async () =>
 })
 
 test('jobs that no machine can run are an error, and the others are simulated', async () => {
-  const ended = await simulate('10', `${JOBS}0,60,3\nnow,60,1\n`)
+  const ended = await simulate('10', `${JOBS.replace('slots', 'slots,memory')}0,60,3,2G\nnow,60,1\n`)
   expect(ended.code).toBe(1)
-  expect(ended.stdout).toContain('\n1 job cannot run: a machine has fewer slots.')
+  expect(ended.stdout).toContain('\n1 job cannot run: no worker has enough slots and memory.')
   expect(ended.stderr).toContain('jobs.csv:6: "now" is no time')
+  expect(ended.stderr).toContain('worker has no flavor.memoryMiB')
 })
 
 test.each([

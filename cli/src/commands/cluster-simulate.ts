@@ -3,6 +3,7 @@ import { quantileOf } from '@muster/contexts/scaling/boot-limit.ts'
 import { type JobTrace, readJobs } from '@muster/contexts/scaling/read-jobs.ts'
 import { type ClusterSimulation, type FarmSample, simulateCluster } from '@muster/contexts/scaling/simulate-cluster.ts'
 import { spanWords } from '@muster/contexts/span-words.ts'
+import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { type Command, InvalidArgumentError } from 'commander'
@@ -21,10 +22,10 @@ interface SimulateFlags {
 }
 
 const HELP = `
-The jobs are lines with the time at which each was submitted, its seconds and its slots, as queues print them:
-  sacct -a -X -P -o Submit,ElapsedRaw,AllocCPUS > jobs.txt
-  condor_history -af QDate RemoteWallClockTime RequestCpus > jobs.txt
-Files of the Standard Workload Format (.swf) are read, too.
+The jobs are lines with the time at which each was submitted, its seconds, its slots and, if known, its memory (MiB, or 4G):
+  sacct -a -X -P -o Submit,ElapsedRaw,AllocCPUS,ReqMem > jobs.txt
+  condor_history -af QDate RemoteWallClockTime RequestCpus RequestMemory > jobs.txt
+Files of the Standard Workload Format (.swf) are read, too. Jobs get 85 % of a worker's flavor.memoryMiB.
 
 Examples:
   muster cluster simulate analysis.yaml --jobs jobs.txt
@@ -63,6 +64,7 @@ async function simulate(world: CliWorld, file: string, { jobs: jobsFile, boot }:
   }
   const trace = readJobs(new TextDecoder().decode(await readBytes(terminal, jobsFile, MAX_FILE_BYTES)))
   sayProblems(world, displayName(jobsFile), trace)
+  sayUnknownMemory(world, definition, trace)
   const chance = createSeededRandom(1).fraction
   const boots = { medianMs: boot * 1000, spread: BOOT_SPREAD, lost: 0 }
   const simulation = simulateCluster(definition, trace.jobs, { boots, chance })
@@ -79,6 +81,16 @@ function sayProblems({ terminal }: CliWorld, file: string, { jobs, problems, ski
     })
   }
   if (skipped > 0) terminal.warn(`${skipped} lines were left out`)
+}
+
+/** Which flavor a cloud would choose is not known offline. */
+function sayUnknownMemory({ terminal }: CliWorld, { services }: ClusterDefinition, { jobs }: JobTrace): void {
+  if (jobs.every(({ memoryMiB }) => memoryMiB === undefined)) return
+  for (const { name, kind, flavor } of services) {
+    if (kind === 'scalable' && flavor?.memoryMiB === undefined) {
+      terminal.warn(`${name} has no flavor.memoryMiB, so its workers are taken to have memory for any job`)
+    }
+  }
 }
 
 /** All that people ask: how long does one wait, how many machines, what for nothing? */
@@ -117,7 +129,9 @@ function textOf({ terminal }: CliWorld, simulation: ClusterSimulation): string {
     ...(opened.length > 0 ? [`Services of those clouds: ${facts.spareHours} machine hours.`] : []),
   ]
   const troubles = [
-    ...(facts.tooLarge === 0 ? [] : [`${countWords(facts.tooLarge, 'job')} cannot run: a machine has fewer slots.`]),
+    ...(facts.tooLarge === 0
+      ? []
+      : [`${countWords(facts.tooLarge, 'job')} cannot run: no worker has enough slots and memory.`]),
     ...(facts.unserved === 0 ? [] : [`${countWords(facts.unserved, 'job')} never began: there are too few machines.`]),
   ]
   return [fields, chartOf(simulation.samples, terminal.columns), clouds.join('\n'), troubles.join('\n')]

@@ -1,7 +1,8 @@
 import type { ClusterDefinition } from '../wire/clusters.ts'
 import { decideMachines, NO_SCALING_MEMORY, type QueueReading } from './decide-machines.ts'
-import type { Farm } from './farm.ts'
+import type { Farm, Job } from './farm.ts'
 import type { FarmClouds } from './farm-clouds.ts'
+import type { WaitingJobs } from './queue-report.ts'
 
 /**
  * The head of a simulated cluster.
@@ -26,10 +27,22 @@ function readingOf(farm: Farm): QueueReading {
   const joined = farm.machines.filter(({ joinsAt }) => joinsAt <= farm.now)
   return {
     readAt: farm.now,
-    waiting: farm.waitingJobs().map(({ slots }) => ({ slots, jobs: 1 })),
-    workers: joined.map(({ service, cloud, slot, usedSlots }) => {
-      return { service: service.name, cloud, slot, slots: service.slots, usedSlots }
+    waiting: kindsOf(farm.waitingJobs()),
+    workers: joined.map(({ service, cloud, slot, usedSlots, memoryMiB, usedMemoryMiB }) => {
+      return { service: service.name, cloud, slot, slots: service.slots, usedSlots, memoryMiB, usedMemoryMiB }
     }),
     unlisted: [],
   }
+}
+
+/** Jobs as a queue reports them: those that need the same are counted together. */
+export function kindsOf(jobs: readonly Job[]): readonly WaitingJobs[] {
+  const kinds = new Map<string, WaitingJobs>()
+  for (const { slots, memoryMiB } of jobs) {
+    const key = `${slots} ${memoryMiB}`
+    const kind = kinds.get(key) ?? { slots, jobs: 0, ...(memoryMiB === undefined ? {} : { memoryMiB }) }
+    kind.jobs += 1
+    kinds.set(key, kind)
+  }
+  return [...kinds.values()]
 }

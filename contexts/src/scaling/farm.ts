@@ -1,10 +1,12 @@
 import type { ScalableService } from './sight.ts'
+import type { WorkerShape } from './worker-shapes.ts'
 
 /** Work of a trace; times in milliseconds since its begin. */
 export interface Job {
   readonly submittedAt: number
   readonly runMs: number
   readonly slots: number
+  readonly memoryMiB?: number
 }
 
 /** A machine of the simulated cluster. */
@@ -17,6 +19,9 @@ export interface FarmMachine {
   /** Infinity for one that never joins. */
   readonly joinsAt: number
   readonly usedSlots: number
+  /** What it has for jobs; undefined when memory does not count. */
+  readonly memoryMiB: number | undefined
+  readonly usedMemoryMiB: number
   /** Since when it has had no work; undefined while it boots or works. */
   readonly idleSince: number | undefined
 }
@@ -35,6 +40,8 @@ export interface FarmOptions {
   readonly boots: Boots
   /** From 0 up to, not including, 1. */
   readonly chance: () => number
+  /** What its machines have; needed only for jobs that ask for memory. */
+  readonly shapes?: readonly WorkerShape[]
 }
 
 /** What came out, in milliseconds. */
@@ -54,13 +61,16 @@ export interface FarmResult {
 interface RunningMachine extends FarmMachine {
   joinsAt: number
   usedSlots: number
+  usedMemoryMiB: number
   idleSince: number | undefined
   wasUsed: boolean
+  /** Jobs that had been submitted when it last found none that fits; 0 once a job has ended there. */
+  tried: number
 }
 
 interface RunningJob {
   readonly endsAt: number
-  readonly slots: number
+  readonly job: Job
   readonly machine: RunningMachine
 }
 
@@ -85,7 +95,7 @@ export interface Farm {
 }
 
 /** An empty farm at time 0. */
-export function createFarm({ boots, chance }: FarmOptions): Farm {
+export function createFarm({ boots, chance, shapes = [] }: FarmOptions): Farm {
   const waiting = new Map<string, Job[]>()
   let machines: RunningMachine[] = []
   let running: RunningJob[] = []
@@ -95,23 +105,27 @@ export function createFarm({ boots, chance }: FarmOptions): Farm {
   const finishJobs = () => {
     const ended = running.filter(({ endsAt }) => endsAt <= now)
     if (ended.length === 0) return
-    for (const { machine, slots } of ended) machine.usedSlots -= slots
+    for (const { machine, job } of ended) release(machine, job)
     running = running.filter(({ endsAt }) => endsAt > now)
   }
 
   const beginJobs = (service: ScalableService, queue: Job[]) => {
     const usable = machines.filter((one) => one.service.name === service.name && one.joinsAt <= now)
     for (const machine of usable) {
-      for (let index = 0; index < queue.length && machine.usedSlots < service.slots; ) {
+      // One whose memory is taken has free slots for hours, and the queue may be long.
+      const first = Math.max(0, queue.length - (jobs - machine.tried))
+      machine.tried = jobs
+      for (let index = first; index < queue.length && machine.usedSlots < service.slots; ) {
         const job = queue[index]
-        if (job === undefined || machine.usedSlots + job.slots > service.slots) {
+        if (job === undefined || !fits(machine, job)) {
           index += 1
           continue
         }
         queue.splice(index, 1)
         machine.usedSlots += job.slots
+        machine.usedMemoryMiB += job.memoryMiB ?? 0
         machine.wasUsed = true
-        running.push({ endsAt: now + job.runMs, slots: job.slots, machine })
+        running.push({ endsAt: now + job.runMs, job, machine })
         waits.push(now - job.submittedAt)
         busyMs += (job.runMs * job.slots) / service.slots
       }
@@ -143,7 +157,8 @@ export function createFarm({ boots, chance }: FarmOptions): Farm {
     },
     start(service, cloud) {
       const joinsAt = now + bootMs({ boots, chance })
-      const fresh = { usedSlots: 0, idleSince: undefined, wasUsed: false }
+      const memoryMiB = shapes.find((one) => one.service.name === service.name && one.cloud === cloud)?.memoryMiB
+      const fresh = { usedSlots: 0, memoryMiB, usedMemoryMiB: 0, idleSince: undefined, wasUsed: false, tried: 0 }
       machines = [...machines, { service, cloud, slot: started, askedAt: now, joinsAt, ...fresh }]
       started += 1
     },
@@ -169,6 +184,16 @@ export function createFarm({ boots, chance }: FarmOptions): Farm {
       return { jobs, started, neverUsed, waits, machineMs, busyMs }
     },
   }
+}
+
+function fits({ service, usedSlots, memoryMiB = Infinity, usedMemoryMiB }: FarmMachine, job: Job): boolean {
+  return usedSlots + job.slots <= service.slots && usedMemoryMiB + (job.memoryMiB ?? 0) <= memoryMiB
+}
+
+function release(machine: RunningMachine, { slots, memoryMiB = 0 }: Job): void {
+  machine.usedSlots -= slots
+  machine.usedMemoryMiB -= memoryMiB
+  machine.tried = 0
 }
 
 /** How long one machine needs until it joins; infinite for one that never does. */

@@ -14,7 +14,7 @@ export const MAX_JOBS = 100_000
 const MAX_SPAN_MS = 31 * 86_400_000
 const MAX_PROBLEMS = 5
 
-type Column = 'submitted' | 'seconds' | 'slots'
+type Column = 'submitted' | 'seconds' | 'slots' | 'memory' | 'kibPerSlot'
 type Columns = readonly (Column | undefined)[]
 
 /** Names that Slurm, HTCondor and people give to the columns. */
@@ -22,14 +22,25 @@ const COLUMN_NAMES: Readonly<Record<string, Column>> = {
   ...{ submitted: 'submitted', submit: 'submitted', qdate: 'submitted' },
   ...{ seconds: 'seconds', elapsedraw: 'seconds', remotewallclocktime: 'seconds' },
   ...{ slots: 'slots', alloccpus: 'slots', reqcpus: 'slots', requestcpus: 'slots', cpus: 'slots' },
+  ...{ memory: 'memory', memorymib: 'memory', reqmem: 'memory', requestmemory: 'memory' },
 }
-const DEFAULT_COLUMNS: Columns = ['submitted', 'seconds', 'slots']
+const DEFAULT_COLUMNS: Columns = ['submitted', 'seconds', 'slots', 'memory']
 /** Of the Standard Workload Format, whose comments begin with a semicolon. */
-const SWF_COLUMNS: Columns = [undefined, 'submitted', undefined, 'seconds', 'slots']
+const SWF_COLUMNS: Columns = [
+  undefined,
+  'submitted',
+  undefined,
+  'seconds',
+  'slots',
+  ...Array(4).fill(undefined),
+  'kibPerSlot',
+]
+const MIB_BY_UNIT: Readonly<Record<string, number>> = { k: 1 / 1024, '': 1, m: 1, g: 1024, t: 1024 ** 2 }
 
 /**
- * Reads when jobs were submitted, how long they ran and how many slots they had: a table with commas, bars or blanks, with
- * or without a heading, as `sacct -P` and `condor_history -af` print it, or a file of the Standard Workload Format.
+ * Reads when jobs were submitted, how long they ran and how many slots and how much memory they had: a table with commas, bars or
+ * blanks, with or without a heading, as `sacct -P` and `condor_history -af` print it, or a file of the Standard Workload
+ * Format.
  *
  * @see https://www.cs.huji.ac.il/labs/parallel/workload/swf.html
  */
@@ -71,7 +82,21 @@ function readJob(cells: readonly string[], columns: Columns): Job | string | und
   if (seconds <= 0) return undefined
   const slots = Number(cellOf('slots') || 1)
   if (!Number.isInteger(slots) || slots < 1) return `"${cellOf('slots')}" is no number of slots`
-  return { submittedAt, runMs: seconds * 1000, slots }
+  const perSlot = Number(cellOf('kibPerSlot'))
+  const memoryMiB = Math.ceil(perSlot > 0 ? (perSlot * slots) / 1024 : readMemory(cellOf('memory'), slots))
+  if (!Number.isSafeInteger(memoryMiB)) return `"${cellOf('memory') || cellOf('kibPerSlot')}" is no amount of memory`
+  return { submittedAt, runMs: seconds * 1000, slots, ...(memoryMiB === 0 ? {} : { memoryMiB }) }
+}
+
+/**
+ * MiB, or a number with a unit. Slurm adds `c` for each processor, `n` for each machine, and `?` where it does not know.
+ *
+ * @returns MiB; 0 for a job that has not said, NaN for other text
+ */
+function readMemory(text: string, slots: number): number {
+  if (text === '' || text === 'undefined') return 0
+  const [, amount, unit = '', per] = /^(\d+(?:\.\d+)?)([kmgt]?)([cn?]?)$/.exec(text.toLowerCase()) ?? []
+  return Number(amount) * (MIB_BY_UNIT[unit] ?? 1) * (per === 'c' ? slots : 1)
 }
 
 /** Seconds, or a date and time. @returns milliseconds */

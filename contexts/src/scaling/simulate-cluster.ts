@@ -1,9 +1,11 @@
 import type { ClusterDefinition } from '../wire/clusters.ts'
+import { assignJobs } from './assign-jobs.ts'
 import { createFarm, type Farm, type FarmOptions, type FarmResult, type Job } from './farm.ts'
 import { createFarmClouds, type FarmCloudsOptions, type PhaseChange } from './farm-clouds.ts'
-import { createFarmScaler } from './farm-scaler.ts'
-import { scalableServices, serviceForJob } from './scalable-services.ts'
+import { createFarmScaler, kindsOf } from './farm-scaler.ts'
+import { scalableServices } from './scalable-services.ts'
 import type { ScalableService } from './sight.ts'
+import { type WorkerShape, workerShapes } from './worker-shapes.ts'
 
 /** What a cluster has at one moment. */
 export interface FarmSample {
@@ -48,8 +50,10 @@ export function simulateCluster(
   const clouds = createFarmClouds(definition, options)
   const scale = createFarmScaler(definition, clouds)
   const samples: FarmSample[] = []
-  const fitting = jobs.filter((job) => serviceForJob(services, job.slots) !== undefined)
-  const result = runFarm(services, fitting, options, (farm) => {
+  const hasMemory = jobs.some(({ memoryMiB }) => memoryMiB !== undefined)
+  const shapes = hasMemory ? workerShapes({ definition, clouds: new Map() }, new Map()) : []
+  const fitting = jobs.filter((job) => serviceOf(job, services, shapes) !== undefined)
+  const result = runFarm(services, fitting, { ...options, shapes }, (farm) => {
     const nextMs = scale(farm)
     samples.push(sampleOf(farm, services))
     return nextMs
@@ -78,7 +82,7 @@ export function runFarm(
   let [next, decideAt] = [0, 0]
   for (let now = 0; now < giveUpAt; now += STEP_MS) {
     for (let job = queue[next]; job !== undefined && job.submittedAt <= now; job = queue[next]) {
-      const service = serviceForJob(services, job.slots)
+      const service = serviceOf(job, services, options.shapes ?? [])
       if (service !== undefined) farm.submit(service, job)
       next += 1
     }
@@ -88,6 +92,15 @@ export function runFarm(
     if (isOver) break
   }
   return farm.result()
+}
+
+/** The one that the head starts machines of. */
+function serviceOf(
+  job: Job,
+  services: readonly ScalableService[],
+  shapes: readonly WorkerShape[],
+): ScalableService | undefined {
+  return assignJobs(kindsOf([job]), services, shapes).assigned[0]?.service
 }
 
 function sampleOf(farm: Farm, services: readonly ScalableService[]): FarmSample {

@@ -22,17 +22,31 @@ test.each([
 })
 
 test('lines that are no jobs are named, and the others are used', () => {
-  const { jobs, problems, skipped } = readJobs('0 600 1\nyesterday 30 1\n60 long 1\n60 30 half\n\n60 30 4\n')
+  const { jobs, problems, skipped } = readJobs(
+    '0 600 1\nyesterday 30 1\n60 long 1\n60 30 half\n\n60 30 4\n60 30 1 much\n',
+  )
   expect(jobs).toEqual(TWO)
-  expect(skipped).toBe(3)
+  expect(skipped).toBe(4)
   expect(problems).toEqual([
     { line: 2, text: '"yesterday" is no time' },
     { line: 3, text: '"long" is no running time in seconds' },
     { line: 4, text: '"half" is no number of slots' },
+    { line: 7, text: '"much" is no amount of memory' },
   ])
 })
 
 test('a trace of years is cut, and says so', () => {
   const { jobs, skipped } = readJobs('0 600\n100000000 600\n')
   expect([jobs.length, skipped]).toEqual([1, 1])
+})
+
+test.each([
+  [
+    'Submit|ElapsedRaw|AllocCPUS|ReqMem\n0|9|2|1.5G\n0|9|2|500Mc\n0|9|2|2Gn\n0|9|2|0?\n0|9|2|\n',
+    [1536, 1000, 2048, undefined, undefined],
+  ],
+  ['0 9 2 2000\n0 9 2 undefined\n', [2000, undefined]],
+  ['; Version: 2.2\n1 0 5 9 2 -1 -1 2 9 1048576 1 3 1 -1 1 -1 -1 -1\n', [2048]],
+])('memory is read from %j', (text, memory) => {
+  expect(readJobs(text).jobs.map(({ memoryMiB }) => memoryMiB)).toEqual(memory)
 })

@@ -1,0 +1,28 @@
+import { simulateCluster } from '@muster/contexts/scaling/simulate-cluster.ts'
+import type { ClusterService } from '@muster/contexts/wire/clusters.ts'
+import { expect, test } from 'vitest'
+
+const SMALL: ClusterService = { name: 'small', kind: 'scalable', flavor: { cpus: 4, memoryMiB: 8000 } }
+const LARGE: ClusterService = { name: 'large', kind: 'scalable', flavor: { cpus: 8, memoryMiB: 64_000 } }
+const RUN_MS = 600_000
+
+function simulate(services: ClusterService[], count: number, need: { readonly memoryMiB?: number }) {
+  const jobs = Array.from({ length: count }, () => ({ submittedAt: 0, runMs: RUN_MS, slots: 1, ...need }))
+  const options = { boots: { medianMs: 60_000, spread: 0, lost: 0 }, chance: () => 0.5 }
+  return simulateCluster({ services, clouds: [{ name: 'north' }] }, jobs, options)
+}
+
+test('jobs that need much memory bring more workers', () => {
+  expect(simulate([SMALL], 4, {}).started).toBe(1)
+  expect(simulate([SMALL], 4, { memoryMiB: 3000 })).toMatchObject({ started: 2, neverUsed: 0, unserved: 0 })
+})
+
+test('a job waits for memory although slots are free, and begins when another one ends', () => {
+  const { waits } = simulate([{ ...SMALL, max: 1 }], 2, { memoryMiB: 4000 })
+  expect(waits).toEqual([60_000, 60_000 + RUN_MS])
+})
+
+test('a job goes to the smallest workers that have its memory, less what the system needs', () => {
+  expect(simulate([SMALL], 6, { memoryMiB: 8000 })).toMatchObject({ tooLarge: 6, started: 0 })
+  expect(simulate([SMALL, LARGE], 6, { memoryMiB: 8000 })).toMatchObject({ tooLarge: 0, unserved: 0, started: 1 })
+})
