@@ -1,0 +1,67 @@
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { PROJECT_ROOT, type RunningProgram, startProgram } from '../program.ts'
+import { until } from '../until.ts'
+
+/** Counts its runs, and installs once the file `go` is there. It ends with the command that has started it. */
+const NPM = `#!/bin/sh
+exec setpriv --pdeathsig KILL -- sh -c '
+  echo >> installs
+  until [ -e go ]; do sleep 0.05; done
+  mkdir -p node_modules
+  cp package-lock.json node_modules/.package-lock.json'
+`
+/** Runs until it is stopped, as `npm start` does. */
+const TASK = `process.stdout.write('running\\n'); process.stdin.resume()`
+
+let checkout: string
+let commands: RunningProgram[]
+
+beforeEach(() => {
+  checkout = mkdtempSync(join(tmpdir(), 'muster-checkout-'))
+  commands = []
+  cpSync(join(PROJECT_ROOT, 'bin'), join(checkout, 'bin'), { recursive: true })
+  const files = { 'package-lock.json': '{"packages":{}}', 'tools/npm': NPM, 'tests/run/check.ts': TASK }
+  for (const [path, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(checkout, path)), { recursive: true })
+    writeFileSync(join(checkout, path), text, { mode: 0o755 })
+  }
+})
+
+afterEach(async () => {
+  await Promise.all(commands.map((command) => command.stop()))
+  rmSync(checkout, { recursive: true, force: true })
+})
+
+function startCommand(): RunningProgram {
+  const path = `PATH=${join(checkout, 'tools')}:/usr/bin:/bin`
+  const command = startProgram('env', [path, process.execPath, 'bin/bootstrap.mjs', 'check'], {
+    cwd: checkout,
+    isStdinOpen: true,
+    env: { INIT_CWD: checkout },
+  })
+  commands.push(command)
+  return command
+}
+
+function installs(): number {
+  const path = join(checkout, 'installs')
+  return existsSync(path) ? readFileSync(path, 'utf8').length : 0
+}
+
+test('commands prepare one checkout in turn, also after one was killed, and then run side by side', async () => {
+  const first = startCommand()
+  await until('the first to install', () => installs() === 1 || undefined)
+  const others = [startCommand(), startCommand()]
+  const isWaiting = (command: RunningProgram) => command.stderr().includes('Waiting for another command')
+  await until('the others to wait, or to install', () => others.every(isWaiting) || installs() > 1 || undefined)
+  expect(installs()).toBe(1)
+
+  await first.stop('SIGKILL')
+  await until('another one to install', () => installs() > 1 || undefined)
+  writeFileSync(join(checkout, 'go'), '')
+  await until('both to run', () => others.every((one) => one.stdout() === 'running\n') || undefined)
+  expect(installs()).toBe(2)
+})
