@@ -7,7 +7,7 @@ import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { CliError } from './cli-error.ts'
 import { fillInMissing, showParameters } from './context-parameters.ts'
 import { nameOf } from './machine-context.ts'
-import { showPlan, showRefusal, showStep, summarizeApply } from './pairing-report.ts'
+import { showPlan, showRefusal, showSteps, summarizeApply } from './pairing-report.ts'
 import type { CliWorld } from './world.ts'
 
 /** A context for one machine. */
@@ -37,13 +37,13 @@ export async function applyToMachine(world: CliWorld, owned: OwnedMachine, work:
   showParameters(world, plan.parameters ?? [])
   showPlan(terminal, plan)
   // A new version may differ in comments only; the machine is still told that it has it.
-  const isChange = (plan.total ?? plan.changes.length) > 0
-  if (work.isAsked && isChange && !(await terminal.confirm(`Apply this to ${name}?`, signal))) {
+  const changes = plan.total ?? plan.changes.length
+  if (work.isAsked && changes > 0 && !(await terminal.confirm(`Apply this to ${name}?`, signal))) {
     throw new CliError('declined', `Nothing was changed on ${name}`, {
       hint: `Do it later with: muster machine apply ${name} ${work.proposal.context.name}`,
     })
   }
-  return await owned.apply(plan.ticket, (step) => showStep(terminal, step))
+  return await owned.apply(plan.ticket, showSteps(terminal, changes))
 }
 
 /** The plan of a machine, after questions for the values that it has not. */

@@ -56,13 +56,24 @@ export function showRefusal(terminal: Terminal, refusal: Pick<Refused, 'diagnost
   showProblems(terminal, refusal.diagnostics)
 }
 
-/** One step as it ends; beginnings are left out. */
-export function showStep(terminal: Terminal, step: ProgressStep): void {
-  if (step.phase === 'started') return
-  const place = `[${String(step.index).padStart(String(step.total).length)}/${step.total}]`
-  const message = step.message === undefined ? '' : `: ${printable(step.message)}`
-  const style: Style = step.phase === 'done' ? 'green' : step.phase === 'failed' ? 'red' : 'yellow'
-  terminal.note(`${place} ${terminal.paint(style, step.phase, 'errors')} ${printable(step.address)}${message}`)
+/**
+ * Shows steps as they end, numbered as the changes of the plan. What is as wanted already has no line.
+ *
+ * @param planned - number of changes
+ */
+export function showSteps(terminal: Pick<Terminal, 'note' | 'paint'>, planned = 0): (step: ProgressStep) => void {
+  let shown = 0
+  return (step) => {
+    const { phase, changes } = step
+    if (phase === 'started' || (phase === 'done' && changes === shown)) return
+    const [index, total] = changes === undefined ? [step.index, step.total] : [changes, Math.max(changes, planned)]
+    const place = `[${String(index).padStart(String(total).length)}/${total}]`
+    const number = changes === shown ? ' '.repeat(place.length) : place
+    shown = index
+    const message = step.message === undefined ? '' : `: ${printable(step.message)}`
+    const style: Style = phase === 'done' ? 'green' : phase === 'failed' ? 'red' : 'yellow'
+    terminal.note(`${number} ${terminal.paint(style, phase, 'errors')} ${printable(step.address)}${message}`)
+  }
 }
 
 /** The end in one sentence. */

@@ -8,7 +8,7 @@ import type { CommandHost } from '../command-host.ts'
 import { findMachine } from '../machine.ts'
 import { nameOf } from '../machine-context.ts'
 import { openOwnerClient, speakWith } from '../owner-client.ts'
-import { showStep } from '../pairing-report.ts'
+import { showSteps } from '../pairing-report.ts'
 import { openServer } from '../server.ts'
 import type { CliWorld } from '../world.ts'
 
@@ -49,7 +49,7 @@ async function undo(world: CliWorld, wanted: string, options: UndoOptions): Prom
   if (options.yes !== true && !(await terminal.confirm(`Take the last apply of ${name} back?`, signal))) {
     throw new CliError('declined', 'Nothing was changed on the machine')
   }
-  const { summary, report } = await owned.undo(view.ticket, options.force === true, (step) => showStep(terminal, step))
+  const { summary, report } = await owned.undo(view.ticket, options.force === true, showSteps(terminal))
   const isDone = hasSucceeded(summary)
   for (const line of report) terminal.note(`  ${printable(line)}`)
   const now =

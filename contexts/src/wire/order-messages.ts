@@ -65,11 +65,13 @@ export const WireChange = Type.Object({
 })
 export type WireChange = Static<typeof WireChange>
 
-/** Change `index`, counted from 1, of `total` began or ended. */
+/** Step `index`, counted from 1, of `total` began or ended. What is as wanted already has a step, too. */
 export const Progress = Type.Object({
   type: Type.Literal('progress'),
   index: Type.Integer(),
   total: Type.Integer(),
+  /** Steps so far that change something, as plan and summary count them. Older agents leave it out. */
+  changes: Type.Optional(Type.Integer()),
   address: Type.String(),
   phase: Type.Union([Type.Literal('started'), Type.Literal('done'), Type.Literal('not-done'), Type.Literal('failed')]),
   message: Type.Optional(Type.String()),

@@ -33,6 +33,8 @@ export interface ApplyDeps {
 export interface ApplyProgress {
   readonly index: number
   readonly total: number
+  /** Steps so far that change something. */
+  readonly changes?: number
   /** `addressOf` of the resource; keys are shortened. */
   readonly address: string
   readonly phase: 'started' | 'done' | 'not-done' | 'failed'

@@ -90,10 +90,10 @@ export async function executePlan(
     }),
   )
   const total = goes.length + comes.length
-  for (const [index, step] of goes.entries()) await runStep(step, { index, total, machine, options })
+  const place = { total, machine, options, countChanges: createChangeCount(execution) }
+  for (const [index, step] of goes.entries()) await runStep(step, { ...place, index })
   if (goes.length > 0) await removeEmptyParents(machine)
-  for (const [index, step] of comes.entries())
-    await runStep(step, { index: goes.length + index, total, machine, options })
+  for (const [index, step] of comes.entries()) await runStep(step, { ...place, index: goes.length + index })
   await rememberResult(plan.resources, machine)
 }
 
@@ -102,12 +102,30 @@ interface StepPlace {
   readonly total: number
   readonly machine: NotedMachine
   readonly options: ExecuteOptions
+  countChanges(): number
 }
 
-async function runStep({ address, summary, run }: Step, { index, total, machine, options }: StepPlace): Promise<void> {
+/** Looks at each entry once: a plan may have many thousands. */
+function createChangeCount({ changes }: Execution): () => number {
+  let [seen, count] = [0, 0]
+  return () => {
+    for (; seen < changes.length; seen += 1) if (changes[seen]?.action !== 'none') count += 1
+    return count
+  }
+}
+
+async function runStep({ address, summary, run }: Step, place: StepPlace): Promise<void> {
+  const { index, total, machine, options, countChanges } = place
   throwIfStopped(machine.setting.signal)
   const tell = (phase: ApplyProgress['phase'], message?: string) =>
-    options.onProgress?.({ index: index + 1, total, address, phase, ...(message === undefined ? {} : { message }) })
+    options.onProgress?.({
+      index: index + 1,
+      total,
+      changes: countChanges(),
+      address,
+      phase,
+      ...(message === undefined ? {} : { message }),
+    })
   tell('started', printable(summary))
   try {
     const notDone = await run()

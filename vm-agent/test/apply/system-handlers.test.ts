@@ -237,6 +237,18 @@ describe('a whole context', () => {
     expect(readTree(root, 'etc/passwd')).toContain('ann:')
   })
 
+  test('counts its changes step by step as its summary does', async () => {
+    const deps = depsFor(makeTree())
+    await applyText(deps, CONTEXT)
+    const told: { readonly changes?: number; readonly total: number }[] = []
+    const { summary } = await applyText(deps, CONTEXT.replace(/^hostname=.*/m, 'hostname=other'), {
+      onProgress: (step) => told.push(step),
+    })
+    expect(summary.changes).toBeGreaterThan(0)
+    expect(told.at(-1)?.changes).toBe(summary.changes)
+    expect(told.at(-1)?.total).toBeGreaterThan(summary.changes)
+  })
+
   test('that is told to stop is taken back', async () => {
     const root = makeTree()
     const before = snapshot(root, { withTimes: true })

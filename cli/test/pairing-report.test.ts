@@ -1,0 +1,22 @@
+import type { ProgressStep } from '@muster/contexts/orders/owned-machine.ts'
+import { expect, test } from 'vitest'
+import { showSteps } from '../src/pairing-report.ts'
+
+function linesOf(planned: number, steps: readonly Partial<ProgressStep>[]): readonly string[] {
+  const lines: string[] = []
+  const show = showSteps({ note: (line) => void lines.push(line), paint: (_, text) => text }, planned)
+  for (const [index, step] of steps.entries()) {
+    show({ type: 'progress', index: index + 1, total: steps.length, address: `user:${index}`, phase: 'done', ...step })
+  }
+  return lines
+}
+
+test('steps are numbered as the changes of the plan, and only trouble is shown of the others', () => {
+  expect(
+    linesOf(2, [{ changes: 0 }, { changes: 1 }, { changes: 1, phase: 'not-done' }, { changes: 2 }, { changes: 2 }]),
+  ).toEqual(['[1/2] done user:1', '      not-done user:2', '[2/2] done user:3'])
+})
+
+test('an older agent does not count changes, so all its steps are shown', () => {
+  expect(linesOf(1, [{}, {}])).toEqual(['[1/2] done user:0', '[2/2] done user:1'])
+})
