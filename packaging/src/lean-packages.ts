@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import type { Plugin } from 'esbuild'
 
 /**
@@ -36,13 +37,15 @@ function withoutUnusedTypes(): Plugin {
   return {
     name: 'without unused types',
     setup({ onResolve, resolve }) {
-      onResolve({ filter: /^\.|^typebox/ }, async ({ path, importer, kind, resolveDir, pluginData }) => {
-        const isAsked =
-          pluginData !== 'typebox' && (path.startsWith('typebox') || /\/node_modules\/typebox\//.test(importer))
-        if (!isAsked) return undefined
+      onResolve({ filter: /^typebox/ }, async ({ path, importer, kind, resolveDir, pluginData }) => {
+        if (pluginData === 'typebox') return undefined
         const found = await resolve(path, { importer, kind, resolveDir, pluginData: 'typebox' })
         return { ...found, sideEffects: false }
       })
+      // Its modules name each other in full, thousands of times. The bundler would read all folders anew for each question.
+      onResolve({ filter: /^\..*\.mjs$/ }, ({ path, importer, resolveDir }) =>
+        importer.includes('/node_modules/typebox/') ? { path: join(resolveDir, path), sideEffects: false } : undefined,
+      )
     },
   }
 }
