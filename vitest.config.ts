@@ -4,6 +4,9 @@ import { LongestFirst } from './tests/run/longest-first.ts'
 
 const exclude = ['**/node_modules/**', '**/dist/**']
 
+/** Test files of the pages, whose sources only Vite can load. */
+const throughVite = ['coordinator/web/test/**/*.test.{ts,tsx}']
+
 /** Test files that need what `npm run test:openstack` and `test:cluster` start. */
 const onRealClouds = ['tests/clouds/openstack/*.test.ts', 'tests/cluster/*.test.ts']
 
@@ -45,7 +48,7 @@ const routesOnEachStore = [
 const withPostgres = {
   exclude,
   globalSetup: 'tests/postgres/global-setup.ts',
-  setupFiles: 'tests/postgres/skip-without-server.ts',
+  setupFiles: ['tests/postgres/skip-without-server.ts'],
 }
 
 export default defineConfig({
@@ -59,6 +62,9 @@ export default defineConfig({
     maxWorkers: 3,
     // Each worker runs many files and loads what they share once: a third of all work was loading it anew.
     isolate: false,
+    // Node loads the sources itself, as it does for the programs. Through Vite, each use of an import is a call of a getter.
+    experimental: { viteModuleRunner: false, nodeLoader: false },
+    setupFiles: ['tests/run/keep-compiled.ts'],
     sequence: { sequencer: LongestFirst },
     // Tests start the same programs hundreds of times; Node keeps what it has compiled.
     env: { NODE_COMPILE_CACHE: join(import.meta.dirname, '.cache/node') },
@@ -70,11 +76,11 @@ export default defineConfig({
           name: 'muster',
           include: [
             '{contexts,runtime,mesh,vm-agent,cloud-agent,image-hooks,coordinator,cli,packaging,tests}/**/*.test.ts',
-            'coordinator/web/test/**/*.test.{ts,tsx}',
           ],
-          exclude: [...exclude, ...onPostgres, ...onRealClouds, ...onMachines],
+          exclude: [...exclude, ...throughVite, ...onPostgres, ...onRealClouds, ...onMachines],
         },
       },
+      { extends: true, test: { name: 'web', include: throughVite, exclude, experimental: { viteModuleRunner: true } } },
       { extends: true, test: { name: 'machines', include: onMachines, exclude } },
       { extends: true, test: { name: 'postgres', include: [...onEachStore, ...onPostgres], ...withPostgres } },
       { extends: true, test: { name: 'postgres-routes', include: routesOnEachStore, ...withPostgres } },

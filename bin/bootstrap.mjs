@@ -23,7 +23,7 @@ const TASKS = {
   test: {
     needsPages: true,
     script: 'tests/run/test.ts',
-    args: ['--project', 'muster', '--project', 'postgres'],
+    args: ['--project', 'muster', '--project', 'web', '--project', 'postgres'],
     does: 'the tests of every day',
   },
   'test:machines': {
