@@ -4,6 +4,8 @@ import { systemClock } from '@muster/runtime/time/clock.ts'
 const DEFAULT_TIMEOUT_MS = 120_000
 /** Between two looks, unless a look costs more than a moment. */
 const LOOK_EVERY_MS = 25
+/** A look that asks another process takes time from what is waited for: the longer the wait, the rarer such looks, up to this. */
+const ASK_EVERY_MS = 100
 
 /** How patient and how eager a wait is. */
 export interface UntilOptions {
@@ -21,13 +23,16 @@ export interface UntilOptions {
 export async function until<T>(
   what: string,
   look: () => T | undefined | Promise<T | undefined>,
-  { timeoutMs = DEFAULT_TIMEOUT_MS, everyMs = LOOK_EVERY_MS }: UntilOptions = {},
+  { timeoutMs = DEFAULT_TIMEOUT_MS, everyMs }: UntilOptions = {},
 ): Promise<T> {
-  const deadline = systemClock.monotonic() + timeoutMs
+  const start = systemClock.monotonic()
   for (;;) {
-    const found = await look()
+    const looking = look()
+    const found = await looking
     if (found !== undefined) return found
-    if (systemClock.monotonic() > deadline) throw new Error(`waited in vain for ${what} (${timeoutMs} ms)`)
-    await systemClock.sleep(everyMs)
+    const waitedMs = systemClock.monotonic() - start
+    if (waitedMs > timeoutMs) throw new Error(`waited in vain for ${what} (${timeoutMs} ms)`)
+    const slowedMs = looking instanceof Promise ? Math.min(waitedMs / 10, ASK_EVERY_MS) : 0
+    await systemClock.sleep(everyMs ?? Math.max(LOOK_EVERY_MS, slowedMs))
   }
 }
