@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { describe, expect, test } from 'vitest'
+import { afterAll, describe, expect, test } from 'vitest'
 import { LIBP2P_PACKAGES, VM_AGENT_PACKAGES } from './architecture/agent-packages.ts'
 import {
   environmentIsReadInEntryFiles,
@@ -26,7 +26,11 @@ import { entriesWithHosts, type Lockfile, runtimeDependencies } from './architec
 import { type Finding, listFiles, parseSource, readSources } from './architecture/source.ts'
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)))
-const sources = readSources(root)
+let sources = readSources(root)
+// The worker goes on with other files, and each collection of its garbage would walk through all these trees.
+afterAll(() => {
+  sources = []
+})
 const lockfile = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')) as Lockfile
 
 /** A rule, and small files that break it: each must be found, else the rule guards nothing. */

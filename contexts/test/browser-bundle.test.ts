@@ -24,6 +24,8 @@ describe('the contexts package in a browser', () => {
       bundle: true,
       platform: 'browser',
       format: 'esm',
+      // Else each module would get a copy of all that it imports.
+      splitting: true,
       outdir: folder,
       write: false,
       metafile: true,

@@ -68,6 +68,7 @@ export function describedOperations(app: App): readonly DescribedOperation[] {
 
 let description: Described | undefined
 const validators = new WeakMap<object, Validator>()
+const patterns = new Map<string, RegExp>()
 
 /** The description as a client gets it: every server gives the same, and takes long to make it. */
 function descriptionOf(app: App): Described {
@@ -85,11 +86,17 @@ function validatorOf(content: { readonly schema: unknown }, described: Described
 
 function findOperation({ paths }: Described, method: string, path: string): Operation | undefined {
   const plain = path.split('?')[0] ?? ''
-  const candidates = Object.entries(paths).filter(([template]) =>
-    new RegExp(`^${template.replaceAll('.', '\\.').replaceAll(/\{[^}]+\}/g, '[^/]+')}$`).test(plain),
-  )
+  const candidates = Object.entries(paths).filter(([template]) => patternOf(template).test(plain))
   const exact = candidates.find(([template]) => template === plain) ?? candidates[0]
   return exact?.[1][method.toLowerCase()]
+}
+
+function patternOf(template: string): RegExp {
+  const known = patterns.get(template)
+  if (known !== undefined) return known
+  const pattern = new RegExp(`^${template.replaceAll('.', '\\.').replaceAll(/\{[^}]+\}/g, '[^/]+')}$`)
+  patterns.set(template, pattern)
+  return pattern
 }
 
 /** The schema with its references into `components` put in place. */

@@ -124,7 +124,8 @@ describe('an issuer journal whose process is killed', () => {
       const old = Array.from({ length: spare }, (_, slot) => lifeOf(slot, false)).flat()
       writeFileSync(path, old.map(encodeLine).join(''), { mode: 0o600 })
       const told = await killAfter(path, 10_000, 1 + random.integer(30))
-      const found = (await journalAt(path).load()).filter((entry) => !old.some((each) => isSame(each, entry)))
+      const oldLines = new Set(old.map((entry) => JSON.stringify(entry)))
+      const found = (await journalAt(path).load()).filter((entry) => !oldLines.has(JSON.stringify(entry)))
       const written = Array.from({ length: found.length }, (_, index) => lifeOf(10_000 + index, true)).flat()
       expect(found, `round ${round}`).toEqual(written.slice(0, found.length))
       expect(found.length, `round ${round}`).toBeGreaterThanOrEqual(told)
@@ -165,8 +166,4 @@ async function killAfter(path: string, firstSlot: number, lines: number): Promis
   const [, signal] = await exited
   expect(signal).toBe('SIGKILL')
   return told
-}
-
-function isSame(one: TokenEntry, other: TokenEntry): boolean {
-  return JSON.stringify(one) === JSON.stringify(other)
 }

@@ -8,6 +8,7 @@ import { transactionDepsOf } from '../../src/apply/apply-context.ts'
 import type { ApplyDeps, Recovery } from '../../src/apply/apply-report.ts'
 import { readApplyStatus } from '../../src/apply/apply-status.ts'
 import { recoverJournal } from '../../src/apply/open-journal.ts'
+import { BARE_ENVIRONMENT } from '../agent-program.ts'
 import { applyText, depsFor } from './apply-fixture.ts'
 import { makeTree, snapshot, temporaryDirectory } from './tree-fixture.ts'
 
@@ -56,7 +57,7 @@ function runChild(verb: string, { root, state }: Machine, crashAt: number | stri
   const [step, copies] = typeof crashAt === 'number' ? [crashAt, ''] : [0, crashAt]
   return new Promise((resolve, reject) => {
     const args = [ENTRY, verb, root, state, CONTEXT, String(step), copies]
-    const child = execFile(process.execPath, args, { env: { PATH: SYSTEM_PATH } }, (_error, stdout, stderr) => {
+    const child = execFile(process.execPath, args, { env: BARE_ENVIRONMENT }, (_error, stdout, stderr) => {
       if (child.signalCode === null && child.exitCode !== 0) reject(new Error(stderr))
       else resolve({ signal: child.signalCode, steps: Number(stdout) })
     })

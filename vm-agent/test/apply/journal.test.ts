@@ -12,6 +12,7 @@ import { decodeLog, encodeRecord } from '../../src/apply/journal-record.ts'
 import { recoverJournal } from '../../src/apply/open-journal.ts'
 import { rollbackApply } from '../../src/apply/rollback.ts'
 import { prepareStateDirectory } from '../../src/apply/state-directory.ts'
+import { BARE_ENVIRONMENT } from '../agent-program.ts'
 import { applyResources, applyText, depsFor, ORIGIN } from './apply-fixture.ts'
 import { fillTree, isRoot, makeTree, readTree, snapshot, temporaryDirectory } from './tree-fixture.ts'
 
@@ -165,7 +166,7 @@ describe.runIf(isRoot)('a full disk', () => {
     const script = 'mount -t tmpfs -o size=2m tmpfs "$1" && exec "$2" "$3" "$1"'
     const output = execFileSync('unshare', ['--mount', 'sh', '-c', script, 'full', place, process.execPath, entry], {
       encoding: 'utf8',
-      env: { PATH: SYSTEM_PATH },
+      env: BARE_ENVIRONMENT,
     })
     const result = JSON.parse(output) as { outcomes: string[]; codes: string[]; isSame: boolean; freeAfter: boolean }
     expect(result.isSame).toBe(true)

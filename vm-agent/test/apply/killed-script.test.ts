@@ -6,6 +6,7 @@ import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
 import { describe, expect, test } from 'vitest'
 import { transactionDepsOf } from '../../src/apply/apply-context.ts'
 import { recoverJournal } from '../../src/apply/open-journal.ts'
+import { BARE_ENVIRONMENT } from '../agent-program.ts'
 import { depsFor } from './apply-fixture.ts'
 import { shellTreeSource } from './shell-tree.ts'
 import { isRoot, snapshot, temporaryDirectory } from './tree-fixture.ts'
@@ -37,7 +38,7 @@ describe.runIf(isRoot)('an agent that is killed while a script runs in a tree', 
     const state = join(temporaryDirectory(), 's')
     const before = snapshot(root, { withTimes: true })
     const child = spawn(process.execPath, [ENTRY, 'apply', root, state, SCRIPT, '0'], {
-      env: { PATH: SYSTEM_PATH },
+      env: BARE_ENVIRONMENT,
       stdio: 'ignore',
     })
     await until(() => sleepers().length > 0 || child.exitCode !== null)
