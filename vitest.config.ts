@@ -11,22 +11,25 @@ const throughVite = ['coordinator/web/test/**/*.test.{ts,tsx}']
 const onRealClouds = ['tests/clouds/openstack/*.test.ts', 'tests/cluster/*.test.ts']
 
 /**
- * Test files that start whole machines, networks, packages and clouds, apply many contexts to Debian trees, let the shipped agent
- * replace itself, or walk a long way through the pages: `npm run test:machines`.
+ * Test files that start whole machines, networks and clouds, need a Debian tree, build executables, packages and releases, let the
+ * shipped agent replace itself, or walk a long way through the pages: `npm run test:machines`.
  */
 const onMachines = [
   'tests/{nspawn,htcondor,slurm,rig,public-contexts,ready-contexts}/*.test.ts',
-  'tests/packaging/{packages,cached-build}.test.ts',
+  'tests/packaging/{packages,cached-build,cloud-drivers}.test.ts',
+  'packaging/test/release/release.test.ts',
   'tests/{user-data,bootstrap,image-hooks}/cloud-init.test.ts',
-  'tests/image-hooks/debian-tree.test.ts',
+  'tests/image-hooks/{debian-tree,executable}.test.ts',
+  'tests/faults/apply-faults.test.ts',
+  'tests/pairing/agent-stop.test.ts',
   'tests/world/tour.test.ts',
   'tests/kills/kills.test.ts',
   'tests/simulation/scaling/moving.test.ts',
-  'tests/browser/{clouds,clusters,owned-machine,settings,sharing,update-all,whole-way}.test.ts',
+  'tests/browser/{audit,clouds,clusters,lost-keys,owned-machine,settings,sharing,spine,update-all,whole-way}.test.ts',
   'tests/sso/pages.test.ts',
   'vm-agent/test/update/{crash,update}.test.ts',
   'tests/clouds/{behind-nat,foreign-clients,full-cloud,imported-cluster,incus,kept-folders,lost-state,moving}.test.ts',
-  'tests/clouds/{queue,shared-cloud,thrift,vacuum,without-coordinator}.test.ts',
+  'tests/clouds/{doctor,lost-journal,queue,shared-cloud,thrift,vacuum,without-coordinator}.test.ts',
 ]
 
 /** Test files that are about PostgreSQL alone. */

@@ -39,25 +39,24 @@ export const LONG_FILES: readonly string[] = [
   'tests/browser/update-all.test.ts',
   'vm-agent/test/update/update.test.ts',
   'vm-agent/test/update/crash.test.ts',
+  'tests/browser/spine.test.ts',
+  'tests/browser/audit.test.ts',
+  'tests/image-hooks/executable.test.ts',
+  'packaging/test/release/release.test.ts',
+  'tests/clouds/lost-journal.test.ts',
 
   // With `npm test`.
-  'tests/browser/audit.test.ts',
   'tests/simulation/mesh/membership.test.ts',
   'tests/faults/pairing-faults.test.ts',
   'vm-agent/test/apply/crash.test.ts',
   'coordinator/test/serve.test.ts',
-  // This one would come earlier, and would wait for the Debian tree, which is built beside the first ones.
-  'tests/browser/spine.test.ts',
-
   'tests/simulation/cluster/scenarios.test.ts',
   'tests/pairing/agent-pairing.test.ts',
   'tests/clouds/deployed-cluster.test.ts',
   'tests/simulation/mesh/mutations.test.ts',
   'vm-agent/test/assignment/assignment-service.test.ts',
   'tests/browser/market.test.ts',
-  'mesh/test/storage/issuer-journal.test.ts',
   'mesh/test/transport/libp2p/dying.test.ts',
-  'tests/clouds/lost-journal.test.ts',
 ]
 
 const RANKS: ReadonlyMap<string, number> = new Map(LONG_FILES.map((path, rank) => [path, rank]))

@@ -18,7 +18,6 @@ export interface NeededProgram {
 /** Everything beyond node and its packages that the tests of every day use. */
 export const EVERYDAY_PROGRAMS: readonly NeededProgram[] = [
   { program: 'chromium-headless-shell', debianPackage: 'chromium-headless-shell', neededFor: 'tests of the pages' },
-  { program: 'mmdebstrap', debianPackage: 'mmdebstrap', neededFor: 'tests that apply contexts to a Debian tree' },
   { program: 'unshare', debianPackage: 'util-linux', neededFor: 'tests in namespaces of their own' },
   { program: 'setpriv', debianPackage: 'util-linux', neededFor: 'ending programs with the tests that started them' },
   { program: 'age', debianPackage: 'age', neededFor: 'opening sealed contexts with the age program' },
@@ -45,6 +44,7 @@ export const EVERYDAY_PROGRAMS: readonly NeededProgram[] = [
 
 /** What `npm run test:machines`, `test:cluster` and images use besides. They take a minute to install. */
 const MACHINE_PROGRAMS: readonly NeededProgram[] = [
+  { program: 'mmdebstrap', debianPackage: 'mmdebstrap', neededFor: 'tests that apply contexts to a Debian tree' },
   { program: 'nft', debianPackage: 'nftables', neededFor: 'tests over networks of their own, with faults' },
   { program: 'socat', debianPackage: 'socat', neededFor: 'slow links between networks, where the kernel has no netem' },
   { program: 'systemd-nspawn', debianPackage: 'systemd-container', neededFor: 'booting images in containers' },

@@ -74,7 +74,8 @@ interface Prepared {
 /** Installs what is missing, and builds the programs meanwhile unless only some files are wanted. */
 async function prepare(args: readonly string[], programs: string): Promise<Prepared> {
   const path = process.env['PATH'] ?? ''
-  const needed = args.join(' ').includes('--project machines') ? NEEDED_PROGRAMS : EVERYDAY_PROGRAMS
+  const isOnMachines = args.join(' ').includes('--project machines')
+  const needed = isOnMachines ? NEEDED_PROGRAMS : EVERYDAY_PROGRAMS
   const installing = installMissingPrograms(path, (line) => console.log(line), needed)
   if (hasFilter(args)) return { missing: await installing, built: {} }
   // Without it nothing can be built.
@@ -83,8 +84,8 @@ async function prepare(args: readonly string[], programs: string): Promise<Prepa
   // What is being installed comes to its end first, also when they cannot be built.
   building.catch(() => undefined)
   const missing = await installing
-  // Made beside the first tests, which need none: half of the others would wait for it. They say what is wrong with it.
-  if (canBuildTrees()) debianTree().catch(() => undefined)
+  // Made beside the first tests: many of the others would wait for it. They say what is wrong with it.
+  if (isOnMachines && canBuildTrees()) debianTree().catch(() => undefined)
   await building
   return { missing, built: { MUSTER_PROGRAMS: programs } }
 }
