@@ -141,13 +141,9 @@ export function decideMachines(heardSight: HeadSight, memory: ScalingMemory): Sc
   const ceilings = nextCeilings(memory.ceilings, sight)
   const { queues, notes } = demandOf(sight, services, shapes, ceilings)
   const seen = { now, services, queues, clouds }
-  const {
-    growth: wished,
-    departures,
-    waiting,
-    surges,
-  } = decideMoves(seen, workers, decideBoundGrowth(seen), memory.surges)
-  const growth = { ...wished, orders: limitTrials(wished.orders, blackHoles) }
+  const moves = decideMoves(seen, workers, decideBoundGrowth(seen), memory.surges)
+  const { departures, waiting, surges } = moves
+  const growth = { ...moves.growth, orders: limitTrials(moves.growth.orders, blackHoles) }
   const unused = workers.filter(({ usedSlots }) => usedSlots === 0)
   const idleSince = sinceWhen(unused, memory.idleSince, now)
   const left = memory.left.filter(({ at }) => now - at < MINUTE_MS)
