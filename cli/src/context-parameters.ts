@@ -130,6 +130,6 @@ function unusable(context: string, values: ParameterRecord): ReturnType<typeof f
 export function showParameters({ terminal }: CliWorld, states: readonly ParameterState[]): void {
   for (const { name, source, value } of states) {
     const words = source === 'default' ? ' (default)' : source === 'kept' ? ' (as before)' : ''
-    terminal.note(`  ${name} = ${value === undefined ? '••••••' : printable(value)}${words}`)
+    terminal.note(`  ${name} = ${value === undefined ? '••••••' : printable(value) || '""'}${words}`)
   }
 }

@@ -61,7 +61,7 @@ function FilledIn({ states, onChange }: { readonly states: readonly ParameterSta
       <Stack gap={4}>
         {states.map(({ name, value, source }) => (
           <Text key={name} size="sm" className="breakable">
-            {name} <Code>{value ?? '••••••'}</Code>
+            {name} {value === '' ? <i>empty</i> : <Code>{value ?? '••••••'}</Code>}
             <Text span size="sm" c="dimmed">
               {SOURCE[source]}
             </Text>

@@ -15,7 +15,7 @@ import { type Look, StateBadge } from '../shell/state-badge.tsx'
 
 /** How a state looks: never by color alone. In the order in which machines go through them. */
 export const MACHINE_LOOKS: Readonly<Record<ClusterMachineState, Look>> = {
-  starting: { words: 'on its way', color: 'blue', icon: IconHourglass },
+  starting: { words: 'on the way', color: 'blue', icon: IconHourglass },
   ready: { words: 'ready', color: 'teal', icon: IconCheck },
   updating: { words: 'gets a new context', color: 'blue', icon: IconRefresh },
   failed: { words: 'context failed', color: 'red', icon: IconX },
