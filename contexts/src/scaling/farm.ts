@@ -127,7 +127,7 @@ export function createFarm({ boots, chance, shapes = [] }: FarmOptions): Farm {
         machine.wasUsed = true
         running.push({ endsAt: now + job.runMs, job, machine })
         waits.push(now - job.submittedAt)
-        busyMs += (job.runMs * job.slots) / service.slots
+        busyMs += job.runMs * shareOf(machine, job)
       }
     }
   }
@@ -188,6 +188,11 @@ export function createFarm({ boots, chance, shapes = [] }: FarmOptions): Farm {
 
 function fits({ service, usedSlots, memoryMiB = Infinity, usedMemoryMiB }: FarmMachine, job: Job): boolean {
   return usedSlots + job.slots <= service.slots && usedMemoryMiB + (job.memoryMiB ?? 0) <= memoryMiB
+}
+
+/** The part of a machine that a job takes: of its slots, or of its memory as far as that keeps other such jobs off. */
+function shareOf({ service, memoryMiB = Infinity }: FarmMachine, job: Job): number {
+  return Math.max(job.slots / service.slots, 1 / Math.floor(memoryMiB / (job.memoryMiB ?? 0)))
 }
 
 function release(machine: RunningMachine, { slots, memoryMiB = 0 }: Job): void {

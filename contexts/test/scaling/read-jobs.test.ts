@@ -31,8 +31,12 @@ test('lines that are no jobs are named, and the others are used', () => {
     { line: 2, text: '"yesterday" is no time' },
     { line: 3, text: '"long" is no running time in seconds' },
     { line: 4, text: '"half" is no number of slots' },
-    { line: 7, text: '"much" is no amount of memory' },
+    { line: 7, text: '"much" is no amount of memory, such as 4096 or 4G' },
   ])
+})
+
+test.each(['4096', '4G', '4GB', '4GiB', '2Gc'])('%s is the memory of a job with two slots', (memory) => {
+  expect(readJobs(`0 600 2 ${memory}`).jobs).toMatchObject([{ memoryMiB: 4096 }])
 })
 
 test('a trace of years is cut, and says so', () => {

@@ -26,3 +26,7 @@ test('a job goes to the smallest workers that have its memory, less what the sys
   expect(simulate([SMALL], 6, { memoryMiB: 8000 })).toMatchObject({ tooLarge: 6, started: 0 })
   expect(simulate([SMALL, LARGE], 6, { memoryMiB: 8000 })).toMatchObject({ tooLarge: 0, unserved: 0, started: 1 })
 })
+
+test('a job whose memory keeps all others off its worker keeps all of that worker busy', () => {
+  expect(simulate([SMALL], 1, { memoryMiB: 4000 }).busyMs).toBe(4 * simulate([SMALL], 1, {}).busyMs)
+})
