@@ -1,3 +1,4 @@
+import { inOrderOfTime } from '@muster/contexts/cluster/log-order.ts'
 import type { ClusterLogEntry } from '@muster/contexts/wire/deployments.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
@@ -49,8 +50,9 @@ async function showEvents(world: CliWorld, source: DeploymentSource, isFollowing
 }
 
 function show({ terminal }: CliWorld, entries: readonly ClusterLogEntry[]): void {
-  for (const entry of entries) {
+  const events = inOrderOfTime(entries)
+  for (const entry of events) {
     terminal.print(`${terminal.paint('dim', entry.at.slice(0, 19).replace('T', ' '))}  ${logLines(entry)}`)
   }
-  terminal.printJson({ events: entries })
+  terminal.printJson({ events })
 }

@@ -1,3 +1,4 @@
+import { inOrderOfTime } from '@muster/contexts/cluster/log-order.ts'
 import { Button, Code, Group, Paper, Stack, Switch, Text, Title } from '@mantine/core'
 import type { ClusterLogEntry } from '@muster/contexts/wire/deployments.ts'
 import { IconAlertTriangle, IconPoint } from '@tabler/icons-react'
@@ -28,7 +29,7 @@ export function ClusterLog({ clusterId }: { readonly clusterId: string }) {
         </Group>
         <QueryView query={log} what="events">
           {(all) => {
-            const found = all.filter(({ isTrouble }) => isTrouble || !isTroubleOnly).toReversed()
+            const found = inOrderOfTime(all.filter(({ isTrouble }) => isTrouble || !isTroubleOnly)).toReversed()
             if (found.length === 0) {
               return (
                 <Text size="sm" c="dimmed">
