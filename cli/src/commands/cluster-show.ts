@@ -171,7 +171,7 @@ function neededText({ service, count, why }: NeededMachines, defined: ClusterSer
 /** Which clouds are used besides that of the head, and why. */
 function phaseLines({ clouds }: Deployment): readonly string[] {
   return clouds.flatMap(({ name, phase }) =>
-    phase === undefined ? [] : [`${name}: the cluster ${phaseWords(phase)}: ${printable(phase.why)}`],
+    phase === undefined ? [] : [`${name}: the cluster ${printable(phaseWords(phase))}`],
   )
 }
 

@@ -108,8 +108,10 @@ function waysOf(
 ): readonly string[] {
   const { name, kind, min = 0, max = Number.POSITIVE_INFINITY, vacuum } = service
   const full = clouds.filter(({ name: cloud, max: most = Number.POSITIVE_INFINITY }) => {
-    const machines = deployment.clouds.find((one) => one.name === cloud)?.machines.length ?? 0
-    return most > 0 && machines >= most
+    const machines = deployment.clouds.find((one) => one.name === cloud)?.machines ?? []
+    // Those that leave make room by themselves.
+    const staying = machines.filter(({ phase }) => phase !== 'draining' && phase !== 'deleting')
+    return most > 0 && staying.length >= most
   })
   const isSpent = budget !== undefined && obstacles.some((one) => one.includes(describeBudget(budget)))
   const left = deployment.leaving ?? []

@@ -8,7 +8,7 @@ export const FIRST_PHASE: CloudPhase = {
   state: 'closed',
   since: 0,
   failures: 0,
-  why: 'jobs have found room in other clouds',
+  why: 'it has not been needed yet',
 }
 
 /** A cluster and its planned machines. */
@@ -43,10 +43,15 @@ export function machinesInPhase<Machines extends Pick<DeployedMachines, 'service
   })
 }
 
-/** What a cluster does in a cloud, for people. */
-export function phaseWords({ state }: CloudPhase): string {
-  if (state === 'closed') return 'does not use this cloud now'
-  return state === 'open' ? 'uses this cloud' : 'starts its services in this cloud'
+const DOES: Readonly<Record<CloudPhase['state'], string>> = {
+  closed: 'does not use this cloud now',
+  opening: 'starts its services in this cloud',
+  open: 'uses this cloud',
+}
+
+/** What a cluster does in a cloud and why, for people. The reason is also an event, which begins with the name of the cloud. */
+export function phaseWords({ state, why }: CloudPhase): string {
+  return `${DOES[state]}: ${why.replace(/^(opened|closed) \S+: /, '')}`
 }
 
 function isPerCloud({ kind }: ClusterService): boolean {

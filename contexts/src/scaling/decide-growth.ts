@@ -209,5 +209,5 @@ export function obstacleIn(service: ScalableService, cloud: CloudSight): string 
 
 function whyClosed(name: string, { phase, openAfterMs }: SpareCloud): string {
   if (phase.failures > 0) return phase.why
-  return `${name}: opened when machines have found no room elsewhere for ${spanWords(openAfterMs)}`
+  return `${name}: opened when two or more machines have found no room elsewhere for ${spanWords(openAfterMs)}`
 }

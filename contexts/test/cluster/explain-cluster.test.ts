@@ -56,6 +56,13 @@ test.each([
   expect(explained?.obstacles).toHaveLength(needed.needed[0]?.why.length === 2 ? 1 : 0)
 })
 
+test('a cloud whose last worker leaves needs no higher max', () => {
+  const there = cloud('there', { machines: [machine(0, { phase: 'draining' })] })
+  expect(workersOf([cloud('here', needs(2, 'no jobs wait')), there])?.ways).toEqual([
+    'More waiting jobs bring more machines.',
+  ])
+})
+
 test('without a queue people have said it, and machines say themselves why they wait', () => {
   const services = DEFINITION.services.map(({ demand: _, ...service }) => service)
   const wanted = { service: 'worker', cloud: 'there', count: 3, flavor: 'small', image: 'debian' }

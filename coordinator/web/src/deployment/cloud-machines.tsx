@@ -61,7 +61,7 @@ export function CloudMachines({
         {children}
         {phase !== undefined && (
           <Text size="sm" className="breakable">
-            The cluster {phaseWords(phase)}: {phase.why}.
+            The cluster {phaseWords(phase)}.
           </Text>
         )}
         {ending !== undefined && (
