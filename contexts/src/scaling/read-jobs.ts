@@ -84,7 +84,8 @@ function readJob(cells: readonly string[], columns: Columns): Job | string | und
   if (!Number.isInteger(slots) || slots < 1) return `"${cellOf('slots')}" is no number of slots`
   const perSlot = Number(cellOf('kibPerSlot'))
   const memoryMiB = Math.ceil(perSlot > 0 ? (perSlot * slots) / 1024 : readMemory(cellOf('memory'), slots))
-  if (!Number.isSafeInteger(memoryMiB)) return `"${cellOf('memory') || cellOf('kibPerSlot')}" is no amount of memory, such as 4096 or 4G`
+  if (!Number.isSafeInteger(memoryMiB))
+    return `"${cellOf('memory') || cellOf('kibPerSlot')}" is no amount of memory, such as 4096 or 4G`
   return { submittedAt, runMs: seconds * 1000, slots, ...(memoryMiB === 0 ? {} : { memoryMiB }) }
 }
 

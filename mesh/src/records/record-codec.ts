@@ -1,8 +1,9 @@
 import { decodeCanonical, encodeCanonical } from '../encoding/cbor.ts'
 import { bytes, type Codec, field, struct, text, uint } from '../encoding/codec.ts'
-import { type Identity, signedBytes, type VerifySignature } from '../trust/identity.ts'
+import { type Identity, signedBytes } from '../trust/identity.ts'
 import { peerIdCodec } from '../trust/peer-id.ts'
 import { refusal } from '../trust/refusals.ts'
+import type { VerifySignature } from '../trust/verifier.ts'
 import { type KindRecord, PAYLOADS } from './payloads.ts'
 import { MAX_RECORD_BYTES, type MeshRecord, type RecordKind, type SignedRecord } from './record.ts'
 

@@ -1,7 +1,7 @@
 import { MeshError } from '../fault.ts'
-import type { VerifySignature } from '../trust/identity.ts'
 import type { Membership, PeerId } from '../trust/membership.ts'
 import { causeOf, type RefusalCause } from '../trust/refusals.ts'
+import type { VerifySignature } from '../trust/verifier.ts'
 import type { HeldRecord } from './owner-records.ts'
 import { type ReadRecord, readRecord } from './record-codec.ts'
 import type { Offered, RecordStore } from './record-store.ts'

@@ -1,12 +1,14 @@
-import { ed25519 } from '@noble/curves/ed25519.js'
+import { createPrivateKey, createPublicKey, sign } from 'node:crypto'
 import { concatBytes, utf8ToBytes } from '@noble/hashes/utils.js'
-import { base64url, CompactSign, importJWK } from 'jose'
+import { CompactSign } from 'jose'
 import { MeshError } from '../fault.ts'
 import type { PeerId } from './membership.ts'
-import { peerIdOf, publicKeyOf } from './peer-id.ts'
+import { peerIdOf } from './peer-id.ts'
+import { createVerifier, type VerifySignature } from './verifier.ts'
 
 const SEED_BYTES = 32
-const SIGNATURE_BYTES = 64
+/** What stands before the seed of an Ed25519 key in PKCS #8 (RFC 8410, section 7). */
+const PKCS8_PREFIX = Buffer.from('302e020100300506032b657004220420', 'hex')
 
 /** A node's key pair; the secret key never leaves it. */
 export interface Identity {
@@ -17,9 +19,6 @@ export interface Identity {
   readonly signJws: (claims: object, typ: string) => Promise<string>
 }
 
-/** Whether `signature` is `peer`'s signature of `message`. Never throws; returns false for malformed input. */
-export type VerifySignature = (peer: PeerId, signature: Uint8Array, message: Uint8Array) => boolean
-
 /**
  * Creates the identity of a seed.
  *
@@ -28,29 +27,20 @@ export type VerifySignature = (peer: PeerId, signature: Uint8Array, message: Uin
  */
 export function createIdentity(seed: Uint8Array): Identity {
   if (seed.length !== SEED_BYTES) throw new MeshError('malformed', 'The seed of an Ed25519 key has 32 bytes')
-  const secret = Uint8Array.from(seed)
-  const publicKey = ed25519.getPublicKey(secret)
+  const secret = createPrivateKey({ key: Buffer.concat([PKCS8_PREFIX, seed]), format: 'der', type: 'pkcs8' })
+  const { x = '' } = createPublicKey(secret).export({ format: 'jwk' })
   return {
-    peer: peerIdOf(publicKey),
-    sign: (message) => ed25519.sign(message, secret),
+    peer: peerIdOf(Buffer.from(x, 'base64url')),
+    sign: (message) => new Uint8Array(sign(null, message, secret)),
     async signJws(claims, typ) {
-      const jwk = { kty: 'OKP', crv: 'Ed25519', x: base64url.encode(publicKey), d: base64url.encode(secret) }
       const payload = new TextEncoder().encode(JSON.stringify(claims))
-      return new CompactSign(payload).setProtectedHeader({ alg: 'EdDSA', typ }).sign(await importJWK(jwk, 'EdDSA'))
+      return new CompactSign(payload).setProtectedHeader({ alg: 'EdDSA', typ }).sign(secret)
     },
   }
 }
 
-/** Strict verification by RFC 8032, which accepts neither weak keys nor mixed encodings. */
-export const verifySignature: VerifySignature = (peer, signature, message) => {
-  if (signature.length !== SIGNATURE_BYTES) return false
-  try {
-    return ed25519.verify(signature, message, publicKeyOf(peer), { zip215: false })
-  } catch {
-    // The library throws for points that are not on the curve.
-    return false
-  }
-}
+/** The verifier of this process. */
+export const verifySignature: VerifySignature = createVerifier()
 
 const LENGTH_BYTES = 4
 

@@ -4,7 +4,7 @@ import type { Random } from '@muster/runtime/time/random.ts'
 import { MeshError } from '../fault.ts'
 import { issueCertificate, verifyCertificate } from './certificate.ts'
 import { mayAdmit, roleOf, type SignedDefinition } from './definition.ts'
-import type { Identity, VerifySignature } from './identity.ts'
+import type { Identity } from './identity.ts'
 import {
   decodeJoinRequest,
   encodeJoinAnswer,
@@ -33,6 +33,7 @@ import {
 import { causeOf, type RefusalCause, type RefusalCounter, refusal } from './refusals.ts'
 import type { RevocationBook } from './revocation.ts'
 import { type IssuerJournal, openTokenRegistry, type TokenRegistry } from './token-registry.ts'
+import type { VerifySignature } from './verifier.ts'
 
 /** Concurrent join requests; the peers of further ones are asked to try again. */
 const MAX_IN_FLIGHT = 1000

@@ -3,12 +3,13 @@ import { decodeCanonical, encodeCanonical, equalBytes } from '../encoding/cbor.t
 import { bytes, type Decoded, field, listOf, oneOf, optional, struct, text, uint } from '../encoding/codec.ts'
 import { MAX_CERTIFICATE_BYTES, verifyCertificate } from './certificate.ts'
 import { type SignedDefinition, type Trust, verifyDefinition } from './definition.ts'
-import { type Identity, signedBytes, type VerifySignature } from './identity.ts'
+import { type Identity, signedBytes } from './identity.ts'
 import { TOKEN_CHARS } from './join-token.ts'
 import type { Membership, PeerId } from './membership.ts'
 import { peerIdCodec } from './peer-id.ts'
 import { REFUSAL_CAUSES, type RefusalCause, refusal } from './refusals.ts'
 import { addRevocations, NO_REVOCATIONS, type RevocationBook, verifyRevocations } from './revocation.ts'
+import type { VerifySignature } from './verifier.ts'
 
 /** Supported versions of `/muster/join/1`. */
 export const JOIN_VERSIONS = { min: 1, max: 1 } as const

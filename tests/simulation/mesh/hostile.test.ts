@@ -5,8 +5,7 @@ import { DEFAULT_STORE_LIMITS } from '@muster/mesh/internal/records/record-store
 import { type Topic, topicName } from '@muster/mesh/internal/records/topics.ts'
 import { validateRecord } from '@muster/mesh/internal/records/validate-record.ts'
 import type { Membership, PeerId } from '@muster/mesh/internal/trust/membership.ts'
-import { createNativeVerifier } from '@muster/mesh/simulator/native-signature.ts'
-import { createIdentity, type Identity, type VerifySignature } from '@muster/mesh/trust/identity.ts'
+import { createIdentity, type Identity, verifySignature } from '@muster/mesh/trust/identity.ts'
 import { expect, test } from 'vitest'
 import type { Validate } from './machine.ts'
 import { CLUSTER } from './plan.ts'
@@ -17,7 +16,7 @@ const DIRECTORY: Topic = { name: 'directory' }
 const WORKERS: Topic = { name: 'workers', cloud: 'a' }
 
 /** A cluster with real keys, whose members check everything that comes in as on a real network. */
-function guardedWorld(seed: number, verify: VerifySignature = createNativeVerifier()) {
+function guardedWorld(seed: number, verify = verifySignature) {
   const identities = new Map<PeerId, Identity>()
   const idOf = (name: string) => {
     const identity = createIdentity(createHash('sha256').update(name).digest())
@@ -62,7 +61,7 @@ function say(world: World, from: PeerId, topic: Topic, signed: SignedRecord): vo
 }
 
 test('a record signed by another than its owner is believed only where signatures are not checked', () => {
-  const addressAfterLie = (verify?: VerifySignature) => {
+  const addressAfterLie = (verify?: typeof verifySignature) => {
     const { world, idOf, signAs } = guardedWorld(92, verify)
     world.advance(30_000)
     const [hostile, proxy, user] = [idOf('a-worker-0'), idOf('a-proxy-0'), idOf('a-worker-1')]

@@ -1,10 +1,10 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { countWords } from '@muster/contexts/count-words.ts'
 import type { ProgramResult } from '@muster/runtime/process/run-program.ts'
 import { fileFault } from './apply-error.ts'
 import type { ProgramRun } from './apply-report.ts'
 import type { Machine } from './machine.ts'
-import { countWords } from '@muster/contexts/count-words.ts'
 
 /** Most output of one script or command that is kept. */
 export const OUTPUT_LIMIT = 1024 * 1024
@@ -42,7 +42,8 @@ export function describeRun(run: ProgramRun): string {
     : run.exitCode === undefined
       ? 'was ended by a signal'
       : `ended with exit code ${run.exitCode}`
-  const output = run.outputPath === undefined ? 'no output' : `${countWords(run.outputLines, 'line')} of output in ${run.outputPath}`
+  const output =
+    run.outputPath === undefined ? 'no output' : `${countWords(run.outputLines, 'line')} of output in ${run.outputPath}`
   return `${end} after ${(run.durationMs / 1000).toFixed(1)} s, ${output}`
 }
 

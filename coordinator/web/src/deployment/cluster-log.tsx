@@ -1,5 +1,5 @@
-import { inOrderOfTime } from '@muster/contexts/cluster/log-order.ts'
 import { Button, Code, Group, Paper, Stack, Switch, Text, Title } from '@mantine/core'
+import { inOrderOfTime } from '@muster/contexts/cluster/log-order.ts'
 import type { ClusterLogEntry } from '@muster/contexts/wire/deployments.ts'
 import { IconAlertTriangle, IconPoint } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'

@@ -1,21 +1,22 @@
 import { createPublicKey, type KeyObject, verify } from 'node:crypto'
 import { ed25519 } from '@noble/curves/ed25519.js'
-import { base64url } from 'jose'
-import type { VerifySignature } from '../src/trust/identity.ts'
-import type { PeerId } from '../src/trust/membership.ts'
-import { publicKeyOf } from '../src/trust/peer-id.ts'
+import type { PeerId } from './membership.ts'
+import { publicKeyOf } from './peer-id.ts'
+
+/** Whether `signature` is `peer`'s signature of `message`. Never throws; returns false for malformed input. */
+export type VerifySignature = (peer: PeerId, signature: Uint8Array, message: Uint8Array) => boolean
 
 /** Decoded keys that are kept: the members of a large cluster. */
 const MAX_KEYS = 2000
 const SIGNATURE_BYTES = 64
 
 /**
- * Creates a `verifySignature` that uses Node's library and is ten times faster, for programs that check every record of
- * a cluster. Both accept the same signatures of honest signers and refuse keys of small order.
+ * Verifies strictly by RFC 8032: neither weak keys nor mixed encodings are accepted. Node's library does the work, as the agent
+ * interprets its JavaScript and checks every record of its cluster. That library takes any key, so each is examined once here.
  *
  * @param maxKeys - decoded keys that are kept. @default 2000
  */
-export function createNativeVerifier(maxKeys: number = MAX_KEYS): VerifySignature {
+export function createVerifier(maxKeys: number = MAX_KEYS): VerifySignature {
   const keys = new Map<PeerId, KeyObject | undefined>()
   const keyOf = (peer: PeerId): KeyObject | undefined => {
     if (keys.has(peer)) return keys.get(peer)
@@ -32,12 +33,15 @@ export function createNativeVerifier(maxKeys: number = MAX_KEYS): VerifySignatur
   }
 }
 
-/** Returns the key of a peer; undefined if it is not on the curve, or of small order. */
+/** Returns the key of a peer; undefined if it is not on the curve, not encoded canonically, or of small order. */
 function importKey(peer: PeerId): KeyObject | undefined {
   try {
     const bytes = publicKeyOf(peer)
-    if (ed25519.Point.fromBytes(bytes).isSmallOrder()) return undefined
-    return createPublicKey({ format: 'jwk', key: { kty: 'OKP', crv: 'Ed25519', x: base64url.encode(bytes) } })
+    if (ed25519.Point.fromBytes(bytes, false).isSmallOrder()) return undefined
+    return createPublicKey({
+      format: 'jwk',
+      key: { kty: 'OKP', crv: 'Ed25519', x: Buffer.from(bytes).toString('base64url') },
+    })
   } catch {
     // An invalid PeerId or key has no valid signatures.
     return undefined
