@@ -119,7 +119,8 @@ test('a new version that asks for one value more waits for it, and page, command
     'the update',
     tellFollowers(alice, [await seen(({ status }) => status.isFollowing === true)], second),
   )
-  const waiting = await seen(({ status }) => waitsForValues(status.lastApply))
+  // One report may have the outcome while the apply is still ending.
+  const waiting = await seen(({ status }) => waitsForValues(status.lastApply) && status.state !== 'applying')
   expect(waiting.status).toMatchObject({ state: 'configured', isFollowing: true, context: { version: 1 } })
   expect(await environment()).toBe('KEY=k1\n')
   const shown = await world.runMuster('alice', ['machine', 'show', waiting.name])
