@@ -61,11 +61,11 @@ failed. Run it on a machine with nothing else to do.
   --quick       fewer repetitions: a look, not a measurement
   --minutes N   soak: watch for so long, 1 to 10080 (a week); 30 when left out
   --seeds A-B   kills: only these runs, for example 41-50; all 100 when left out
-                the three of scenarios: each with these seeds; 1-20 when left out
+                scenarios, more-scenarios, mesh-scenarios: these seeds; 1-20 when left out
                 places: these seeds; 1-10000 when left out
                 autonomy: traces with these seeds; 40 new ones when left out
-  --resume      the three of scenarios, places: go on where a run of the same seeds was stopped;
-                those that have failed are tried again
+  --resume      scenarios, more-scenarios, mesh-scenarios, places: go on where a run of the same
+                seeds was stopped; those that have failed are tried again
 
 ${BENCHMARKS.map(({ name, title }) => `  ${name.padEnd(16)}${title}`).join('\n')}
 `

@@ -1,6 +1,7 @@
 import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
 import { workersOf } from './invariants.ts'
-import { atMost, FARM, farmWith, LYING, MINUTE, made, runUntil, SECOND, SLOTS, scenario, submit } from './scenario.ts'
+import { atMost, FARM, farmWith, LYING, MINUTE, made, runUntil, SLOTS, scenario, submit } from './scenario.ts'
+import { restartWhileBooting } from './scenarios.ts'
 
 /** The same on three clouds, and with fewer workers than jobs could use. */
 const SMALL_FARM: ClusterDefinition = {
@@ -99,13 +100,7 @@ const crowdedOut = scenario({
 const lossyHead = scenario({
   name: 'a fifth of all messages is lost, and the head starts again while machines boot: nothing is asked for twice',
   travel: { lost: 0.2, repeated: 0, late: 0 },
-  async play(cluster) {
-    submit(cluster, 20)
-    for (let restart = 0; restart < 5; restart += 1) {
-      await cluster.run((10 + cluster.random.integer(60)) * SECOND)
-      cluster.restartHead()
-    }
-  },
+  play: restartWhileBooting,
   judge: (cluster) => atMost(20, made(cluster), 'workers made'),
 })
 

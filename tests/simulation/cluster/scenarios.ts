@@ -11,6 +11,7 @@ import {
   scenario,
   submit,
 } from './scenario.ts'
+import type { SimulatedCluster } from './simulated-cluster.ts'
 
 const burst = scenario({
   name: 'many jobs at once, and some machines never boot: no more are made than are needed',
@@ -28,15 +29,18 @@ const burst = scenario({
   },
 })
 
+/** Submits jobs for twenty workers, and starts the head again five times while they boot. */
+export async function restartWhileBooting(cluster: SimulatedCluster): Promise<undefined> {
+  submit(cluster, 20)
+  for (let restart = 0; restart < 5; restart += 1) {
+    await cluster.run((10 + cluster.random.integer(60)) * SECOND)
+    cluster.restartHead()
+  }
+}
+
 const headRestarts = scenario({
   name: 'the head starts again while machines boot: nothing is asked for twice',
-  async play(cluster) {
-    submit(cluster, 20)
-    for (let restart = 0; restart < 5; restart += 1) {
-      await cluster.run((10 + cluster.random.integer(60)) * SECOND)
-      cluster.restartHead()
-    }
-  },
+  play: restartWhileBooting,
   judge: (cluster) => atMost(20, made(cluster), 'workers made'),
 })
 
