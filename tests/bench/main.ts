@@ -22,7 +22,7 @@ import { places } from './places.ts'
 import { realCluster } from './real-cluster.ts'
 import { type Benchmark, type BenchOptions, type BenchResult, renderResult } from './report.ts'
 import { scaling } from './scaling.ts'
-import { meshScenarios, moreScenarios, scenarios } from './scenarios.ts'
+import { dayApart, meshScenarios, moreScenarios, scenarios } from './scenarios.ts'
 import { search } from './search.ts'
 import { signIn } from './sign-in.ts'
 
@@ -45,6 +45,7 @@ const BENCHMARKS: readonly Benchmark[] = [
   places,
   scenarios,
   moreScenarios,
+  dayApart,
   meshScenarios,
   autonomy,
   clouds,
@@ -61,11 +62,11 @@ failed. Run it on a machine with nothing else to do.
   --quick       fewer repetitions: a look, not a measurement
   --minutes N   soak: watch for so long, 1 to 10080 (a week); 30 when left out
   --seeds A-B   kills: only these runs, for example 41-50; all 100 when left out
-                scenarios, more-scenarios, mesh-scenarios: these seeds; 1-20 when left out
+                scenarios, more-scenarios, day-apart, mesh-scenarios: these seeds; 1-20 when left out
                 places: these seeds; 1-10000 when left out
                 autonomy: traces with these seeds; 40 new ones when left out
-  --resume      scenarios, more-scenarios, mesh-scenarios, places: go on where a run of the same
-                seeds was stopped; those that have failed are tried again
+  --resume      scenarios, more-scenarios, day-apart, mesh-scenarios, places: go on where a run of
+                the same seeds was stopped; those that have failed are tried again
 
 ${BENCHMARKS.map(({ name, title }) => `  ${name.padEnd(16)}${title}`).join('\n')}
 `

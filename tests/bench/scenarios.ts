@@ -4,6 +4,8 @@ import type { Benchmark, BenchOptions, BenchResult } from './report.ts'
 import { runOnAllProcessors } from './seed-workers.ts'
 import { SIMULATIONS } from './simulations.ts'
 
+type ScenarioSet = Exclude<keyof typeof SIMULATIONS, 'places'>
+
 const FULL_RUNS = 10
 const WORKERS = 200
 /** Of the processor, for one day of so many workers. */
@@ -35,28 +37,29 @@ export const scenarios: Benchmark = {
   },
 }
 
-/** The same with moves, heads that are lost, several faults at once, and a cut of more than a day. */
-export const moreScenarios: Benchmark = {
-  name: 'more-scenarios',
-  title: 'The same clusters while they move, lose their heads, or have all faults at once',
-  missing: () => undefined,
-  async run(options) {
-    return { name: this.name, title: this.title, ...(await runScenarios('more-scenarios', options)) }
-  },
-}
+export const moreScenarios = scenarioBenchmark(
+  'more-scenarios',
+  'The same clusters while they move, lose their heads, or have all faults at once',
+)
 
-/** All of them with the real mesh core on each machine instead of a model of it. */
-export const meshScenarios: Benchmark = {
-  name: 'mesh-scenarios',
-  title: 'The same clusters with the real mesh core on each machine',
-  missing: () => undefined,
-  async run(options) {
-    return { name: this.name, title: this.title, ...(await runScenarios('mesh-scenarios', options)) }
-  },
+export const dayApart = scenarioBenchmark('day-apart', 'The same clusters with a cloud that is cut off for 26 hours')
+
+export const meshScenarios = scenarioBenchmark(
+  'mesh-scenarios',
+  'All of these clusters with the real mesh core on each machine',
+)
+
+function scenarioBenchmark(name: ScenarioSet, title: string): Benchmark {
+  return {
+    name,
+    title,
+    missing: () => undefined,
+    run: async (options) => ({ name, title, ...(await runScenarios(name, options)) }),
+  }
 }
 
 async function runScenarios(
-  name: Exclude<keyof typeof SIMULATIONS, 'places'>,
+  name: ScenarioSet,
   { runs, seeds = { first: 1, last: runs < FULL_RUNS ? 2 : 20 }, isResumed, say }: BenchOptions,
 ): Promise<Pick<BenchResult, 'rows' | 'targets' | 'notes'>> {
   const { rows, failures } = await runOnAllProcessors(name, { seeds, isResumed, say })

@@ -19,7 +19,8 @@ export interface Simulation {
 export const SIMULATIONS = {
   places: [{ name: 'places', title: 'simulated clusters', run: async (seed) => problemsOf(seed) }],
   scenarios: simulationsOf(SCENARIOS),
-  'more-scenarios': simulationsOf({ ...MORE_SCENARIOS, dayApart }),
+  'more-scenarios': simulationsOf(MORE_SCENARIOS),
+  'day-apart': simulationsOf({ dayApart }),
   'mesh-scenarios': simulationsOf({ ...SCENARIOS, ...MORE_SCENARIOS, dayApart }, { createMesh: createRealMesh }),
 } satisfies Record<string, readonly Simulation[]>
 

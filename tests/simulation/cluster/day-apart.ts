@@ -1,6 +1,6 @@
 import { atMost, HOUR, MINUTE, SECOND, scenario, submit } from './scenario.ts'
 
-/** It takes longer than all other scenarios together, and is left out of everyday tests. */
+/** It takes half as long as all other scenarios together, and has a benchmark of its own. */
 export const dayApart = scenario({
   name: 'a cloud is cut off for 26 hours, one way or both: its jobs go on, and a minute after the heal there is one cluster',
   async play(cluster) {
