@@ -7,7 +7,7 @@ import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { CliError } from './cli-error.ts'
 import { fillInMissing, showParameters } from './context-parameters.ts'
 import { nameOf } from './machine-context.ts'
-import { showPlan, showRefusal, showSteps, summarizeApply } from './pairing-report.ts'
+import { newsOf, showPlan, showRefusal, showSteps, summarizeApply } from './pairing-report.ts'
 import type { CliWorld } from './world.ts'
 
 /** A context for one machine. */
@@ -59,7 +59,7 @@ export function reportApply(world: CliWorld, { machine, proposal }: ApplyWork, f
   const { terminal } = world
   const { summary, report } = finished
   const isDone = hasSucceeded(summary)
-  for (const line of report) terminal.note(`  ${printable(line)}`)
+  for (const line of newsOf(report)) terminal.note(`  ${printable(line)}`)
   terminal.print(summarizeApply(terminal, machine.name, nameOf(proposal), summary))
   const { name, version } = proposal.context
   terminal.printJson({ machineId: machine.id, name: machine.name, context: { name, version }, isDone, summary, report })

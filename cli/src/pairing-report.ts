@@ -76,6 +76,17 @@ export function showSteps(terminal: Pick<Terminal, 'note' | 'paint'>, planned = 
   }
 }
 
+/** The lines of a machine's report that plan, steps and summary do not tell already. A change with notes below it stays. */
+export function newsOf(report: readonly string[]): readonly string[] {
+  const isChange = (line = '') => Object.values(CHANGE_SIGN).some((sign) => line.startsWith(`${sign} `))
+  const isNote = (line = '') => line.startsWith(' ')
+  return report.filter((line, place) => {
+    if (isChange(line)) return isNote(report[place + 1])
+    if (line.startsWith('… and ')) return !isChange(report[place - 1])
+    return !/^(Applied|Nothing to change)\. /.test(line)
+  })
+}
+
 /** The end in one sentence. */
 export function summarizeApply(terminal: Terminal, name: string, context: string, summary: ApplySummary): string {
   const machine = printable(name)

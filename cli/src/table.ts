@@ -4,6 +4,8 @@ import type { Terminal } from './terminal.ts'
 
 /** No column is made narrower. */
 const MIN_WIDTH = 4
+/** Down to this width, other columns give way to the first. */
+const SHORT_WIDTH = 8
 
 const NO_LINES = {
   top: '',
@@ -25,9 +27,14 @@ const NO_LINES = {
 
 /**
  * Rows below a heading, columns aligned, without lines between them; cells come from anywhere and are made safe. On a
- * screen a table is never wider than that: the longest cells are cut.
+ * screen a table is never wider than that: the longest cells are cut, those of the first column last, as it has the
+ * names that people type next.
  */
-export function formatTable(terminal: Terminal, head: readonly string[], rows: readonly (readonly string[])[]): string {
+export function formatTable(
+  terminal: Pick<Terminal, 'paint' | 'columns'>,
+  head: readonly string[],
+  rows: readonly (readonly string[])[],
+): string {
   const cells = rows.map((row) => row.map(printable))
   const widths = head.map((title, column) =>
     Math.max(...[title, ...cells.map((row) => row[column] ?? '')].map(widthOf)),
@@ -61,7 +68,8 @@ function fitWidths(widths: readonly number[], columns = Number.POSITIVE_INFINITY
   const fitted = [...widths]
   const gaps = NO_LINES.middle.length * (widths.length - 1)
   for (let excess = sum(fitted) + gaps - columns; excess > 0; excess -= 1) {
-    const widest = fitted.indexOf(Math.max(...fitted))
+    const mostOfOthers = Math.max(...fitted.slice(1))
+    const widest = mostOfOthers > SHORT_WIDTH ? fitted.indexOf(mostOfOthers, 1) : fitted.indexOf(Math.max(...fitted))
     if ((fitted[widest] ?? 0) <= MIN_WIDTH) break
     fitted[widest] = (fitted[widest] ?? 0) - 1
   }

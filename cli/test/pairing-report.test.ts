@@ -1,6 +1,6 @@
 import type { ProgressStep } from '@muster/contexts/orders/owned-machine.ts'
 import { expect, test } from 'vitest'
-import { showSteps } from '../src/pairing-report.ts'
+import { newsOf, showSteps } from '../src/pairing-report.ts'
 
 function linesOf(planned: number, steps: readonly Partial<ProgressStep>[]): readonly string[] {
   const lines: string[] = []
@@ -19,4 +19,21 @@ test('steps are numbered as the changes of the plan, and only trouble is shown o
 
 test('an older agent does not count changes, so all its steps are shown', () => {
   expect(linesOf(1, [{}, {}])).toEqual(['[1/2] done user:0', '[2/2] done user:1'])
+})
+
+test('of a report, changes and their sum are not shown a second time; notes and trouble are', () => {
+  const news = [
+    '~ file /etc/motd',
+    '    it was changed by hand',
+    'warning: user:bob: no shell [no-shell]',
+    '… and 2 more',
+  ]
+  const [change = '', note = '', ...trouble] = news
+  const report = ['+ user alice', change, note, '> script', '… and 7 more', ...trouble, 'Applied. 10 changed, 0.20 s.']
+  expect(newsOf(report)).toEqual(news)
+})
+
+test('the report of a failure is shown whole', () => {
+  const report = ['error: no room [disk-full]', 'Failed, and not everything could be taken back. 0.20 s.']
+  expect(newsOf(report)).toEqual(report)
 })
