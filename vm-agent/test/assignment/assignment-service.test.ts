@@ -160,7 +160,8 @@ describe('a machine that a cloud agent has made', () => {
       const machine = await cloud.machine('worker')
       await expect.poll(() => toldOf()?.summary?.outcome, patient).toBe('waiting')
       expect(toldOf()?.context).toBe('applying')
-      expect(machine.cluster.replanning.standing()?.waitingFor).toEqual(['secret pool of the cluster'])
+      const waitingFor = () => machine.cluster.replanning.standing()?.waitingFor
+      await expect.poll(waitingFor, patient).toEqual(['secret pool of the cluster'])
       cloud.assign({ secrets: { pool: 'another' } })
       await expect.poll(() => toldOf()?.context, patient).toBe('configured')
       expect(await cacheOf(machine)).toBe('/srv/1/another')
