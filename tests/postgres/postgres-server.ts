@@ -54,7 +54,9 @@ export async function startPostgres(programs: string): Promise<PostgresServer> {
   try {
     execFileSync(join(programs, 'initdb'), init, { ...run, stdio: ['ignore', 'ignore', 'pipe'] })
     const settings = SETTINGS.flatMap((setting) => ['-c', setting])
-    const server = spawn(join(programs, 'postgres'), ['-D', data, '-k', folder, ...settings], {
+    const postgres = [join(programs, 'postgres'), '-D', data, '-k', folder, ...settings]
+    // A run that is interrupted stops nothing itself.
+    const server = spawn('setpriv', ['--pdeathsig', 'INT', '--', ...postgres], {
       ...run,
       stdio: ['ignore', 'ignore', 'pipe'],
     })

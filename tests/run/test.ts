@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import {
   chmodSync,
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
@@ -115,6 +116,10 @@ function runVitest(args: readonly string[], folder: string, built: NodeJS.Proces
   const { status } = spawnSync('setpriv', ['--pdeathsig', 'TERM', '--', ...run], {
     ...{ cwd: root, stdio: 'inherit', env: { ...env, ...built } },
   })
+  if (!existsSync(report)) {
+    console.log('\nThe tests were stopped before their end.')
+    return { outcome: { passed: 0, failed: [], notRun: [] }, status: 1 }
+  }
   const parsed = JSON.parse(readFileSync(report, 'utf8')) as VitestReport
   return { outcome: sortOutcome(parsed, root), status: status ?? 1 }
 }
