@@ -4,7 +4,7 @@ import { createCommandLine } from '../cli/command-line.ts'
 import { type ConfiguredAgent, configureAgent } from '../clouds/configured-agent.ts'
 import { copiesIn } from '../clouds/kept-copies.ts'
 import type { LxdCloud } from '../clouds/lxd/lxd-clouds.ts'
-import { PROJECT_ROOT } from '../program.ts'
+import { type Ended, PROJECT_ROOT } from '../program.ts'
 import { signUp } from '../running/account.ts'
 import { type Coordinator, startCoordinator } from '../running/coordinator.ts'
 import { until } from '../until.ts'
@@ -16,7 +16,7 @@ export interface ClusterWorld extends AsyncDisposable {
   readonly coordinator: Pick<Coordinator, 'kill' | 'start'>
   /** Runs `muster` to its end, and says what it says meanwhile. @returns its results @throws when it fails */
   muster(...args: readonly string[]): Promise<string>
-  /** The same without a word, for those who ask again and again. */
+  /** The same without a word and inside this process, for those who ask again and again. */
   ask(...args: readonly string[]): Promise<string>
   /** The owner of a cloud lets nobody start machines there any more; its agent starts again for that. */
   close(cloud: string): Promise<void>
@@ -47,17 +47,15 @@ export async function startClusterWorld(bed: Bed, say: (line: string) => void): 
   const server = `export MUSTER_SERVER=${coordinator.url} MUSTER_TOKEN=${token} PATH=${PROJECT_ROOT}/bin:$PATH`
   const shell = `ip netns exec ${bed.control.namespace} sh ${cli.file('shell', `${server}\nexec "\${SHELL:-sh}"\n`)}`
 
-  const run = async (args: readonly string[], tell: (line: string) => void) => {
-    tell(`$ muster ${args.join(' ')}`)
-    const program = cli.start(args, { env: { MUSTER_TOKEN: token } })
-    program.child.stderr?.on('data', (text: string) => tell(text.trimEnd()))
-    const { code, stdout, stderr } = await program.ended
-    if (code !== 0) throw new Error(`muster ${args.join(' ')} ended with ${code}:\n${stderr}`)
-    return stdout
+  const env = { MUSTER_TOKEN: token }
+  const muster = async (...args: readonly string[]) => {
+    say(`$ muster ${args.join(' ')}`)
+    const program = cli.start(args, { env })
+    program.child.stderr?.on('data', (text: string) => say(text.trimEnd()))
+    return resultsOf(args, await program.ended)
   }
-
-  const muster = (...args: readonly string[]) => run(args, say)
-  const ask = (...args: readonly string[]) => run(args, () => undefined)
+  // A program that starts every two seconds would take half a processor from the machines.
+  const ask = async (...args: readonly string[]) => resultsOf(args, await cli.run(args, { env }))
 
   const closing = new Map<string, () => Promise<void>>()
   const stateFolders: string[] = []
@@ -85,6 +83,11 @@ export async function startClusterWorld(bed: Bed, say: (line: string) => void): 
     close: async (cloud) => await closing.get(cloud)?.(),
     [Symbol.asyncDispose]: () => started.disposeAsync(),
   }
+}
+
+function resultsOf(args: readonly string[], { code, stdout, stderr }: Omit<Ended, 'signal'>): string {
+  if (code !== 0) throw new Error(`muster ${args.join(' ')} ended with ${code}:\n${stderr}`)
+  return stdout
 }
 
 function configureFor(cloud: LxdCloud, { control, image }: Bed, port: number): ConfiguredAgent {
