@@ -28,15 +28,24 @@ export interface CachedBuild {
 const ROOT = join(import.meta.dirname, '../..')
 /** Where finished executables are kept, below their digests. */
 export const BUILD_CACHE = join(ROOT, '.cache/executables')
+/** Finding an executable takes seconds, as the program is bundled for its digest. */
+const known = new Map<string, CachedBuild>()
 
 /**
  * The executable of a program for the sources as they are now, from the cache, or built when it is not there: about ten
- * seconds of a processor. Of several callers at once, in any process, one builds and the others wait for it.
+ * seconds of a processor. Of several callers at once, in any process, one builds and the others wait for it. A process
+ * that asks again gets the same one, even if the sources have changed since.
  *
  * @throws {BuildError} when it cannot be built; the builder's own words were printed
  */
 export async function cachedBuild({ name = 'muster-agent', version }: CachedBuildOptions = {}): Promise<CachedBuild> {
-  const program = shippedProgram(name)
+  const key = `${name} ${version ?? ''}`
+  const build = known.get(key) ?? (await findOrBuild(shippedProgram(name), version))
+  known.set(key, build)
+  return build
+}
+
+async function findOrBuild(program: ShippedProgram, version: string | undefined): Promise<CachedBuild> {
   // Bundling takes half of the time, and the builder does it again: in a fresh checkout there is nothing to look for.
   if (!hasBuildOf(program)) return buildUnderLock(program, version)
   const work = mkdtempSync(join(tmpdir(), 'muster-digest-'))

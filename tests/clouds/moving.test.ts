@@ -22,7 +22,8 @@ services:
   - { name: worker, type: scalable, min: 1, max: 1, drainSeconds: 600, dependsOn: [head] }
 clouds: [{ agent: north, weight: 2 }, { agent: south }]
 `
-const LONG = { timeoutMs: 180_000 }
+/** Most looks start a program. */
+const LONG = { timeoutMs: 180_000, everyMs: 1000 }
 
 const move = (root: string, ...more: readonly string[]) => runMuster('muster-agent', ['move', '--root', root, ...more])
 

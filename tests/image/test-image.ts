@@ -8,6 +8,8 @@ import type { TestImage } from './build-image.ts'
 import type { Variant } from './recipe.ts'
 
 const BUILDER = fileURLToPath(new URL('./builder.ts', import.meta.url))
+/** Each machine asks for its image, and the builder needs seconds to find that nothing has changed. */
+const known = new Map<string, TestImage>()
 
 /** How an image is wanted. */
 export interface TestImageOptions {
@@ -23,11 +25,18 @@ export interface TestImageOptions {
 
 /**
  * An image from the cache; builds what is missing. Of several callers at once, in any process, one builds and the others
- * wait for it.
+ * wait for it. A process gets the same image each time it asks.
  *
  * @throws when it cannot be built; the builder's own words were printed
  */
 export async function testImage(variant: Variant, options: TestImageOptions = {}): Promise<TestImage> {
+  const key = JSON.stringify([variant, options])
+  const image = known.get(key) ?? (await askBuilder(variant, options))
+  known.set(key, image)
+  return image
+}
+
+async function askBuilder(variant: Variant, options: TestImageOptions): Promise<TestImage> {
   const cache = cacheFolder(process.env, 'images')
   mkdirSync(cache, { recursive: true })
   const agent = options.agent === undefined ? [] : ['--agent', options.agent]
