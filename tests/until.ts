@@ -6,6 +6,9 @@ const DEFAULT_TIMEOUT_MS = 120_000
 const LOOK_EVERY_MS = 25
 /** A look that asks another process takes time from what is waited for: the longer the wait, the rarer such looks, up to this. */
 const ASK_EVERY_MS = 100
+/** A look that starts a program would keep a processor busy even so. The pause after it grows to so many times its own length. */
+const PAUSE_PER_LOOK = 4
+const LONGEST_PAUSE_MS = 2000
 
 /** How patient and how eager a wait is. */
 export interface UntilOptions {
@@ -27,12 +30,19 @@ export async function until<T>(
 ): Promise<T> {
   const start = systemClock.monotonic()
   for (;;) {
+    const lookedAt = systemClock.monotonic()
     const looking = look()
     const found = await looking
     if (found !== undefined) return found
-    const waitedMs = systemClock.monotonic() - start
+    const now = systemClock.monotonic()
+    const waitedMs = now - start
     if (waitedMs > timeoutMs) throw new Error(`waited in vain for ${what} (${timeoutMs} ms)`)
-    const slowedMs = looking instanceof Promise ? Math.min(waitedMs / 10, ASK_EVERY_MS) : 0
+    const slowedMs = looking instanceof Promise ? pauseAfterAsking(waitedMs, now - lookedAt) : 0
     await systemClock.sleep(everyMs ?? Math.max(LOOK_EVERY_MS, slowedMs))
   }
+}
+
+/** No pause makes a wait longer by more than a tenth. */
+function pauseAfterAsking(waitedMs: number, lookMs: number): number {
+  return Math.min(waitedMs / 10, Math.max(ASK_EVERY_MS, lookMs * PAUSE_PER_LOOK), LONGEST_PAUSE_MS)
 }

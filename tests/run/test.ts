@@ -1,4 +1,5 @@
-import { spawnSync } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
 import {
   chmodSync,
   existsSync,
@@ -17,6 +18,7 @@ import { SHIPPED_PROGRAMS } from '@muster/packaging/shipped-program.ts'
 import { canBuildTrees, canUseConda } from '../capabilities.ts'
 import { hasPublicContexts } from '../public-contexts/public-context.ts'
 import { debianTree } from '../trees/debian-tree.ts'
+import { RECIPES } from '../trees/recipe.ts'
 import {
   EVERYDAY_PROGRAMS,
   hasProgram,
@@ -61,8 +63,13 @@ interface Run {
 }
 
 async function prepareAndRun(args: readonly string[], folder: string): Promise<Run & Prepared> {
-  const prepared = await prepare(args, join(folder, 'programs'))
-  return { ...prepared, ...(await runTests(args, folder, prepared.built)) }
+  const over = new AbortController()
+  try {
+    const prepared = await prepare(args, join(folder, 'programs'), over.signal)
+    return { ...prepared, ...(await runTests(args, folder, prepared.built)) }
+  } finally {
+    over.abort()
+  }
 }
 
 interface Prepared {
@@ -73,7 +80,7 @@ interface Prepared {
 }
 
 /** Installs what is missing, and builds the programs meanwhile unless only some files are wanted. */
-async function prepare(args: readonly string[], programs: string): Promise<Prepared> {
+async function prepare(args: readonly string[], programs: string, over: AbortSignal): Promise<Prepared> {
   const path = process.env['PATH'] ?? ''
   const isOnMachines = args.join(' ').includes('--project machines')
   const needed = isOnMachines ? NEEDED_PROGRAMS : EVERYDAY_PROGRAMS
@@ -85,24 +92,23 @@ async function prepare(args: readonly string[], programs: string): Promise<Prepa
   // What is being installed comes to its end first, also when they cannot be built.
   building.catch(() => undefined)
   const missing = await installing
-  // Made beside the first tests: many of the others would wait for it. They say what is wrong with it.
-  if (isOnMachines && canBuildTrees()) debianTree().catch(() => undefined)
+  if (isOnMachines && canBuildTrees()) void buildTreesAhead(over)
   await building
   return { missing, built: { MUSTER_PROGRAMS: programs } }
 }
 
 async function runTests(args: readonly string[], folder: string, built: NodeJS.ProcessEnv): Promise<Run> {
-  const first = runVitest(args, folder, built)
+  const first = await runVitest(args, folder, built)
   const files = failedFiles(first.outcome)
   if (!isCi || files.length === 0 || files.length > MAX_SECOND_TRIES) return first
   console.log(`\nOnce more, by themselves: ${files.join(', ')}`)
-  const second = runVitest([...args, ...files], folder, built)
+  const second = await runVitest([...args, ...files], folder, built)
   const { outcome, unsteady } = afterSecondTry(first.outcome, second.outcome)
   for (const name of unsteady) console.log(`unsteady, passed on the second try: ${name.split('\n')[0]}`)
   return { outcome, status: second.status }
 }
 
-function runVitest(args: readonly string[], folder: string, built: NodeJS.ProcessEnv): Run {
+async function runVitest(args: readonly string[], folder: string, built: NodeJS.ProcessEnv): Promise<Run> {
   const report = join(folder, 'report.json')
   const vitest = [process.execPath, join(root, 'node_modules/vitest/vitest.mjs')]
   const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${report}`]
@@ -112,10 +118,11 @@ function runVitest(args: readonly string[], folder: string, built: NodeJS.Proces
     ...{ ...process.env, NO_COLOR: isCi ? '1' : undefined },
     ...{ NODE_COMPILE_CACHE: join(root, '.cache/node'), TMPDIR: TEMPORARY },
   }
-  // This process does nothing meanwhile, not even pass a signal on; when it ends, so does the run.
-  const { status } = spawnSync('setpriv', ['--pdeathsig', 'TERM', '--', ...run], {
+  // No signal is passed on: when this process ends, so does the run.
+  const child = spawn('setpriv', ['--pdeathsig', 'TERM', '--', ...run], {
     ...{ cwd: root, stdio: 'inherit', env: { ...env, ...built } },
   })
+  const [status] = (await once(child, 'exit')) as [number | null]
   if (!existsSync(report)) {
     console.log('\nThe tests were stopped before their end.')
     return { outcome: { passed: 0, failed: [], notRun: [] }, status: 1 }
@@ -149,6 +156,18 @@ async function buildPrograms(folder: string): Promise<void> {
   const link = async (name: (typeof SHIPPED_PROGRAMS)[number]['name']) =>
     symlinkSync((await cachedBuild({ name })).file, join(folder, name))
   await Promise.all(SHIPPED_PROGRAMS.map(({ name }) => link(name)))
+}
+
+/**
+ * Builds the Debian trees beside the first tests. Most of that time goes into downloads, and a test that waited for them would
+ * leave a processor idle. A tree that cannot be built is reported by the tests that need it.
+ *
+ * @param over - no further tree is begun after it
+ */
+async function buildTreesAhead(over: AbortSignal): Promise<void> {
+  for (const recipe of RECIPES.filter(({ conda }) => conda === undefined || canUseConda())) {
+    if (!over.aborted) await debianTree(recipe).catch(() => undefined)
+  }
 }
 
 function needsPublicContexts(name: string): boolean {

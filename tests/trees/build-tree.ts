@@ -5,18 +5,7 @@ import { cachedEntry } from '../machine-cache.ts'
 import { installFromConda } from './conda.ts'
 import { TREE_CACHE } from './debian-tree.ts'
 import { makeDebianTree } from './debootstrap.ts'
-import {
-  MINIMAL,
-  readFixture,
-  recipeDigest,
-  type TreeRecipe,
-  WITH_APPTAINER,
-  WITH_CLOUD_INIT,
-  WITH_HTCONDOR,
-  WITH_SERVICES,
-} from './recipe.ts'
-
-const RECIPES = [MINIMAL, WITH_APPTAINER, WITH_CLOUD_INIT, WITH_HTCONDOR, WITH_SERVICES]
+import { RECIPES, readFixture, recipeDigest, type TreeRecipe } from './recipe.ts'
 
 /**
  * Builds one tree: `flock LOCK node tests/trees/build-tree.ts NAME`. Does nothing when it is there. Whoever runs it holds the

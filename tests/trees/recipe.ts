@@ -108,6 +108,9 @@ export const WITH_SERVICES: TreeRecipe = {
   files: MINIMAL.files.filter(({ path }) => !path.includes('squid')),
 }
 
+/** All of them, in the order in which a run of the tests comes to need them. */
+export const RECIPES: readonly TreeRecipe[] = [MINIMAL, WITH_HTCONDOR, WITH_SERVICES, WITH_CLOUD_INIT, WITH_APPTAINER]
+
 /** Text of a fixture. */
 export function readFixture(name: string): Buffer {
   return readFileSync(fileURLToPath(new URL(`./fixtures/${name}`, import.meta.url)))
