@@ -61,9 +61,10 @@ test('jobs run by the commands that are printed, also without the coordinator, w
     async () => (await readdir(join(folder, 'ended'))).length === 2 || undefined,
     LONG,
   )
+  // On a busy machine the first cloud may be so slow that the second one is opened.
   for (const job of ['1', '2']) {
     expect(await readFile(join(folder, 'output', job), 'utf8')).toMatch(
-      /^worker-0@meadow read http:\/\/127[.\d]+:\d+\/\n$/,
+      /^worker-\d@(meadow|harbor) read http:\/\/127[.\d]+:\d+\/\n$/,
     )
   }
 
