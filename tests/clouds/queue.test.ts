@@ -68,6 +68,21 @@ test('jobs bring workers, first where the head is, then in a cloud that is opene
   const shown = await muster('cluster', 'show', 'farm')
   expect(shown).toContain('The queue needs 0 machines of worker:\n  no jobs wait')
   expect(shown).toContain('south: the cluster does not use this cloud now: it had no workers')
+
+  const move = async (...words: readonly string[]) =>
+    JSON.parse(await muster('cluster', 'move', 'farm', '--json', ...words))
+  expect(await move('--from', 'north', '--to', 'south')).toMatchObject({ leaving: ['north'], destination: 'south' })
+  tell({ waiting: [{ slots: 1, jobs: 1 }], machines: [] })
+  const isOpened = async () =>
+    /opened south: its owner has moved the workers there/.test(await muster('cluster', 'events', 'farm'))
+  await until('the cloud that workers were moved to', async () => (await isOpened()) || undefined, LONG)
+  const explained = () => muster('cluster', 'explain', 'farm')
+  expect(await explained()).toContain('You have moved the workers to south')
+  await move('--from', 'south', '--to', 'north', '--via')
+  const isTurned = async () => (await explained()).includes('You have moved the workers to north') || undefined
+  await until('the coordinator to hear of a move without it', isTurned, LONG)
+  await move('--to', 'south')
+  expect(await explained()).not.toContain('You have moved')
   await muster('cluster', 'delete', 'farm', '--yes')
 }, 600_000)
 

@@ -2,9 +2,10 @@ import { amendMachines, countMachines } from '@muster/contexts/cluster/amend-mac
 import { changesNothing, deploymentSteps } from '@muster/contexts/cluster/deployment-steps.ts'
 import { type DrainWish, drainedAfter } from '@muster/contexts/cluster/drain-machines.ts'
 import type { CountWish } from '@muster/contexts/cluster/machine-targets.ts'
+import type { Course } from '@muster/contexts/cluster/move-workers.ts'
 import { countWords } from '@muster/contexts/count-words.ts'
 import type { Amendment, ClusterView } from '@muster/contexts/wire/cluster-orders.ts'
-import type { Deployment, LeavingClouds, ReplacedMachine } from '@muster/contexts/wire/deployments.ts'
+import type { Deployment, ReplacedMachine } from '@muster/contexts/wire/deployments.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { CliError, isAbort } from '../cli-error.ts'
 import { progressTable, stepLines } from '../deployment-tables.ts'
@@ -67,8 +68,9 @@ export async function replaceVia({ client, view }: OpenAgent, replaced: Replaced
 }
 
 /** Has workers leave clouds, without the coordinator. @throws {OrderError} refused */
-export async function leaveVia({ client, view }: OpenAgent, leaving: LeavingClouds): Promise<Deployment> {
-  return (await client.amend(view, { ...asItIs(view), leaving })).deployment
+export async function leaveVia({ client, view }: OpenAgent, course: Course): Promise<Deployment> {
+  const { destination: _, ...rest } = asItIs(view)
+  return (await client.amend(view, { ...rest, ...course })).deployment
 }
 
 /** A change that changes nothing yet. */
@@ -80,6 +82,7 @@ function asItIs({ deployment }: ClusterView): Extract<Amendment['change'], { rea
     drained: deployment.drained ?? [],
     isPaused: deployment.isPaused ?? false,
     leaving: deployment.leaving ?? [],
+    ...(deployment.destination === undefined ? {} : { destination: deployment.destination }),
   }
 }
 

@@ -1,6 +1,6 @@
 import { draftDeployment, keepsContents, requireDeployable } from '@muster/contexts/cluster/deploy-cluster.ts'
 import {
-  leavingAfter,
+  courseAfter,
   leavingWithout,
   type MoveWish,
   planMove,
@@ -64,7 +64,7 @@ async function move(world: CliWorld, wanted: string, flags: MoveFlags): Promise<
   const { machines } = await api.clusters.deployment(id, { signal })
   const staying = stayingServices({ definition, machines }, from)
   if (isSelfScaling(definition.services)) {
-    const change = (seen: Deployment) => ({ leaving: leavingAfter(definition, seen.leaving ?? [], wish) })
+    const change = (seen: Deployment) => courseAfter(definition, seen.leaving ?? [], wish)
     return tellLeaving(world, name, from, staying, await reviseDeployment(api, id, change, { signal }))
   }
   const plan = planMove({ definition, machines }, wish)
@@ -80,7 +80,7 @@ async function move(world: CliWorld, wanted: string, flags: MoveFlags): Promise<
 async function useAgain(world: CliWorld, wanted: string, { to, via }: MoveFlags): Promise<ExitCode> {
   if (to === undefined) throw new CliError('usage', 'Say which cloud the workers leave: --from CLOUD')
   const change = (definition: ClusterDefinition, { leaving = [] }: Deployment) => {
-    if (isSelfScaling(definition.services)) return leavingWithout(definition, leaving, to)
+    if (isSelfScaling(definition.services)) return { leaving: leavingWithout(definition, leaving, to) }
     throw new CliError('usage', 'These workers follow no queue: say which cloud they leave, with --from CLOUD')
   }
   const read = async () => {
@@ -91,11 +91,10 @@ async function useAgain(world: CliWorld, wanted: string, { to, via }: MoveFlags)
     }
     const api = await openServer(world)
     const { id, definition } = await findCluster(world, api, wanted)
-    const leaving = (seen: Deployment) => ({ leaving: change(definition, seen) })
-    return await reviseDeployment(api, id, leaving, { signal: world.signal })
+    return await reviseDeployment(api, id, (seen) => change(definition, seen), { signal: world.signal })
   }
   const { revision, leaving = [] } = await read()
-  world.terminal.print(`Workers of ${wanted} may come to ${to} again.`)
+  world.terminal.print(`Workers of ${wanted} come to ${to} as to its other clouds.`)
   world.terminal.printJson({ cluster: wanted, revision, leaving, staying: [] })
   return EXIT.done
 }
@@ -105,8 +104,8 @@ async function moveVia(world: CliWorld, agent: OpenAgent, wish: MoveWish, isWait
   const { name, definition, deployment } = agent.view
   const staying = stayingServices({ definition, machines: deployment.machines }, wish.from)
   if (isSelfScaling(definition.services)) {
-    const leaving = leavingAfter(definition, deployment.leaving ?? [], wish)
-    return tellLeaving(world, name, wish.from, staying, await leaveVia(agent, leaving))
+    const course = courseAfter(definition, deployment.leaving ?? [], wish)
+    return tellLeaving(world, name, wish.from, staying, await leaveVia(agent, course))
   }
   // Fixed services cannot be changed without the coordinator.
   const { counts } = planMove({ definition, machines: deployment.machines }, wish, true)
@@ -119,11 +118,13 @@ function tellLeaving(
   name: string,
   from: string,
   staying: readonly string[],
-  { revision, leaving = [] }: Deployment,
+  { revision, leaving = [], destination }: Deployment,
 ): ExitCode {
   const how = 'others come for waiting jobs first, and each finishes its own'
-  terminal.print([`The workers of ${name} leave ${from}: ${how}.`, ...stayingWords(staying, from)].join('\n'))
-  terminal.printJson({ cluster: name, revision, leaving, staying })
+  const where =
+    destination === undefined ? [] : [`New ones start in ${destination}, and elsewhere only when it takes no more.`]
+  terminal.print([`The workers of ${name} leave ${from}: ${how}.`, ...where, ...stayingWords(staying, from)].join('\n'))
+  terminal.printJson({ cluster: name, revision, leaving, destination, staying })
   return EXIT.done
 }
 

@@ -37,8 +37,9 @@ export function isNewer(one: HeldAmendment, other: HeldAmendment | undefined): b
 export function amendDeployment(deployment: Deployment, held: HeldAmendment): Deployment {
   const { change } = held.amendment
   if (change.type === 'end') return { ...deployment, isEnding: true, amendment: held }
-  const { drained, isPaused = deployment.isPaused, leaving = deployment.leaving, replaced } = change
+  const { drained, isPaused = deployment.isPaused, leaving, destination, replaced } = change
+  const course = leaving === undefined ? {} : { leaving, destination }
   const counted = amendMachines(deployment, change.machines)
   const machines = replaced === undefined ? counted : replaceLostMachine({ ...deployment, machines: counted }, replaced)
-  return { ...deployment, machines, drained, isPaused, leaving, amendment: held }
+  return { ...deployment, machines, drained, isPaused, ...course, amendment: held }
 }

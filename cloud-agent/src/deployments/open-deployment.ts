@@ -59,11 +59,13 @@ export interface Deployment {
   readonly isPaused: boolean
   /** Names of clouds that its workers leave. */
   readonly leaving: readonly string[]
+  /** Name of the cloud where they start first. */
+  readonly destination?: string | undefined
   /** Undefined for a cluster without contexts, and for one that ends. */
   readonly parcel: Parcel | undefined
   /**
-   * What its owner has changed since, without the coordinator: `machines`, `drained`, `isPaused`, `leaving` and
-   * `isEnding` are as it says.
+   * What its owner has changed since, without the coordinator: `machines`, `drained`, `isPaused`, `leaving`,
+   * `destination` and `isEnding` are as it says.
    */
   readonly amendment: HeldAmendment | undefined
   /** What agents have handed over since; `machines` are as they say. */
@@ -113,6 +115,7 @@ export async function openDeployment(order: DeploymentOrder, recipient: Recipien
     drained: signed.drained ?? [],
     isPaused: signed.isPaused ?? false,
     leaving: signed.leaving ?? [],
+    destination: signed.destination,
     parcel,
     amendment: undefined,
     handOvers: [],

@@ -1,6 +1,6 @@
 import type { Deployment } from '../deployments/open-deployment.ts'
 
-type Wanted = Pick<Deployment, 'machines' | 'drained' | 'isEnding' | 'isPaused' | 'leaving'>
+type Wanted = Pick<Deployment, 'machines' | 'drained' | 'isEnding' | 'isPaused' | 'leaving' | 'destination'>
 
 /** What an order of the owner has changed, in words for people. @param who - his browser or command line */
 export function changeWords(who: string, before: Wanted, after: Wanted): string {
@@ -17,5 +17,8 @@ export function changeWords(who: string, before: Wanted, after: Wanted): string 
   const isNew = (cloud: string) => !before.leaving.includes(cloud)
   const left = after.leaving.filter(isNew).map((cloud) => `workers leave ${cloud}`)
   const used = before.leaving.filter((cloud) => !after.leaving.includes(cloud)).map((cloud) => `${cloud} is used again`)
-  return `${head}${[...counts, ...drains, ...pause, ...left, ...used].join(', ') || 'nothing changes'}`
+  const first =
+    after.destination === undefined ? 'no cloud comes first' : `new workers start in ${after.destination} first`
+  const course = [...left, ...used, ...(before.destination === after.destination ? [] : [first])]
+  return `${head}${[...counts, ...drains, ...pause, ...course].join(', ') || 'nothing changes'}`
 }

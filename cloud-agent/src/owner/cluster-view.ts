@@ -72,6 +72,7 @@ export async function viewCluster(
       drained: [...drained],
       ...(deployment.isPaused && !isEnding ? { isPaused: true } : {}),
       ...(deployment.leaving.length > 0 && !isEnding ? { leaving: [...deployment.leaving] } : {}),
+      ...(deployment.destination !== undefined && !isEnding ? { destination: deployment.destination } : {}),
       clouds: clouds.toSorted((left, right) => compareStrings(left.name, right.name)),
     },
   }

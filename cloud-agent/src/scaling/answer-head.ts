@@ -205,6 +205,7 @@ function answerOf(question: HeadQuestion): ScaleAnswer {
   if (known?.allowances !== undefined) answer.allowances = known.allowances
   if (phase !== undefined) answer.phase = phase
   if (deployment.leaving.includes(deployment.cloud)) answer.isLeaving = true
+  if (deployment.destination === deployment.cloud) answer.isDestination = true
   const room = offer?.room.instances
   if (room === undefined) return answer
   // Their room is still free, but not for others.

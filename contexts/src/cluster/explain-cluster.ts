@@ -60,7 +60,13 @@ function whyWanted(
   const owner = queueOwner(services)
   if (owner === undefined) return [`You have asked for ${wanted}.`]
   const [need] = reasons
-  return [need === undefined ? `The queue of ${owner.name} has not been read yet.` : sentence(need)]
+  const { destination } = deployment
+  return [
+    need === undefined ? `The queue of ${owner.name} has not been read yet.` : sentence(need),
+    ...(destination === undefined
+      ? []
+      : [`You have moved the workers to ${destination}, so new ones start there first.`]),
+  ]
 }
 
 /** One sentence for each reason. */

@@ -1,3 +1,4 @@
+import { queueOwner } from '../scaling/scalable-services.ts'
 import { didYouMean } from '../userdata/suggest.ts'
 import type { ClusterCloud, ClusterDefinition } from '../wire/clusters.ts'
 import type { DeployedMachines, LeavingClouds } from '../wire/deployments.ts'
@@ -25,6 +26,13 @@ export interface Move {
   readonly counts: readonly CountWish[]
 }
 
+/** Where workers go that come and go by themselves. */
+export interface Course {
+  readonly leaving: LeavingClouds
+  /** Where new ones start first. */
+  readonly destination?: string
+}
+
 /** Services of which the cluster has one place only, in this cloud: they hold what cannot be had twice, and stay. */
 export function stayingServices({ definition, machines }: MovingCluster, cloud: string): readonly string[] {
   const isHere = (name: string) => machines.some((one) => one.service === name && one.cloud === cloud && one.count > 0)
@@ -32,21 +40,22 @@ export function stayingServices({ definition, machines }: MovingCluster, cloud: 
 }
 
 /**
- * Clouds that workers of a queue leave after a move.
+ * Clouds that workers leave after a move, and where they go. Without a queue, each cloud fills its own share: none comes first.
  *
  * @param before - those that they leave already
  * @throws {DeployError} unknown-cloud, last-cloud
  */
-export function leavingAfter(
-  { clouds }: ClusterDefinition,
+export function courseAfter(
+  { clouds, services }: ClusterDefinition,
   before: Readonly<LeavingClouds>,
   { from, to }: MoveWish,
-): LeavingClouds {
-  if (to !== undefined) requireCloud(clouds, nameOf(clouds, to) ?? to)
+): Course {
+  const destination = nameOf(clouds, to)
+  if (destination !== undefined) requireCloud(clouds, destination)
   requireLeft(clouds, from, to)
-  const leaving = [...new Set([...before, from])].filter((name) => name !== nameOf(clouds, to))
-  if (clouds.some((cloud) => isUsed(cloud) && !leaving.includes(cloud.name))) return leaving
-  throw noCloudLeft(from)
+  const leaving = [...new Set([...before, from])].filter((name) => name !== destination)
+  if (!clouds.some((cloud) => isUsed(cloud) && !leaving.includes(cloud.name))) throw noCloudLeft(from)
+  return destination === undefined || queueOwner(services) === undefined ? { leaving } : { leaving, destination }
 }
 
 /** Clouds that workers of a queue leave once one is used again. @throws {DeployError} unknown-cloud */

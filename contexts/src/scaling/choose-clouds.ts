@@ -1,7 +1,7 @@
 import { spreadMachines, sumOf } from '../cluster/spread-machines.ts'
 import { compareStrings } from '../compare-strings.ts'
 import type { GrowthOrder } from './decide-growth.ts'
-import { type CloudSight, hereOf, isUsable, type ScalableService } from './sight.ts'
+import { type CloudSight, hereOf, isAwaited, isUsable, type ScalableService } from './sight.ts'
 
 /** Takes draining machines back, the cheapest first. Those that move or are evicted cannot stay. */
 export function resume(service: ScalableService, clouds: readonly CloudSight[], count: number): readonly GrowthOrder[] {
@@ -16,7 +16,7 @@ export function resume(service: ScalableService, clouds: readonly CloudSight[], 
 
 /**
  * Chooses the clouds for new machines: by weight, as a plan does, or by price first if the service asks for that. A cloud that is
- * taking spot machines back gets only those for which no other one has room.
+ * taking spot machines back gets only those for which no other one has room. One that workers were moved to comes first, and is waited for.
  *
  * @param rooms - by name of the cloud; what is ordered is taken from them
  */
@@ -26,7 +26,7 @@ export function start(
   rooms: Map<string, number>,
   count: number,
 ): readonly GrowthOrder[] {
-  if (count <= 0) return []
+  if (count <= 0 || clouds.some((cloud) => isAwaited(service.name, cloud))) return []
   const usable = clouds
     .filter((cloud) => isUsable(cloud) && hereOf(service, cloud).refusal === undefined)
     .toSorted(cheapestFirst(service))
@@ -34,6 +34,7 @@ export function start(
   const rankOf = (cloud: CloudSight) => {
     const { isEvicting, price = Number.MAX_VALUE } = hereOf(service, cloud)
     if (isEvicting === true) return Number.POSITIVE_INFINITY
+    if (cloud.isDestination === true) return -1
     if (!isByPrice) return 0
     return cloud.weight === 0 ? Number.MAX_VALUE : price
   }

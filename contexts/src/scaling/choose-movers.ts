@@ -73,7 +73,7 @@ function byPrice(
     isUsable(cloud) && cloud.weight > 0 && hereOf(service, cloud).isEvicting !== true
   // An idle worker is about to leave anyway, unless it is kept for `min`.
   const isKept = service.min > 0 && total(service, clouds, 'live') <= service.min + movingBudget(service, clouds)
-  for (const dear of priced.toReversed()) {
+  for (const dear of priced.filter(({ isDestination }) => isDestination !== true).toReversed()) {
     const cheaper = priced.filter((cloud) => isOpen(cloud) && priceOf(cloud) < priceOf(dear) * (1 - LEAST_GAIN))
     const [cheapest] = cheaper
     if (cheapest === undefined) return undefined

@@ -57,7 +57,14 @@ export function cloudSight(
   const { name, weight = 1, max = Number.POSITIVE_INFINITY } = cloud
   const heard = clouds.get(name)
   if (heard === undefined) return []
-  const { isReady, isLeaving = false, room = Number.POSITIVE_INFINITY, machines, services } = heard.answer
+  const {
+    isReady,
+    isLeaving = false,
+    isDestination = false,
+    room = Number.POSITIVE_INFINITY,
+    machines,
+    services,
+  } = heard.answer
   const silence = canBeTold(heard, now) ? {} : { refusal: 'its agent does not answer', unreplaced: 0 }
   const isGivenUp = now - heard.at >= LOST_MS
   const byName = services.map((here) => {
@@ -76,14 +83,14 @@ export function cloudSight(
   })
   const free = Math.max(0, Math.min(room, max - machines))
   const spare = spareCloud(cloud, definition, heard.answer)
-  return [{ name, isReady, isGivenUp, isLeaving, weight, room: free, spare, services: new Map(byName) }]
+  return [{ name, isReady, isGivenUp, isLeaving, isDestination, weight, room: free, spare, services: new Map(byName) }]
 }
 
 /** How a spare cloud is opened and closed. @param answer - of its agent */
 function spareCloud(
   { openAfterSeconds = OPEN_AFTER_SECONDS, closeAfterSeconds = CLOSE_AFTER_SECONDS }: ClusterCloud,
   { services }: Pick<ClusterDefinition, 'services'>,
-  { phase, isLeaving, bootLimitMs = usualBootLimitMs([]) }: Pick<ScaleAnswer, 'phase' | 'isLeaving' | 'bootLimitMs'>,
+  { phase, isLeaving, isDestination, bootLimitMs = usualBootLimitMs([]) }: ScaleAnswer,
 ): SpareCloud | undefined {
   if (phase === undefined) return undefined
   const fixed = services.filter(({ kind }) => kind === 'per-cloud')
@@ -92,7 +99,7 @@ function spareCloud(
     fixed: fixed.reduce((sum, { count = 1 }) => sum + count, 0),
     // They may have to wait for each other, and one machine may be replaced.
     startLimitMs: (fixed.length + 1) * bootLimitMs,
-    openAfterMs: openAfterSeconds * 1000,
+    openAfterMs: isDestination === true ? 0 : openAfterSeconds * 1000,
     closeAfterMs: isLeaving === true ? 0 : closeAfterSeconds * 1000,
   }
 }

@@ -9,7 +9,7 @@ import {
   type GrowthReason,
   isFresh,
   LEAST_LIMIT,
-  obstacleIn,
+  obstaclesIn,
 } from './decide-growth.ts'
 import type { Shortage } from './decide-phases.ts'
 import { type BoundJobs, type CloudSight, type ClusterSight, hereOf, type ScalableService, total } from './sight.ts'
@@ -78,7 +78,7 @@ function growFor(jobs: BoundJobs, service: ScalableService, all: readonly CloudS
     need: `jobs that run in ${jobs.clouds.join(' or ')} only wait for ${countWords(jobs.waiting, 'slot')}`,
     obstacles: [
       ...(wished > allowed ? [`${service.name} may have at most ${countWords(service.max, 'machine')}`] : []),
-      ...(missing > 0 ? clouds.map((cloud) => obstacleIn(service, cloud)) : []),
+      ...(missing > 0 ? obstaclesIn(service, clouds) : []),
     ],
     orders: [...resumed, ...started],
     shortages: canOpen ? [{ service: service.name, count: missing, isUrgent, clouds: jobs.clouds }] : [],

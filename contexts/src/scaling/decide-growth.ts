@@ -7,6 +7,7 @@ import {
   type CloudSight,
   type ClusterSight,
   hereOf,
+  isAwaited,
   type QueueSight,
   type ScalableService,
   type SpareCloud,
@@ -91,7 +92,7 @@ function growService(service: ScalableService, { now, clouds, queues }: ClusterS
   const resumed = resume(service, clouds, need.count)
   const started = start(service, clouds, rooms, need.count - sumOf(resumed))
   const missing = need.count - sumOf(resumed) - sumOf(started)
-  const full = missing > 0 ? clouds.map((cloud) => obstacleIn(service, cloud)) : []
+  const full = missing > 0 ? obstaclesIn(service, clouds) : []
   const present = total(service, clouds, 'live') + total(service, clouds, 'coming') + need.count - missing
   const isUrgent = moving > 0 || present < Math.max(1, service.min) || (missing > 0 && queue?.hasParallelJobs === true)
   return {
@@ -197,8 +198,14 @@ function leave(service: ScalableService, clouds: readonly CloudSight[], count: n
   return orders
 }
 
-/** Why a cloud does not take the machines that are left over. */
-export function obstacleIn(service: ScalableService, cloud: CloudSight): string {
+/** Why these clouds do not take the machines that are left over. */
+export function obstaclesIn(service: ScalableService, clouds: readonly CloudSight[]): readonly string[] {
+  const awaited = clouds.find((cloud) => isAwaited(service.name, cloud))
+  if (awaited === undefined) return clouds.map((cloud) => obstacleIn(service, cloud))
+  return [`${awaited.name}: the workers were moved there, and its fixed services have to work first`]
+}
+
+function obstacleIn(service: ScalableService, cloud: CloudSight): string {
   const { refusal } = hereOf(service, cloud)
   if (refusal !== undefined) return `${cloud.name}: ${refusal}`
   if (cloud.isLeaving === true) return `${cloud.name}: its owner has moved the workers elsewhere`

@@ -2,7 +2,7 @@ import { compareStrings } from '../compare-strings.ts'
 import { countWords } from '../count-words.ts'
 import { spanWords } from '../span-words.ts'
 import type { CloudPhase } from '../wire/scaling.ts'
-import type { CloudSight, SpareCloud } from './sight.ts'
+import { type CloudSight, isAwaited, type SpareCloud } from './sight.ts'
 
 /** Machines that a service needs and no cloud in use takes. */
 export interface Shortage {
@@ -70,7 +70,10 @@ export function decidePhases(sight: PhaseSight, memory: PhaseMemory): PhaseDecis
       .filter((cloud) => cloud.spare.phase.state === 'open' && isEmpty(cloud))
       .map(({ name }) => [name, memory.emptySince.get(name) ?? now]),
   )
-  const shortages = sight.shortages.filter(({ count, isUrgent }) => isUrgent || count >= LEAST_SHORTAGE)
+  const shortages = sight.shortages.filter(
+    ({ service, count, isUrgent }) =>
+      isUrgent || count >= LEAST_SHORTAGE || spares.some((cloud) => isAwaited(service, cloud)),
+  )
   const phases = new Map(
     spares.map((cloud) => [
       cloud.name,
@@ -83,7 +86,7 @@ export function decidePhases(sight: PhaseSight, memory: PhaseMemory): PhaseDecis
   if (shortage?.seenAt === now) {
     const opened = cloudToOpen(spares, shortages, now, shortage.since)
     if (opened !== undefined) {
-      const why = `opened ${opened.name}: ${shortageWords(shortages, sight, now - shortage.since)}`
+      const why = `opened ${opened.name}: ${whyOpened(opened, shortages, sight, now - shortage.since)}`
       phases.set(opened.name, { state: 'opening', since: now, failures: opened.spare.phase.failures, why })
     }
   }
@@ -118,7 +121,10 @@ function shortageAt(now: number, isShort: boolean, before: PhaseMemory['shortage
   return isShort ? { since: known?.since ?? now, seenAt: now } : known
 }
 
-/** The cheapest of the clouds that can take what is missing, then the one with the most weight; those that failed come last. */
+/**
+ * Of the clouds that can take what is missing: the one that workers were moved to, the cheapest, the one with the most weight. Those
+ * that failed come last.
+ */
 function cloudToOpen(
   spares: readonly ClosableCloud[],
   shortages: readonly Shortage[],
@@ -140,6 +146,7 @@ function cloudToOpen(
   const [best] = candidates.toSorted(
     (one, other) =>
       one.spare.phase.failures - other.spare.phase.failures ||
+      Number(other.isDestination === true) - Number(one.isDestination === true) ||
       Math.min(...pricesIn(one)) - Math.min(...pricesIn(other)) ||
       other.weight - one.weight ||
       compareStrings(one.name, other.name),
@@ -155,7 +162,8 @@ function retryMs({ failures }: CloudPhase): number {
   return failures === 0 ? 0 : Math.min(FIRST_RETRY_MS * 2 ** (failures - 1), LONGEST_RETRY_MS)
 }
 
-function shortageWords(shortages: readonly Shortage[], { clouds }: PhaseSight, ms: number): string {
+function whyOpened(opened: CloudSight, shortages: readonly Shortage[], { clouds }: PhaseSight, ms: number): string {
+  if (opened.isDestination === true) return 'its owner has moved the workers there'
   const count = shortages.reduce((sum, one) => sum + one.count, 0)
   const used = clouds.filter(({ spare }) => spare?.phase.state !== 'closed').map(({ name }) => name)
   return `${countWords(count, 'machine')} found no room in ${used.join(', ')} for ${spanWords(ms)}`

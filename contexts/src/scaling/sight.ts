@@ -84,6 +84,8 @@ export interface CloudSight {
   readonly isGivenUp?: boolean
   /** Its workers go, as soon as others can take over. */
   readonly isLeaving?: boolean
+  /** Its owner has moved the workers here: it gets new ones before all others. */
+  readonly isDestination?: boolean
   /** Undefined for a cloud that is always used. */
   readonly spare?: SpareCloud | undefined
   /** By name of the service. */
@@ -117,4 +119,13 @@ export function total(
 /** Whether a cloud may get workers. */
 export function isUsable({ isReady, isLeaving, spare }: CloudSight): boolean {
   return isReady && isLeaving !== true && spare?.phase.state !== 'closed'
+}
+
+/** Whether workers were moved to a cloud that has to be opened first, and nothing says that it will not take them. */
+export function isAwaited(service: string, cloud: CloudSight): boolean {
+  const { isDestination, spare, room, services } = cloud
+  if (isDestination !== true || spare === undefined || isUsable(cloud)) return false
+  const { state, failures } = spare.phase
+  const canOpen = state === 'opening' || (state === 'closed' && room > spare.fixed)
+  return canOpen && failures === 0 && services.get(service)?.refusal === undefined
 }

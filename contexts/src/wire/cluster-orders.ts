@@ -4,7 +4,14 @@ import { ClusterDefinition, ClusterId, ClusterLabel, PeerId } from './clusters.t
 import { Timestamp } from './common.ts'
 import { ConsoleRequest, SealedConsole } from './consoles.ts'
 import { CloudDayCosts, Day } from './costs.ts'
-import { ClusterLogEntry, Deployment, DrainedMachines, LeavingClouds, ReplacedMachine } from './deployments.ts'
+import {
+  ClusterLogEntry,
+  Deployment,
+  DestinationCloud,
+  DrainedMachines,
+  LeavingClouds,
+  ReplacedMachine,
+} from './deployments.ts'
 
 /*
  * The owner of a cluster speaks with its cloud agents directly, over `/muster/order/1`, when the coordinator is away. What
@@ -39,6 +46,7 @@ export const Amendment = Type.Object({
       isPaused: Type.Optional(Type.Boolean()),
       replaced: Type.Optional(ReplacedMachine),
       leaving: Type.Optional(LeavingClouds),
+      destination: Type.Optional(DestinationCloud),
     }),
     /** All machines of the cluster end. */
     Type.Object({ type: Type.Literal('end') }),

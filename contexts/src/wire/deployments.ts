@@ -69,6 +69,12 @@ export type ReplacedMachine = Static<typeof ReplacedMachine>
 export const LeavingClouds = Type.Array(ClusterLabel, { maxItems: 64 })
 export type LeavingClouds = Static<typeof LeavingClouds>
 
+/**
+ * Name of the cloud that workers of a queue were moved to: new ones start there, and elsewhere only when it takes no more. A change
+ * that names the leaving clouds replaces this one, too.
+ */
+export const DestinationCloud = ClusterLabel
+
 /** `PATCH /clusters/{id}/deployment`: changes what it names, and leaves all else as it was deployed. */
 export const DeploymentChange = Type.Object({
   after: Type.Integer({ minimum: 1 }),
@@ -78,6 +84,7 @@ export const DeploymentChange = Type.Object({
   isPaused: Type.Optional(Type.Boolean()),
   replaced: Type.Optional(ReplacedMachine),
   leaving: Type.Optional(LeavingClouds),
+  destination: Type.Optional(DestinationCloud),
 })
 export type DeploymentChange = Static<typeof DeploymentChange>
 
@@ -225,6 +232,7 @@ export const Deployment = Type.Object({
   /** No machine is started, by the wish of its owner. */
   isPaused: Type.Optional(Type.Boolean()),
   leaving: Type.Optional(LeavingClouds),
+  destination: Type.Optional(DestinationCloud),
   clouds: Type.Array(DeployedCloud),
   /** As it was sealed last: the owner's clients open it to change a context without drawing new secrets. */
   parcel: Type.Optional(SealedText),

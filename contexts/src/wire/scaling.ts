@@ -138,6 +138,8 @@ export const ScaleAnswer = Type.Object({
   phase: Type.Optional(CloudPhase),
   /** Its owner wants the workers to leave this cloud. */
   isLeaving: Type.Optional(Type.Boolean()),
+  /** Its owner has moved the workers here. */
+  isDestination: Type.Optional(Type.Boolean()),
   /** A machine that has not joined after so many milliseconds never will. */
   bootLimitMs: Type.Optional(Type.Integer({ minimum: 0 })),
   /** Machines that the account still allows. */

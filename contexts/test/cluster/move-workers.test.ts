@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { leavingAfter, leavingWithout, planMove, stayingServices } from '../../src/cluster/move-workers.ts'
+import { courseAfter, leavingWithout, planMove, stayingServices } from '../../src/cluster/move-workers.ts'
 import type { ClusterDefinition } from '../../src/wire/clusters.ts'
 import type { DeployedMachines } from '../../src/wire/deployments.ts'
 
@@ -43,10 +43,19 @@ test('a head stays, and its workers go where the most weight is', () => {
 })
 
 test('workers of a queue leave a cloud until they are sent back', () => {
-  expect(leavingAfter(DEFINITION, [], { from: 'cern', to: undefined })).toEqual(['cern'])
-  expect(leavingAfter(DEFINITION, ['cern'], { from: 'torino', to: 'cern' })).toEqual(['torino'])
+  expect(courseAfter(DEFINITION, [], { from: 'cern', to: undefined })).toEqual({ leaving: ['cern'] })
+  expect(courseAfter(DEFINITION, ['cern'], { from: 'torino', to: 'cern' })).toEqual({ leaving: ['torino'] })
   expect(leavingWithout(DEFINITION, ['cern', 'torino'], 'cern')).toEqual(['torino'])
   expect(() => leavingWithout(DEFINITION, ['cern'], 'cerm')).toThrow('The cluster has no cloud "cerm"')
+})
+
+test('workers of a queue go to the cloud that is named, by its name in the definition', () => {
+  const head = { name: 'queue', kind: 'singleton', demand: { source: 'slurm' } } as const
+  const definition = { ...DEFINITION, services: [...DEFINITION.services, head] }
+  expect(courseAfter(definition, [], { from: 'cern', to: 'bob/big' })).toEqual({
+    leaving: ['cern'],
+    destination: 'shared',
+  })
 })
 
 test.each([
@@ -54,7 +63,7 @@ test.each([
   ['the cloud that is left as the new one', 'torino', 'torino', 'Without torino, the cluster has no cloud'],
   ['its last cloud', 'torino', undefined, 'Without torino, the cluster has no cloud for its workers'],
 ])('%s is refused', (_, from, to, message) => {
-  expect(() => leavingAfter(DEFINITION, ['cern', 'shared'], { from, to })).toThrow(message)
+  expect(() => courseAfter(DEFINITION, ['cern', 'shared'], { from, to })).toThrow(message)
   const definition = { ...DEFINITION, clouds: [{ name: 'torino' }] }
   expect(() => planMove({ definition, machines: [] }, { from, to })).toThrow(message)
 })

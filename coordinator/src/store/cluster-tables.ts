@@ -143,6 +143,8 @@ export interface DeploymentsTable {
   paused_at: number | null
   /** JSON of the names of clouds that its workers leave; null: none. */
   leaving: string | null
+  /** Name of the cloud that they were moved to. */
+  destination: string | null
   /** JSON of `DeployedMachines`. */
   machines: string
   /** JSON of `DrainedMachines`. */

@@ -20,6 +20,8 @@ export interface StoredDeployment {
   readonly pausedAt: number | null
   /** Names of clouds that its workers leave, by the wish of its owner. */
   readonly leaving: readonly string[]
+  /** Name of the cloud where they start first; null: none. */
+  readonly destination: string | null
   readonly machines: readonly DeployedMachines[]
   readonly drained: Readonly<DrainedMachines>
 }
@@ -92,7 +94,7 @@ export function createDeploymentStore(db: Db): DeploymentStore {
       const row = await db
         .selectFrom('deployments')
         .select(['owner_id', 'revision', 'state', 'definition_version', 'changed_at', 'ends_at', 'paused_at'])
-        .select(['machines', 'drained', 'leaving'])
+        .select(['machines', 'drained', 'leaving', 'destination'])
         .where('cluster_id', '=', clusterId)
         .executeTakeFirst()
       if (row === undefined) return undefined
@@ -106,6 +108,7 @@ export function createDeploymentStore(db: Db): DeploymentStore {
         endsAt: row.ends_at,
         pausedAt: row.paused_at,
         leaving: row.leaving === null ? [] : JSON.parse(row.leaving),
+        destination: row.destination,
         machines: JSON.parse(row.machines),
         drained: JSON.parse(row.drained),
       }
@@ -136,6 +139,7 @@ export function createDeploymentStore(db: Db): DeploymentStore {
         ends_at: deployment.endsAt,
         paused_at: deployment.pausedAt,
         leaving: JSON.stringify(deployment.leaving),
+        destination: deployment.destination,
         machines,
         drained,
         ...texts,

@@ -39,6 +39,7 @@ import { deployedContexts } from './migrations/0036-deployed-contexts.ts'
 import { declinedRequests } from './migrations/0037-declined-requests.ts'
 import { seenGuests } from './migrations/0038-seen-guests.ts'
 import { declinedClouds } from './migrations/0039-declined-clouds.ts'
+import { destinationClouds } from './migrations/0040-destination-clouds.ts'
 import { StoreError } from './store-error.ts'
 import type { Tables } from './tables.ts'
 
@@ -83,6 +84,7 @@ export const MIGRATIONS: Readonly<Record<string, Migration>> = {
   '0037-declined-requests': declinedRequests,
   '0038-seen-guests': seenGuests,
   '0039-declined-clouds': declinedClouds,
+  '0040-destination-clouds': destinationClouds,
 }
 
 /** What a store has and lacks. */

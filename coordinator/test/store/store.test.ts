@@ -95,6 +95,7 @@ const NAMES = [
   '0037-declined-requests',
   '0038-seen-guests',
   '0039-declined-clouds',
+  '0040-destination-clouds',
 ]
 
 describe('the store', () => {

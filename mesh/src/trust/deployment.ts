@@ -43,6 +43,8 @@ const Claims = Type.Object({
   /** No machine is started; those that run stay. Left out when it is not so. */
   isPaused: Type.Optional(Type.Boolean()),
   leaving: Type.Optional(Type.Array(Label, { maxItems: 64 })),
+  /** The cloud where workers of a queue start first. */
+  destination: Type.Optional(Label),
   /** SHA-256 in hex of the sealed contexts and secrets. */
   parcel: Type.Optional(Digest),
   /** Who may give orders for the owner, as one of his clients has signed it; see `contexts/src/orders/keyring.ts`. */

@@ -100,8 +100,9 @@ function judgeAmendment({ by, value }: Statement<Amendment>, facts: AmendmentFac
     const machines =
       replaced === undefined ? counted : replaceLostMachine({ ...before, definition, machines: counted }, replaced)
     const pausedAt = pausedSince(before, change.isPaused, facts.now)
-    const { drained, leaving = before.leaving } = change
-    return { type: 'machines', wished: { ...before, machines, drained, pausedAt, leaving } }
+    const { drained, leaving, destination = null } = change
+    const course = leaving === undefined ? {} : { leaving, destination }
+    return { type: 'machines', wished: { ...before, machines, drained, pausedAt, ...course } }
   } catch (error) {
     if (error instanceof DeployError) return refuse(error.message)
     throw error

@@ -24,7 +24,7 @@ export async function changeDeployment(
   parts: Parts,
   tx: Transaction,
   cluster: StoredCluster,
-  { after, drained, isPaused, leaving, replaced }: DeploymentChange,
+  { after, drained, isPaused, leaving, destination, replaced }: DeploymentChange,
 ): Promise<void> {
   const before = await tx.deployments.find(cluster.id)
   if (before === undefined) throw new ApiError('not-deployed')
@@ -36,7 +36,7 @@ export async function changeDeployment(
     machines: replaced === undefined ? before.machines : await withReplaced(tx, before, replaced),
     drained: drained ?? before.drained,
     pausedAt: pausedSince(before, isPaused, now),
-    leaving: leaving ?? before.leaving,
+    ...(leaving === undefined ? {} : { leaving, destination: destination ?? null }),
   })
 }
 

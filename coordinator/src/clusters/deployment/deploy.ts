@@ -61,9 +61,8 @@ export async function deployCluster(
   )
   if (before !== undefined && dropped.length > 0) await dismiss(parts, tx, cluster, { ...before, revision }, dropped)
   const drained = withoutGone(wish.drained ?? before?.drained ?? [], served)
-  const pausedAt = before?.state === 'running' ? before.pausedAt : null
-  const leaving = before?.state === 'running' ? before.leaving : []
-  const next = { revision, definitionVersion: definition.version, machines, drained, pausedAt, leaving }
+  const { pausedAt = null, leaving = [], destination = null } = before?.state === 'running' ? before : {}
+  const next = { revision, definitionVersion: definition.version, machines, drained, pausedAt, leaving, destination }
   const { endsAt } = definition.content
   const signed = await signRevision(parts, tx, cluster, { ...next, isEnding: false, parcel, clouds })
   await tx.deployments.save(
@@ -132,6 +131,7 @@ async function dismiss(
     drained: [],
     pausedAt: null,
     leaving: [],
+    destination: null,
     parcel: null,
   }
   const order = await signRevision(parts, tx, cluster, end)

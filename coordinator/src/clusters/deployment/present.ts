@@ -27,7 +27,8 @@ export async function readMachines(
 ): Promise<Omit<Deployment, 'parcel'> | undefined> {
   const deployment = await read.deployments.find(clusterId)
   if (deployment === undefined) return undefined
-  const { revision, state, definitionVersion, changedAt, machines, drained, pausedAt, leaving } = deployment
+  const { revision, state, definitionVersion, changedAt, machines, drained, pausedAt, leaving, destination } =
+    deployment
   const clouds = new Map((await read.clouds.ofCluster(clusterId)).map((cloud) => [cloud.id, cloud]))
   const served = await read.deployedClouds.ofCluster(clusterId)
   return {
@@ -39,6 +40,7 @@ export async function readMachines(
     drained: withoutGone(drained, served),
     ...(pausedAt === null || state !== 'running' ? {} : { isPaused: true }),
     ...(leaving.length === 0 || state !== 'running' ? {} : { leaving: [...leaving] }),
+    ...(destination === null || state !== 'running' ? {} : { destination }),
     clouds: served.map((part) => presentPart(part, revision, clouds.get(part.cloudId), now)),
   }
 }

@@ -21,6 +21,7 @@ export interface RevisionToSign {
   readonly drained: Readonly<DrainedMachines>
   readonly pausedAt: number | null
   readonly leaving: readonly string[]
+  readonly destination: string | null
   readonly parcel: string | null
   /** Clouds that take part from now on. @default those that do already */
   readonly clouds?: readonly { readonly cloudId: string }[]
@@ -40,7 +41,7 @@ export async function signRevision(
 ): Promise<string> {
   const meshes = requireMeshes(parts)
   requireSameKey(cluster, meshes)
-  const { revision, definitionVersion, isEnding, machines, drained, pausedAt, leaving, parcel } = wish
+  const { revision, definitionVersion, isEnding, machines, drained, pausedAt, leaving, destination, parcel } = wish
   const keyring = (await read.keyrings.latest(cluster.ownerId))?.statement
   const owner = await read.accounts.byId(cluster.ownerId)
   if (owner === undefined) throw new Error(`the owner of ${cluster.id} is missing`)
@@ -59,6 +60,7 @@ export async function signRevision(
       ...(drained.length === 0 ? {} : { drained: [...drained] }),
       ...(pausedAt === null ? {} : { isPaused: true }),
       ...(leaving.length === 0 ? {} : { leaving: [...leaving] }),
+      ...(destination === null ? {} : { destination }),
       ...(parcel === null ? {} : { parcel: digestText(parcel) }),
       // So that agents know whom they may obey while the coordinator is away.
       ...(keyring === undefined ? {} : { keyring }),

@@ -60,6 +60,7 @@ async function publishEnd(
     drained: [],
     pausedAt: null,
     leaving: [],
+    destination: null,
     parcel: null,
   })
   const { definition, document } = last

@@ -1,6 +1,6 @@
 import { type DeploymentDraft, startDeployment } from '@muster/contexts/cluster/deploy-cluster.ts'
 import { drainMachines } from '@muster/contexts/cluster/drain-machines.ts'
-import { leavingAfter } from '@muster/contexts/cluster/move-workers.ts'
+import { courseAfter } from '@muster/contexts/cluster/move-workers.ts'
 import type { ParcelContents } from '@muster/contexts/cluster/parcel.ts'
 import { reviseDeployment } from '@muster/contexts/cluster/revise-deployment.ts'
 import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
@@ -70,11 +70,10 @@ export function useLeaveCloud(clusterId: string, definition: ClusterDefinition, 
       reviseDeployment(
         api,
         clusterId,
-        ({ leaving = [] }) => ({
-          leaving: isLeaving
-            ? leavingAfter(definition, leaving, { from: cloud, to: undefined })
-            : leaving.filter((name) => name !== cloud),
-        }),
+        ({ leaving = [] }) =>
+          isLeaving
+            ? courseAfter(definition, leaving, { from: cloud, to: undefined })
+            : { leaving: leaving.filter((name) => name !== cloud) },
         {},
       ),
     onSuccess: (deployment) => client.setQueryData(deploymentQuery(clusterId).queryKey, deployment),

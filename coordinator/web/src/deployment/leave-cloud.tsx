@@ -23,6 +23,7 @@ export function LeaveCloud({ cluster: { id, definition }, deployment, cloud }: L
         <Text size="sm">
           {isLeaving && 'Workers leave this cloud: others come for waiting jobs first, and each finishes its own. '}
           {isLeaving && staying.length > 0 && `What the cluster has once stays: ${staying.join(', ')}.`}
+          {deployment.destination === cloud && 'Workers were moved to this cloud: new ones start here first.'}
         </Text>
         <Button variant="default" size="xs" loading={leave.isPending} onClick={() => leave.mutate(!isLeaving)}>
           {isLeaving ? `Use ${cloud} again` : `Move workers out of ${cloud}`}
