@@ -44,10 +44,11 @@ export function serviceFacts(service: ClusterService): readonly DefinitionFact[]
 }
 
 /** What a definition says of one cloud; who admits its machines is nothing that others have. */
-export function cloudFacts({ cloud, weight, max, ...rest }: ClusterCloud): readonly DefinitionFact[] {
+export function cloudFacts({ cloud, weight, min, max, ...rest }: ClusterCloud): readonly DefinitionFact[] {
   return facts({
     Cloud: cloud,
     Weight: weight?.toString(),
+    'At least': min === undefined ? undefined : countWords(min, 'worker'),
     'At most': max === undefined ? undefined : countWords(max, 'machine'),
     'Used after': rest.openAfterSeconds === undefined ? undefined : secondWords(rest.openAfterSeconds),
     'Left after': rest.closeAfterSeconds && secondWords(rest.closeAfterSeconds),

@@ -26,7 +26,7 @@ const FILE: Level = {
     budget: { keys: ['amount', 'currency', 'machineHours', 'per'] },
     metadata: { keys: ['name', 'description', 'origin'] },
     services: SERVICE,
-    clouds: { keys: ['agent', 'cloud', 'weight', 'max', 'openAfterSeconds', 'closeAfterSeconds'] },
+    clouds: { keys: ['agent', 'cloud', 'weight', 'min', 'max', 'openAfterSeconds', 'closeAfterSeconds'] },
   },
 }
 

@@ -1,4 +1,4 @@
-import { isSelfScaling, queueOwner } from '../scaling/scalable-services.ts'
+import { isSelfScaling, queueOwner, scalableServices, serviceForJob } from '../scaling/scalable-services.ts'
 import type { ClusterDefinition, ClusterService } from '../wire/clusters.ts'
 import type { Deployment } from '../wire/deployments.ts'
 import { describeBudget } from './budget.ts'
@@ -133,6 +133,7 @@ function waysOf(
   const bounds = [
     ...(wanted >= max ? [`Raise max of ${name}, now ${max}, in the definition.`] : []),
     ...(min > 0 && wanted <= min ? [`Lower min of ${name}, now ${min}, to have fewer.`] : []),
+    ...(name === serviceForJob(scalableServices(services), 1)?.name ? minimumWays(clouds, wanted) : []),
   ]
   if (!isSelfScaling(services)) return [...blocked, ...bounds, 'Ask for another number of machines.']
   const isFree = blocked.length + bounds.length === 0
@@ -140,6 +141,12 @@ function waysOf(
     vacuum === true ? 'More work for those that run brings more machines.' : 'More waiting jobs bring more machines.'
   const more = obstacles.length === 0 ? jobs : 'Add a cloud that has room.'
   return [...blocked, ...bounds, ...(isFree ? [more] : [])]
+}
+
+function minimumWays(clouds: ClusterDefinition['clouds'], wanted: number): readonly string[] {
+  const keeping = clouds.filter(({ min = 0 }) => min > 0)
+  if (wanted > keeping.reduce((sum, { min = 0 }) => sum + min, 0)) return []
+  return keeping.map(({ name, min }) => `Lower min of the cloud ${name}, now ${min}, to have fewer.`)
 }
 
 function sentence(words: string): string {

@@ -1,6 +1,7 @@
 import { didYouMean } from '../userdata/suggest.ts'
 import type { Budget, ClusterDefinition, ClusterService } from '../wire/clusters.ts'
 import { keepProblems } from './keep-problems.ts'
+import { minimumProblems } from './minimum-problems.ts'
 import { vacuumProblems } from './vacuum-problems.ts'
 
 /** Names of services that every cluster has without naming them. */
@@ -43,6 +44,7 @@ export function findClusterProblems(definition: ClusterDefinition): readonly Clu
     ),
     ...demandProblems(services),
     ...vacuumProblems(services),
+    ...minimumProblems(definition),
     ...priceProblems(services),
     ...cycleProblems(services),
     ...tooManyAddresses(definition),

@@ -1,5 +1,6 @@
 import { describePrice } from '../cluster/offer-words.ts'
 import { cheapestFirst, currenciesOf } from './choose-clouds.ts'
+import { aboveMinimums } from './cloud-minimums.ts'
 import { movingBudget } from './decide-growth.ts'
 import type { QueueWorker } from './decide-machines.ts'
 import { type CloudSight, hereOf, isUsable, type ScalableService, total } from './sight.ts'
@@ -78,7 +79,11 @@ function byPrice(
     const [cheapest] = cheaper
     if (cheapest === undefined) return undefined
     const aged = numbered(service, dear, hereOf(service, dear).aged, all)
-    const workers = aged.filter(({ usedSlots }) => isKept || usedSlots > 0)
+    const workers = aboveMinimums(
+      service,
+      [dear],
+      aged.filter(({ usedSlots }) => isKept || usedSlots > 0),
+    )
     if (workers.length === 0) continue
     const costIn = (cloud: CloudSight) => `${describePrice({ amount: priceOf(cloud), currency })} in ${cloud.name}`
     const gain = Math.round(100 * (1 - priceOf(cheapest) / priceOf(dear)))

@@ -2,6 +2,7 @@ import type { ClusterCloud, ClusterDefinition } from '../wire/clusters.ts'
 import type { ScaleAnswer } from '../wire/scaling.ts'
 import { bootLimitMs as usualBootLimitMs } from './boot-limit.ts'
 import type { HeadSight, HeardCloud } from './decide-machines.ts'
+import { scalableServices, serviceForJob } from './scalable-services.ts'
 import { type CloudSight, NO_MACHINES, type SpareCloud } from './sight.ts'
 import type { WorkerPlace } from './worker-place.ts'
 
@@ -83,12 +84,31 @@ export function cloudSight(
   })
   const free = Math.max(0, Math.min(room, max - machines))
   const spare = spareCloud(cloud, definition, heard.answer)
-  return [{ name, isReady, isGivenUp, isLeaving, isDestination, weight, room: free, spare, services: new Map(byName) }]
+  const minimum = isLeaving ? undefined : minimumOf(cloud, definition)
+  return [
+    {
+      name,
+      isReady,
+      isGivenUp,
+      isLeaving,
+      isDestination,
+      weight,
+      room: free,
+      minimum,
+      spare,
+      services: new Map(byName),
+    },
+  ]
+}
+
+function minimumOf({ min = 0 }: ClusterCloud, { services }: ClusterDefinition): CloudSight['minimum'] {
+  const service = min === 0 ? undefined : serviceForJob(scalableServices(services), 1)
+  return service && { service: service.name, count: min }
 }
 
 /** How a spare cloud is opened and closed. @param answer - of its agent */
 function spareCloud(
-  { openAfterSeconds = OPEN_AFTER_SECONDS, closeAfterSeconds = CLOSE_AFTER_SECONDS }: ClusterCloud,
+  { min = 0, openAfterSeconds = OPEN_AFTER_SECONDS, closeAfterSeconds = CLOSE_AFTER_SECONDS }: ClusterCloud,
   { services }: Pick<ClusterDefinition, 'services'>,
   { phase, isLeaving, isDestination, bootLimitMs = usualBootLimitMs([]) }: ScaleAnswer,
 ): SpareCloud | undefined {
@@ -99,7 +119,7 @@ function spareCloud(
     fixed: fixed.reduce((sum, { count = 1 }) => sum + count, 0),
     // They may have to wait for each other, and one machine may be replaced.
     startLimitMs: (fixed.length + 1) * bootLimitMs,
-    openAfterMs: isDestination === true ? 0 : openAfterSeconds * 1000,
+    openAfterMs: isDestination === true || min > 0 ? 0 : openAfterSeconds * 1000,
     closeAfterMs: isLeaving === true ? 0 : closeAfterSeconds * 1000,
   }
 }

@@ -10,6 +10,7 @@ import {
   NO_BLACK_HOLES,
   nextBlackHoles,
 } from './black-holes.ts'
+import { aboveMinimums, withCloudMinimums } from './cloud-minimums.ts'
 import { type Ceilings, nextCeilings, withRoom } from './cloud-room.ts'
 import { canBeTold, cloudSight, withFormerClouds } from './cloud-sight.ts'
 import { decideBoundGrowth } from './decide-bound-growth.ts'
@@ -141,7 +142,7 @@ export function decideMachines(heardSight: HeadSight, memory: ScalingMemory): Sc
   const ceilings = nextCeilings(memory.ceilings, sight)
   const { queues, notes } = demandOf(sight, services, shapes, ceilings)
   const seen = { now, services, queues, clouds }
-  const moves = decideMoves(seen, workers, decideBoundGrowth(seen), memory.surges)
+  const moves = decideMoves(seen, workers, withCloudMinimums(seen, decideBoundGrowth), memory.surges)
   const { departures, waiting, surges } = moves
   const growth = { ...moves.growth, orders: limitTrials(moves.growth.orders, blackHoles) }
   const unused = workers.filter(({ usedSlots }) => usedSlots === 0)
@@ -207,7 +208,7 @@ function untilIdle(
 
 /** Workers of a service that have had nothing to do for long enough, as many of them as may leave now. */
 function idleWorkers(
-  { name, min, idleMs }: ScalableService,
+  service: ScalableService,
   {
     workers,
     clouds,
@@ -220,13 +221,15 @@ function idleWorkers(
     readonly now: number
   },
 ): readonly QueueWorker[] {
+  const { name, min, idleMs } = service
   const givenUp = new Set(clouds.filter(({ isLeaving }) => isLeaving === true).map((cloud) => cloud.name))
-  const idle = workers.filter((worker) => {
+  const due = workers.filter((worker) => {
     const since = worker.service === name ? idleSince.get(keyOf(worker)) : undefined
     return since !== undefined && (now - since >= idleMs || givenUp.has(worker.cloud))
   })
+  const idle = aboveMinimums(service, clouds, due)
   const live = clouds.reduce((sum, cloud) => sum + (cloud.services.get(name)?.live ?? 0), 0)
-  const leftLately = left.filter(({ service }) => service === name).length
+  const leftLately = left.filter((one) => one.service === name).length
   return idle.slice(0, decideLeaving({ live, min, idle: idle.length, leftLately }))
 }
 

@@ -164,6 +164,7 @@ function retryMs({ failures }: CloudPhase): number {
 
 function whyOpened(opened: CloudSight, shortages: readonly Shortage[], { clouds }: PhaseSight, ms: number): string {
   if (opened.isDestination === true) return 'its owner has moved the workers there'
+  if (opened.minimum !== undefined) return `it shall have at least ${countWords(opened.minimum.count, 'worker')}`
   const count = shortages.reduce((sum, one) => sum + one.count, 0)
   const used = clouds.filter(({ spare }) => spare?.phase.state !== 'closed').map(({ name }) => name)
   return `${countWords(count, 'machine')} found no room in ${used.join(', ')} for ${spanWords(ms)}`

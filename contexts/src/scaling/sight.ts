@@ -80,6 +80,8 @@ export interface CloudSight {
   readonly weight: number
   /** Machines that quota and definition still allow there. */
   readonly room: number
+  /** Workers that it keeps even without work; undefined for none. */
+  readonly minimum?: { readonly service: string; readonly count: number } | undefined
   /** Its agent has been silent for so long that others do the work of its machines, which may all still run. */
   readonly isGivenUp?: boolean
   /** Its workers go, as soon as others can take over. */
@@ -105,6 +107,11 @@ export interface ClusterSight {
 /** The machines of a service in one cloud. */
 export function hereOf({ name }: ScalableService, { services }: CloudSight): ServiceInCloud {
   return services.get(name) ?? NO_MACHINES
+}
+
+/** The fewest machines of a service in one cloud. */
+export function minIn({ name }: ScalableService, { minimum }: CloudSight): number {
+  return minimum?.service === name ? minimum.count : 0
 }
 
 /** One kind of machines of a service, in these clouds together. */

@@ -3,7 +3,7 @@ import { assignJobs } from './assign-jobs.ts'
 import { createFarm, type Farm, type FarmOptions, type FarmResult, type Job } from './farm.ts'
 import { createFarmClouds, type FarmCloudsOptions, type PhaseChange } from './farm-clouds.ts'
 import { createFarmScaler, kindsOf } from './farm-scaler.ts'
-import { scalableServices } from './scalable-services.ts'
+import { scalableServices, serviceForJob } from './scalable-services.ts'
 import type { ScalableService } from './sight.ts'
 import { type WorkerShape, workerShapes } from './worker-shapes.ts'
 
@@ -53,7 +53,7 @@ export function simulateCluster(
   const hasMemory = jobs.some(({ memoryMiB }) => memoryMiB !== undefined)
   const shapes = hasMemory ? workerShapes({ definition, clouds: new Map() }, new Map()) : []
   const fitting = jobs.filter((job) => serviceOf(job, services, shapes) !== undefined)
-  const result = runFarm(services, fitting, { ...options, shapes }, (farm) => {
+  const result = runFarm(withKept(services, definition), fitting, { ...options, shapes }, (farm) => {
     const nextMs = scale(farm)
     samples.push(sampleOf(farm, services))
     return nextMs
@@ -92,6 +92,13 @@ export function runFarm(
     if (isOver) break
   }
   return farm.result()
+}
+
+/** A simulation is over when only the workers are left that stay without jobs: clouds may keep some, too. */
+function withKept(services: readonly ScalableService[], { clouds }: ClusterDefinition): readonly ScalableService[] {
+  const kept = clouds.reduce((sum, { min = 0 }) => sum + min, 0)
+  const smallest = serviceForJob(services, 1)
+  return services.map((service) => (service === smallest ? { ...service, min: Math.max(service.min, kept) } : service))
 }
 
 /** The one that the head starts machines of. */

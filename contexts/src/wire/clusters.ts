@@ -179,6 +179,8 @@ export const ClusterCloud = Type.Object({
   ),
   /** Share beside other clouds. */
   weight: Type.Optional(Type.Integer({ minimum: 0, maximum: 1000 })),
+  /** Fewest workers of a queue there: of the service with the smallest machines. */
+  min: Type.Optional(MachineCount),
   /** Most machines there. */
   max: Type.Optional(MachineCount),
   /** Machines for a queue have to find no room elsewhere for so long before services of this cloud are started for them. */

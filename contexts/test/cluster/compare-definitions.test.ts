@@ -74,6 +74,7 @@ const SERVICE_VALUES: Readonly<Record<string, readonly [unknown, unknown]>> = {
 const CLOUD_VALUES: Readonly<Record<string, readonly [unknown, unknown]>> = {
   cloud: ['bob/north', 'carol/north'],
   weight: [0, 1],
+  min: [0, 1],
   max: [0, 1],
   openAfterSeconds: [0, 60],
   closeAfterSeconds: [60, 90],

@@ -30,3 +30,16 @@ test('a job goes to the smallest workers that have its memory, less what the sys
 test('a job whose memory keeps all others off its worker keeps all of that worker busy', () => {
   expect(simulate([SMALL], 1, { memoryMiB: 4000 }).busyMs).toBe(4 * simulate([SMALL], 1, {}).busyMs)
 })
+
+test('a simulation ends when only the workers are left that a cloud keeps', () => {
+  const jobs = Array.from({ length: 20 }, () => ({ submittedAt: 0, runMs: RUN_MS, slots: 1 }))
+  const options = { boots: { medianMs: 60_000, spread: 0, lost: 0 }, chance: () => 0.5 }
+  const { started, samples } = simulateCluster(
+    { services: [SMALL], clouds: [{ name: 'north', min: 2 }] },
+    jobs,
+    options,
+  )
+  expect(started).toBe(5)
+  expect(samples.at(-1)).toMatchObject({ idle: 2, busy: 0 })
+  expect(samples.at(-1)?.at).toBeLessThan(2 * RUN_MS)
+})

@@ -1,0 +1,48 @@
+import { expect, test } from 'vitest'
+import { CLOSED, decideIn, type ToldCloud } from './heard-clouds.ts'
+
+test('a cloud has the workers of its min without any job, and jobs count on them', () => {
+  const clouds = { a: { weight: 100 }, b: { min: 2 } }
+  expect(decideIn(clouds).counts).toEqual({ a: 0, b: 2 })
+  expect(decideIn(clouds).why?.[0]).toContain('at least 2 shall run in b')
+  expect(decideIn(clouds, { jobs: 5 }).counts).toEqual({ a: 3, b: 2 })
+  expect(decideIn(clouds, { service: { min: 3 } }).counts).toEqual({ a: 1, b: 2 })
+})
+
+test('workers on their way count for it', () => {
+  expect(decideIn({ b: { min: 2, workers: { live: 1, coming: 1 } } }).counts).toEqual({ b: 2 })
+})
+
+test('idle workers leave down to it', () => {
+  const clouds = { a: { workers: { live: 3 } }, b: { min: 2, workers: { live: 3 } } }
+  const { memory } = decideIn(clouds, { usedSlots: 0 })
+  expect(decideIn(clouds, { usedSlots: 0, afterMs: 60_000, memory }).counts).toEqual({ a: 0, b: 2 })
+})
+
+test('they do not leave it for a lower price either', () => {
+  const workers = { live: 1, price: 9, currency: 'EUR', aged: [0] }
+  const c = { workers: { price: 1, currency: 'EUR' } }
+  const started = (min: number) => decideIn({ b: { min, workers }, c }, { service: { moveForPrice: true } }).counts['c']
+  expect([started(0), started(1)]).toEqual([1, 0])
+})
+
+test('a closed cloud is opened for it at once, and no other in its place', () => {
+  const spare = { isReady: false, phase: CLOSED }
+  const { phases } = decideIn({ a: { openAfterSeconds: 0, weight: 9, answer: spare }, b: { min: 1, answer: spare } })
+  expect(phases.get('a')?.state).toBe('closed')
+  expect(phases.get('b')).toMatchObject({ state: 'opening', why: 'opened b: it shall have at least 1 worker' })
+})
+
+test.each<[string, Record<string, ToldCloud>, number, string]>([
+  ['the room of the cloud', { a: {}, b: { min: 3, answer: { room: 1 } } }, 1, 'b: there is no room left'],
+  ['max', { a: { workers: { live: 19 } }, b: { min: 3 } }, 1, 'worker may have at most 20 machines'],
+])('%s comes first, and is named', (_, clouds, count, obstacle) => {
+  const { counts, why } = decideIn(clouds)
+  expect(counts).toEqual({ a: clouds['a']?.workers?.live ?? 0, b: count })
+  expect(why).toContain(obstacle)
+})
+
+test('it does not hold in a cloud that the workers leave', () => {
+  const clouds = { a: {}, b: { min: 2, answer: { isLeaving: true }, workers: { live: 2 } } }
+  expect(decideIn(clouds, { usedSlots: 0 }).counts).toEqual({ a: 0, b: 0 })
+})
