@@ -230,7 +230,10 @@ describe('the commands', () => {
     const codes = await Promise.all(independent.map(([, ...args]) => codeOf(...args)))
     expect(codes).toEqual(independent.map(([code]) => code))
     const config = await runCommand(['serve', '--config', badConfig, '--data', data])
-    expect([config.exitCode, config.errors]).toEqual([78, expect.stringContaining('bad.ini:2: registration must be')])
+    expect([config.exitCode, config.errors]).toEqual([
+      78,
+      expect.stringContaining('bad.ini:2:16: registration must be'),
+    ])
     expect(await codeOf('backup', join(folder, 'b'), '--data', data)).toBe(70)
     expect(await codeOf('restore', join(folder, 'b'), '--data', data)).toBe(65)
     expect(await codeOf('migrate', '--dry-run', '--data', data)).toBe(70)

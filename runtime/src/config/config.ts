@@ -48,7 +48,7 @@ export function oneOf<const T extends string>(...choices: readonly T[]): FieldDe
 /**
  * Reads a configuration file into a frozen object.
  *
- * @throws {ConfigError} unreadable, missing, invalid — naming file, line and key, all problems at once
+ * @throws {ConfigError} unreadable, missing, invalid — naming file, line, column and key, all problems at once
  */
 export async function loadConfig<F extends Fields>(path: string, fields: F): Promise<ConfigOf<F>> {
   return decodeConfigText(await readConfigText(path), path, fields)
@@ -82,8 +82,8 @@ export function decodeConfigText<F extends Fields>(content: string, path: string
   for (const [key, value] of given) {
     const field = fields[key]
     const decoded = field?.decode(value)
-    if (decoded === undefined) problems.push(`${where(path, content, key)}: unknown key "${key}"`)
-    else if ('problem' in decoded) problems.push(`${where(path, content, key)}: ${key} ${decoded.problem}`)
+    if (decoded === undefined) problems.push(`${where(path, content, key, 'key')}: unknown key "${key}"`)
+    else if ('problem' in decoded) problems.push(`${where(path, content, key, 'value')}: ${key} ${decoded.problem}`)
     else result[key] = decoded.value
     hasInvalid ||= decoded === undefined || 'problem' in decoded
   }
@@ -138,10 +138,17 @@ function flatten(tree: object, prefix = ''): ReadonlyMap<string, string> {
   return flat
 }
 
-/** `file:line` of a key: the library keeps no positions, so the line is looked up in the text. */
-function where(path: string, content: string, key: string): string {
-  const last = key.split('.').at(-1) ?? key
-  const lines = content.split('\n')
-  const line = lines.findIndex((candidate) => candidate.trimStart().split(/[=\s]/)[0] === last)
-  return line < 0 ? path : `${path}:${line + 1}`
+/** `file:line:column` of a key or its value: the library keeps no positions, so it is given each line below its section. */
+function where(path: string, content: string, key: string, part: 'key' | 'value'): string {
+  let section = ''
+  let found = path
+  for (const [index, line] of content.split('\n').entries()) {
+    if (/^\[.*\]\s*$/.test(line)) section = line
+    // Of a key that is given twice, the last value counts.
+    else if (flatten(parse(`${section}\n${line}`)).has(key)) {
+      const before = (part === 'value' ? /^[^=]*=[ \t]*/.exec(line) : null) ?? /^\s*/.exec(line)
+      found = `${path}:${index + 1}:${(before?.[0].length ?? 0) + 1}`
+    }
+  }
+  return found
 }

@@ -39,15 +39,27 @@ describe('configuration file', () => {
     expect(Object.isFrozen(config)).toBe(true)
   })
 
-  test('names file, line and key of every problem at once', () => {
+  test('names file, line, column and key of every problem at once', () => {
     const error = problemsOf('coordinator=x\nlevel = loud\ncolour=red\n[http]\nport=0\n')
     expect(error.code).toBe('invalid')
     expect(error.message.split('\n')).toEqual([
-      'agent.conf:2: level must be one of info, debug',
-      'agent.conf:3: unknown key "colour"',
-      'agent.conf:5: http.port must be a whole number from 1 to 65535',
+      'agent.conf:2:9: level must be one of info, debug',
+      'agent.conf:3:1: unknown key "colour"',
+      'agent.conf:5:6: http.port must be a whole number from 1 to 65535',
     ])
     expect(error.hint).toContain('http.port')
+  })
+
+  test.each([
+    [
+      'in its own section',
+      'port = 1\r\n[http]\r\n  port =  0\r\n[other]\r\nport = 1',
+      'agent.conf:3:11: http.port must',
+    ],
+    ['where it is given last', 'level = info\n; level = x\nlevel = loud', 'agent.conf:3:9: level must'],
+    ['at its key when it is left out', '  level', 'agent.conf:1:3: level must'],
+  ])('a bad value is found %s', (_, content, message) => {
+    expect(problemsOf(content).message).toContain(message)
   })
 
   test('a required key that is not there is missing', () => {

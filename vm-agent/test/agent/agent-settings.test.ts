@@ -37,8 +37,8 @@ test('flags come before the file, the file before the defaults', async () => {
 })
 
 test.each([
-  ['colour = red', /agent\.conf:1: unknown key "colour"/],
-  ['# x\ncoordinator = ftp://x', /agent\.conf:2: coordinator must be an address/],
+  ['colour = red', /agent\.conf:1:1: unknown key "colour"/],
+  ['# x\ncoordinator = ftp://x', /agent\.conf:2:15: coordinator must be an address/],
   ['coordinator = https://user:pw@x', /coordinator must be an address/],
   ['root = relative', /root must be an absolute path/],
   ['console_mode = loud', /console_mode must be one of/],

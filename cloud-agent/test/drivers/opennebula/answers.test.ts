@@ -127,7 +127,7 @@ describe('settings', () => {
 
   test('that are wrong are named with their lines', () => {
     expect(() => decode('endpoint = one.example\ncredentials = /x\nsizes = big')).toThrow(
-      /one.conf:1: endpoint must be an address.*\n.*one.conf:3: sizes must be sizes such as/,
+      /one.conf:1:12: endpoint must be an address.*\n.*one.conf:3:9: sizes must be sizes such as/,
     )
   })
 })
