@@ -57,3 +57,39 @@ max_money_per_month = 199.5 EUR
   expect(decode(text)).toMatchObject({ users, hasRemoteUsers: true })
   expect(decode('remote_users = off').hasRemoteUsers).toBe(false)
 })
+
+test.each(['-0.5', '-2', '−2', '+1', '.5', '1.', '0.0.5', '1e-3', '0,5', '$0.5', '0.5€', '0.5 EUR'])(
+  '%j is no price, and does not become part of a name',
+  (price) => {
+    expect(() => decode(`prices = tiny 0.1, small ${price}, large 2`)).toThrow(
+      `agent.conf:1:10: prices has "${price}" as a price, which must be a number such as 0.0416`,
+    )
+  },
+)
+
+test.each([
+  ['Small Instance 0.02, Large', { 'Small Instance': 0.02, Large: undefined }],
+  [
+    'Medium 2x4, Fast 2.5GHz, Small 1 CPU',
+    { 'Medium 2x4': undefined, 'Fast 2.5GHz': undefined, 'Small 1 CPU': undefined },
+  ],
+  ['Tier - 2, Tier - 3  0.5, Tier -4 0', { 'Tier - 2': undefined, 'Tier - 3': 0.5, 'Tier -4': 0 }],
+  ['1 2,3 4', { 1: 2, 3: 4 }],
+])('names of flavors may have spaces and numbers: %s', (text, prices) => {
+  expect(decode(`prices = ${text}`).prices.hourly).toEqual(new Map(Object.entries(prices)))
+})
+
+test.each([
+  ['prices = small - 0.5', '1:10: prices has "- 0.5" as a price'],
+  ['driver = ec2\n[ec2]\nflavors = t3.small -0.5', '3:11: ec2.flavors has "-0.5" as a price'],
+  ['driver = ec2\n[ec2]\nspot_price = -0.5', '3:14: ec2.spot_price must be a number'],
+  ['driver = incus\n[incus]\nflavors = small 1 2GiB -0.5', '3:11: incus.flavors must be flavors'],
+  ['max_machines = -1', '1:16: max_machines must be a whole number from 0 to'],
+  ['max_cpus = -1', '1:12: max_cpus must be a whole number from 0 to'],
+  ['max_memory_mib = -1', '1:18: max_memory_mib must be a whole number from 0 to'],
+  ['launches_per_minute = -1', '1:23: launches_per_minute must be a whole number from 1 to'],
+  ['max_money_per_month = -5 EUR', '1:23: max_money_per_month must be an amount'],
+  ['users = alice\nmax_machines = 9\n[user.alice]\nmax_machines = -1', '4:16: user.alice.max_machines must be'],
+])('what is negative is refused with line and column: %j', (text, message) => {
+  expect(() => decode(text)).toThrow(`agent.conf:${message}`)
+})
