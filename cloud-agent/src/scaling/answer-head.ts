@@ -5,6 +5,7 @@ import type { ScaleAnswer, ScaleRequest, ScaleState, ScaleTarget } from '@muster
 import { MeshError } from '@muster/mesh/fault.ts'
 import type { MemberView, MeshNode, PeerId } from '@muster/mesh/mesh.ts'
 import type { Bell } from '@muster/runtime/async/bell.ts'
+import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
@@ -17,7 +18,7 @@ import type { EventBook } from '../exchange/event-book.ts'
 import type { OfferWatch } from '../exchange/offer-watch.ts'
 import type { Keeper } from '../keeper/keeper.ts'
 import { backoffOf, isFull, purposeOf, type Waiting } from '../places/backoffs.ts'
-import { placesOf } from '../places/ledger.ts'
+import { type Ledger, placesOf } from '../places/ledger.ts'
 import type { CloudLimits } from '../places/limits.ts'
 import { isServing, type Place } from '../places/place.ts'
 import { type Usage, usageOf } from '../places/usage.ts'
@@ -27,6 +28,7 @@ import { afterAnswer, afterWord } from './evicted-workers.ts'
 import { createIdleTime } from './idle-time.ts'
 import { mostMachines, roomOfUser } from './most-machines.ts'
 import { movingState } from './moving-state.ts'
+import { createRefusedDemand, type DemandRefusal } from './refused-demand.ts'
 import type { KnownTargets, ScalingTargets } from './scaling-targets.ts'
 import { deploymentInPhase, phaseHere } from './spare-cloud.ts'
 
@@ -50,11 +52,14 @@ export interface HeadQuestion extends CountFacts {
   backoffOf(service: string): Pick<Waiting, 'since' | 'code' | 'words'> | undefined
   /** The numbers have changed. */
   onTargets(text: string, isTrouble: boolean): void
+  /** The asker has no say. */
+  onRefused(code: DemandRefusal, peer: PeerId): void
 }
 
 /** From where the answers to a head come. */
 export interface HeadAnswersDeps {
   readonly clock: Clock
+  readonly log: Log
   readonly random: Pick<Random, 'integer'>
   readonly keeper: Pick<Keeper, 'ledger' | 'isLost' | 'bootLimitMs' | 'tell'>
   readonly deployments: Pick<Deployments, 'all'>
@@ -78,6 +83,7 @@ export function createHeadAnswers(node: MeshNode, deps: HeadAnswersDeps): Answer
   const { cluster } = node.mesh
   let number = deps.random.integer(FIRST_NUMBERS)
   const countIdle = createIdleTime((idleMs) => keeper.tell({ type: 'idle', cluster, idleMs }))
+  const onRefused = createRefusedDemand(cluster, deps)
   return (request, peer) => {
     const deployment = deployments.all().get(cluster)
     if (deployment === undefined) throw new MeshError('refused', 'This cluster has no machines here')
@@ -85,12 +91,7 @@ export function createHeadAnswers(node: MeshNode, deps: HeadAnswersDeps): Answer
     const now = clock.now()
     const ledger = keeper.ledger()
     const limits = power.limits()
-    // Mostly nothing waits, and nothing needs to be counted.
-    let counted: Usage | undefined
-    const usage = () => {
-      counted ??= usageOf(ledger, now, limits.userOf)
-      return counted
-    }
+    const usage = lazyUsage(ledger, now, limits)
     const answer = answerHead(request, peer, {
       deployment,
       number,
@@ -110,6 +111,7 @@ export function createHeadAnswers(node: MeshNode, deps: HeadAnswersDeps): Answer
         return backoffOf(ledger.backoffs, { service: purposeOf(cluster, service), flavor }, usage().underWay, now)
       },
       now,
+      onRefused,
       onTargets(text, isTrouble) {
         events.add({ cluster, at: isoTime(now), text, isTrouble })
         changed.ring()
@@ -120,6 +122,15 @@ export function createHeadAnswers(node: MeshNode, deps: HeadAnswersDeps): Answer
     // Workers that have asked to be moved wait for this news.
     if (scaling.of(cluster)?.targets.some(({ requests }) => requests !== undefined) === true) changed.ring()
     return answer
+  }
+}
+
+/** Mostly nothing waits, and nothing needs to be counted. */
+function lazyUsage(ledger: Ledger, now: number, { userOf }: CloudLimits): () => Usage {
+  let counted: Usage | undefined
+  return () => {
+    counted ??= usageOf(ledger, now, userOf)
+    return counted
   }
 }
 
@@ -148,7 +159,7 @@ export function answerHead(asked: ScaleRequest, peer: PeerId, question: HeadQues
     if (phase !== undefined && former !== undefined && phase.why !== former.why) {
       question.onTargets(phase.why, phase.failures > former.failures)
     }
-  }
+  } else if (said !== undefined) question.onRefused('older-generation', peer)
   const gone = asked.unheard === undefined ? [] : goneAmong(asked.unheard, question)
   const answer = answerOf(question)
   targets.changeEvicted(deployment.cluster, afterAnswer)
@@ -177,12 +188,14 @@ function goneAmong(addresses: readonly string[], { deployment, targets, places }
 }
 
 /** @throws {MeshError} refused */
-function generationOfHead({ deployment, members }: HeadQuestion, peer: PeerId): number {
+function generationOfHead({ deployment, members, onRefused }: HeadQuestion, peer: PeerId): number {
   const head = members.find((member) => member.peer === peer)
   const owner = queueOwner(deployment.definition.services)
   const heads = members.filter(({ slot }) => slot.service === owner?.name)
   const latest = Math.max(...heads.map(({ slot }) => slot.generation))
-  if (head === undefined || owner === undefined || head.slot.service !== owner.name || head.slot.generation < latest) {
+  const hasQueue = head !== undefined && head.slot.service === owner?.name
+  if (!hasQueue || head.slot.generation < latest) {
+    onRefused(hasQueue ? 'former-head' : 'not-head', peer)
     throw new MeshError('refused', 'Only the head of this cluster says how many machines it needs')
   }
   return head.slot.generation

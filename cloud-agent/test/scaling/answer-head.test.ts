@@ -57,6 +57,7 @@ function ask(peer: string, request: ScaleRequest, change: Partial<HeadQuestion> 
     backoffOf: () => undefined,
     now: NOW,
     onTargets: (text) => void said.push(text),
+    onRefused: () => undefined,
     ...change,
   })
 }
@@ -77,6 +78,17 @@ describe('the head of a cluster', () => {
   test.each(['worker', 'former head', 'stranger'])('is nobody else: a %s is refused and changes nothing', (peer) => {
     expect(() => ask(peer, wish(1, 4))).toThrow('Only the head of this cluster')
     expect(targets.of('clu_1')).toBeUndefined()
+  })
+
+  test('tells that its queue cannot be read: one event of trouble names the program, however often it is said', () => {
+    const events: unknown[] = []
+    const onTargets: HeadQuestion['onTargets'] = (text, isTrouble) => void events.push({ text, isTrouble })
+    const trouble = 'squeue cannot read the queue: it did not end in time'
+    const troubled = { ...wish(1, 0), trouble }
+    for (const request of [troubled, troubled, wish(1, 0)]) ask('head', request, { onTargets })
+    expect(events).toEqual([{ text: trouble, isTrouble: true }])
+    ask('head', troubled, { onTargets })
+    expect(events).toHaveLength(2)
   })
 
   test('hears which machines of its queue are surely gone, also those that went before it came', () => {

@@ -25,6 +25,7 @@ import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
 import type { CloudPhase } from '@muster/contexts/wire/scaling.ts'
 import type { MemberView, MeshNode } from '@muster/mesh/mesh.ts'
 import { createBell } from '@muster/runtime/async/bell.ts'
+import { silentLog } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { createSameItems } from './same-list.ts'
@@ -173,7 +174,7 @@ function startAgent(
   return {
     scaling,
     answer: createHeadAnswers(node, {
-      ...{ clock, random },
+      ...{ clock, random, log: silentLog },
       keeper: {
         ledger: () => world.ledger,
         isLost: (place) => isLost(world.ledger, place, { now: clock.now(), silenceLimitMs: DEFAULT_SILENCE_LIMIT_MS }),
