@@ -11,6 +11,7 @@ import { expect, test } from 'vitest'
 import { createAskAgent } from '../../src/demand/ask-program.ts'
 import type { ClusterSession } from '../../src/demand/demand-service.ts'
 import { createQueueFollower } from '../../src/demand/queue-follower.ts'
+import { QueueError } from '../../src/demand/queue-program.ts'
 import { createDefinitionReader } from '../../src/demand/read-definition.ts'
 
 const DEFINITION: ClusterDefinition = {
@@ -25,7 +26,7 @@ const MINUTE = 60_000
 /** A head without workers, whose queue and agent the test has in hand. */
 function startHead(definition = DEFINITION) {
   const clock = createVirtualClock()
-  const queue = { jobs: 0 }
+  const queue = { jobs: 0, fault: undefined as QueueError | undefined }
   const agent = { isAway: false, heard: [] as ScaleRequest[], coming: 0 }
   const placeholders: string[] = []
   const document = JSON.stringify(definition)
@@ -60,7 +61,10 @@ function startHead(definition = DEFINITION) {
     keepPlaceholders: async (shapes) => {
       placeholders.push(shapes.map(({ service, cloud, memoryMiB }) => `${service.name} ${cloud} ${memoryMiB}`).join())
     },
-    readQueue: async () => ({ waiting: queue.jobs === 0 ? [] : [{ slots: 1, jobs: queue.jobs }], machines: [] }),
+    readQueue: async () => {
+      if (queue.fault !== undefined) throw queue.fault
+      return { waiting: queue.jobs === 0 ? [] : [{ slots: 1, jobs: queue.jobs }], machines: [] }
+    },
   })
   /** @returns what the agent has heard meanwhile */
   const run = async (ms: number) => {
@@ -118,4 +122,35 @@ test('an agent that does not answer is asked again and again', async () => {
   agent.isAway = true
   await run(2 * MINUTE)
   expect((await run(2 * MINUTE)).length).toBeGreaterThanOrEqual(8)
+})
+
+const SILENT = new QueueError('no-queue', 'squeue cannot read the queue: it did not end in time')
+const RUBBISH = new QueueError('bad-report', 'What /opt/report prints is not a queue report: it is not JSON')
+const wordsIn = (heard: readonly ScaleRequest[]) => heard.filter(({ targets }) => targets !== undefined)
+
+test.each([SILENT, RUBBISH])(
+  'while a queue cannot be read, the count stays and agents hear why: $code',
+  async (fault) => {
+    const { queue, run } = startHead()
+    queue.jobs = 8
+    await run(MINUTE)
+    Object.assign(queue, { jobs: 40, fault })
+    const words = wordsIn(await run(20 * MINUTE))
+    expect(words.length).toBeGreaterThanOrEqual(20)
+    for (const word of words) {
+      expect(word).toMatchObject({ trouble: fault.message, targets: [{ count: 2 }] })
+      expect(word.targets?.[0]?.why[0]).toBe(fault.message)
+    }
+    queue.fault = undefined
+    const last = wordsIn(await run(MINUTE)).at(-1)
+    expect([last?.trouble, last?.targets?.[0]?.count]).toEqual([undefined, 10])
+  },
+)
+
+test('a queue that has never answered is no trouble in the first three minutes of its head', async () => {
+  const { queue, run } = startHead()
+  queue.fault = SILENT
+  const troublesIn = async (ms: number) => new Set(wordsIn(await run(ms)).map(({ trouble }) => trouble))
+  expect(await troublesIn(3 * MINUTE)).toEqual(new Set([undefined]))
+  expect(await troublesIn(MINUTE)).toEqual(new Set([SILENT.message]))
 })

@@ -1,3 +1,4 @@
+import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { createQueueProgramRunner } from '@muster/vm-agent/demand/queue-program.ts'
 import { createQueueReader } from '@muster/vm-agent/demand/read-queue.ts'
@@ -18,10 +19,20 @@ test.each([
   ['a number that is none', '{"waiting": [{"slots": 1, "jobs": "2"}], "machines": []}', '/waiting/0/jobs'],
 ])('%s is refused with its place', async (_, text, place) => {
   await expect(print(text)).rejects.toMatchObject({ code: 'bad-report', message: expect.stringContaining(place) })
+  await expect(print(text)).rejects.toThrow('What /bin/echo prints')
 })
 
 test('a program that fails, and a queue that nobody can read, are named', async () => {
   const command = ['/bin/sh', '-c', 'echo the queue is away >&2; exit 3']
   await expect(readQueue({ source: 'command', command }, signal)).rejects.toThrow('the queue is away')
   await expect(readQueue({ source: 'pigeons' }, signal)).rejects.toThrow('cannot read the queue of "pigeons"')
+})
+
+test('a program that hangs is ended after 20 seconds, and named', async () => {
+  const clock = createVirtualClock()
+  const read = createQueueReader(clock, createQueueProgramRunner(clock))
+  const ended = read({ source: 'command', command: ['/bin/sleep', '3600'] }, signal).catch((error: unknown) => error)
+  await clock.advance(20_000)
+  const message = '/bin/sleep cannot read the queue: it did not end in time'
+  expect(await ended).toMatchObject({ code: 'no-queue', message })
 })
