@@ -65,3 +65,22 @@ test('a cluster has a history with reasons, in which the silence of an agent is 
   await say(3, 'more jobs wait')
   expect(await read()).toEqual([...before, [undefined, undefined], [3, undefined]])
 })
+
+test('a decision keeps its reason when its machines come in the same minute, and gives it to no later one', async () => {
+  const { clock, alice, north, cluster } = await start()
+  const say = (running: number) => {
+    const needed = [{ service: 'worker', count: 2, why: ['jobs wait'] }]
+    const use = { wanted: 2, running, draining: 0, hourly: [] }
+    return tell(north, { clusters: [{ cluster, revision: 1, machines: [], needed, use }] })
+  }
+  await say(0)
+  await say(1)
+  await clock.advance(60_000)
+  await say(2)
+  const [cloud] = listAt(await alice.call('GET', pathOf(cluster, '/history?hours=1')), 'items')
+  const points = (cloud?.['points'] ?? []) as { use?: { running: number }; why?: string }[]
+  expect(points.map(({ use, why }) => [use?.running, why])).toEqual([
+    [1, 'worker 0 → 2: jobs wait'],
+    [2, undefined],
+  ])
+})

@@ -35,8 +35,14 @@ export async function noteUse(
     // What was told in the last minute stays.
     await tx.clusterHistory.add(clusterId, name, silentSince + MINUTE_MS, {})
   }
-  const why = use.wanted === before.use?.wanted ? undefined : whyChanged(before, report)
+  const why = use.wanted === before.use?.wanted ? await whyInMinute(tx, part, now) : whyChanged(before, report)
   await tx.clusterHistory.add(clusterId, name, now, { use, ...(why === undefined ? {} : { why }) })
+}
+
+/** A point replaces the one of its minute, and machines come within seconds of the decision for them: its reason must stay. */
+async function whyInMinute(tx: Transaction, part: StoredDeployedCloud, now: number): Promise<string | undefined> {
+  const last = await tx.clusterHistory.since(part.clusterId, now)
+  return last.find(({ cloud, at }) => cloud === part.name && at === now - (now % MINUTE_MS))?.point.why
 }
 
 /** How many machines a cluster had and wanted in each cloud. @param now - epoch ms */
