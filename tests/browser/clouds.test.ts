@@ -1,6 +1,6 @@
 import { sealText } from '@muster/contexts/context/seal.ts'
 import { Secret } from '@muster/contexts/secret.ts'
-import type { Browser, Page } from 'playwright-core'
+import type { Browser, Locator, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { hasChromium } from '../capabilities.ts'
 import { playAgent } from '../cli/played-agent.ts'
@@ -42,6 +42,17 @@ services:
   - { name: worker, type: scalable, max: 3, dependsOn: [head] }
 clouds: [{ agent: north, weight: 2 }, { agent: south }]
 `
+
+/** How high each line of a chart ends: 0 at the lowest line of its grid, 1 at the highest. */
+async function lastHeights(chart: Locator): Promise<readonly number[]> {
+  const all = async (tag: string, name: string) =>
+    Promise.all((await chart.locator(tag).all()).map((one) => one.getAttribute(name)))
+  const grid = (await all('line', 'y1')).map(Number)
+  const [top, bottom] = [Math.min(...grid), Math.max(...grid)]
+  return (await all('path', 'd')).map(
+    (path) => (bottom - Number(/([\d.]+)H[^HV]*$/.exec(path ?? '')?.[1])) / (bottom - top),
+  )
+}
 
 describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browser', () => {
   let coordinator: Coordinator
@@ -220,6 +231,34 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     await page.getByText('No clouds yet').waitFor()
     // That a cluster was never deployed is an answer with status 404, which the browser notes by itself.
     expect(opened.complaints.filter((complaint) => !complaint.includes('status of 404'))).toEqual([])
+  })
+
+  test('the graph of a cluster has a line each for demand, running, wanted, draining and cost, and marks a decision', async () => {
+    await using stack = new AsyncDisposableStack()
+    const { api, cli, muster } = await createPersonAtTerminal(stack, coordinator.url, 'dora')
+    const playCloud = async (name: string) =>
+      stack.use(await playAgent(coordinator.url, (await muster('cloud', 'add', name)).trim()))
+    const north = await playCloud('north')
+    north.use = { demand: 7, wanted: 5, running: 3, draining: 1, hourly: [{ amount: 0.4, currency: 'EUR' }] }
+    await playCloud('south')
+    await muster('cluster', 'deploy', cli.file('batch.yaml', ON_TWO_CLOUDS), '--yes')
+    const id = (await api.clusters.list()).items[0]?.id ?? ''
+    await until('both clouds to report', async () => (await api.clusters.history(id, 1))[1])
+    const { page } = await openPageOf({ login: 'dora', password: 'a long enough password' }, browser, coordinator.url)
+    stack.defer(() => page.close())
+    await page.goto(`/clusters/${id}?tab=usage`)
+
+    const graph = page.getByRole('region', { name: 'Machines over time' })
+    const chart = graph.getByRole('img', { name: 'Now 3 run, 5 are wanted, and 1 are draining.' })
+    await chart.waitFor()
+    const names = ['Needed for waiting jobs', 'Running', 'Wanted', 'Draining', 'EUR an hour']
+    expect(await graph.locator('figcaption p').allTextContents()).toEqual(names)
+    // The axes end at 8 machines and 0.4 EUR.
+    expect(await lastHeights(chart)).toEqual([7 / 8, 3 / 8, 5 / 8, 1 / 8].map((part) => expect.closeTo(part, 2)))
+    expect(await lastHeights(graph.getByRole('img', { name: 'Cost of an hour in EUR' }))).toEqual([1])
+    const why = 'north: the cluster was changed by its owner'
+    await graph.getByRole('button', { name: why }).focus()
+    await graph.getByRole('status').getByText(why).waitFor()
   })
 
   test('a cluster is paused, its workers are sent out of a cloud, and its head is replaced where nobody answers', async () => {

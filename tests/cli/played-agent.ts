@@ -13,6 +13,7 @@ import type { CloudOffer } from '@muster/contexts/wire/clouds.ts'
 import { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
 import { type ConsoleAnswer, ConsoleQuestion, type PendingQuestion } from '@muster/contexts/wire/consoles.ts'
 import type { DeploymentOrder, MachineReport, Parcel } from '@muster/contexts/wire/deployments.ts'
+import type { ClusterUse } from '@muster/contexts/wire/usage.ts'
 import { verifyDeployment } from '@muster/mesh/trust/deployment.ts'
 import { createIdentity } from '@muster/mesh/trust/identity.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
@@ -50,6 +51,8 @@ export interface PlayedAgent extends AsyncDisposable {
   readonly parcels: readonly Parcel[]
   /** What the contexts of its machines come to from the next deployment on. @default 'configured' */
   outcome: 'configured' | 'failed'
+  /** What it tells of the use of a cluster from the next deployment on, in place of what it counts. */
+  use: Partial<ClusterUse>
 }
 
 /** Enrolls with a token and does what an agent does, through the API and with the keys of one, but without a cloud. */
@@ -61,7 +64,7 @@ export async function playAgent(url: string, token: string, offer: CloudOffer = 
   const { clouds } = api.withToken(new Secret(enrolled.token))
   const parcels: Parcel[] = []
   const stop = new AbortController()
-  const agent = { parcels, outcome: 'configured' as PlayedAgent['outcome'] }
+  const agent = { parcels, outcome: 'configured' as PlayedAgent['outcome'], use: {} }
   const holding = new Map<string, number>()
 
   async function follow({ cluster, revision, order, document, parcel }: DeploymentOrder): Promise<ClusterReport> {
@@ -78,7 +81,7 @@ export async function playAgent(url: string, token: string, offer: CloudOffer = 
         ...(drained.some((one) => one.slot === slot) ? { maintenance: 'drained' as const } : {}),
       }))
     })
-    const use = { wanted: machines.length, running: machines.length, draining: 0, hourly: [] }
+    const use = { wanted: machines.length, running: machines.length, draining: 0, hourly: [], ...agent.use }
     return { cluster, revision, machines, use }
   }
 
