@@ -1,6 +1,6 @@
 import type { ClusterDefinition } from '../wire/clusters.ts'
 import type { DeployedMachines, HandOver } from '../wire/deployments.ts'
-import { withFormerClouds } from './one-machine.ts'
+import { withFormerClouds, withServicesOfCloud } from './one-machine.ts'
 
 /*
  * An agent whose cloud has no room for the one machine of a service gives it to another cloud, also while there is no
@@ -75,15 +75,8 @@ function handedOver({ definition, machines }: Placed, { by, service, cloud }: Ha
   const holder = machines.find((one) => one.service === service && one.count > 0)
   const agents = definition.clouds.find(({ name }) => name === holder?.cloud)?.agents ?? []
   if (!agents.some(({ peer }) => peer === by) || !machines.some(isPlace)) return machines
-  // A cloud that has such a machine has the services of each cloud too, whether workers are there or not.
-  const besides = new Map(
-    definition.services.flatMap(({ name, kind, count = 1 }) => (kind === 'per-cloud' ? [[name, count]] : [])),
-  )
-  return machines.map((one) => {
-    if (one.service !== service) {
-      const count = one.cloud === cloud ? besides.get(one.service) : undefined
-      return count === undefined ? one : { ...one, count }
-    }
+  return withServicesOfCloud(definition, machines, cloud).map((one) => {
+    if (one.service !== service) return one
     const { leftIn: _leftIn, isLost: _isLost, ...rest } = one
     if (isPlace(one)) return { ...rest, count: 1 }
     // All other clouds had let go of it before it was there.

@@ -1,3 +1,4 @@
+import { machinesInPhase } from '../scaling/cloud-phase.ts'
 import { didYouMean } from '../userdata/suggest.ts'
 import type { ClusterDefinition, ClusterService } from '../wire/clusters.ts'
 import type { DeployedMachines, ReplacedMachine } from '../wire/deployments.ts'
@@ -70,13 +71,22 @@ export function replaceLostMachine(
       hint: 'Name another cloud.',
     })
   }
-  return machines.map((one): DeployedMachines => {
+  return withServicesOfCloud(definition, machines, next.cloud).map((one): DeployedMachines => {
     if (one.service !== service) return one
     const { leftIn, isLost: _isLost, ...rest } = one
     if (one === next) return { ...rest, count: 1 }
     if (one.count > 0) return { ...rest, count: 0, leftIn: revision + 1, isLost: true }
     return leftIn === undefined ? rest : { ...rest, leftIn, isLost: true }
   })
+}
+
+/** A cloud that gets such a machine has the services of each cloud too, whether workers are there or not. */
+export function withServicesOfCloud(
+  { services }: Deployed['definition'],
+  machines: readonly DeployedMachines[],
+  cloud: string,
+): readonly DeployedMachines[] {
+  return machinesInPhase(machines, services, cloud, { state: 'open' })
 }
 
 /** @throws {DeployError} unknown-service, count-refused */
