@@ -29,7 +29,7 @@ const onMachines = [
   'tests/sso/pages.test.ts',
   'vm-agent/test/update/{crash,update}.test.ts',
   'tests/clouds/{behind-nat,foreign-clients,full-cloud,imported-cluster,incus,kept-folders,lost-state,moving}.test.ts',
-  'tests/clouds/{doctor,lost-journal,queue,shared-cloud,thrift,vacuum,without-coordinator}.test.ts',
+  'tests/clouds/{doctor,lost-journal,queue,replaced-head,shared-cloud,thrift,vacuum,without-coordinator}.test.ts',
 ]
 
 /** Test files that are about PostgreSQL alone. */

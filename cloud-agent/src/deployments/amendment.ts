@@ -1,5 +1,4 @@
-import { amendMachines } from '@muster/contexts/cluster/amend-machines.ts'
-import { replaceLostMachine } from '@muster/contexts/cluster/one-machine.ts'
+import { machinesAfter } from '@muster/contexts/cluster/replacements.ts'
 import { readStatement } from '@muster/contexts/orders/statement.ts'
 import { decodeBase64url } from '@muster/contexts/pairing/bytes.ts'
 import { Amendment } from '@muster/contexts/wire/cluster-orders.ts'
@@ -37,9 +36,8 @@ export function isNewer(one: HeldAmendment, other: HeldAmendment | undefined): b
 export function amendDeployment(deployment: Deployment, held: HeldAmendment): Deployment {
   const { change } = held.amendment
   if (change.type === 'end') return { ...deployment, isEnding: true, amendment: held }
-  const { drained, isPaused = deployment.isPaused, leaving, destination, replaced } = change
+  const { drained, isPaused = deployment.isPaused, leaving, destination } = change
   const course = leaving === undefined ? {} : { leaving, destination }
-  const counted = amendMachines(deployment, change.machines)
-  const machines = replaced === undefined ? counted : replaceLostMachine({ ...deployment, machines: counted }, replaced)
+  const machines = machinesAfter(deployment, held.amendment)
   return { ...deployment, machines, drained, isPaused, ...course, amendment: held }
 }

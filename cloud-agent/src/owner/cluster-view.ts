@@ -1,3 +1,4 @@
+import { replacementsOf } from '@muster/contexts/cluster/replacements.ts'
 import { compareStrings } from '@muster/contexts/compare-strings.ts'
 import type { AgentAnswer } from '@muster/contexts/wire/agent-questions.ts'
 import type { ClusterReport } from '@muster/contexts/wire/cloud-agents.ts'
@@ -56,6 +57,7 @@ export async function viewCluster(
   const others = colleaguesOf(deployment).map((colleague) => cloudOf(colleague, deployment, sources, signal))
   const clouds = [ownCloud(deployment, sources), ...(await Promise.all(others))]
   const isOver = clouds.every(({ ending }) => ending === 'gone')
+  const replacements = deployment.amendment === undefined ? [] : replacementsOf(deployment.amendment.amendment)
   return {
     id: cluster,
     name,
@@ -63,6 +65,7 @@ export async function viewCluster(
     definition,
     coordinator: sources.coordinator,
     amendment: numberOf(deployment),
+    ...(replacements.length === 0 ? {} : { replacements }),
     deployment: {
       revision,
       state: isOver ? 'ended' : isEnding ? 'ending' : 'running',

@@ -87,8 +87,10 @@ export function createAgentClient({ signer, account, agent, cluster, send, now }
       if (answer.type === 'console') return answer.answer
       throw unfit(answer)
     },
-    async amend({ id, deployment, amendment: seen }, change) {
+    async amend({ id, deployment, amendment: seen, replacements }, wish) {
       const { revision } = deployment
+      const change =
+        wish.type === 'end' || replacements === undefined ? wish : { ...wish, replacedBefore: replacements }
       const amendment: Amendment = { cluster: id, revision, number: Math.max(seen + 1, now()), change }
       const signed = encodeBase64url(signStatement('amendment', amendment, signer))
       const answer = await askTwice({ type: 'amend', after: seen, amendment: signed })

@@ -29,6 +29,12 @@ export const WantedMachines = Type.Object({
 })
 export type WantedMachines = Static<typeof WantedMachines>
 
+/** A replacement, and the number of the amendment that has ordered it. */
+export const OrderedReplacement = Type.Object({ ...ReplacedMachine.properties, number: Counter })
+export type OrderedReplacement = Static<typeof OrderedReplacement>
+
+const Replacements = Type.Array(OrderedReplacement, { maxItems: 256 })
+
 /** A change of a deployment, signed by a client of the cluster's owner (purpose `amendment`). */
 export const Amendment = Type.Object({
   cluster: ClusterId,
@@ -45,6 +51,8 @@ export const Amendment = Type.Object({
       /** Left out: as the deployment says. */
       isPaused: Type.Optional(Type.Boolean()),
       replaced: Type.Optional(ReplacedMachine),
+      /** By earlier amendments of this revision, oldest first. */
+      replacedBefore: Type.Optional(Replacements),
       leaving: Type.Optional(LeavingClouds),
       destination: Type.Optional(DestinationCloud),
     }),
@@ -110,6 +118,8 @@ export const ClusterView = Type.Object({
   coordinator: PeerId,
   /** Of the amendment that is followed; 0 without one. */
   amendment: Type.Integer({ minimum: 0 }),
+  /** What that one has replaced: the next one has to repeat it. */
+  replacements: Type.Optional(Replacements),
   deployment: Deployment,
 })
 export type ClusterView = Static<typeof ClusterView>

@@ -123,3 +123,27 @@ test('agents hear of browsers that were added or removed, if they know a version
   const elsewhere = await createCloud(testApp, await testApp.signUp('bob'), 'north')
   expect((await tell(elsewhere, known)).json['keyrings']).toBeUndefined()
 })
+
+test.each([
+  ['has heard of', [5, 6]],
+  ['has missed', [6]],
+])(
+  'a head that was replaced at an agent moves once, when the coordinator %s that order and gets the next',
+  async (_, numbers) => {
+    const { alice, north, cluster, amendment, present } = await start()
+    const head = (count: number, cloud: string) => ({ ...workers(count, cloud), service: 'head' })
+    await deploy(alice, cluster, { after: 1, machines: [head(1, 'north'), head(0, 'south')] })
+    const order = (number: number) => {
+      const replaced =
+        number === 5 ? { replaced: { service: 'head' } } : { replacedBefore: [{ service: 'head', number: 5 }] }
+      const wanted = [{ service: 'head', cloud: number === 5 ? 'north' : 'south', count: 1 }]
+      return amendment(number, { type: 'machines', machines: wanted, drained: [], ...replaced }, { revision: 2 })
+    }
+    for (const number of numbers)
+      await tell(north, { amendments: [order(number)], holding: [{ cluster, revision: 2 }] })
+    expect(await present()).toMatchObject({
+      revision: 2 + numbers.length,
+      machines: expect.arrayContaining([{ ...head(0, 'north'), leftIn: 3, isLost: true }, head(1, 'south')]),
+    })
+  },
+)

@@ -1,7 +1,6 @@
-import { amendMachines } from '@muster/contexts/cluster/amend-machines.ts'
 import { DeployError } from '@muster/contexts/cluster/deploy-error.ts'
 import { machinesNow } from '@muster/contexts/cluster/hand-overs.ts'
-import { replaceLostMachine } from '@muster/contexts/cluster/one-machine.ts'
+import { machinesAfter } from '@muster/contexts/cluster/replacements.ts'
 import { CodedError } from '@muster/contexts/fault.ts'
 import { decodeJson } from '@muster/contexts/json.ts'
 import { knowsClient } from '@muster/contexts/orders/keyring.ts'
@@ -95,10 +94,8 @@ function judgeAmendment({ by, value }: Statement<Amendment>, facts: AmendmentFac
   if (!knowsClient(keyring, by)) return refuse('the browser or command line that has ordered it was removed')
   if (change.type === 'end') return { type: 'end' }
   try {
-    const counted = amendMachines({ ...before, definition }, change.machines)
-    const { replaced } = change
-    const machines =
-      replaced === undefined ? counted : replaceLostMachine({ ...before, definition, machines: counted }, replaced)
+    const taken = base === before.revision ? 0 : last?.number
+    const machines = machinesAfter({ ...before, definition }, value, taken)
     const pausedAt = pausedSince(before, change.isPaused, facts.now)
     const { drained, leaving, destination = null } = change
     const course = leaving === undefined ? {} : { leaving, destination }
