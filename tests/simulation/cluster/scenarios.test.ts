@@ -1,17 +1,22 @@
 import { expect, test } from 'vitest'
+import { dayApart } from './day-apart.ts'
 import { MORE_SCENARIOS } from './more-scenarios.ts'
 import { MUTATIONS } from './mutations.ts'
 import { FARM, LYING, MINUTE, submit } from './scenario.ts'
 import { SCENARIOS } from './scenarios.ts'
 import { createSimulatedCluster } from './simulated-cluster.ts'
 
-/** In each run, one cloud takes a request twice, and the other does not. `npm run bench -- scenarios` has more seeds. */
-const SEED = 1
+/**
+ * The head's clock is right, ahead and behind; the first run speaks JSON, and only there ordinary machines replace evicted ones. In each,
+ * one cloud takes a request twice, and the other does not. `npm run bench -- scenarios` has more seeds.
+ */
+const SEEDS = [1, 2, 3] as const
+const [SEED] = SEEDS
 /** Not each run needs each protection, but one of so many does. */
 const SEARCHED = 30
 
-test.each(Object.values({ ...SCENARIOS, ...MORE_SCENARIOS }))('$name', async ({ run }) => {
-  expect(await run(SEED)).toEqual([])
+test.each(Object.values({ ...SCENARIOS, ...MORE_SCENARIOS, dayApart }))('$name', async ({ run }) => {
+  for (const seed of SEEDS) expect(await run(seed), `seed ${seed}`).toEqual([])
 })
 
 test('one seed gives one run, whether head and agents speak JSON or not', async () => {
