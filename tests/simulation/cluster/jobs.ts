@@ -119,8 +119,9 @@ export function createJobQueue(): JobQueue {
   const see = (machines: readonly JobMachine[]) => {
     present = new Set(machines.map(({ address }) => address))
     for (const address of awaited) {
+      if (present.has(address)) missedSince.delete(address)
       // One that was there until now was seen last when time went on last.
-      if (!present.has(address) && !missedSince.has(address)) missedSince.set(address, advancedAt)
+      else if (!missedSince.has(address)) missedSince.set(address, advancedAt)
     }
     known = machines.filter(({ takesJobs }) => takesJobs)
     told = machines
