@@ -12,10 +12,13 @@ export interface InvariantsOptions {
   readonly queue: Pick<JobQueue, 'isBusy' | 'wronged' | 'changes'>
   /** Of the workers. */
   readonly max: number
+  /** How long a machine without a place may stay once its cloud lists it. @default UNOWNED_MS */
+  readonly unownedMs?: number | undefined
 }
 
 /** @returns looks at the cluster, and gives what must not be, as sentences; each once */
-export function createInvariants({ sites, queue, max }: InvariantsOptions): () => readonly string[] {
+export function createInvariants(options: InvariantsOptions): () => readonly string[] {
+  const { sites, queue, max, unownedMs = UNOWNED_MS } = options
   const told = new Set<string>()
   const unownedSince = new Map<SimulatedMachine, number>()
   /** Whether a machine without a place may stay for too long, though nothing changes. */
@@ -58,7 +61,7 @@ export function createInvariants({ sites, queue, max }: InvariantsOptions): () =
       const isAlarmed = world.ledger.alarm !== undefined
       const since = isAlarmed ? world.now : Math.max(unownedSince.get(machine) ?? world.now, listedFrom)
       unownedSince.set(machine, since)
-      return world.now - since > UNOWNED_MS ? [`${name}: nobody ends ${id}, which has no place`] : []
+      return world.now - since > unownedMs ? [`${name}: nobody ends ${id}, which has no place`] : []
     })
 
   const isUnchanged = () =>

@@ -1,6 +1,21 @@
+import type { World } from '@muster/cloud-agent/simulator/world.ts'
 import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
 import { workersOf } from './invariants.ts'
-import { atMost, FARM, farmWith, LYING, MINUTE, made, runUntil, SLOTS, scenario, submit } from './scenario.ts'
+import {
+  atMost,
+  FARM,
+  farmWith,
+  HONEST,
+  LYING,
+  MINUTE,
+  made,
+  runUntil,
+  type Scenario,
+  SECOND,
+  SLOTS,
+  scenario,
+  submit,
+} from './scenario.ts'
 import { restartWhileBooting } from './scenarios.ts'
 
 /** The same on three clouds, and with fewer workers than jobs could use. */
@@ -8,6 +23,9 @@ const SMALL_FARM: ClusterDefinition = {
   ...farmWith({ max: 40 }),
   clouds: [...FARM.clouds, { name: 'geneva' }],
 }
+
+/** A machine that a list leaves out stays for a minute more, and no time would hold for all seeds. */
+const LATE_LISTS = { ...LYING, omissions: 0, doubles: 0.5 }
 
 const lateCloud = scenario({
   name: 'the head starts again, and one cloud answers only after minutes: its machines are not made elsewhere',
@@ -125,5 +143,147 @@ const storm = scenario({
   },
 })
 
-/** Moves, heads that are lost, and several faults at once. */
-export const MORE_SCENARIOS = { lateCloud, move, wishes, lostTogether, crowdedOut, lossyHead, storm } as const
+const lostJournal = scenario({
+  name: 'an agent begins anew without its journal: it takes its machines over, and makes none of them again',
+  async play(cluster) {
+    submit(cluster, 8, 16)
+    await cluster.run(8 * MINUTE)
+    const { world } = cluster.site('torino')
+    const before = world.cloud.changes
+    world.replaceAgent()
+    await cluster.run(3 * MINUTE)
+    return atMost(0, world.cloud.changes - before, 'machines made or ended')
+  },
+  judge: (cluster) => [...atMost(8, made(cluster), 'workers made'), ...atMost(0, cluster.queue.lost, 'jobs lost')],
+})
+
+const largeBurst = scenario({
+  name: '400 jobs of an hour at once, and some machines never boot: at most one in a hundred is never used',
+  // The limit must not be what stops it.
+  definition: farmWith({ max: 200 }),
+  lies: { ...HONEST, badBoots: 0.05 },
+  async play(cluster) {
+    submit(cluster, 100, 60)
+  },
+  judge: (cluster) => [
+    ...atMost(105, made(cluster), 'workers made'),
+    ...atMost(1, made(cluster) - cluster.queue.used.size, 'never used'),
+  ],
+})
+
+const doubles = scenario({
+  name: 'clouds make two machines of one request: one is gone within 90 s after they list both, or with the next list',
+  lies: LATE_LISTS,
+  async play(cluster) {
+    submit(cluster, 20)
+    const seconds = new Map<string, number>()
+    // When the journal has one and the other one joins, a list sets that right, and only the next one ends the first.
+    const first = new Map<string, string>()
+    for (let step = 0; step < 180; step += 1) {
+      await cluster.run(5 * SECOND)
+      for (const { world } of cluster.sites) {
+        for (const { name, instance } of world.ledger.places.values()) {
+          if (instance !== undefined && !first.has(name)) first.set(name, instance)
+        }
+        // During an alarm an agent ends nothing.
+        const isAlarmed = world.ledger.alarm !== undefined
+        for (const name of listedTwice(world)) seconds.set(name, isAlarmed ? 0 : (seconds.get(name) ?? 0) + 5)
+      }
+    }
+    if (seconds.size === 0) return ['no machine is made twice']
+    const isMistaken = (name: string) => cluster.sites.every(({ world }) => world.joined.get(name) !== first.get(name))
+    return [...seconds].flatMap(([name, both]) =>
+      atMost(isMistaken(name) ? 150 : 90, both, 'seconds with two machines'),
+    )
+  },
+})
+
+/** Names of places for which a cloud would list two machines now. */
+function listedTwice({ cloud, now }: World): readonly string[] {
+  const names = cloud.living(now).flatMap(({ mark, listedFrom }) => (listedFrom <= now ? mark.name : []))
+  return names.filter((name, at) => names.indexOf(name) < at)
+}
+
+const orphans = scenario({
+  name: 'agents are killed while clouds make machines twice: what has no place is gone within 120 s after they list it',
+  lies: LATE_LISTS,
+  unownedMs: 120 * SECOND,
+  async play(cluster) {
+    cluster.agentDeaths = 0.2
+    submit(cluster, 12)
+    await cluster.run(25 * MINUTE)
+  },
+})
+
+const heal = scenario({
+  name: 'a cloud that is half filled is cut off for ten minutes: a minute after the heal, the head hears its workers and its agent follows',
+  async play(cluster) {
+    const { network, random, mesh } = cluster
+    submit(cluster, 12, 24)
+    await cluster.run(3 * MINUTE)
+    const way = random.integer(3)
+    if (way !== 0) network.cut('cern', 'torino')
+    if (way !== 1) network.cut('torino', 'cern')
+    await cluster.run(10 * MINUTE + random.integer(MINUTE))
+    const torino = cluster.site('torino')
+    const healedAt = torino.world.now
+    network.heal()
+    await cluster.run(60 * SECOND)
+    const alive = new Set(mesh.viewOfHead().flatMap(({ peer, status }) => (status === 'alive' ? peer : [])))
+    const missed = torino.members().filter(({ peer }) => !alive.has(peer))
+    return [
+      ...atMost(0, missed.length, 'workers are not heard by the head'),
+      ...((torino.headSpokeAt() ?? 0) > healedAt ? [] : ['the agent has no new word of the head']),
+    ]
+  },
+  judge: (cluster) => [...atMost(15, made(cluster), 'workers made'), ...atMost(0, cluster.queue.lost, 'jobs lost')],
+})
+
+const holesInTurn = scenario({
+  name: 'all jobs fail at once on one worker after the other: their cloud is closed after five',
+  definition: farmWith({ max: 1 }),
+  async play(cluster) {
+    const { cloud } = cluster.site('torino').world
+    // The head fills it.
+    cluster.site('cern').world.cloud.quota = 1
+    cluster.blackHoles.add('torino')
+    submit(cluster, 100)
+    await runUntil(cluster, 90 * MINUTE, () => cluster.queue.used.size >= 5)
+    // After half an hour one more is tried.
+    await cluster.run(25 * MINUTE)
+    const { waiting, used } = cluster.queue
+    cluster.queue.cancel()
+    return [
+      ...(used.size === 5 ? [] : [`${used.size} workers get jobs, not five`]),
+      // One more is asked for when the fifth leaves, and ended before it boots.
+      ...atMost(6, cloud.machines.size, 'workers made'),
+      ...(waiting > 0 ? [] : ['the queue is eaten']),
+    ]
+  },
+})
+
+const wrongClock = (agentAheadMs: number) =>
+  scenario({
+    name: 'the clock of one agent is two minutes off, and the head starts again: its cloud does its part, and nothing is asked for twice',
+    agentAheadMs,
+    play: restartWhileBooting,
+    judge: (cluster) => [
+      ...atMost(20, made(cluster), 'workers made'),
+      ...atMost(0, cluster.queue.lost, 'jobs lost'),
+      ...cluster.sites.flatMap(({ name, world }) =>
+        world.cloud.machines.size >= 10 ? [] : `${name} has made too few`,
+      ),
+    ],
+  })
+
+const [clockAhead, clockBehind] = [wrongClock(2 * MINUTE), wrongClock(-2 * MINUTE)]
+const agentClock: Scenario = {
+  name: clockAhead.name,
+  run: (seed, variant) => (seed % 2 === 0 ? clockAhead : clockBehind).run(seed, variant),
+}
+
+/** Moves, heads and journals that are lost, several faults at once, and bounds that the first scenarios do not look at. */
+export const MORE_SCENARIOS = {
+  ...{ lateCloud, move, wishes, lostTogether, crowdedOut, lossyHead, storm, lostJournal },
+  ...{ largeBurst, doubles, orphans, heal, holesInTurn, agentClock },
+} as const

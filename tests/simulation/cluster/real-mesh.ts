@@ -84,6 +84,8 @@ function createFollower(
   return () => {
     if (world.deaths > deaths && mesh.nodes.has(agentOf(site.name))) mesh.restart(agentOf(site.name))
     deaths = world.deaths
+    if (site.aheadMs !== 0 && mesh.nodes.get(agentOf(site.name))?.skewMs === 0)
+      mesh.skew(agentOf(site.name), site.aheadMs)
     for (const place of world.ledger.places.values()) {
       if (place.peer !== undefined && !nodes.has(place.name)) start(place)
     }

@@ -47,7 +47,8 @@ export interface Scenario {
   run(seed: number, variant?: Variant): Promise<readonly string[]>
 }
 
-interface Play extends Partial<Pick<ClusterOptions, 'definition' | 'lies' | 'travel' | 'surge'>> {
+interface Play
+  extends Partial<Pick<ClusterOptions, 'definition' | 'lies' | 'travel' | 'surge' | 'agentAheadMs' | 'unownedMs'>> {
   readonly name: string
   /** Begins with a head that runs and no jobs, and ends with the last fault. @returns what went wrong */
   readonly play: (cluster: SimulatedCluster) => Promise<readonly string[] | undefined>

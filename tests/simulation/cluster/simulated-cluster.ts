@@ -36,6 +36,10 @@ export interface ClusterOptions {
   readonly surge?: number
   /** By how much the clock of the head is ahead of those of the agents. */
   readonly headAheadMs?: number
+  /** By how much the clock of the second cloud's agent is ahead of those of the other agents. @default 0 */
+  readonly agentAheadMs?: number
+  /** See `InvariantsOptions.unownedMs`. */
+  readonly unownedMs?: number
   /** Whether head and agents speak JSON, which is checked against its schemas. It changes no decision. @default false */
   readonly isEncoded?: boolean
   /** Taken out, to see that it is needed. */
@@ -69,7 +73,7 @@ export interface SimulatedCluster {
 }
 
 export function createSimulatedCluster(options: ClusterOptions): SimulatedCluster {
-  const { seed, definition, lies, travel, headAheadMs = 0 } = options
+  const { seed, definition, lies, travel, headAheadMs = 0, agentAheadMs = 0, unownedMs } = options
   const random = createSeededRandom(seed)
   const clock = createVirtualClock(START, settlePromises)
   const queue = createJobQueue()
@@ -79,6 +83,7 @@ export function createSimulatedCluster(options: ClusterOptions): SimulatedCluste
   const sites: readonly Site[] = definition.clouds.map(({ name }, index) =>
     createSite({
       ...{ name, clock, random, definition, home, seed: seed * 31 + index, lies, missing: options.missing },
+      aheadMs: index === 1 ? agentAheadMs : 0,
       ...{ heard: () => mesh.viewOfAgent(name), changeTargets: options.changeTargets ?? ((targets) => targets) },
     }),
   )
@@ -138,7 +143,7 @@ export function createSimulatedCluster(options: ClusterOptions): SimulatedCluste
   )
   const allMachines = createSameList<JobMachine>()
 
-  const look = createInvariants({ sites, queue, max: (worker?.max ?? 0) + (options.surge ?? 0) })
+  const look = createInvariants({ sites, queue, unownedMs, max: (worker?.max ?? 0) + (options.surge ?? 0) })
   const broken: string[] = []
   const cluster: SimulatedCluster = {
     ...{ clock, random, queue, network, mesh, sites, site, agentDeaths: 0, blackHoles, broken },

@@ -36,8 +36,9 @@ const BOOT_LIMIT_MS = 900_000
 /** What a site depends on. */
 export interface SiteOptions {
   readonly name: string
-  /** Of its agent. */
   readonly clock: Clock
+  /** By how much the clock of its agent is ahead of that one. */
+  readonly aheadMs: number
   readonly random: Random
   readonly definition: ClusterDefinition
   readonly home: string
@@ -54,7 +55,10 @@ export interface SiteOptions {
 export interface Site {
   readonly name: string
   readonly world: World
+  readonly aheadMs: number
   readonly answer: AnswerHead
+  /** When its agent has taken a word of the head last, by its own clock. */
+  headSpokeAt(): number | undefined
   /** A machine that has joined, as others see it who know all about it. */
   memberOf(place: Place): MemberView
   /** Those that others can hear; the same array until one of them changes. */
@@ -72,9 +76,10 @@ export interface Site {
 }
 
 export function createSite(options: SiteOptions): Site {
-  const { name, seed, lies, missing, definition } = options
+  const { name, seed, lies, missing, definition, aheadMs } = options
   const world = new World(seed, lies, missing)
   world.name = name
+  world.now += aheadMs
   const facts = createMemoryFacts()
   const leaving: string[] = []
   const deployment = { ...deploymentOf(options), leaving }
@@ -92,9 +97,9 @@ export function createSite(options: SiteOptions): Site {
     if (scaling.of(CLUSTER) !== before) world.wishes = agent.wishes()
   }
   return {
-    name,
-    world,
+    ...{ name, world, aheadMs },
     answer: (request, peer) => agent.answer(request, peer),
+    headSpokeAt: () => agent.scaling.of(CLUSTER)?.at,
     memberOf: (place) => memberOf(place, definition),
     members: () => heard().all,
     fixedMembers: () => heard().fixed,
@@ -148,10 +153,11 @@ interface Surroundings {
 
 /** What an agent has in its memory; the rest is in its journal. */
 function startAgent(
-  { clock, random, heard }: SiteOptions,
+  { clock: trueClock, aheadMs, random, heard }: SiteOptions,
   { world, deployment, offer }: Surroundings,
   scaling: ScalingTargets,
 ) {
+  const clock: Clock = { ...trueClock, now: () => trueClock.now() + aheadMs }
   const node = { mesh: { cluster: CLUSTER, members: heard, resolve: () => [] } } as unknown as MeshNode
   let inPhase: { readonly phase: CloudPhase | undefined; readonly deployment: Deployment } | undefined
   const present = () => {
