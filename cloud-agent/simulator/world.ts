@@ -111,7 +111,7 @@ export class World {
 
   /** Another agent takes over, without the journal of this one; then the cluster is deployed again. */
   replaceAgent(): void {
-    this.ledger = EMPTY_LEDGER
+    this.ledger = this.#without === 'first-list' ? { ...EMPTY_LEDGER, former: new Map() } : EMPTY_LEDGER
     // The mesh tells it anew who is there.
     this.joined.clear()
     for (const machine of this.cloud.machines.values()) machine.hasTried = false

@@ -36,6 +36,17 @@ export const MUTATIONS: readonly Mutation[] = [
     scenario: SCENARIOS.lostAnswers,
   },
   {
+    without: 'waiting for the first list of the cloud',
+    tampering: () => ({ missing: 'first-list' }),
+    scenario: MORE_SCENARIOS.lostJournal,
+    firstSeed: 2,
+  },
+  {
+    without: 'agents that stop when another one has their key',
+    tampering: () => ({ missing: 'rival' }),
+    scenario: SCENARIOS.rivalAgents,
+  },
+  {
     without: 'the alarm of an agent that hears nobody',
     tampering: () => ({ missing: 'alarm' }),
     scenario: SCENARIOS.blindAgent,
