@@ -132,7 +132,7 @@ function textOf({ terminal }: CliWorld, simulation: ClusterSimulation): string {
     ...(facts.tooLarge === 0
       ? []
       : [`${countWords(facts.tooLarge, 'job')} cannot run: no worker has enough slots and memory.`]),
-    ...(facts.unserved === 0 ? [] : [`${countWords(facts.unserved, 'job')} never began: there are too few machines.`]),
+    ...(facts.unserved === 0 ? [] : [`${countWords(facts.unserved, 'job')} still waited a week after the last one came: there are too few machines.`]),
   ]
   return [fields, chartOf(simulation.samples, terminal.columns), clouds.join('\n'), troubles.join('\n')]
     .filter((part) => part !== '')

@@ -86,6 +86,8 @@ export interface Farm {
   /** Whether any job waits or runs. */
   readonly isBusy: boolean
   submit(service: ScalableService, job: Job): void
+  /** Jobs that wait never begin. */
+  dropWaiting(): void
   start(service: ScalableService, cloud: string): void
   /** Deletes a machine without work. */
   end(machine: FarmMachine): void
@@ -155,6 +157,7 @@ export function createFarm({ boots, chance, shapes = [] }: FarmOptions): Farm {
       queue.push(job)
       waiting.set(service.name, queue)
     },
+    dropWaiting: () => waiting.clear(),
     start(service, cloud) {
       const joinsAt = now + bootMs({ boots, chance })
       const memoryMiB = shapes.find((one) => one.service.name === service.name && one.cloud === cloud)?.memoryMiB

@@ -11,7 +11,9 @@ export interface JobTrace {
 
 /** More would take longer than people wait. */
 export const MAX_JOBS = 100_000
-const MAX_SPAN_MS = 31 * 86_400_000
+/** From the first job to the last, and for each one. */
+const MAX_DAYS = 31
+const MAX_SPAN_MS = MAX_DAYS * 86_400_000
 const MAX_PROBLEMS = 5
 
 type Column = 'submitted' | 'seconds' | 'slots' | 'memory' | 'kibPerSlot'
@@ -80,6 +82,7 @@ function readJob(cells: readonly string[], columns: Columns): Job | string | und
   const seconds = Number(cellOf('seconds') || Number.NaN)
   if (!Number.isFinite(seconds)) return `"${cellOf('seconds')}" is no running time in seconds`
   if (seconds <= 0) return undefined
+  if (seconds * 1000 > MAX_SPAN_MS) return `${seconds} seconds are more than the ${MAX_DAYS} days that a job may run here`
   const slots = Number(cellOf('slots') || 1)
   if (!Number.isInteger(slots) || slots < 1) return `"${cellOf('slots')}" is no number of slots`
   const perSlot = Number(cellOf('kibPerSlot'))

@@ -22,7 +22,7 @@ export interface FarmSample {
 export interface ClusterSimulation extends FarmResult {
   /** Jobs that no machine of the cluster can run. */
   readonly tooLarge: number
-  /** Jobs that had not begun when the simulation was given up: nothing was left that could run them. */
+  /** Jobs that had not begun a week after the last one came and the longest one could have ended. */
   readonly unserved: number
   /** One for each decision, oldest first. */
   readonly samples: readonly FarmSample[]
@@ -34,7 +34,7 @@ export interface ClusterSimulation extends FarmResult {
 
 /** Jobs begin at these moments; real queues look every few seconds, too. */
 const STEP_MS = 5_000
-/** After the last job came. */
+/** Jobs may wait for so long after the last one came, and for as long again as the longest one runs. */
 const GIVE_UP_MS = 7 * 86_400_000
 
 /** Whoever decides about the machines of a farm. @returns milliseconds until it wants to decide again */
@@ -68,7 +68,7 @@ export function simulateCluster(
   }
 }
 
-/** Gives jobs to a farm as they come, and lets `scale` decide about its machines, until all is done. */
+/** Gives jobs to a farm as they come, and lets `scale` decide about its machines, until all is done. A job that has begun runs to its end. */
 export function runFarm(
   services: readonly ScalableService[],
   jobs: readonly Job[],
@@ -77,10 +77,12 @@ export function runFarm(
 ): FarmResult {
   const farm = createFarm(options)
   const queue = jobs.toSorted((one, other) => one.submittedAt - other.submittedAt)
-  const giveUpAt = (queue.at(-1)?.submittedAt ?? 0) + GIVE_UP_MS
+  const longestMs = jobs.reduce((longest, { runMs }) => Math.max(longest, runMs), 0)
+  const giveUpAt = (queue.at(-1)?.submittedAt ?? 0) + longestMs + GIVE_UP_MS
   const least = services.reduce((sum, { min }) => sum + min, 0)
   let [next, decideAt] = [0, 0]
-  for (let now = 0; now < giveUpAt; now += STEP_MS) {
+  for (let now = 0; now < giveUpAt || farm.isBusy; now += STEP_MS) {
+    if (now >= giveUpAt) farm.dropWaiting()
     for (let job = queue[next]; job !== undefined && job.submittedAt <= now; job = queue[next]) {
       const service = serviceOf(job, services, options.shapes ?? [])
       if (service !== undefined) farm.submit(service, job)

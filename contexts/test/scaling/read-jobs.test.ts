@@ -54,3 +54,9 @@ test.each([
 ])('memory is read from %j', (text, memory) => {
   expect(readJobs(text).jobs.map(({ memoryMiB }) => memoryMiB)).toEqual(memory)
 })
+
+test('a job of more than a month is named, and not simulated', () => {
+  const { jobs, problems } = readJobs('0 2678400\n0 2678401\n')
+  expect(jobs).toHaveLength(1)
+  expect(problems).toEqual([{ line: 2, text: '2678401 seconds are more than the 31 days that a job may run here' }])
+})

@@ -1,10 +1,14 @@
-import { simulateCluster } from '@muster/contexts/scaling/simulate-cluster.ts'
+import type { Farm } from '@muster/contexts/scaling/farm.ts'
+import { scalableServices } from '@muster/contexts/scaling/scalable-services.ts'
+import { runFarm, simulateCluster } from '@muster/contexts/scaling/simulate-cluster.ts'
 import type { ClusterService } from '@muster/contexts/wire/clusters.ts'
 import { expect, test } from 'vitest'
 
 const SMALL: ClusterService = { name: 'small', kind: 'scalable', flavor: { cpus: 4, memoryMiB: 8000 } }
 const LARGE: ClusterService = { name: 'large', kind: 'scalable', flavor: { cpus: 8, memoryMiB: 64_000 } }
 const RUN_MS = 600_000
+const HOUR_MS = 3_600_000
+const DAY_MS = 24 * HOUR_MS
 
 function simulate(services: ClusterService[], count: number, need: { readonly memoryMiB?: number }) {
   const jobs = Array.from({ length: count }, () => ({ submittedAt: 0, runMs: RUN_MS, slots: 1, ...need }))
@@ -42,4 +46,19 @@ test('a simulation ends when only the workers are left that a cloud keeps', () =
   expect(started).toBe(5)
   expect(samples.at(-1)).toMatchObject({ idle: 2, busy: 0 })
   expect(samples.at(-1)?.at).toBeLessThan(2 * RUN_MS)
+})
+
+test('jobs of weeks run to their end, also when others are given up', () => {
+  const services = scalableServices([SMALL])
+  const jobs = Array.from({ length: 3 }, () => ({ submittedAt: 0, runMs: 8 * DAY_MS, slots: 4 }))
+  const options = { boots: { medianMs: 60_000, spread: 0, lost: 0 }, chance: () => 0.5 }
+  const startOne = (farm: Farm) => {
+    for (const service of services) farm.start(service, 'north')
+    return Number.POSITIVE_INFINITY
+  }
+  expect(runFarm(services, jobs, options, startOne)).toMatchObject({
+    waits: [60_000, 60_000 + 8 * DAY_MS],
+    busyMs: 16 * DAY_MS,
+    machineMs: expect.closeTo(60_000 + 16 * DAY_MS, -5),
+  })
 })
