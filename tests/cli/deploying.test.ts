@@ -226,6 +226,11 @@ describe('muster cluster', () => {
     expect(await muster('cluster', 'show', farm())).toMatchObject({ code: 1 })
   })
 
+  test('cost refuses a day that the calendar has not', async () => {
+    const refused = await muster('cluster', 'cost', farm(), '--since', '2026-02-31')
+    expect(refused).toMatchObject({ code: 64, stderr: expect.stringContaining('The calendar has no such day.') })
+  })
+
   test('plan refuses a context that waits for a service which is not there', async () => {
     await using _agent = await addCloud()
     const lonely = cli.file('lonely.context', '[cernvm]\nenvironment=PROXY={{service.sqiud.http}}\n')

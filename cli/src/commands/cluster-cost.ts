@@ -1,4 +1,5 @@
 import { costOverview, hoursWords, moneyWords, type NamedCosts } from '@muster/contexts/cluster/cost-words.ts'
+import { isRealTime } from '@muster/contexts/is-real-time.ts'
 import { Day } from '@muster/contexts/wire/costs.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { type Command, InvalidArgumentError } from 'commander'
@@ -60,6 +61,7 @@ function rowOf(costs: NamedCosts): readonly string[] {
 }
 
 function dayFrom(text: string): string {
-  if (Value.Check(Day, text)) return text
-  throw new InvalidArgumentError('Write a day as 2026-01-31.')
+  if (!Value.Check(Day, text)) throw new InvalidArgumentError('Write a day as 2026-01-31.')
+  if (!isRealTime(text)) throw new InvalidArgumentError('The calendar has no such day.')
+  return text
 }

@@ -6,6 +6,7 @@ import { MAX_DIAGNOSTICS } from '../userdata/problem.ts'
 import { didYouMean, suggest } from '../userdata/suggest.ts'
 import { type Position, type Span, START } from '../userdata/text.ts'
 import { Budget, ClusterCloud, type ClusterDefinition, ClusterService, NewCluster } from '../wire/clusters.ts'
+import { Timestamp } from '../wire/common.ts'
 import { breachWords } from '../wire/schema-words.ts'
 import { unknownKeys } from './definition-keys.ts'
 import { exampleOf, missingKeys } from './missing-keys.ts'
@@ -156,7 +157,7 @@ function missingKey(path: Path, source: Source): Diagnostic {
  * cloud stays as its name: others may need it.
  */
 function soundPart(wish: unknown): ClusterDefinition {
-  const { services, clouds, budget } = isMap(wish) ? wish : {}
+  const { services, clouds, endsAt, budget } = isMap(wish) ? wish : {}
   const nameIn = (one: unknown, index: number) =>
     isMap(one) && typeof one['name'] === 'string' ? one['name'] : `broken ${index}`
   return {
@@ -164,6 +165,7 @@ function soundPart(wish: unknown): ClusterDefinition {
       Value.Check(ClusterService, one) ? one : { name: nameIn(one, index), kind: 'singleton' },
     ),
     clouds: listOf(clouds).map((one, index) => (Value.Check(ClusterCloud, one) ? one : { name: nameIn(one, index) })),
+    ...(Value.Check(Timestamp, endsAt) ? { endsAt } : {}),
     ...(Value.Check(Budget, budget) ? { budget } : {}),
   }
 }

@@ -1,3 +1,4 @@
+import { isRealTime } from '../is-real-time.ts'
 import { didYouMean } from '../userdata/suggest.ts'
 import type { Budget, ClusterDefinition, ClusterService } from '../wire/clusters.ts'
 import { keepProblems } from './keep-problems.ts'
@@ -48,8 +49,14 @@ export function findClusterProblems(definition: ClusterDefinition): readonly Clu
     ...priceProblems(services),
     ...cycleProblems(services),
     ...tooManyAddresses(definition),
+    ...endProblems(definition),
     ...(budget === undefined ? [] : budgetProblems(budget)),
   ]
+}
+
+function endProblems({ endsAt }: ClusterDefinition): readonly ClusterProblem[] {
+  if (endsAt === undefined || isRealTime(endsAt)) return []
+  return [{ path: ['endsAt'], message: `The calendar has no ${endsAt}`, hint: 'The order is year, month, day.' }]
 }
 
 function tooManyAddresses({ clouds }: ClusterDefinition): readonly ClusterProblem[] {

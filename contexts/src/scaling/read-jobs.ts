@@ -1,3 +1,4 @@
+import { isRealTime } from '../is-real-time.ts'
 import type { Job } from './farm.ts'
 
 /** Jobs of a trace, and lines that are none. */
@@ -106,10 +107,8 @@ function readMemory(text: string, slots: number): number {
 /** Seconds, or a date and time. @returns milliseconds */
 function readTime(text: string): number | undefined {
   if (/^\d+(\.\d+)?$/.test(text)) return Number(text) * 1000
-  const time = /^\d{4}-\d{2}-\d{2}T/.test(text)
-    ? Date.parse(/Z|[+-]\d\d:?\d\d$/.test(text) ? text : `${text}Z`)
-    : Number.NaN
-  return Number.isNaN(time) ? undefined : time
+  const zoned = /Z|[+-]\d\d:?\d\d$/.test(text) ? text : `${text}Z`
+  return /^\d{4}-\d{2}-\d{2}T/.test(text) && isRealTime(zoned) ? Date.parse(zoned) : undefined
 }
 
 function withinLimits(jobs: readonly Job[], problems: JobTrace['problems']): JobTrace {

@@ -78,3 +78,21 @@ test('a service keeps folders of its own, each once', () => {
     'Only a service with a context can keep folders',
   ])
 })
+
+test.each([
+  ['2028-02-29T00:00:00Z', true],
+  ['2027-02-29T00:00:00Z', false],
+  ['2027-04-31T00:00:00Z', false],
+  ['2027-13-01T00:00:00Z', false],
+  ['2027-01-01T25:00:00Z', false],
+])('that a cluster can end at %s is %s', (endsAt, isReal) => {
+  const { diagnostics } = decodeClusterFile(`apiVersion: muster/v1
+kind: Cluster
+metadata: { name: farm }
+services: [{ name: head, type: fixed }]
+clouds: [{ agent: north }]
+endsAt: ${endsAt}
+`)
+  const problem = { message: `The calendar has no ${endsAt}`, span: { start: { line: 6, column: 9 } } }
+  expect(diagnostics).toMatchObject(isReal ? [] : [problem])
+})

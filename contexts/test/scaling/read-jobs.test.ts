@@ -60,3 +60,7 @@ test('a job of more than a month is named, and not simulated', () => {
   expect(jobs).toHaveLength(1)
   expect(problems).toEqual([{ line: 2, text: '2678401 seconds are more than the 31 days that a job may run here' }])
 })
+
+test('a day that the calendar has not is no time', () => {
+  expect(readJobs('2026-02-30T08:00:00 600\n').problems).toEqual([{ line: 1, text: '"2026-02-30T08:00:00" is no time' }])
+})
