@@ -30,6 +30,18 @@ test('jobs of the past say how many workers are useful', async () => {
   expect(ended.stdout).toMatch(/^machines +█+ +▄* +2$/m)
 })
 
+test('lines that are left out are counted, each with its reason', async () => {
+  const { stdout, stderr } = await simulate('10', '0,60,1\n0,0,1\n5,0,1\n9000000,60,1\n', '--json')
+  expect(stderr).toContain('jobs.csv: 2 lines left out: no running time')
+  expect(stderr).toContain('jobs.csv: 1 line left out: submitted more than 31 days after the first job')
+  expect(JSON.parse(stdout)).toMatchObject({ jobs: 1, leftOut: [{ lines: 2 }, { lines: 1 }] })
+})
+
+test('the bars of a short trace have no gaps', async () => {
+  const { stdout } = await simulate('10, idleSeconds: 30', '0,60,1\n', '--boot', '30')
+  expect(stdout).toMatch(/^machines +█{30,} +1$/m)
+})
+
 test('longer boots are longer waits', async () => {
   const waitOf = async (boot: string) => {
     const { stdout } = await simulate('10', JOBS, '--boot', boot, '--json')

@@ -69,18 +69,19 @@ async function simulate(world: CliWorld, file: string, { jobs: jobsFile, boot }:
   const boots = { medianMs: boot * 1000, spread: BOOT_SPREAD, lost: 0 }
   const simulation = simulateCluster(definition, trace.jobs, { boots, chance })
   terminal.print(textOf(world, simulation))
-  terminal.printJson({ ...factsOf(simulation), phases: simulation.phases, samples: simulation.samples })
+  const { phases, samples } = simulation
+  terminal.printJson({ ...factsOf(simulation), leftOut: trace.leftOut, phases, samples })
   return simulation.tooLarge + simulation.unserved === 0 ? EXIT.done : EXIT.failed
 }
 
-function sayProblems({ terminal }: CliWorld, file: string, { jobs, problems, skipped }: JobTrace): void {
+function sayProblems({ terminal }: CliWorld, file: string, { jobs, problems, leftOut }: JobTrace): void {
   for (const { line, text } of problems) terminal.warn(`${file}:${line}: ${text}`)
+  for (const { lines, why } of leftOut) terminal.warn(`${file}: ${countWords(lines, 'line')} left out: ${why}`)
   if (jobs.length === 0) {
     throw new CliError('bad-file', `${file} has no jobs that could be read`, {
       hint: 'Each line has the time of submission, seconds and slots; see "muster cluster simulate --help".',
     })
   }
-  if (skipped > 0) terminal.warn(`${skipped} lines were left out`)
 }
 
 /** Which flavor a cloud would choose is not known offline. */
@@ -147,11 +148,14 @@ const LABEL_COLUMNS = 15
 function chartOf(samples: readonly FarmSample[], columns = CHART_COLUMNS): string {
   const width = Math.max(10, Math.min(CHART_COLUMNS, columns - LABEL_COLUMNS - 8))
   const end = samples.at(-1)?.at ?? 0
+  const columnOf = ({ at }: FarmSample) => Math.min(width - 1, Math.floor((at / Math.max(1, end)) * width))
   const row = (label: string, measure: (sample: FarmSample) => number) => {
     const values = Array.from({ length: width }, () => 0)
-    for (const sample of samples) {
-      const column = Math.min(width - 1, Math.floor((sample.at / Math.max(1, end)) * width))
+    for (const [index, sample] of samples.entries()) {
+      const column = columnOf(sample)
       values[column] = Math.max(values[column] ?? 0, measure(sample))
+      // A short trace has fewer samples than columns: each holds until the next.
+      values.fill(measure(sample), column + 1, columnOf(samples[index + 1] ?? sample))
     }
     const most = values.reduce((highest, value) => Math.max(highest, value), 0)
     const bars = values.map((value) => BARS[Math.ceil((value / Math.max(1, most)) * (BARS.length - 1))])

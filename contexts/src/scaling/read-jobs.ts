@@ -7,7 +7,8 @@ export interface JobTrace {
   readonly jobs: readonly Job[]
   /** Line numbers from 1, with what is wrong; the first ones only. */
   readonly problems: readonly { readonly line: number; readonly text: string }[]
-  readonly skipped: number
+  /** All lines that are not among the jobs, by reason. */
+  readonly leftOut: readonly { readonly lines: number; readonly why: string }[]
 }
 
 /** More would take longer than people wait. */
@@ -53,6 +54,7 @@ export function readJobs(text: string): JobTrace {
   const first = text.trimStart()
   let columns = first.startsWith(';') ? SWF_COLUMNS : DEFAULT_COLUMNS
   let isFirst = true
+  let neverRan = 0
   for (const [index, raw] of text.split('\n').entries()) {
     const line = raw.trim()
     if (line === '' || line.startsWith('#') || line.startsWith(';')) continue
@@ -65,9 +67,10 @@ export function readJobs(text: string): JobTrace {
     }
     const job = readJob(cells, columns)
     if (typeof job === 'string') problems.push({ line: index + 1, text: job })
-    else if (job !== undefined) jobs.push(job)
+    else if (job === undefined) neverRan += 1
+    else jobs.push(job)
   }
-  return withinLimits(jobs, problems)
+  return withinLimits(jobs, problems, neverRan)
 }
 
 function headingOf(cells: readonly string[]): Columns | undefined {
@@ -111,13 +114,20 @@ function readTime(text: string): number | undefined {
   return /^\d{4}-\d{2}-\d{2}T/.test(text) && isRealTime(zoned) ? Date.parse(zoned) : undefined
 }
 
-function withinLimits(jobs: readonly Job[], problems: JobTrace['problems']): JobTrace {
+function withinLimits(jobs: readonly Job[], problems: JobTrace['problems'], neverRan: number): JobTrace {
   const sorted = jobs.toSorted((one, other) => one.submittedAt - other.submittedAt)
   const begin = sorted[0]?.submittedAt ?? 0
-  const kept = sorted.filter(({ submittedAt }) => submittedAt - begin <= MAX_SPAN_MS).slice(0, MAX_JOBS)
+  const early = sorted.filter(({ submittedAt }) => submittedAt - begin <= MAX_SPAN_MS)
+  const kept = early.slice(0, MAX_JOBS)
+  const leftOut = [
+    { lines: problems.length, why: 'not usable as a job' },
+    { lines: neverRan, why: 'no running time' },
+    { lines: jobs.length - early.length, why: `submitted more than ${MAX_DAYS} days after the first job` },
+    { lines: early.length - kept.length, why: `only the first ${MAX_JOBS} jobs are simulated` },
+  ]
   return {
     jobs: kept.map((job) => ({ ...job, submittedAt: job.submittedAt - begin })),
     problems: problems.slice(0, MAX_PROBLEMS),
-    skipped: problems.length + jobs.length - kept.length,
+    leftOut: leftOut.filter(({ lines }) => lines > 0),
   }
 }

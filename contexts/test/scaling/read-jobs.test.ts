@@ -18,15 +18,15 @@ test.each([
     text: '; Version: 2.2\n  1 100 5 600 1 -1 -1 1 700 -1 1 3 1 -1 1 -1 -1 -1\n  2 160 0 30 4 -1 -1 4 60 -1 1 3 1 -1 1 -1 -1 -1\n',
   },
 ])('jobs are read from $source', ({ text }) => {
-  expect(readJobs(text)).toEqual({ jobs: TWO, problems: [], skipped: 0 })
+  expect(readJobs(text)).toMatchObject({ jobs: TWO, problems: [] })
 })
 
 test('lines that are no jobs are named, and the others are used', () => {
-  const { jobs, problems, skipped } = readJobs(
+  const { jobs, problems, leftOut } = readJobs(
     '0 600 1\nyesterday 30 1\n60 long 1\n60 30 half\n\n60 30 4\n60 30 1 much\n',
   )
   expect(jobs).toEqual(TWO)
-  expect(skipped).toBe(4)
+  expect(leftOut).toEqual([{ lines: 4, why: 'not usable as a job' }])
   expect(problems).toEqual([
     { line: 2, text: '"yesterday" is no time' },
     { line: 3, text: '"long" is no running time in seconds' },
@@ -40,8 +40,9 @@ test.each(['4096', '4G', '4GB', '4GiB', '2Gc'])('%s is the memory of a job with 
 })
 
 test('a trace of years is cut, and says so', () => {
-  const { jobs, skipped } = readJobs('0 600\n100000000 600\n')
-  expect([jobs.length, skipped]).toEqual([1, 1])
+  const { jobs, leftOut } = readJobs('0 600\n100000000 600\n')
+  expect(jobs).toHaveLength(1)
+  expect(leftOut).toEqual([{ lines: 1, why: 'submitted more than 31 days after the first job' }])
 })
 
 test.each([
