@@ -42,6 +42,18 @@ test('the bars of a short trace have no gaps', async () => {
   expect(stdout).toMatch(/^machines +█{30,} +1$/m)
 })
 
+test('a budget of machine hours follows the days of the trace, and what is not applied is said', async () => {
+  const jobs = cli.file('jobs.csv', '2026-01-05T21:00:00,3600\n2026-01-05T23:00:00,60\n')
+  const run = (keys: string, ...more: readonly string[]) =>
+    cli.run(['cluster', 'simulate', cli.file('farm.yaml', CLUSTER.replace('MAX', '2') + keys), '--jobs', jobs, ...more])
+  const hours = await run('budget: { machineHours: 1, per: day }')
+  expect(hours.stdout).toMatch(/^Budget: 1 machine hours a day, .* spent for 2 h, in which no workers were started\.$/m)
+  expect(hours.stdout).not.toContain('Not applied')
+  const others = 'budget: { amount: 5, currency: USD, per: day }\nendsAt: 2027-01-01T00:00:00Z'
+  expect((await run(others)).stdout).toMatch(/\n\nNot applied: budget \(prices .*\nNot applied: endsAt /)
+  expect(JSON.parse((await run(others, '--json')).stdout).notApplied).toMatchObject([{ key: 'budget' }, { key: 'endsAt' }])
+})
+
 test('longer boots are longer waits', async () => {
   const waitOf = async (boot: string) => {
     const { stdout } = await simulate('10', JOBS, '--boot', boot, '--json')

@@ -1,7 +1,9 @@
+import { describeBudget } from '@muster/contexts/cluster/budget.ts'
 import { countWords } from '@muster/contexts/count-words.ts'
 import { quantileOf } from '@muster/contexts/scaling/boot-limit.ts'
 import { type JobTrace, readJobs } from '@muster/contexts/scaling/read-jobs.ts'
 import { type ClusterSimulation, type FarmSample, simulateCluster } from '@muster/contexts/scaling/simulate-cluster.ts'
+import { unsimulatedKeys } from '@muster/contexts/scaling/unsimulated-keys.ts'
 import { spanWords } from '@muster/contexts/span-words.ts'
 import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
@@ -67,10 +69,11 @@ async function simulate(world: CliWorld, file: string, { jobs: jobsFile, boot }:
   sayUnknownMemory(world, definition, trace)
   const chance = createSeededRandom(1).fraction
   const boots = { medianMs: boot * 1000, spread: BOOT_SPREAD, lost: 0 }
-  const simulation = simulateCluster(definition, trace.jobs, { boots, chance })
-  terminal.print(textOf(world, simulation))
+  const simulation = simulateCluster(definition, trace.jobs, { boots, chance, beganAt: trace.beganAt })
+  terminal.print(textOf(world, definition, simulation))
   const { phases, samples } = simulation
-  terminal.printJson({ ...factsOf(simulation), leftOut: trace.leftOut, phases, samples })
+  const notApplied = unsimulatedKeys(definition)
+  terminal.printJson({ ...factsOf(simulation), notApplied, leftOut: trace.leftOut, phases, samples })
   return simulation.tooLarge + simulation.unserved === 0 ? EXIT.done : EXIT.failed
 }
 
@@ -108,11 +111,12 @@ function factsOf({ waits, machineMs, busyMs, spareMs, samples, ...counts }: Clus
     mostMachines: sizes.reduce((most, size) => Math.max(most, size), 0),
     machineHours: Math.round((10 * machineMs) / HOUR_MS) / 10,
     spareHours: Math.round((10 * spareMs) / HOUR_MS) / 10,
+    budgetSpentMs: counts.budgetSpentMs,
     idleShare: machineMs === 0 ? 0 : Math.round((1000 * (machineMs - busyMs)) / machineMs) / 1000,
   }
 }
 
-function textOf({ terminal }: CliWorld, simulation: ClusterSimulation): string {
+function textOf({ terminal }: CliWorld, definition: ClusterDefinition, simulation: ClusterSimulation): string {
   const facts = factsOf(simulation)
   const fields = formatFields(terminal, [
     ['jobs', `${facts.jobs}`],
@@ -135,9 +139,19 @@ function textOf({ terminal }: CliWorld, simulation: ClusterSimulation): string {
       : [`${countWords(facts.tooLarge, 'job')} cannot run: no worker has enough slots and memory.`]),
     ...(facts.unserved === 0 ? [] : [`${countWords(facts.unserved, 'job')} still waited a week after the last one came: there are too few machines.`]),
   ]
-  return [fields, chartOf(simulation.samples, terminal.columns), clouds.join('\n'), troubles.join('\n')]
+  const limits = limitLines(definition, simulation)
+  return [fields, chartOf(simulation.samples, terminal.columns), clouds.join('\n'), limits.join('\n'), troubles.join('\n')]
     .filter((part) => part !== '')
     .join('\n\n')
+}
+
+/** What the budget did, and what the simulation knows nothing of. */
+function limitLines(definition: ClusterDefinition, { budgetSpentMs }: ClusterSimulation): readonly string[] {
+  const { budget } = definition
+  const notApplied = unsimulatedKeys(definition).map(({ key, why }) => `Not applied: ${key} (${why}).`)
+  if (budget?.machineHours === undefined) return notApplied
+  const outcome = budgetSpentMs === 0 ? 'never spent' : `spent for ${spanWords(budgetSpentMs)}, in which no workers were started`
+  return [`Budget: ${describeBudget(budget)}, fixed services included; it was ${outcome}.`, ...notApplied]
 }
 
 const BARS = ' ▁▂▃▄▅▆▇█'

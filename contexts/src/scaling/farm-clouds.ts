@@ -4,6 +4,7 @@ import { type Boot, bootLimitMs, withBoot } from './boot-limit.ts'
 import { FIRST_PHASE, isSpareCloud } from './cloud-phase.ts'
 import type { HeardCloud, ScalingDecision } from './decide-machines.ts'
 import { bootMs, type Farm, type FarmMachine, type FarmOptions } from './farm.ts'
+import { createFarmBudget } from './farm-budget.ts'
 import { queueOwner, scalableServices } from './scalable-services.ts'
 
 /** What is wrong with a simulated cloud. */
@@ -18,6 +19,8 @@ export interface CloudTrouble {
 export interface FarmCloudsOptions extends FarmOptions {
   /** By name of the cloud. */
   readonly troubles?: ReadonlyMap<string, CloudTrouble>
+  /** Epoch milliseconds of the first job, for the days and months of a budget. @default 0 */
+  readonly beganAt?: number
 }
 
 /** A cloud was opened or closed, or its services have begun to work. */
@@ -33,6 +36,8 @@ export interface FarmClouds {
   readonly changes: readonly PhaseChange[]
   /** Time of all machines that fixed services had in clouds that were opened. */
   readonly spareMs: number
+  /** For how long a budget of machine hours was spent. */
+  readonly budgetSpentMs: number
 }
 
 interface FarmCloud {
@@ -56,6 +61,7 @@ const LONGEST_PAUSE_MS = 1_800_000
 export function createFarmClouds(definition: ClusterDefinition, options: FarmCloudsOptions): FarmClouds {
   const services = scalableServices(definition.services)
   const clouds = farmClouds(definition, options.troubles ?? new Map())
+  const budget = createFarmBudget(definition.budget, options.beganAt ?? 0)
   const joined = new WeakSet<FarmMachine>()
   let boots: readonly Boot[] = []
   const changes: PhaseChange[] = []
@@ -72,11 +78,12 @@ export function createFarmClouds(definition: ClusterDefinition, options: FarmClo
     const own = farm.machines.filter((machine) => machine.cloud === cloud.name)
     const { phase, full } = cloud
     const isFull = full !== undefined && farm.now < full.until
+    const why = budget.refusal ?? (isFull ? 'quota: no more instances' : undefined)
     const states = services.map(({ name: service }) => {
       const there = own.filter((machine) => machine.service.name === service)
       const live = there.filter(({ joinsAt }) => joinsAt <= farm.now).length
-      const coming = there.length - live + (isFull ? 0 : (cloud.waiting.get(service) ?? 0))
-      const refusal = isFull ? { refusal: 'quota: no more instances' } : {}
+      const coming = there.length - live + (why === undefined ? (cloud.waiting.get(service) ?? 0) : 0)
+      const refusal = why === undefined ? {} : { refusal: why }
       const allowed = there.length + (cloud.waiting.get(service) ?? 0)
       return { service, live, coming, draining: 0, drained: 0, allowed, ...refusal }
     })
@@ -98,7 +105,7 @@ export function createFarmClouds(definition: ClusterDefinition, options: FarmClo
     }
     const missing = Math.max(0, count - own().length)
     cloud.waiting.set(name, missing)
-    if (missing === 0 || farm.now < (cloud.full?.until ?? 0)) return
+    if (missing === 0 || budget.refusal !== undefined || farm.now < (cloud.full?.until ?? 0)) return
     const here = farm.machines.filter((machine) => machine.cloud === cloud.name).length + fixedIn(cloud)
     const started = Math.min(missing, Math.max(0, cloud.capacity - here))
     for (let index = 0; index < started; index += 1) farm.start(service, cloud.name)
@@ -121,7 +128,12 @@ export function createFarmClouds(definition: ClusterDefinition, options: FarmClo
     get spareMs() {
       return spareMs
     },
+    get budgetSpentMs() {
+      return budget.spentMs
+    },
     hear(farm) {
+      const fixed = clouds.reduce((sum, cloud) => sum + fixedIn(cloud), 0)
+      budget.count(farm.now, farm.machines.length + fixed)
       for (const machine of farm.machines) {
         if (joined.has(machine)) continue
         if (machine.joinsAt <= farm.now) {

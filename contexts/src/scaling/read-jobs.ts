@@ -5,6 +5,8 @@ import type { Job } from './farm.ts'
 export interface JobTrace {
   /** Times count from the first one. */
   readonly jobs: readonly Job[]
+  /** Epoch milliseconds of the first one. */
+  readonly beganAt: number
   /** Line numbers from 1, with what is wrong; the first ones only. */
   readonly problems: readonly { readonly line: number; readonly text: string }[]
   /** All lines that are not among the jobs, by reason. */
@@ -109,7 +111,7 @@ function readMemory(text: string, slots: number): number {
 
 /** Seconds, or a date and time. @returns milliseconds */
 function readTime(text: string): number | undefined {
-  if (/^\d+(\.\d+)?$/.test(text)) return Number(text) * 1000
+  if (/^\d{1,11}(\.\d+)?$/.test(text)) return Number(text) * 1000
   const zoned = /Z|[+-]\d\d:?\d\d$/.test(text) ? text : `${text}Z`
   return /^\d{4}-\d{2}-\d{2}T/.test(text) && isRealTime(zoned) ? Date.parse(zoned) : undefined
 }
@@ -127,6 +129,7 @@ function withinLimits(jobs: readonly Job[], problems: JobTrace['problems'], neve
   ]
   return {
     jobs: kept.map((job) => ({ ...job, submittedAt: job.submittedAt - begin })),
+    beganAt: begin,
     problems: problems.slice(0, MAX_PROBLEMS),
     leftOut: leftOut.filter(({ lines }) => lines > 0),
   }

@@ -30,6 +30,8 @@ export interface ClusterSimulation extends FarmResult {
   readonly phases: readonly PhaseChange[]
   /** Time of the machines that services of those clouds had. */
   readonly spareMs: number
+  /** For how long a budget of machine hours was spent. */
+  readonly budgetSpentMs: number
 }
 
 /** Jobs begin at these moments; real queues look every few seconds, too. */
@@ -65,6 +67,7 @@ export function simulateCluster(
     samples,
     phases: clouds.changes,
     spareMs: clouds.spareMs,
+    budgetSpentMs: clouds.budgetSpentMs,
   }
 }
 

@@ -62,3 +62,21 @@ test('jobs of weeks run to their end, also when others are given up', () => {
     machineMs: expect.closeTo(60_000 + 16 * DAY_MS, -5),
   })
 })
+
+test('a budget of machine hours counts fixed services, ends no job, and keeps workers back until the next day', () => {
+  const jobs = [0, 2.5 * HOUR_MS].map((submittedAt) => ({ submittedAt, runMs: 2 * HOUR_MS, slots: 1 }))
+  const { waits, budgetSpentMs } = simulateCluster(
+    {
+      services: [{ name: 'head', kind: 'singleton' }, SMALL],
+      clouds: [{ name: 'north' }],
+      budget: { machineHours: 3, per: 'day' },
+    },
+    jobs,
+    { boots: { medianMs: 60_000, spread: 0, lost: 0 }, chance: () => 0.5, beganAt: Date.parse('2026-01-05T20:00:00Z') },
+  )
+  const hours = (ms: number) => Math.round((10 * ms) / HOUR_MS) / 10
+  expect(waits.map(hours)).toEqual([0, 1.5])
+  // From 21:30 until midnight, and from 1:30 until the second worker has left.
+  expect(hours(budgetSpentMs)).toBeGreaterThan(3)
+  expect(hours(budgetSpentMs)).toBeLessThan(3.5)
+})
