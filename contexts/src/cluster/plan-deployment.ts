@@ -3,9 +3,10 @@ import { isSelfScaling } from '../scaling/scalable-services.ts'
 import type { CloudOffer, OfferedFlavor, OfferedImage, OfferedRoom, Price } from '../wire/clouds.ts'
 import type { Budget, ClusterCloud, ClusterDefinition, ClusterService, ServiceKind } from '../wire/clusters.ts'
 import type { DeployedMachines, DrainedMachines } from '../wire/deployments.ts'
-import { budgetForecast, unfitForBudget } from './budget.ts'
+import { unfitForBudget } from './budget.ts'
 import { chooseMachine } from './choose-machine.ts'
 import { type CountWish, isUsed, type MachineTarget, targetOf } from './machine-targets.ts'
+import { planBudget } from './plan-budget.ts'
 import { pricesOf } from './plan-prices.ts'
 import { type PlannedSpot, plannedSpot } from './spot-share.ts'
 import { spreadMachines, sumOf } from './spread-machines.ts'
@@ -153,7 +154,7 @@ export function planDeployment(
   const shown = clouds.filter((cloud) => isUsed(cloud) && 'offer' in (answers.get(cloud.name) ?? {}))
   const left = shown.map(({ name }) => ({ cloud: name, room: rooms.get(name) ?? {} }))
   const plan = { machines, rooms: left, missing, ...pricesOf(machines) }
-  return budget === undefined ? plan : { ...plan, budget: budgetForecast(budget, plan.prices, sumOf(machines)) }
+  return budget === undefined ? plan : { ...plan, budget: planBudget(budget, services, plan) }
 }
 
 /** Workers whose costs cannot be counted would never be started. */

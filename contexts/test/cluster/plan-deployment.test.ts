@@ -180,3 +180,22 @@ test('a cluster with a queue begins where its head is; services of other clouds 
   expect(plan(full, { offer: OFFER }).missing).toEqual([])
   expect(plan(full, full).missing).not.toEqual([])
 })
+
+describe('a budget of money in a plan', () => {
+  const head: ClusterService = { name: 'head', kind: 'singleton' }
+  const answers = new Map<string, OfferAnswer>([
+    ['priced', { offer: OFFER }],
+    ['free', { offer: { ...OFFER, flavors: [flavor('small', 1, 1024)] } }],
+  ])
+
+  test.each([
+    [[head, worker()], ['free'], 'under which no worker is started: no price in EUR is known for them. A budget of machineHours counts all clouds'],
+    [[head, worker()], ['priced', 'free'], 'which is enough for these machines. Never started, since no price in EUR is known: worker in free'],
+    [[head, worker()], ['priced'], 'which is enough for these machines'],
+    [[head], ['free'], 'which does not count these machines: no price in EUR is known for them'],
+  ])('says what becomes of %j in %j', (services, names, words) => {
+    const budget = { amount: 5, currency: 'EUR', per: 'day' } as const
+    const plan = planDeployment({ services, clouds: names.map((name) => ({ name })), budget }, answers)
+    expect(plan.budget).toBe(`5.00 EUR a day, ${words}`)
+  })
+})
