@@ -1,3 +1,4 @@
+import type { DefinitionDifference } from '@muster/contexts/cluster/compare-definitions.ts'
 import type { DeploymentDraft } from '@muster/contexts/cluster/deploy-cluster.ts'
 import type { DeploymentProgress, MachineState, ServiceProgress } from '@muster/contexts/cluster/deployment-progress.ts'
 import type { DeploymentStep, StepKind } from '@muster/contexts/cluster/deployment-steps.ts'
@@ -5,7 +6,9 @@ import { impossibleServices } from '@muster/contexts/cluster/impossible-services
 import { describePrice, describeRoom, describeSpot } from '@muster/contexts/cluster/offer-words.ts'
 import type { DeploymentPlan, PlannedMachines } from '@muster/contexts/cluster/plan-deployment.ts'
 import { countWords } from '@muster/contexts/count-words.ts'
+import { timeWords } from '@muster/contexts/time-words.ts'
 import { printable } from '@muster/contexts/userdata/printable.ts'
+import { differenceText } from './difference-text.ts'
 import { formatTable } from './table.ts'
 import type { Style, Terminal } from './terminal.ts'
 
@@ -22,11 +25,12 @@ export function planText(terminal: Terminal, plan: DeploymentPlan): string {
   const head = ['SERVICE', 'CLOUD', 'MACHINES', 'FLAVOR', 'IMAGE', 'PRICE PER HOUR', 'NOTE']
   const rooms = plan.rooms.map(({ cloud, room }) => `Left in ${cloud}: ${describeRoom(room)}.`)
   const budget = plan.budget === undefined ? [] : [`Budget: ${plan.budget}.`]
+  const end = plan.endsAt === undefined ? [] : [`Ends: ${timeWords(plan.endsAt)}; then its machines end by themselves.`]
   const impossible = impossibleServices(plan).map(
     ({ service, reasons }) =>
       `None of these clouds has a machine for ${service} (${reasons.join('; ')}). Ask for less there, or choose other clouds with --on.`,
   )
-  return [formatTable(terminal, head, rows), '', ...rooms, describeCost(plan), ...budget, ...impossible].join('\n')
+  return [formatTable(terminal, head, rows), '', ...rooms, describeCost(plan), ...budget, ...end, ...impossible].join('\n')
 }
 
 function describeCost({ prices, unpriced }: DeploymentPlan): string {
@@ -58,6 +62,12 @@ export function stepLines(terminal: Terminal, steps: readonly DeploymentStep[]):
     const why = change === undefined ? '' : ` (${printable(change)})`
     return `${terminal.paint(style, sign, 'errors')} ${count} ${service} in ${cloud}: ${WORDS[kind]}${why}`
   })
+}
+
+/** All that changes in a cluster that runs: its machines, then its definition. */
+export function changeText(terminal: Terminal, steps: readonly DeploymentStep[], changes: readonly DefinitionDifference[]): string {
+  const definition = changes.length === 0 ? [] : ['', 'In the definition:', ...changes.map((one) => differenceText(terminal, one))]
+  return ['', ...stepLines(terminal, steps), ...definition].join('\n')
 }
 
 /** What a draft says to programs. */

@@ -155,6 +155,42 @@ describe('muster cluster', () => {
     expect(await withPassword('cloud', 'remove', cloud(), '--yes')).toMatchObject({ code: 0 })
   })
 
+  test('plan and deploy show changes that touch no machine, against the definition that runs', async () => {
+    await using _agent = await addCloud()
+    const limited = (text: string) => `${text}budget: { machineHours: 9, per: day }\nendsAt: 2999-01-01T00:00:00Z\n`
+    expect(await muster('cluster', 'deploy', definition(limited), '--yes', ...passphrase())).toMatchObject({ code: 0 })
+    expect(await muster('cluster', 'plan', definition(limited))).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining('\nEnds: 01 Jan 2999 00:00 UTC;'),
+    })
+    const file = definition((text) =>
+      text.replace('max: 5', 'max: 6, idleSeconds: 60').replace(`agent: ${cloud()}`, '$&, weight: 2, min: 1'),
+    )
+    const changes = `= 2 worker in ${cloud()}: unchanged
+
+In the definition:
+~ service worker
+    Machines: 2 to 5 → 2 to 6
+    Leaves when idle: none → after 1 min
+~ cloud ${cloud()}
+    Weight: none → 2
+    At least: none → 1 worker
+~ cluster
+    Ends: 01 Jan 2999 00:00 UTC → none
+    Budget: 9 machine hours a day → none
+`
+    expect(await muster('cluster', 'plan', file)).toMatchObject({ code: 2, stdout: expect.stringContaining(changes) })
+    expect(await muster('cluster', 'deploy', file)).toMatchObject({ code: 64, stderr: expect.stringContaining(changes) })
+
+    // Published is not deployed.
+    const { id = '' } = (await api.clusters.list({ name: farm() })).items[0] ?? {}
+    const { value, etag } = await api.clusters.get(id)
+    const { budget: _budget, ...unlimited } = value.definition
+    await api.clusters.define(id, unlimited, etag)
+    const planned = JSON.parse((await muster('cluster', 'plan', file, '--json')).stdout)
+    expect(planned.changes.at(-1).details).toContain('Budget: 9 machine hours a day → none')
+  })
+
   test('goes on when a context is gone, since its agents have it', async () => {
     await using agent = await addCloud()
     const context = { name: 'gone', description: '', note: '', format: 'plain', body: '[cernvm]\n' } as const
@@ -209,6 +245,7 @@ describe('muster cluster', () => {
     expect(moved.code, moved.stderr).toBe(0)
     expect(moved.stdout).toMatch(new RegExp(`worker +${other} +2 +2`))
     expect(moved.stdout).not.toMatch(new RegExp(`${cloud()} `))
+    expect(await muster('cluster', 'plan', definition(), '--on', other)).toMatchObject({ code: 0 })
     expect(await muster('cluster', 'deploy', definition(), '--on', 'nowhere')).toMatchObject({
       code: 1,
       stderr: expect.stringContaining('You have no cloud "nowhere"'),

@@ -1,4 +1,5 @@
 import { type DeploymentDraft, draftDeployment, requireDeployable } from '@muster/contexts/cluster/deploy-cluster.ts'
+import { definitionChanges } from '@muster/contexts/cluster/deployed-definition.ts'
 import { changesNothing } from '@muster/contexts/cluster/deployment-steps.ts'
 import { countWords } from '@muster/contexts/count-words.ts'
 import { contextNotices } from '@muster/contexts/market/context-notices.ts'
@@ -9,7 +10,7 @@ import type { Command } from 'commander'
 import { requireCopy } from '../cluster.ts'
 import type { CommandHost } from '../command-host.ts'
 import { deploy } from '../deploy.ts'
-import { planText, stepLines } from '../deployment-tables.ts'
+import { changeText, planText } from '../deployment-tables.ts'
 import { openOwnerClient } from '../owner-client.ts'
 import { openServer } from '../server.ts'
 import type { CliWorld } from '../world.ts'
@@ -56,14 +57,16 @@ async function run(world: CliWorld, file: string, flags: DeployFlags): Promise<E
     { name, definition, on: flags.on },
     { signal: world.signal, now: world.clock.now() },
   )
+  const changes = await definitionChanges(api, draft, { signal: world.signal })
   const { terminal } = world
   terminal.note(planText(terminal, draft.plan))
-  if (draft.deployment?.state === 'running') terminal.note(['', ...stepLines(terminal, draft.steps)].join('\n'))
+  if (draft.deployment?.state === 'running') terminal.note(changeText(terminal, draft.steps, changes))
   const notices = await contextNotices(api, draft.definition, { signal: world.signal })
   for (const words of contextNoticeWords(notices)) terminal.note(printable(words))
   requireDeployable(draft)
   const { passphraseFile, newSecrets, wait: isWaiting } = flags
-  const question = flags.yes === true || changesNothing(draft.steps) ? undefined : questionOf(draft)
+  const isSame = changesNothing(draft.steps) && changes.length === 0
+  const question = flags.yes === true || isSame ? undefined : questionOf(draft)
   return await deploy(world, client, draft, { passphraseFile, newSecrets, origin, notices, question, isWaiting })
 }
 

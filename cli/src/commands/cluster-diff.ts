@@ -2,9 +2,8 @@ import type { ApiClient } from '@muster/contexts/api/client.ts'
 import { allItems } from '@muster/contexts/api/paging.ts'
 import { shellWord } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { changedContexts } from '@muster/contexts/cluster/changed-contexts.ts'
-import { compareDefinitions, type DefinitionDifference } from '@muster/contexts/cluster/compare-definitions.ts'
+import { compareDefinitions } from '@muster/contexts/cluster/compare-definitions.ts'
 import { copyDefinition } from '@muster/contexts/cluster/copy-definition.ts'
-import { printable } from '@muster/contexts/userdata/printable.ts'
 import type { Cluster, ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
 import { referenceOf } from '@muster/contexts/wire/sharing.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
@@ -12,9 +11,9 @@ import type { Command } from 'commander'
 import { CliError } from '../cli-error.ts'
 import { findCluster, requireCluster } from '../cluster.ts'
 import type { CommandHost } from '../command-host.ts'
+import { differenceText } from '../difference-text.ts'
 import { openServer } from '../server.ts'
 import { parseContextName } from '../stored-context.ts'
-import type { Style } from '../terminal.ts'
 import type { CliWorld } from '../world.ts'
 
 interface Side {
@@ -54,7 +53,7 @@ async function compare(
   const [from, to] = await sides(world, await openServer(world), name, other, file)
   const differences = compareDefinitions(from.definition, to.definition)
   const isEqual = differences.length === 0
-  for (const difference of differences) terminal.print(differenceText(world, difference))
+  for (const difference of differences) terminal.print(differenceText(terminal, difference))
   if (isEqual) terminal.note(`Clusters of ${from.label} and ${to.label} are the same.`)
   for (const [before, after] of changedContexts(from.definition, to.definition)) {
     terminal.note(`What it changes on machines: muster context diff ${shellWord(before)} ${shellWord(after)} --plan`)
@@ -101,17 +100,4 @@ async function stored(world: CliWorld, api: ApiClient, cluster: Cluster, version
     label: `${referenceOf(cluster)}@${version}`,
     definition: copyDefinition({ ...cluster, definition }),
   }
-}
-
-const SIGNS: Readonly<Record<DefinitionDifference['change'], readonly [string, Style]>> = {
-  added: ['+', 'green'],
-  changed: ['~', 'yellow'],
-  removed: ['-', 'red'],
-}
-
-function differenceText({ terminal }: CliWorld, { change, subject, details }: DefinitionDifference): string {
-  const [sign, style] = SIGNS[change]
-  return [`${terminal.paint(style, sign)} ${subject}`, ...details.map((detail) => `    ${printable(detail)}`)].join(
-    '\n',
-  )
 }

@@ -1,4 +1,5 @@
 import { draftDeployment } from '@muster/contexts/cluster/deploy-cluster.ts'
+import { definitionChanges } from '@muster/contexts/cluster/deployed-definition.ts'
 import { changesNothing } from '@muster/contexts/cluster/deployment-steps.ts'
 import { checkContexts } from '@muster/contexts/cluster/parcel.ts'
 import { contextNotices } from '@muster/contexts/market/context-notices.ts'
@@ -8,7 +9,7 @@ import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { requireCluster } from '../cluster.ts'
 import type { CommandHost } from '../command-host.ts'
-import { draftJson, planText, stepLines } from '../deployment-tables.ts'
+import { changeText, draftJson, planText } from '../deployment-tables.ts'
 import { openServer } from '../server.ts'
 import type { CliWorld } from '../world.ts'
 import { cloudNames } from './cloud-names.ts'
@@ -18,7 +19,7 @@ interface PlanOptions {
 }
 
 const HELP = `
-Exit codes: 0 nothing would change · 2 machines would be made, changed or removed · 1 the clouds cannot provide all machines`
+Exit codes: 0 nothing would change · 2 machines or the definition would change · 1 the clouds cannot provide all machines`
 
 /** `muster cluster plan` */
 export function addClusterPlan(parent: Command, host: CommandHost): void {
@@ -36,14 +37,15 @@ async function plan(world: CliWorld, file: string, { on }: PlanOptions): Promise
   const api = await openServer(world)
   const draft = await draftDeployment(api, { name, definition, on }, { signal: world.signal, now: world.clock.now() })
   await checkContexts(api, draft.definition, { signal: world.signal, running: draft.running })
+  const changes = await definitionChanges(api, draft, { signal: world.signal })
   const { terminal } = world
   terminal.print(planText(terminal, draft.plan))
-  if (draft.deployment?.state === 'running') terminal.print(['', ...stepLines(terminal, draft.steps)].join('\n'))
+  if (draft.deployment?.state === 'running') terminal.print(changeText(terminal, draft.steps, changes))
   const notices = await contextNotices(api, draft.definition, { signal: world.signal })
   for (const words of contextNoticeWords(notices)) terminal.print(printable(words))
   for (const { service, count } of draft.plan.missing) terminal.print(`Missing: ${count} of ${service}.`)
   if (draft.plan.missing.length > 0) terminal.note('Choose other clouds with --on, or change the definition.')
-  terminal.printJson({ ...draftJson(draft), notices })
+  terminal.printJson({ ...draftJson(draft), changes, notices })
   if (draft.plan.missing.length > 0) return EXIT.failed
-  return changesNothing(draft.steps) ? EXIT.done : EXIT.differences
+  return changesNothing(draft.steps) && changes.length === 0 ? EXIT.done : EXIT.differences
 }

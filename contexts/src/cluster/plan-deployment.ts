@@ -41,6 +41,8 @@ export interface DeploymentPlan {
   readonly missing: readonly { readonly service: string; readonly count: number }[]
   /** How the machines fit the budget, in words. */
   readonly budget?: string
+  /** When the machines end by themselves. */
+  readonly endsAt?: string
 }
 
 /** A cluster that has machines already. */
@@ -95,7 +97,7 @@ export function planDeployment(
   answers: ReadonlyMap<string, OfferAnswer>,
   { running, counts = [] }: PlanOptions = {},
 ): DeploymentPlan {
-  const { services, clouds, budget } = definition
+  const { services, clouds, budget, endsAt } = definition
   const work: readonly ServicePlaces[] = services.map((service) => ({
     target: targetOf(service, clouds, running?.machines ?? [], counts),
     places: clouds.map((cloud) =>
@@ -153,7 +155,7 @@ export function planDeployment(
     .filter(({ count }) => count > 0)
   const shown = clouds.filter((cloud) => isUsed(cloud) && 'offer' in (answers.get(cloud.name) ?? {}))
   const left = shown.map(({ name }) => ({ cloud: name, room: rooms.get(name) ?? {} }))
-  const plan = { machines, rooms: left, missing, ...pricesOf(machines) }
+  const plan = { machines, rooms: left, missing, ...pricesOf(machines), ...(endsAt === undefined ? {} : { endsAt }) }
   return budget === undefined ? plan : { ...plan, budget: planBudget(budget, services, plan) }
 }
 

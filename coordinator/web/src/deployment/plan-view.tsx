@@ -3,6 +3,7 @@ import { impossibleServices } from '@muster/contexts/cluster/impossible-services
 import { describePrice, describeRoom, describeSize, describeSpot } from '@muster/contexts/cluster/offer-words.ts'
 import type { DeploymentPlan, PlannedMachines } from '@muster/contexts/cluster/plan-deployment.ts'
 import { countWords } from '@muster/contexts/count-words.ts'
+import { timeWords } from '@muster/contexts/time-words.ts'
 import { IconAlertTriangle } from '@tabler/icons-react'
 import { FactList } from '../shell/fact-list.tsx'
 
@@ -43,6 +44,7 @@ export function PlanView({ plan }: { readonly plan: DeploymentPlan }) {
         facts={[
           { label: 'Price per hour', value: describeCost(plan) },
           ...(plan.budget === undefined ? [] : [{ label: 'Budget', value: plan.budget }]),
+          ...(plan.endsAt === undefined ? [] : [{ label: 'Ends', value: timeWords(plan.endsAt) }]),
           ...plan.rooms.map(({ cloud, room }) => ({ label: `Left in ${cloud}`, value: describeRoom(room) })),
         ]}
       />

@@ -1,0 +1,17 @@
+import type { DefinitionDifference } from '@muster/contexts/cluster/compare-definitions.ts'
+import { printable } from '@muster/contexts/userdata/printable.ts'
+import type { Style, Terminal } from './terminal.ts'
+
+const SIGNS: Readonly<Record<DefinitionDifference['change'], readonly [string, Style]>> = {
+  added: ['+', 'green'],
+  changed: ['~', 'yellow'],
+  removed: ['-', 'red'],
+}
+
+/** What two definitions have differently: sign and subject, and a line for each detail. */
+export function differenceText(terminal: Terminal, { change, subject, details }: DefinitionDifference): string {
+  const [sign, style] = SIGNS[change]
+  return [`${terminal.paint(style, sign)} ${subject}`, ...details.map((detail) => `    ${printable(detail)}`)].join(
+    '\n',
+  )
+}
