@@ -12,6 +12,7 @@ import type { AgentExchange, CloudReport, ClusterReport } from '@muster/contexts
 import type { CloudOffer } from '@muster/contexts/wire/clouds.ts'
 import { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
 import { type ConsoleAnswer, ConsoleQuestion, type PendingQuestion } from '@muster/contexts/wire/consoles.ts'
+import type { DayCosts } from '@muster/contexts/wire/costs.ts'
 import type { DeploymentOrder, MachineReport, Parcel } from '@muster/contexts/wire/deployments.ts'
 import type { ClusterUse } from '@muster/contexts/wire/usage.ts'
 import { verifyDeployment } from '@muster/mesh/trust/deployment.ts'
@@ -53,6 +54,8 @@ export interface PlayedAgent extends AsyncDisposable {
   outcome: 'configured' | 'failed'
   /** What it tells of the use of a cluster from the next deployment on, in place of what it counts. */
   use: Partial<ClusterUse>
+  /** What it tells as the costs of a cluster from the next deployment on. */
+  costs: readonly DayCosts[]
 }
 
 /** Enrolls with a token and does what an agent does, through the API and with the keys of one, but without a cloud. */
@@ -64,7 +67,7 @@ export async function playAgent(url: string, token: string, offer: CloudOffer = 
   const { clouds } = api.withToken(new Secret(enrolled.token))
   const parcels: Parcel[] = []
   const stop = new AbortController()
-  const agent = { parcels, outcome: 'configured' as PlayedAgent['outcome'], use: {} }
+  const agent = { parcels, outcome: 'configured' as PlayedAgent['outcome'], use: {}, costs: [] as PlayedAgent['costs'] }
   const holding = new Map<string, number>()
 
   async function follow({ cluster, revision, order, document, parcel }: DeploymentOrder): Promise<ClusterReport> {
@@ -108,7 +111,7 @@ export async function playAgent(url: string, token: string, offer: CloudOffer = 
   }
 
   async function run(): Promise<void> {
-    let news: Pick<AgentExchange, 'clusters' | 'events'> = { clusters: [], events: [] }
+    let news: Pick<AgentExchange, 'clusters' | 'events' | 'costs'> = { clusters: [], events: [] }
     let number = 0
     let access: CloudAccess | undefined
     while (!stop.signal.aborted) {
@@ -127,7 +130,8 @@ export async function playAgent(url: string, token: string, offer: CloudOffer = 
         number += 1
         return { number, cluster, at: NOW, text: `has ${all.length} machines now`, isTrouble: false }
       })
-      news = { clusters, events }
+      const costs = clusters.flatMap(({ cluster }) => agent.costs.map((day) => ({ cluster, ...day })))
+      news = { clusters, events, costs }
     }
   }
 

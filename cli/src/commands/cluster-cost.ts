@@ -1,4 +1,7 @@
+import { budgetUsed, budgetUseWords, firstDayOf } from '@muster/contexts/cluster/budget.ts'
 import { costOverview, hoursWords, moneyWords, type NamedCosts } from '@muster/contexts/cluster/cost-words.ts'
+import { findDeployment } from '@muster/contexts/cluster/deploy-cluster.ts'
+import { deployedDefinition } from '@muster/contexts/cluster/deployed-definition.ts'
 import { isRealTime } from '@muster/contexts/is-real-time.ts'
 import { Day } from '@muster/contexts/wire/costs.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
@@ -34,12 +37,11 @@ export function addClusterCost(parent: Command, host: CommandHost): void {
 }
 
 async function cost(world: CliWorld, wanted: string, { via, ...flags }: CostFlags): Promise<ExitCode> {
-  const { terminal, clock, signal } = world
-  const since = flags.since ?? `${new Date(clock.now()).toISOString().slice(0, 7)}-01`
-  const told = await withCluster(world, wanted, via, {
-    agent: ({ client }) => client.costs(since),
-    coordinator: (api, { id }) => api.clusters.costs(id, since, { signal }),
-  })
+  const { terminal, clock } = world
+  const now = clock.now()
+  const since = flags.since ?? firstDayOf({ per: 'month' }, now)
+  const { budget, days } = await readCosts(world, wanted, via, since)
+  const told = days.filter(({ day }) => day >= since)
   const { total, ...parts } = costOverview(told)
   if (total.seconds === 0) {
     terminal.print(
@@ -52,8 +54,28 @@ async function cost(world: CliWorld, wanted: string, { via, ...flags }: CostFlag
     const services = table('SERVICE', [...parts.services, all])
     terminal.print([services, table('CLOUD', parts.clouds), table('DAY', parts.days)].join('\n\n'))
   }
-  terminal.printJson({ since, total, ...parts, days: told })
+  const use = budget && { ...budget, used: budgetUsed(budget, days, now) }
+  if (use !== undefined) terminal.print(`\nBudget: ${budgetUseWords(use, use.used, now)}.`)
+  terminal.printJson({ since, total, ...parts, days: told, budget: use })
   return EXIT.done
+}
+
+/** The budget that holds now, and the costs since a day; at least those of this month, which a budget may count. */
+function readCosts(world: CliWorld, wanted: string, via: Via | undefined, since: string) {
+  const { clock, signal } = world
+  const month = firstDayOf({ per: 'month' }, clock.now())
+  const first = since < month ? since : month
+  return withCluster(world, wanted, via, {
+    agent: async ({ client, view }) => ({
+      budget: view.deployment.state === 'running' ? view.definition.budget : undefined,
+      days: await client.costs(first),
+    }),
+    coordinator: async (api, cluster) => {
+      const deployment = await findDeployment(api, cluster.id, { signal })
+      const definition = await deployedDefinition(api, cluster, deployment, { signal })
+      return { budget: definition?.budget, days: await api.clusters.costs(cluster.id, first, { signal }) }
+    },
+  })
 }
 
 function rowOf(costs: NamedCosts): readonly string[] {

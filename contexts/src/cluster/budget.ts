@@ -53,6 +53,12 @@ export function budgetWords(budget: Budget, used: number, now: number): string {
   }
 }
 
+/** The same, always with the amount that is used: machines that run go on taking from a budget that is spent. */
+export function budgetUseWords(budget: Budget, used: number, now: number): string {
+  if (budgetLevel(budget, used) !== 'spent') return budgetWords(budget, used, now)
+  return `${amountWords(budget, used)} of ${describeBudget(budget)} are used; workers are started again from ${nextPeriod(budget, now)} on`
+}
+
 /** What planned machines take of a budget. @param prices - of all of them for one hour */
 export function budgetForecast(budget: Budget, prices: readonly Price[], machines: number): string {
   const hourly =

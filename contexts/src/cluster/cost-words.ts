@@ -34,9 +34,9 @@ export function hoursWords(seconds: number): string {
   return `${(seconds / HOUR_S).toLocaleString('en', { maximumFractionDigits: 1 })} h`
 }
 
-/** Money, each currency by itself, and the hours without a price; empty when nothing has one. */
+/** Money, each currency by itself, and the hours without a price. */
 export function moneyWords({ money, unpricedSeconds }: CostSum): string {
-  if (money.length === 0) return ''
+  if (money.length === 0) return 'no price known'
   const priced = money.map(describePrice).join(' + ')
   return unpricedSeconds === 0 ? priced : `${priced}, and ${hoursWords(unpricedSeconds)} without a known price`
 }

@@ -24,7 +24,7 @@ test('costs are added by service, cloud and day, each currency by itself', () =>
   expect(shown(clouds)).toEqual([
     ['cern', '34 h', '3.40 CHF'],
     ['aws', '5 h', '0.5000 USD'],
-    ['lab', '2.5 h', ''],
+    ['lab', '2.5 h', 'no price known'],
   ])
   expect(shown(days).map(([day, hours]) => [day, hours])).toEqual([
     ['2026-01-30', '10 h'],

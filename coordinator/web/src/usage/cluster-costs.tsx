@@ -74,7 +74,7 @@ function CostTable({ head, rows, areNamesShort = false }: CostTableProps) {
             <Table.Td className={areNamesShort ? 'nowrap' : 'breakable'}>{row.name}</Table.Td>
             <Table.Td className="nowrap">{hoursWords(row.seconds)}</Table.Td>
             <Table.Td className="nowrap">{hoursWords(row.idleSeconds)}</Table.Td>
-            <Table.Td>{moneyWords(row) || 'no price known'}</Table.Td>
+            <Table.Td>{moneyWords(row)}</Table.Td>
           </Table.Tr>
         ))}
       </Table.Tbody>
