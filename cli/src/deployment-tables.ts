@@ -30,7 +30,9 @@ export function planText(terminal: Terminal, plan: DeploymentPlan): string {
     ({ service, reasons }) =>
       `None of these clouds has a machine for ${service} (${reasons.join('; ')}). Ask for less there, or choose other clouds with --on.`,
   )
-  return [formatTable(terminal, head, rows), '', ...rooms, describeCost(plan), ...budget, ...end, ...impossible].join('\n')
+  return [formatTable(terminal, head, rows), '', ...rooms, describeCost(plan), ...budget, ...end, ...impossible].join(
+    '\n',
+  )
 }
 
 function describeCost({ prices, unpriced }: DeploymentPlan): string {
@@ -65,8 +67,13 @@ export function stepLines(terminal: Terminal, steps: readonly DeploymentStep[]):
 }
 
 /** All that changes in a cluster that runs: its machines, then its definition. */
-export function changeText(terminal: Terminal, steps: readonly DeploymentStep[], changes: readonly DefinitionDifference[]): string {
-  const definition = changes.length === 0 ? [] : ['', 'In the definition:', ...changes.map((one) => differenceText(terminal, one))]
+export function changeText(
+  terminal: Terminal,
+  steps: readonly DeploymentStep[],
+  changes: readonly DefinitionDifference[],
+): string {
+  const definition =
+    changes.length === 0 ? [] : ['', 'In the definition:', ...changes.map((one) => differenceText(terminal, one))]
   return ['', ...stepLines(terminal, steps), ...definition].join('\n')
 }
 

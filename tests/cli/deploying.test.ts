@@ -180,7 +180,10 @@ In the definition:
     Budget: 9 machine hours a day → none
 `
     expect(await muster('cluster', 'plan', file)).toMatchObject({ code: 2, stdout: expect.stringContaining(changes) })
-    expect(await muster('cluster', 'deploy', file)).toMatchObject({ code: 64, stderr: expect.stringContaining(changes) })
+    expect(await muster('cluster', 'deploy', file)).toMatchObject({
+      code: 64,
+      stderr: expect.stringContaining(changes),
+    })
 
     // Published is not deployed.
     const { id = '' } = (await api.clusters.list({ name: farm() })).items[0] ?? {}
@@ -268,7 +271,9 @@ In the definition:
     // Tomorrow counts for the budget, also if midnight comes during the test.
     const day = new Date(Date.now() + 86_400_000).toISOString().slice(0, 10)
     const seconds = 3 * 3600
-    agent.costs = [{ day, services: [{ service: 'worker', seconds, idleSeconds: 0, unpricedSeconds: seconds, money: [] }] }]
+    agent.costs = [
+      { day, services: [{ service: 'worker', seconds, idleSeconds: 0, unpricedSeconds: seconds, money: [] }] },
+    ]
     const file = definition((text) => `${text}budget: { machineHours: 2, per: month }\n`)
     expect(await muster('cluster', 'deploy', file, '--yes', ...passphrase())).toMatchObject({ code: 0 })
     const { stdout } = await muster('cluster', 'cost', farm())

@@ -51,7 +51,10 @@ test('a budget of machine hours follows the days of the trace, and what is not a
   expect(hours.stdout).not.toContain('Not applied')
   const others = 'budget: { amount: 5, currency: USD, per: day }\nendsAt: 2027-01-01T00:00:00Z'
   expect((await run(others)).stdout).toMatch(/\n\nNot applied: budget \(prices .*\nNot applied: endsAt /)
-  expect(JSON.parse((await run(others, '--json')).stdout).notApplied).toMatchObject([{ key: 'budget' }, { key: 'endsAt' }])
+  expect(JSON.parse((await run(others, '--json')).stdout).notApplied).toMatchObject([
+    { key: 'budget' },
+    { key: 'endsAt' },
+  ])
 })
 
 test('longer boots are longer waits', async () => {

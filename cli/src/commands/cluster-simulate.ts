@@ -137,10 +137,20 @@ function textOf({ terminal }: CliWorld, definition: ClusterDefinition, simulatio
     ...(facts.tooLarge === 0
       ? []
       : [`${countWords(facts.tooLarge, 'job')} cannot run: no worker has enough slots and memory.`]),
-    ...(facts.unserved === 0 ? [] : [`${countWords(facts.unserved, 'job')} still waited a week after the last one came: there are too few machines.`]),
+    ...(facts.unserved === 0
+      ? []
+      : [
+          `${countWords(facts.unserved, 'job')} still waited a week after the last one came: there are too few machines.`,
+        ]),
   ]
   const limits = limitLines(definition, simulation)
-  return [fields, chartOf(simulation.samples, terminal.columns), clouds.join('\n'), limits.join('\n'), troubles.join('\n')]
+  return [
+    fields,
+    chartOf(simulation.samples, terminal.columns),
+    clouds.join('\n'),
+    limits.join('\n'),
+    troubles.join('\n'),
+  ]
     .filter((part) => part !== '')
     .join('\n\n')
 }
@@ -150,7 +160,8 @@ function limitLines(definition: ClusterDefinition, { budgetSpentMs }: ClusterSim
   const { budget } = definition
   const notApplied = unsimulatedKeys(definition).map(({ key, why }) => `Not applied: ${key} (${why}).`)
   if (budget?.machineHours === undefined) return notApplied
-  const outcome = budgetSpentMs === 0 ? 'never spent' : `spent for ${spanWords(budgetSpentMs)}, in which no workers were started`
+  const outcome =
+    budgetSpentMs === 0 ? 'never spent' : `spent for ${spanWords(budgetSpentMs)}, in which no workers were started`
   return [`Budget: ${describeBudget(budget)}, fixed services included; it was ${outcome}.`, ...notApplied]
 }
 

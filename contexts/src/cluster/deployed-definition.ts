@@ -26,6 +26,8 @@ export async function definitionChanges(
   const before = await deployedDefinition(api, present, deployment, options)
   if (before === undefined) return []
   // A cloud that was left stays with max 0 until the next deployment, although no file has it.
-  const clouds = before.clouds.filter(({ name, max }) => max !== 0 || definition.clouds.some((one) => one.name === name))
+  const clouds = before.clouds.filter(
+    ({ name, max }) => max !== 0 || definition.clouds.some((one) => one.name === name),
+  )
   return compareDefinitions({ ...before, clouds }, definition)
 }

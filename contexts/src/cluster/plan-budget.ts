@@ -17,7 +17,8 @@ export function planBudget(
     return `${describeBudget(budget)}, under which no worker is started: ${why} for them. A budget of machineHours counts all clouds`
   }
   const present = machines.filter(({ count }) => count > 0)
-  const isUncounted = present.length > 0 && present.every(({ flavor }) => unfitForBudget(budget, flavor?.price) !== undefined)
+  const isUncounted =
+    present.length > 0 && present.every(({ flavor }) => unfitForBudget(budget, flavor?.price) !== undefined)
   const forecast = isUncounted
     ? `${describeBudget(budget)}, which does not count these machines: ${why} for them`
     : budgetForecast(budget, prices, sumOf(machines))

@@ -37,7 +37,8 @@ export function createFarmBudget(budget: Budget | undefined, beganAt: number): F
       period = first
       countedAt = now
       const used = usedMs / HOUR_MS
-      refusal = budgetLevel(budget, used) === 'spent' ? (refusal ?? budgetWords(budget, used, beganAt + now)) : undefined
+      refusal =
+        budgetLevel(budget, used) === 'spent' ? (refusal ?? budgetWords(budget, used, beganAt + now)) : undefined
     },
   }
 }

@@ -88,7 +88,8 @@ function readJob(cells: readonly string[], columns: Columns): Job | string | und
   const seconds = Number(cellOf('seconds') || Number.NaN)
   if (!Number.isFinite(seconds)) return `"${cellOf('seconds')}" is no running time in seconds`
   if (seconds <= 0) return undefined
-  if (seconds * 1000 > MAX_SPAN_MS) return `${seconds} seconds are more than the ${MAX_DAYS} days that a job may run here`
+  if (seconds * 1000 > MAX_SPAN_MS)
+    return `${seconds} seconds are more than the ${MAX_DAYS} days that a job may run here`
   const slots = Number(cellOf('slots') || 1)
   if (!Number.isInteger(slots) || slots < 1) return `"${cellOf('slots')}" is no number of slots`
   const perSlot = Number(cellOf('kibPerSlot'))

@@ -189,8 +189,16 @@ describe('a budget of money in a plan', () => {
   ])
 
   test.each([
-    [[head, worker()], ['free'], 'under which no worker is started: no price in EUR is known for them. A budget of machineHours counts all clouds'],
-    [[head, worker()], ['priced', 'free'], 'which is enough for these machines. Never started, since no price in EUR is known: worker in free'],
+    [
+      [head, worker()],
+      ['free'],
+      'under which no worker is started: no price in EUR is known for them. A budget of machineHours counts all clouds',
+    ],
+    [
+      [head, worker()],
+      ['priced', 'free'],
+      'which is enough for these machines. Never started, since no price in EUR is known: worker in free',
+    ],
     [[head, worker()], ['priced'], 'which is enough for these machines'],
     [[head], ['free'], 'which does not count these machines: no price in EUR is known for them'],
   ])('says what becomes of %j in %j', (services, names, words) => {

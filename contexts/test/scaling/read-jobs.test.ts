@@ -63,5 +63,7 @@ test('a job of more than a month is named, and not simulated', () => {
 })
 
 test('a day that the calendar has not is no time', () => {
-  expect(readJobs('2026-02-30T08:00:00 600\n').problems).toEqual([{ line: 1, text: '"2026-02-30T08:00:00" is no time' }])
+  expect(readJobs('2026-02-30T08:00:00 600\n').problems).toEqual([
+    { line: 1, text: '"2026-02-30T08:00:00" is no time' },
+  ])
 })
