@@ -164,7 +164,7 @@ describe('muster cluster', () => {
       stdout: expect.stringContaining('\nEnds: 01 Jan 2999 00:00 UTC;'),
     })
     const file = definition((text) =>
-      text.replace('max: 5', 'max: 6, idleSeconds: 60').replace(`agent: ${cloud()}`, '$&, weight: 2, min: 1'),
+      text.replace('max: 5', 'max: 6, idleSeconds: 60').replace(`agent: ${cloud()}`, '$&, weight: 2, max: 9'),
     )
     const changes = `= 2 worker in ${cloud()}: unchanged
 
@@ -174,7 +174,7 @@ In the definition:
     Leaves when idle: none → after 1 min
 ~ cloud ${cloud()}
     Weight: none → 2
-    At least: none → 1 worker
+    At most: none → 9 machines
 ~ cluster
     Ends: 01 Jan 2999 00:00 UTC → none
     Budget: 9 machine hours a day → none

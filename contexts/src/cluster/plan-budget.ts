@@ -11,7 +11,8 @@ export function planBudget(
 ): string {
   const scalable = services.filter(({ kind }) => kind === 'scalable').map(({ name }) => name)
   const workers = machines.filter(({ service, flavor }) => scalable.includes(service) && flavor !== undefined)
-  const barred = workers.filter(({ flavor }) => unfitForBudget(budget, flavor?.price) !== undefined)
+  // A silent cloud has another reason: it may have prices.
+  const barred = workers.filter(({ flavor, reason }) => reason && reason === unfitForBudget(budget, flavor?.price))
   const why = `no price in ${budget.currency} is known`
   if (barred.length > 0 && barred.length === workers.length) {
     return `${describeBudget(budget)}, under which no worker is started: ${why} for them. A budget of machineHours counts all clouds`
@@ -20,7 +21,7 @@ export function planBudget(
   const isUncounted =
     present.length > 0 && present.every(({ flavor }) => unfitForBudget(budget, flavor?.price) !== undefined)
   const forecast = isUncounted
-    ? `${describeBudget(budget)}, which does not count these machines: ${why} for them`
+    ? `${describeBudget(budget)}, which cannot be compared with these machines: ${why} for them`
     : budgetForecast(budget, prices, sumOf(machines))
   if (barred.length === 0) return forecast
   const places = barred.map(({ service, cloud }) => `${service} in ${cloud}`).join(', ')

@@ -200,7 +200,7 @@ describe('a budget of money in a plan', () => {
       'which is enough for these machines. Never started, since no price in EUR is known: worker in free',
     ],
     [[head, worker()], ['priced'], 'which is enough for these machines'],
-    [[head], ['free'], 'which does not count these machines: no price in EUR is known for them'],
+    [[head], ['free'], 'which cannot be compared with these machines: no price in EUR is known for them'],
   ])('says what becomes of %j in %j', (services, names, words) => {
     const budget = { amount: 5, currency: 'EUR', per: 'day' } as const
     const plan = planDeployment({ services, clouds: names.map((name) => ({ name })), budget }, answers)
