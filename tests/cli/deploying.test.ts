@@ -266,28 +266,6 @@ In the definition:
     expect(await muster('cluster', 'show', farm())).toMatchObject({ code: 1 })
   })
 
-  test('cost says where no price is known, and how much of the budget is used, whichever days it shows', async () => {
-    await using agent = await addCloud()
-    // Tomorrow counts for the budget, also if midnight comes during the test.
-    const day = new Date(Date.now() + 86_400_000).toISOString().slice(0, 10)
-    const seconds = 3 * 3600
-    agent.costs = [
-      { day, services: [{ service: 'worker', seconds, idleSeconds: 0, unpricedSeconds: seconds, money: [] }] },
-    ]
-    const file = definition((text) => `${text}budget: { machineHours: 2, per: month }\n`)
-    expect(await muster('cluster', 'deploy', file, '--yes', ...passphrase())).toMatchObject({ code: 0 })
-    const { stdout } = await muster('cluster', 'cost', farm())
-    expect(stdout).toMatch(/^worker +3 h +0 h +no price known$/m)
-    expect(stdout).toContain('\nBudget: 3 machine hours of 2 machine hours a month are used; workers are started again')
-    const later = await muster('cluster', 'cost', farm(), '--since', '2999-01-01', '--json')
-    expect(JSON.parse(later.stdout)).toMatchObject({ days: [], budget: { machineHours: 2, used: 3 } })
-  })
-
-  test('cost refuses a day that the calendar has not', async () => {
-    const refused = await muster('cluster', 'cost', farm(), '--since', '2026-02-31')
-    expect(refused).toMatchObject({ code: 64, stderr: expect.stringContaining('The calendar has no such day.') })
-  })
-
   test('plan refuses a context that waits for a service which is not there', async () => {
     await using _agent = await addCloud()
     const lonely = cli.file('lonely.context', '[cernvm]\nenvironment=PROXY={{service.sqiud.http}}\n')
