@@ -92,12 +92,14 @@ export function draftJson({ name, definition, plan, steps }: DeploymentDraft): R
 
 /** Services of a deployment with their machines. */
 export function progressTable(terminal: Terminal, { services }: DeploymentProgress): string {
+  const isAnyWaiting = services.some(({ waiting }) => waiting > 0)
   const rows = services.map((one) => [
     one.service,
     one.cloud,
     ...[one.wanted, one.ready, one.starting, one.updating, one.failed, one.drained, one.leaving].map(String),
+    ...(isAnyWaiting ? [String(one.waiting)] : []),
   ])
-  const states = ['READY', 'STARTING', 'UPDATING', 'FAILED', 'DRAINED', 'LEAVING']
+  const states = ['READY', 'STARTING', 'UPDATING', 'FAILED', 'DRAINED', 'LEAVING', ...(isAnyWaiting ? ['WAITING'] : [])]
   return formatTable(terminal, ['SERVICE', 'CLOUD', 'WANTED', ...states], rows)
 }
 
@@ -107,7 +109,9 @@ export function progressLine({ services }: DeploymentProgress): string {
   const parts = Array.from(byService, ([service, places]) => {
     const sum = (key: 'wanted' | MachineState) =>
       places.reduce((total: number, place: ServiceProgress) => total + place[key], 0)
-    const others = (['starting', 'updating', 'failed', 'drained', 'leaving'] as const).filter((key) => sum(key) > 0)
+    const others = (['waiting', 'starting', 'updating', 'failed', 'drained', 'leaving'] as const).filter(
+      (key) => sum(key) > 0,
+    )
     return [`${service} ${sum('ready')}/${sum('wanted')}`, ...others.map((key) => `${sum(key)} ${key}`)].join(', ')
   })
   return parts.length === 0 ? 'no machines' : parts.join(' · ')

@@ -38,10 +38,11 @@ async function explain(world: CliWorld, wanted: string, via: Via | undefined): P
   return EXIT.done
 }
 
-function textOf({ service, wanted, ready, starting, leaving, ...words }: ServiceExplanation): string {
+function textOf({ service, wanted, ready, waiting, starting, leaving, ...words }: ServiceExplanation): string {
   const counts = [
     `${countWords(wanted, 'machine')} wanted`,
     `${ready} ready`,
+    ...(waiting === 0 ? [] : [`${waiting} waiting`]),
     ...(starting === 0 ? [] : [`${starting} starting`]),
     ...(leaving === 0 ? [] : [`${leaving} leaving`]),
   ]

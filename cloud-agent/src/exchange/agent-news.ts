@@ -21,6 +21,7 @@ import { troubleOf } from './cloud-trouble.ts'
 import { clusterReport, type ReportFacts } from './cluster-report.ts'
 import { clusterUse } from './cluster-use.ts'
 import type { EventBook } from './event-book.ts'
+import { neededReport } from './needed-report.ts'
 import type { AgentNews } from './next-exchange.ts'
 import type { OfferWatch } from './offer-watch.ts'
 import { toWireOffer } from './wire-offer.ts'
@@ -114,7 +115,7 @@ function cloudReport(sources: NewsSources): CloudReport {
 /** Where the machines of a cluster are looked up. */
 export type ReportSources = Pick<
   NewsSources,
-  'keeper' | 'seen' | 'scaling' | 'assignments' | 'clusters' | 'refusalOf' | 'power' | 'now'
+  'keeper' | 'seen' | 'scaling' | 'assignments' | 'clusters' | 'refusalOf' | 'power' | 'offers' | 'now'
 >
 
 /** What there is of a cluster in this cloud. @param places - of the cluster @param usage - of the whole cloud */
@@ -136,7 +137,9 @@ export function reportOf(
   }
   const trouble = sources.refusalOf(cluster) ?? clusters.troubleOf(cluster) ?? budgetSpent(limits, usage, cluster)
   const known = hasOwnScaling(deployment) ? scaling.of(cluster) : undefined
-  const needed = known?.targets.map(({ service, count, why }) => ({ service, count, why }))
+  const needed = known?.targets.map((target) =>
+    neededReport(deployment, target, sources.offers.current()?.flavors ?? [], limits),
+  )
   const phase = phaseHere(deployment, known)
   const report = {
     ...clusterReport({ cluster, revision }, places, facts),

@@ -3,10 +3,10 @@ import type { ClusterDefinition, ClusterService } from '../wire/clusters.ts'
 import type { DeployedCloud, Deployment, MachineReport } from '../wire/deployments.ts'
 
 /**
- * `ready` it has joined and is configured · `starting` · `updating` it works, and gets another context · `failed` its context
- * could not be applied · `drained` it takes no work, and stays · `leaving`
+ * `ready` it has joined and is configured · `waiting` something keeps it from being asked for · `starting` · `updating` it works,
+ * and gets another context · `failed` its context could not be applied · `drained` it takes no work, and stays · `leaving`
  */
-export type MachineState = 'ready' | 'starting' | 'updating' | 'failed' | 'drained' | 'leaving'
+export type MachineState = 'ready' | 'waiting' | 'starting' | 'updating' | 'failed' | 'drained' | 'leaving'
 
 /** Machines of one service in one cloud. */
 export interface ServiceProgress extends Readonly<Record<MachineState, number>> {
@@ -42,28 +42,29 @@ export function deploymentProgress(deployment: Deployment, { services }: Cluster
       return { service, cloud: cloud.name, wanted: wantedIn(service, cloud), ...countStates(own, defined, deployment) }
     })
   })
-  const shown = counts.filter(({ wanted, ready, starting, updating, failed, drained, leaving }) => {
-    return wanted + ready + starting + updating + failed + drained + leaving > 0
+  const shown = counts.filter(({ wanted, ready, waiting, starting, updating, failed, drained, leaving }) => {
+    return wanted + ready + waiting + starting + updating + failed + drained + leaving > 0
   })
   const isFollowed = deployment.clouds
     .filter(({ name }) => shown.some(({ cloud }) => cloud === name))
     .every(({ revision }) => revision === deployment.revision)
   const isComplete = (one: ServiceProgress) => one.ready + one.failed + one.drained === one.wanted
   const isSettled =
-    isFollowed && shown.every((one) => isComplete(one) && one.starting + one.updating + one.leaving === 0)
+    isFollowed && shown.every((one) => isComplete(one) && one.waiting + one.starting + one.updating + one.leaving === 0)
   const hasFailed = shown.some(({ failed }) => failed > 0)
   return { services: shown, isDone: isSettled && !hasFailed, isStuck: isSettled && hasFailed }
 }
 
 /** State of a machine, by what its agent tells. @param service - undefined when it is no longer wanted */
 export function stateOfMachine(
-  { phase, since, maintenance, context }: MachineReport,
+  { phase, since, maintenance, context, reason }: MachineReport,
   service: ClusterService | undefined,
   { changedAt }: Pick<Deployment, 'changedAt'>,
 ): MachineState {
   if (phase === 'draining' || phase === 'deleting' || service === undefined) return 'leaving'
   // It gets no context until it works again.
   if (maintenance !== undefined) return 'drained'
+  if (phase === 'wanted' && reason !== undefined) return 'waiting'
   if (phase !== 'joined') return 'starting'
   if (service.context === undefined) return 'ready'
   const wanted = service.context.replace(/^.*\//, '')
@@ -80,7 +81,7 @@ function countStates(
   service: ClusterService | undefined,
   deployment: Pick<Deployment, 'changedAt'>,
 ) {
-  const counts = { ready: 0, starting: 0, updating: 0, failed: 0, drained: 0, leaving: 0 }
+  const counts = { ready: 0, waiting: 0, starting: 0, updating: 0, failed: 0, drained: 0, leaving: 0 }
   for (const machine of machines) counts[stateOfMachine(machine, service, deployment)] += 1
   return counts
 }

@@ -11,6 +11,8 @@ export interface ServiceExplanation {
   readonly service: string
   readonly wanted: number
   readonly ready: number
+  /** Not asked for yet: see the obstacles. */
+  readonly waiting: number
   readonly starting: number
   readonly leaving: number
   /** What has led to the wanted number, and which machines drain. */
@@ -28,13 +30,14 @@ export function explainCluster(definition: ClusterDefinition, deployment: Deploy
     const own = progress.filter((one) => one.service === service.name)
     const sum = (key: 'wanted' | MachineState) => own.reduce((total, one) => total + one[key], 0)
     const wanted = sum('wanted')
-    const isBegun = own.some((one) => one.ready + one.starting + one.updating + one.failed > 0)
+    const isBegun = own.some((one) => one.ready + one.waiting + one.starting + one.updating + one.failed > 0)
     const needed = wanted > 0 && !isBegun ? dependenciesOf(service) : []
     const obstacles = [...obstaclesOf(service, definition, deployment), ...needed]
     return {
       service: service.name,
       wanted,
       ready: sum('ready'),
+      waiting: sum('waiting'),
       starting: sum('starting') + sum('updating'),
       leaving: sum('leaving'),
       why: [...whyWanted(service, definition, deployment, wanted), ...whyLeaving(service, deployment)],

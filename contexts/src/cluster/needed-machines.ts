@@ -2,8 +2,8 @@ import type { ClusterService } from '../wire/clusters.ts'
 import type { Deployment, NeededMachines } from '../wire/deployments.ts'
 
 /**
- * What is needed in all clouds together, one for each service that scales by itself. The reasons are the newest of its queue;
- * without a queue, each cloud has its own.
+ * What is needed in all clouds together, one for each service that scales by itself. The reasons are the newest of its queue,
+ * and what agents hold back comes first among the obstacles; without a queue, each cloud has its own.
  */
 export function neededMachines(
   { clouds }: Pick<Deployment, 'clouds'>,
@@ -19,7 +19,20 @@ export function neededMachines(
     ([service, all]) => ({
       service,
       count: all.reduce((sum, { count }) => sum + count, 0),
-      why: isVacuum(service) ? all.flatMap(({ why }) => why).sort() : (all[0]?.why ?? []),
+      why: isVacuum(service)
+        ? all.flatMap(({ why }) => why).sort()
+        : withHolds(all[0]?.why ?? [], holdsOf(clouds, service)),
     }),
   )
+}
+
+function holdsOf(clouds: Deployment['clouds'], service: string): readonly string[] {
+  return clouds.flatMap(({ name, needed = [] }) => {
+    const hold = needed.find((one) => one.service === service)?.hold
+    return hold === undefined ? [] : [`${name}: ${hold}`]
+  })
+}
+
+function withHolds([need, ...obstacles]: readonly string[], holds: readonly string[]): string[] {
+  return need === undefined ? [] : [need, ...new Set([...holds, ...obstacles])]
 }

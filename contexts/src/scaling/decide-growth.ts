@@ -138,7 +138,7 @@ function needOf(
   const isLimited = Math.min(wished, allowed) > left
   return {
     count: Math.min(wished, allowed, left),
-    words: `${needWords(queue, coming)}${below}${clouds.map((cloud) => evictionWords(service, cloud)).join('')}`,
+    words: `${needWords(queue, coming, isRefusing(service, clouds))}${below}${clouds.map((cloud) => evictionWords(service, cloud)).join('')}`,
     obstacles: [
       ...(wished > allowed ? [`${service.name} may have at most ${countWords(max, 'machine')}`] : []),
       ...(wished > allowed ? clouds.flatMap((cloud) => givenUpWords(service, cloud)) : []),
@@ -148,11 +148,18 @@ function needOf(
   }
 }
 
-function needWords({ waiting, free }: QueueSight, coming: number): string {
+function needWords({ waiting, free }: QueueSight, coming: number, isRefused: boolean): string {
   const wish = waiting === 0 ? 'no jobs wait' : `jobs wait for ${countWords(waiting, 'slot')}`
   const slots = free === 0 ? 'no slot is free' : `${countWords(free, 'slot')} ${free === 1 ? 'is' : 'are'} free`
   if (coming === 0) return `${wish}; ${slots}`
-  return `${wish}; ${slots}; ${countWords(coming, 'machine')} ${coming === 1 ? 'is' : 'are'} on the way`
+  return `${wish}; ${slots}; ${countWords(coming, 'machine')} ${coming === 1 ? 'is' : 'are'} ${isRefused ? 'wanted already' : 'on the way'}`
+}
+
+/** What a refusing cloud has not started counts as coming for a while, and may never come. */
+function isRefusing(service: ScalableService, clouds: readonly CloudSight[]): boolean {
+  return clouds
+    .map((cloud) => hereOf(service, cloud))
+    .some(({ coming, refusal }) => coming > 0 && refusal !== undefined)
 }
 
 function evictionWords(service: ScalableService, cloud: CloudSight): string {

@@ -2,11 +2,12 @@ import { type Static, Type } from 'typebox'
 import { ClusterId, ClusterSlot } from './clusters.ts'
 
 /**
- * `starting` to `leaving` are told by the agent of its cloud: see `MachineState` in `cluster/deployment-progress.ts` ·
+ * `waiting` to `leaving` are told by the agent of its cloud: see `MachineState` in `cluster/deployment-progress.ts` ·
  * `joined` its owner added it by hand: it is connected, and nobody tells of its context · `silent` neither it nor its agent
  * is heard
  */
 export const ClusterMachineState = Type.Union([
+  Type.Literal('waiting'),
   Type.Literal('starting'),
   Type.Literal('ready'),
   Type.Literal('updating'),

@@ -189,7 +189,13 @@ export const MachineReport = Type.Object({
 export type MachineReport = Static<typeof MachineReport>
 
 /** Machines that the queue of a cluster needs in one cloud, in place of the number in the deployment. */
-export const NeededMachines = Type.Object({ service: ClusterLabel, count: Count, why: Reasons })
+export const NeededMachines = Type.Object({
+  service: ClusterLabel,
+  count: Count,
+  why: Reasons,
+  /** Why the agent starts none of them now: a pause or the budget. The head names it only once it asks for more. */
+  hold: Type.Optional(Type.String({ maxLength: 300 })),
+})
 export type NeededMachines = Static<typeof NeededMachines>
 
 /** `waiting` machines may still run · `gone` the agent has said that nothing is left · `written-off` nobody waits for it */

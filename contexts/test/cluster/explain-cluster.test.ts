@@ -32,7 +32,7 @@ const workersOf = (clouds: DeployedCloud[], change: Partial<Deployment> = {}, de
 test('a queue that has what it needs', () => {
   const here = cloud('here', { machines: [machine(0), machine(1)], ...needs(2, 'no jobs wait') })
   expect(workersOf([here])).toEqual({
-    ...{ service: 'worker', wanted: 2, ready: 2, starting: 0, leaving: 0 },
+    ...{ service: 'worker', wanted: 2, ready: 2, waiting: 0, starting: 0, leaving: 0 },
     why: ['No jobs wait.'],
     obstacles: [],
     ways: ['More waiting jobs bring more machines.'],
@@ -116,4 +116,17 @@ test('machines that drain are named with their reason, a few for each', () => {
     'Leaving: worker-0@here (it moves on request).',
     'Leaving: worker-1@here, worker-2@here, worker-3@here and 2 more (no longer needed).',
   ])
+})
+
+test('a spent budget is named while the head still blames max, and what it holds back is not starting', () => {
+  const hold = budgetWords(BUDGET, 5, 0)
+  const most = 'worker may have at most 4 machines'
+  const running = [0, 1, 2].map((slot) => machine(slot))
+  const explained = (machines: MachineReport[], ...why: string[]) =>
+    workersOf([cloud('here', { machines, needed: [{ service: 'worker', count: machines.length, why, hold }] })])
+  const held = machine(3, { phase: 'wanted', reason: hold })
+  expect(explained([...running, held], 'jobs wait', most)).toMatchObject({ ready: 3, waiting: 1, starting: 0 })
+  const named = { obstacles: [`here: ${hold}`, most], ways: ['Raise the budget in the definition, and deploy it.'] }
+  expect(explained(running, 'jobs wait', most)).toMatchObject(named)
+  expect(explained(running, 'jobs wait', most, `here: ${hold}`)).toMatchObject(named)
 })

@@ -123,3 +123,10 @@ test('idle workers leave down to the least, and not all within a minute', () => 
   expect(decideLeaving({ live: 50, min: 0, idle: 50, leftLately: 50 })).toBe(0)
   expect(decideLeaving({ live: 2, min: 3, idle: 1, leftLately: 0 })).toBe(0)
 })
+
+test('a machine that its cloud holds back is not said to be on the way', () => {
+  const needWith = (here: Partial<ServiceInCloud>) =>
+    decideGrowth(sight({ waiting: 4 }, [cloud('cern', { coming: 1, ...here })])).reasons[0]?.need
+  expect(needWith({})).toContain('1 machine is on the way')
+  expect(needWith({ refusal: 'the cluster is paused' })).toContain('1 machine is wanted already')
+})

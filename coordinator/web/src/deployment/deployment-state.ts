@@ -6,9 +6,18 @@ import type { Deployment } from '@muster/contexts/wire/deployments.ts'
 /**
  * `silent` what is known of some machines is old · `ready` · `drained` the same, but for machines that take no work ·
  * `failed` nothing more happens by itself · `growing` machines are on their way · `shrinking` only fewer are wanted ·
- * `ending`, `ended` of the whole cluster
+ * `waiting` those that are missing are kept from being started · `ending`, `ended` of the whole cluster
  */
-export type DeploymentState = 'silent' | 'ready' | 'drained' | 'failed' | 'growing' | 'shrinking' | 'ending' | 'ended'
+export type DeploymentState =
+  | 'silent'
+  | 'ready'
+  | 'drained'
+  | 'failed'
+  | 'growing'
+  | 'waiting'
+  | 'shrinking'
+  | 'ending'
+  | 'ended'
 
 /** How a deployment is as a whole. Machines of a silent agent are not said to be ready. */
 export function stateOfDeployment(deployment: Deployment, progress: DeploymentProgress): DeploymentState {
@@ -16,9 +25,9 @@ export function stateOfDeployment(deployment: Deployment, progress: DeploymentPr
   if (silentClouds(deployment).length > 0) return 'silent'
   if (progress.isDone) return progress.services.some(({ drained }) => drained > 0) ? 'drained' : 'ready'
   if (progress.isStuck) return 'failed'
-  return progress.services.some((one) => one.starting > 0 || one.ready + one.drained < one.wanted)
-    ? 'growing'
-    : 'shrinking'
+  const { services } = progress
+  if (services.some((one) => one.starting > 0 || one.ready + one.drained + one.waiting < one.wanted)) return 'growing'
+  return services.some(({ waiting }) => waiting > 0) ? 'waiting' : 'shrinking'
 }
 
 /** Names of clouds with machines, whose agents do not answer. */

@@ -9,6 +9,7 @@ const LOOKS: Readonly<Record<DeploymentState, Look>> = {
   drained: { words: 'Ready, but for drained machines', color: 'yellow', icon: IconTool },
   failed: { words: 'Contexts have failed', color: 'red', icon: IconAlertTriangle },
   growing: { words: 'Machines are on their way', color: 'blue', icon: IconHourglass },
+  waiting: { words: 'Machines wait to be started', color: 'yellow', icon: IconClockPause },
   shrinking: { words: 'Machines are leaving', color: 'gray', icon: IconHourglass },
   ending: { words: 'All machines are being ended', color: 'gray', icon: IconClockPause },
   ended: { words: 'The cluster has ended', color: 'gray', icon: IconCheck },

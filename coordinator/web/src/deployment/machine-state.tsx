@@ -2,6 +2,7 @@ import { Group, Text } from '@mantine/core'
 import type { ClusterMachineState } from '@muster/contexts/wire/cluster-machines.ts'
 import {
   IconCheck,
+  IconClockPause,
   IconDoorExit,
   IconHourglass,
   IconLink,
@@ -15,6 +16,7 @@ import { type Look, StateBadge } from '../shell/state-badge.tsx'
 
 /** How a state looks: never by color alone. In the order in which machines go through them. */
 export const MACHINE_LOOKS: Readonly<Record<ClusterMachineState, Look>> = {
+  waiting: { words: 'waiting', color: 'yellow', icon: IconClockPause },
   starting: { words: 'on the way', color: 'blue', icon: IconHourglass },
   ready: { words: 'ready', color: 'teal', icon: IconCheck },
   updating: { words: 'gets a new context', color: 'blue', icon: IconRefresh },
@@ -26,7 +28,7 @@ export const MACHINE_LOOKS: Readonly<Record<ClusterMachineState, Look>> = {
 }
 
 /** In the order in which people want to know them. */
-const STATES = ['ready', 'joined', 'starting', 'updating', 'failed', 'silent', 'drained', 'leaving'] as const
+const STATES = ['ready', 'joined', 'starting', 'waiting', 'updating', 'failed', 'silent', 'drained', 'leaving'] as const
 
 /** How many machines are in which state, by icon, number and words. */
 export function StateCounts({ counts }: { readonly counts: Readonly<Partial<Record<ClusterMachineState, number>>> }) {

@@ -4,7 +4,7 @@ import type { ClusterService } from '@muster/contexts/wire/clusters.ts'
 import { type FormEvent, useState } from 'react'
 import { MACHINE_LOOKS, StateCounts } from './machine-state.tsx'
 
-const STATES: readonly MachineState[] = ['ready', 'starting', 'updating', 'failed', 'drained', 'leaving']
+const STATES: readonly MachineState[] = ['ready', 'starting', 'waiting', 'updating', 'failed', 'drained', 'leaving']
 
 interface ServiceCardProps {
   readonly name: string

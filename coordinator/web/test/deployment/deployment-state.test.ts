@@ -43,3 +43,10 @@ test('what is on its way is told from what only leaves', () => {
   expect(stateOf(['joined', 'joined', 'draining'])).toBe('shrinking')
   expect(stateOf(['deleting'], {}, { state: 'ending' })).toBe('ending')
 })
+
+test('a machine that is held back is not on its way', () => {
+  const held = { ...machine(1, 'wanted'), reason: 'the cluster is paused' }
+  expect(stateOf([], { machines: [machine(0, 'joined'), held] })).toBe('waiting')
+  expect(stateOf([], { machines: [machine(0, 'booting'), held] })).toBe('growing')
+  expect(stateOf(['joined', 'wanted'])).toBe('growing')
+})
