@@ -3,7 +3,8 @@ import type { ClusterDefinition, ClusterService } from '../wire/clusters.ts'
 import { CLUSTER_API_VERSION } from './definition-file.ts'
 
 /**
- * A definition as the file that `decodeClusterFile` reads; comments of the file it came from are lost.
+ * A definition as the file that `decodeClusterFile` reads; comments of the file it came from are lost. The agents that a deployment
+ * has noted are left out: a file has no key for them.
  *
  * @param origin - of a copy, see `FileOrigin`
  */
@@ -18,7 +19,7 @@ export function writeClusterFile(name: string, definition: ClusterDefinition, or
       ...(origin === undefined ? {} : { origin }),
     },
     services: services.map(serviceToFile),
-    clouds: clouds.map(({ name: agent, ...rest }) => ({ agent, ...rest })),
+    clouds: clouds.map(({ name: agent, agents: _agents, ...rest }) => ({ agent, ...rest })),
     ...(endsAt === undefined ? {} : { endsAt }),
     ...(budget === undefined ? {} : { budget }),
   })

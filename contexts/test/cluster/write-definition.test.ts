@@ -36,3 +36,9 @@ test('a copy says where it comes from', () => {
     diagnostics: [{ message: 'origin names no version of a cluster' }],
   })
 })
+
+test('the file of a deployed cluster does not name its agents', () => {
+  const agents = [{ peer: '12D3KooWAwGGhbEud18fiMbb2fmehejoTXoirFtp9iixcfaZa4Zq', addresses: [] }]
+  const deployed = { ...DEFINITION, clouds: DEFINITION.clouds.map((cloud) => ({ ...cloud, agents })) }
+  expect(writeClusterFile('analysis', deployed)).toBe(writeClusterFile('analysis', DEFINITION))
+})
