@@ -313,7 +313,7 @@ In the definition:
       stranger.run(['cluster', ...args, '--yes'], { env: { MUSTER_TOKEN: token } })
     expect(await elsewhere('deploy', file)).toMatchObject({
       code: 77,
-      stderr: expect.stringContaining('secrets-sealed'),
+      stderr: expect.stringMatching(/secrets-sealed.*--new-secrets/s),
     })
     // Numbers need no secrets.
     expect(await elsewhere('scale', farm(), 'worker=3', 'head=2')).toMatchObject({ code: 0 })

@@ -65,7 +65,7 @@ async function showLink(world: CliWorld): Promise<ExitCode> {
   const isKnown = isKnownClient(client)
   world.terminal.note(
     isKnown
-      ? 'Your machines obey this command line already.'
+      ? 'Your machines and cloud agents obey this command line, also with --via. Nothing more is to be done.'
       : 'Open this link in a browser that your machines obey. Nobody else can use it.',
   )
   world.terminal.print(link)

@@ -129,7 +129,7 @@ export async function openParcel(identity: Secret, sealed: string): Promise<Parc
     if (!(error instanceof OrderError)) throw error
   }
   throw new DeployError('secrets-sealed', 'The secrets of this cluster cannot be opened here', {
-    hint: 'Deploy it where you did before, after letting this browser or command line in there. Or draw new secrets.',
+    hint: 'Deploy it where you did before, after letting this command line in there. Or draw new secrets: deploy with --new-secrets.',
   })
 }
 
