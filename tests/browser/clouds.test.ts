@@ -284,8 +284,11 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     await press('Move workers out of north')
     await page.getByText(/Workers leave this cloud.*stays: head/).waitFor()
     expect((await stored()).leaving).toEqual(['north'])
+    const leaveSouth = page.getByRole('button', { name: 'Move workers out of south' })
+    expect(await leaveSouth.count()).toBe(0)
     await press('Use north again')
     await page.getByText('Workers leave this cloud').waitFor({ state: 'detached' })
+    await leaveSouth.waitFor()
     expect((await stored()).leaving ?? []).toEqual([])
 
     for (const agent of agents) await agent[Symbol.asyncDispose]()

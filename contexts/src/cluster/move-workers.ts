@@ -54,8 +54,13 @@ export function courseAfter(
   if (destination !== undefined) requireCloud(clouds, destination)
   requireLeft(clouds, from, to)
   const leaving = [...new Set([...before, from])].filter((name) => name !== destination)
-  if (!clouds.some((cloud) => isUsed(cloud) && !leaving.includes(cloud.name))) throw noCloudLeft(from)
+  if (!hasCloudLeft(clouds, leaving)) throw noCloudLeft(from)
   return destination === undefined || queueOwner(services) === undefined ? { leaving } : { leaving, destination }
+}
+
+/** Whether workers have anywhere to go when they leave these clouds. */
+export function hasCloudLeft(clouds: readonly ClusterCloud[], leaving: Readonly<LeavingClouds>): boolean {
+  return clouds.some((cloud) => isUsed(cloud) && !leaving.includes(cloud.name))
 }
 
 /** Clouds that workers of a queue leave once one is used again. @throws {DeployError} unknown-cloud */

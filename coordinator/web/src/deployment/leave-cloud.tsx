@@ -1,5 +1,5 @@
 import { Button, Group, Text } from '@mantine/core'
-import { stayingServices } from '@muster/contexts/cluster/move-workers.ts'
+import { hasCloudLeft, stayingServices } from '@muster/contexts/cluster/move-workers.ts'
 import type { Cluster } from '@muster/contexts/wire/clusters.ts'
 import type { Deployment } from '@muster/contexts/wire/deployments.ts'
 import { useLeaveCloud } from '../api/deployment-mutations.ts'
@@ -15,6 +15,7 @@ interface LeaveCloudProps {
 export function LeaveCloud({ cluster: { id, definition }, deployment, cloud }: LeaveCloudProps) {
   const leave = useLeaveCloud(id, definition, cloud)
   const isLeaving = deployment.leaving?.includes(cloud) === true
+  const canLeave = hasCloudLeft(definition.clouds, [...(deployment.leaving ?? []), cloud])
   const staying = stayingServices({ definition, machines: deployment.machines }, cloud)
   return (
     <>
@@ -25,9 +26,11 @@ export function LeaveCloud({ cluster: { id, definition }, deployment, cloud }: L
           {isLeaving && staying.length > 0 && `What the cluster has once stays: ${staying.join(', ')}.`}
           {deployment.destination === cloud && 'Workers were moved to this cloud: new ones start here first.'}
         </Text>
-        <Button variant="default" size="xs" loading={leave.isPending} onClick={() => leave.mutate(!isLeaving)}>
-          {isLeaving ? `Use ${cloud} again` : `Move workers out of ${cloud}`}
-        </Button>
+        {(isLeaving || canLeave) && (
+          <Button variant="default" size="xs" loading={leave.isPending} onClick={() => leave.mutate(!isLeaving)}>
+            {isLeaving ? `Use ${cloud} again` : `Move workers out of ${cloud}`}
+          </Button>
+        )}
       </Group>
     </>
   )
