@@ -29,6 +29,7 @@ export function clusterWishOf(
   readyIn: (service: string, cloud: string) => number,
 ): ClusterWish {
   const { cluster, cloud, definition } = deployment
+  const isLeft = !deployment.isEnding && deployment.leaving.includes(cloud)
   const services = definition.services.map((service): ServiceWish => {
     const here = machinesHere(deployment, service.name)
     const flavor = here?.flavor ?? ''
@@ -40,6 +41,7 @@ export function clusterWishOf(
       count: deployment.isEnding ? 0 : (here?.count ?? 0),
       awaited: service.kind === 'scalable' ? awaitedElsewhere(deployment, service.name, readyIn) : 0,
       ...(hasMoved(deployment, service.name) ? { isMoving: !deployment.isEnding } : {}),
+      ...(isLeft && service.kind === 'scalable' ? { isLeaving: true } : {}),
       firstGeneration: firstGeneration(deployment, service.name),
       dependsOn: service.dependsOn ?? [],
       build: here === undefined ? '' : buildOf(service, here),

@@ -32,6 +32,8 @@ export function clusterReport(
 
 /** Why a place ends, in words for people. */
 export function endingWords({ reason, words }: Ending): string {
+  // Others may be needed more than ever: the words say why this one is not.
+  if (reason === 'unwanted' && words !== '') return words
   return words === '' ? REASONS[reason] : `${REASONS[reason]}: ${words}`
 }
 

@@ -30,6 +30,8 @@ export interface ServiceWish {
   readonly idle?: ReadonlySet<number>
   /** Those of them that go because others have taken over. */
   readonly moves?: NonNullable<ScaleTarget['moves']>
+  /** Its owner moves it out of this cloud. That changes only what people are told. */
+  readonly isLeaving?: boolean
 }
 
 /** What a cluster wants of this cloud. */
@@ -233,16 +235,19 @@ function maintenanceFor({ drained }: ClusterWish, { name }: Place): PlaceNews {
   return { place: name, event: { type: 'maintain', isWanted: drained.has(name) } }
 }
 
-function drainSurplus({ moves }: ServiceWish, place: Place): PlaceNews {
-  if (moves === undefined || !moves.slots.includes(place.slot.slot)) return drainFor('unwanted', place)
+function drainSurplus({ moves, isLeaving }: ServiceWish, place: Place): PlaceNews {
+  if (moves === undefined || !moves.slots.includes(place.slot.slot)) {
+    // Not `moved`: it is taken back when its cloud is used again.
+    return drainFor('unwanted', place, isLeaving === true ? `the workers are moved out of ${place.slot.cloud}` : '')
+  }
   return {
     place: place.name,
     event: { type: 'drain', ending: { ...endingOf('moved'), words: `it moves ${moves.why}` } },
   }
 }
 
-function drainFor(reason: 'unwanted' | 'replaced', { name }: Place): PlaceNews {
-  return { place: name, event: { type: 'drain', ending: endingOf(reason) } }
+function drainFor(reason: 'unwanted' | 'replaced', { name }: Place, words = ''): PlaceNews {
+  return { place: name, event: { type: 'drain', ending: { ...endingOf(reason), words } } }
 }
 
 /** The lowest numbers that no place has, not even one that is being deleted. */

@@ -1,6 +1,9 @@
+import { clusterWishOf } from '@muster/cloud-agent/deployments/cluster-wish.ts'
+import { endingWords } from '@muster/cloud-agent/exchange/cluster-report.ts'
 import { changePlaces, type ServiceWish } from '@muster/cloud-agent/places/change-places.ts'
 import type { Place } from '@muster/cloud-agent/places/place.ts'
 import { expect, test } from 'vitest'
+import { sampleDeployment } from '../deployments/sample-deployment.ts'
 import { SAMPLE_CLUSTER, SAMPLE_FACTS, SAMPLE_SERVICE, samplePlace } from './sample-place.ts'
 
 const joined = (slot: number) => samplePlace({ slot: { slot }, phase: 'joined', peer: `peer ${slot}` })
@@ -48,4 +51,18 @@ test('a machine gives way to a new one only when that may be started', () => {
   const eventsWhen = (isHeld: boolean) =>
     changePlaces(wish, [joined(0)], { ...SAMPLE_FACTS, isHeld: () => isHeld }).news.map(({ event }) => event.type)
   expect([eventsWhen(false), eventsWhen(true)]).toEqual([['drain'], []])
+})
+
+test('a worker that drains since its cloud is left says so, and can be taken back like any that is too many', () => {
+  const endingsIn = (leaving: readonly string[]) => {
+    const deployment = sampleDeployment({
+      definition: { services: [{ name: 'worker', kind: 'scalable' }], clouds: [] },
+      leaving,
+    })
+    const wish = clusterWishOf(deployment, { flavors: [], hasSpot: false }, () => 0)
+    const { news } = changePlaces(wish, [samplePlace({ slot: { cloud: 'here' }, phase: 'joined' })], SAMPLE_FACTS)
+    return news.flatMap(({ event }) => (event.type === 'drain' ? [event.ending.reason, endingWords(event.ending)] : []))
+  }
+  expect(endingsIn(['here'])).toEqual(['unwanted', 'the workers are moved out of here'])
+  expect(endingsIn(['there'])).toEqual(['unwanted', 'no longer needed'])
 })
