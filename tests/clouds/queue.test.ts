@@ -66,7 +66,7 @@ test('jobs bring workers, first where the head is, then in a cloud that is opene
   const found = order.map((pattern) => south.search(pattern))
   expect(found, events).toEqual(found.filter((place) => place >= 0).toSorted((one, other) => one - other))
   const shown = await muster('cluster', 'show', 'farm')
-  expect(shown).toContain('The queue needs 0 machines of worker:\n  no jobs wait')
+  expect(shown).toContain('For its queue, worker gets 0 machines:\n  no jobs wait')
   expect(shown).toContain('south: the cluster does not use this cloud now: it had no workers')
 
   const move = async (...words: readonly string[]) =>

@@ -23,7 +23,7 @@ test('a cluster keeps to its budget, is paused by its owner, and ends in time, w
 
   await deploy('budget: { machineHours: 0, per: day }')
   await muster('cluster', 'scale', 'farm', 'worker=1', '--no-wait')
-  await explained('its budget of 0 machine hours a day is spent')
+  await explained("the cluster's budget of 0 machine hours a day is spent")
   expect(count()).toBe(0)
   await deploy()
   expect(count()).toBe(1)
@@ -31,7 +31,7 @@ test('a cluster keeps to its budget, is paused by its owner, and ends in time, w
   await coordinator.kill()
   await muster('cluster', 'pause', 'farm', '--via')
   await muster('cluster', 'scale', 'farm', 'worker=3', '--no-wait', '--via')
-  await explained('its owner has paused the cluster', '--via')
+  await explained('the cluster is paused', '--via')
   expect(count()).toBe(1)
   await muster('cluster', 'unpause', 'farm', '--via')
   await until('all three workers', () => count() === 3 || undefined, LONG)

@@ -164,7 +164,7 @@ function neededText({ service, count, why }: NeededMachines, defined: ClusterSer
   const head =
     defined?.vacuum === true
       ? `Without a queue, ${service} gets ${machines}:`
-      : `The queue needs ${machines} of ${service}:`
+      : `For its queue, ${service} gets ${machines}:`
   return [head, ...why.map((reason) => `  ${printable(reason)}`)].join('\n')
 }
 

@@ -21,7 +21,7 @@ export function whyHeld(
   price: Price | undefined,
   { budgets, handovers }: HoldSources,
 ): string | undefined {
-  if (deployment.isPaused) return 'its owner has paused the cluster'
+  if (deployment.isPaused) return 'the cluster is paused'
   const elsewhere = handovers.whyHeld(deployment, name)
   if (elsewhere !== undefined) return elsewhere
   const service = deployment.definition.services.find((one) => one.name === name)

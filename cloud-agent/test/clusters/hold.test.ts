@@ -21,5 +21,5 @@ test('a pause keeps back all machines, a spent budget only workers', () => {
     )
   expect(held(false)).toEqual([undefined, undefined])
   expect(held(false, 'spent')).toEqual([undefined, 'spent'])
-  expect(held(true, 'spent')).toEqual(Array(2).fill('its owner has paused the cluster'))
+  expect(held(true, 'spent')).toEqual(Array(2).fill('the cluster is paused'))
 })

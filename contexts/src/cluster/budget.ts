@@ -49,7 +49,7 @@ export function budgetWords(budget: Budget, used: number, now: number): string {
     case 'near':
       return `${amountWords(budget, used)} of ${whole} are used; once all is spent, no workers are started`
     case 'spent':
-      return `its budget of ${whole} is spent; workers are started again from ${nextPeriod(budget, now)} on`
+      return `the cluster's budget of ${whole} is spent; workers are started again from ${nextPeriod(budget, now)} on`
   }
 }
 
@@ -73,7 +73,7 @@ export function budgetForecast(budget: Budget, prices: readonly Price[], machine
 export function unfitForBudget(budget: Budget | undefined, price: Price | undefined): string | undefined {
   if (budget?.currency === undefined || price?.currency === budget.currency) return undefined
   const known = price === undefined ? 'no price is known here' : `prices here are in ${price.currency}`
-  return `its budget is in ${budget.currency}, and ${known}; a budget of machineHours counts all clouds`
+  return `the cluster's budget is in ${budget.currency}, and ${known}; a budget of machineHours counts all clouds`
 }
 
 function amountWords({ machineHours, currency = '' }: Budget, amount: number): string {

@@ -68,10 +68,10 @@ function fill(service: ScalableService, cloud: CloudSight, allowed: number): Fil
     shortages: canOpen ? [{ service: service.name, count: missing, isUrgent: true, clouds: [cloud.name] }] : [],
     need: `at least ${min} shall run in ${cloud.name}`,
     obstacles: [
+      ...(missing > 0 ? obstaclesIn(service, [cloud]) : []),
       ...(lacking > Math.max(0, allowed)
         ? [`${service.name} may have at most ${countWords(service.max, 'machine')}`]
         : []),
-      ...(missing > 0 ? obstaclesIn(service, [cloud]) : []),
     ],
     cloud: { ...cloud, room: cloud.room - sumOf(started), services: new Map(cloud.services).set(service.name, after) },
   }

@@ -77,8 +77,8 @@ function growFor(jobs: BoundJobs, service: ScalableService, all: readonly CloudS
     service: service.name,
     need: `jobs that run in ${jobs.clouds.join(' or ')} only wait for ${countWords(jobs.waiting, 'slot')}`,
     obstacles: [
-      ...(wished > allowed ? [`${service.name} may have at most ${countWords(service.max, 'machine')}`] : []),
       ...(missing > 0 ? obstaclesIn(service, clouds) : []),
+      ...(wished > allowed ? [`${service.name} may have at most ${countWords(service.max, 'machine')}`] : []),
     ],
     orders: [...resumed, ...started],
     shortages: canOpen ? [{ service: service.name, count: missing, isUrgent, clouds: jobs.clouds }] : [],

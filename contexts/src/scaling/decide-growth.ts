@@ -38,7 +38,7 @@ export interface GrowthReason {
   readonly service: string
   /** How the wish came about, with its numbers. */
   readonly need: string
-  /** Why there are not more; empty when all that are needed come. */
+  /** Why there are not more, what is in the way now before what would be next; empty when all that are needed come. */
   readonly obstacles: readonly string[]
 }
 
@@ -98,7 +98,7 @@ function growService(service: ScalableService, { now, clouds, queues }: ClusterS
   return {
     orders: [...resumed, ...started],
     moves: canLeave ? leave(service, clouds, moving) : [],
-    reason: { service: service.name, need: need.words, obstacles: [...need.obstacles, ...full] },
+    reason: { service: service.name, need: need.words, obstacles: [...full, ...need.obstacles] },
     shortage: { service: service.name, count: missing, isUrgent },
     isLimited: need.isLimited,
   }

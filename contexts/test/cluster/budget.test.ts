@@ -33,7 +33,11 @@ test('a budget counts the days of its own period, in its own unit', () => {
 test.each([
   [39, 'open', '39.00 EUR of 50.00 EUR a day are used'],
   [40, 'near', '40.00 EUR of 50.00 EUR a day are used; once all is spent, no workers are started'],
-  [50, 'spent', 'its budget of 50.00 EUR a day is spent; workers are started again from 2027-01-01 00:00 UTC on'],
+  [
+    50,
+    'spent',
+    "the cluster's budget of 50.00 EUR a day is spent; workers are started again from 2027-01-01 00:00 UTC on",
+  ],
 ])('with %d of 50 EUR used it is %s', (used, level, words) => {
   expect([budgetLevel(DAILY, used), budgetWords(DAILY, used, NOW)]).toEqual([level, words])
 })

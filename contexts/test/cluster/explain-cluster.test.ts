@@ -47,7 +47,7 @@ test.each([
     'Raise max of worker, now 4',
   ],
   ['the fewest', {}, needs(1, 'nothing waits'), 'Lower min of worker, now 1'],
-  ['a pause', { isPaused: true }, needs(2, 'jobs wait', 'here: its owner has paused the cluster'), 'End the pause.'],
+  ['a pause', { isPaused: true }, needs(2, 'jobs wait', 'here: the cluster is paused'), 'End the pause.'],
   ['a spent budget', {}, needs(2, 'jobs wait', `here: ${budgetWords(BUDGET, 5, 0)}`), 'Raise the budget'],
   ['no room', {}, needs(2, 'jobs wait', 'here: there is no room left'), 'Add a cloud that has room.'],
 ] as const)('%s has its own way out', (_, change, needed, way) => {

@@ -130,3 +130,10 @@ test('a machine that its cloud holds back is not said to be on the way', () => {
   expect(needWith({})).toContain('1 machine is on the way')
   expect(needWith({ refusal: 'the cluster is paused' })).toContain('1 machine is wanted already')
 })
+
+test('what keeps a cluster from its max is named before the max', () => {
+  const { reasons } = decideGrowth(
+    sight({ waiting: 30 }, [cloud('cern', { live: 1 }, { room: 0 })], { ...WORKER, max: 4 }),
+  )
+  expect(reasons[0]?.obstacles).toEqual(['cern: there is no room left', 'worker may have at most 4 machines'])
+})
