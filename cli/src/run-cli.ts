@@ -2,6 +2,7 @@ import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { type Command, CommanderError } from 'commander'
 import { exitCodeOf } from './cli-error.ts'
 import type { CommandHost, GlobalOptions } from './command-host.ts'
+import { missingArgumentHint } from './missing-argument.ts'
 import { createProgram } from './program.ts'
 import { reportError } from './report-error.ts'
 import { createTerminal, type Terminal, type TerminalStreams } from './terminal.ts'
@@ -42,20 +43,29 @@ export async function runCli(inputs: CliInputs): Promise<ExitCode> {
     await program.parseAsync(inputs.args, { from: 'user' })
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error
-    if (isJson) reportUsage(createTerminal(inputs.streams, { isJson, isQuiet: true }), error, said.join('').trim())
+    const hint = error.code === 'commander.missingArgument' ? missingArgumentHint(chosenIn(program)) : undefined
+    if (isJson)
+      reportUsage(createTerminal(inputs.streams, { isJson, isQuiet: true }), error, said.join('').trim(), hint)
+    else if (hint !== undefined) inputs.streams.errors.write(`  next: ${hint}\n`)
     return error.exitCode === 0 ? EXIT.done : EXIT.usage
   }
   return exitCode
 }
 
+/** The command that the parsed words name. */
+function chosenIn(command: Command): Command {
+  const child = command.commands.find((one) => one.name() === command.args[0])
+  return child === undefined ? command : chosenIn(child)
+}
+
 /** Output of commander when no command runs: help, version, or an error in the command line. */
-function reportUsage(terminal: Terminal, error: CommanderError, said: string): void {
+function reportUsage(terminal: Terminal, error: CommanderError, said: string, hint = 'See --help.'): void {
   if (error.code === 'commander.version') terminal.printJson({ version: said })
   else if (error.exitCode === 0) terminal.printJson({ help: said })
   else {
     const isHelp = error.code === 'commander.help'
     const message = isHelp ? 'A command is missing' : said.replace(/^error: /, '').replaceAll('\n', ' ')
-    terminal.say('', { error: { code: 'usage', message, hint: 'See --help.' } })
+    terminal.say('', { error: { code: 'usage', message, hint } })
   }
 }
 

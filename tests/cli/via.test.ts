@@ -18,3 +18,12 @@ test('a cloud is written off at the coordinator only', async () => {
   const ended = await cli.run(['cluster', 'delete', 'farm', '--forget', 'cern', '--via'])
   expect([ended.code, ended.stderr]).toEqual([64, expect.stringContaining('leave --via out')])
 })
+
+test.each([
+  [['explain', '--via', 'farm'], 'next: --via has taken "farm" for the address of an agent. Put --via last.'],
+  [['resume', 'farm', '--json'], 'muster cluster unpause farm'],
+])('a missing argument of %j comes with what was probably meant', async (words, hint) => {
+  using cli = createCommandLine('http://127.0.0.1:1')
+  const ended = await cli.run(['cluster', ...words])
+  expect([ended.code, ended.stderr]).toEqual([64, expect.stringContaining(hint)])
+})
