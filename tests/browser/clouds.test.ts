@@ -251,6 +251,7 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     const graph = page.getByRole('region', { name: 'Machines over time' })
     const chart = graph.getByRole('img', { name: 'Now 3 run, 5 are wanted, and 1 are draining.' })
     await chart.waitFor()
+    expect(await graph.getByRole('radio', { name: 'Hour' }).isChecked()).toBe(true)
     const names = ['Needed for waiting jobs', 'Running', 'Wanted', 'Draining', 'EUR an hour']
     expect(await graph.locator('figcaption p').allTextContents()).toEqual(names)
     // The axes end at 8 machines and 0.4 EUR.

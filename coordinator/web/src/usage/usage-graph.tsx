@@ -1,12 +1,14 @@
 import { Group, Paper, SegmentedControl, Stack, Text, Title } from '@mantine/core'
 import { useElementSize } from '@mantine/hooks'
 import { type UsageMoment, usageSeries } from '@muster/contexts/cluster/usage-series.ts'
+import type { Cluster } from '@muster/contexts/wire/clusters.ts'
 import type { ClusterUse } from '@muster/contexts/wire/usage.ts'
 import { useQuery } from '@tanstack/react-query'
 import { useState } from 'react'
 import { clusterHistoryQuery } from '../api/deployment-queries.ts'
 import { QueryView } from '../shell/query-view.tsx'
 import { DecisionMarks } from './decision-marks.tsx'
+import { firstSpan } from './first-span.ts'
 import { type ChartLine, StepChart } from './step-chart.tsx'
 
 const SPANS = [
@@ -17,9 +19,9 @@ const SPANS = [
 const HOUR_MS = 3_600_000
 
 /** How many machines a cluster had, wanted and needed over time, what they cost, and why that changed. */
-export function UsageGraph({ clusterId }: { readonly clusterId: string }) {
-  const [hours, setHours] = useState('24')
-  const history = useQuery(clusterHistoryQuery(clusterId, Number(hours)))
+export function UsageGraph({ cluster }: { readonly cluster: Pick<Cluster, 'id' | 'createdAt'> }) {
+  const [hours, setHours] = useState(() => String(firstSpan(cluster.createdAt, Date.now())))
+  const history = useQuery(clusterHistoryQuery(cluster.id, Number(hours)))
   const { ref, width } = useElementSize()
   const to = history.dataUpdatedAt
   const from = to - Number(hours) * HOUR_MS

@@ -11,7 +11,7 @@ export function UsageTab({ cluster }: { readonly cluster: Cluster }) {
   return (
     <Stack gap="lg">
       {deployment?.state === 'running' && <ExplainMachines definition={cluster.definition} deployment={deployment} />}
-      <UsageGraph clusterId={cluster.id} />
+      <UsageGraph cluster={cluster} />
       <ClusterCosts clusterId={cluster.id} />
     </Stack>
   )
