@@ -14,8 +14,11 @@ export const PING_TIMEOUT_MS = 3_000
 export const PING_TIMEOUT_ROUND_TRIPS = 8
 /** Longest time for the answer to a ping: a silent host is detected within twice the interval. */
 export const MAX_PING_TIMEOUT_MS = 12_000
-/** Longest interval between two measurements of the round trip, whichever end sends the pings. */
-export const RTT_INTERVAL_MS = 60_000
+/**
+ * Longest interval between two measurements of the round trip, whichever end sends the pings. Each minute, they would add a
+ * tenth to what an idle worker receives.
+ */
+export const RTT_INTERVAL_MS = 180_000
 /** Life of a connection that no cluster admits, unless it is used for joining. */
 export const NON_MEMBER_LIFE_MS = 30_000
 /** Life of such a connection in any case. */
