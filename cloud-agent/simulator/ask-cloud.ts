@@ -34,7 +34,7 @@ export function askCloud(
     case 'remove': {
       if (effect === 'remove') cloud.remove(instance, now)
       const shown = cloud.look(instance, now)
-      return shown === undefined ? { type: 'confirmed-gone' } : { type: 'seen', instance: shown }
+      return shown === undefined ? { type: 'confirmed-gone', instance } : { type: 'seen', instance: shown }
     }
     case 'release':
       return { type: 'released' }

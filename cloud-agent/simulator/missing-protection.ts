@@ -24,5 +24,6 @@ export function misunderstand(
   if (without !== 'by-id' || event.type !== 'place' || event.news.event.type !== 'seen') return event
   const { instance } = event.news.event
   const isListed = cloud.list(now).some(({ id }) => id === instance.id)
-  return isListed ? event : { type: 'place', news: { ...event.news, event: { type: 'confirmed-gone' } } }
+  const gone = { type: 'confirmed-gone', instance: instance.id } as const
+  return isListed ? event : { type: 'place', news: { ...event.news, event: gone } }
 }

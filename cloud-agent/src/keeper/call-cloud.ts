@@ -76,7 +76,7 @@ async function perform(deps: CallDeps, place: Place, effect: CloudEffect, signal
 
 async function look(cloud: Cloud, { instance = '' }: Place, signal: AbortSignal): Promise<PlaceEvent> {
   const found = await cloud.look(instance, signal)
-  return found === undefined ? { type: 'confirmed-gone' } : { type: 'seen', instance: found }
+  return found === undefined ? { type: 'confirmed-gone', instance } : { type: 'seen', instance: found }
 }
 
 /** The journalled request; a new one is on disk before the cloud sees it. */

@@ -35,7 +35,7 @@ export interface KeeperDeps {
   readonly log: Log
   /** The mark of this agent on its instances. */
   readonly agent: string
-  /** Between two lists of the cloud: doubles and machines that no place owns are gone within two of them. */
+  /** Between two lists of the cloud: doubles and machines that no place owns are deleted by the next one. */
   readonly listEveryMs: number
   /** See `LedgerRules`. */
   readonly silenceLimitMs: number

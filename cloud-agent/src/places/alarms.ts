@@ -1,7 +1,7 @@
 import type { CloudAccount, Instance } from '../cloud/cloud.ts'
 import { readPlaceName } from '../cloud/place-name.ts'
 import { resumeAnswered } from './backoffs.ts'
-import { compareList } from './compare-list.ts'
+import { compareList, type ListFindings, type SurplusInstance } from './compare-list.ts'
 import { noteFormer } from './former-machines.ts'
 import type { Ledger, LedgerEffect, LedgerRules, LedgerStep } from './ledger.ts'
 import { tellPlaces } from './tell-places.ts'
@@ -17,15 +17,18 @@ export function isMany(missed: number, all: number): boolean {
 
 /** Compares a full list of the cloud with the places, and deletes what none of them owns. */
 export function compareWithCloud(ledger: Ledger, instances: readonly Instance[], rules: LedgerRules): LedgerStep {
-  const { events, surplus } = compareList(ledger.places, instances, rules.agent)
+  const findings = compareList(ledger.places, instances, rules.agent)
+  const { events, surplus } = findings
+  const reason = ledger.alarm?.reason
+  const isFrozen = reason === 'other-account' || reason === 'other-agent'
   const missing = events.filter(({ event }) => event.type === 'unlisted')
   const known = [...ledger.places.values()].filter(({ instance }) => instance !== undefined).length
   if (isMany(missing.length, known)) {
     const alarm = ledger.alarm ?? { reason: 'many-missing', since: rules.now }
-    return { ledger: { ...ledger, alarm }, effects: [{ type: 'check-account' }], changes: [] }
+    const step = isFrozen ? { ledger, effects: [], changes: [] } : endDoubles({ ...ledger, alarm }, findings, rules)
+    return { ...step, effects: [...step.effects, { type: 'check-account' }] }
   }
-  const reason = ledger.alarm?.reason
-  if (reason === 'other-account' || reason === 'other-agent') return { ledger, effects: [], changes: [] }
+  if (isFrozen) return { ledger, effects: [], changes: [] }
   const former = noteFormer(ledger.former, surplus, rules.now)
   const alarm = reason === 'many-missing' ? undefined : ledger.alarm
   const backoffs = resumeAnswered(ledger.backoffs)
@@ -33,8 +36,21 @@ export function compareWithCloud(ledger: Ledger, instances: readonly Instance[],
   const isSame = alarm === ledger.alarm && former === ledger.former && backoffs === ledger.backoffs
   const step = tellPlaces(isSame ? ledger : { ...ledger, alarm, former, backoffs }, events, rules)
   // Those of an agent before this one go on until their cluster is deployed again.
+  const own = surplus.filter(({ name }) => ledger.deployed.has(readPlaceName(name)?.clusterTag ?? ''))
+  return withRemovals(step, own)
+}
+
+/** Whatever a list leaves out: two machines that it shows for one place are one too many. */
+function endDoubles(ledger: Ledger, { events, surplus }: ListFindings, rules: LedgerRules): LedgerStep {
+  const doubled = new Set(surplus.map(({ name }) => name))
+  const kept = events.filter(({ place, event }) => event.type === 'seen' && doubled.has(place))
+  const doubles = surplus.filter(({ name }) => kept.some(({ place }) => place === name))
+  return withRemovals(tellPlaces(ledger, kept, rules), doubles)
+}
+
+function withRemovals(step: LedgerStep, surplus: readonly SurplusInstance[]): LedgerStep {
   const removals = surplus
-    .filter(({ name, isEnding }) => !isEnding && ledger.deployed.has(readPlaceName(name)?.clusterTag ?? ''))
+    .filter(({ isEnding }) => !isEnding)
     .map(({ id }): LedgerEffect => ({ type: 'remove-surplus', instance: id }))
   return { ...step, effects: [...step.effects, ...removals] }
 }

@@ -1,6 +1,6 @@
 import type { Instance } from '../cloud/cloud.ts'
 import type { PlaceEvent } from './next-place.ts'
-import { mayExist, type Place } from './place.ts'
+import { hasMember, mayExist, type Place } from './place.ts'
 
 /** What a list of the cloud says beside the journal. */
 export interface ListFindings {
@@ -46,7 +46,7 @@ export function compareList(
     const place = places.get(name)
     const kept = place === undefined || !mayExist(place) ? undefined : chooseInstance(place, instances)
     if (kept !== undefined) events.push({ place: name, event: { type: 'seen', instance: kept } })
-    const isOver = ({ id }: Instance) => id !== kept?.id && id !== place?.instance
+    const isOver = ({ id }: Instance) => id !== (kept?.id ?? place?.instance)
     const surplusOf = ({ id, state, createdAt }: Instance) => ({ id, name, createdAt, isEnding: state === 'ending' })
     surplus.push(...instances.filter(isOver).map(surplusOf))
   }
@@ -63,9 +63,8 @@ export function compareList(
  * oldest that has not failed.
  */
 export function chooseInstance(place: Place, instances: readonly Instance[]): Instance | undefined {
-  const { address } = place
   // The journal may have a double, which was found first: then the member's address tells.
-  const member = instances.find(({ addresses }) => address !== undefined && addresses.includes(address))
+  const member = instances.find((instance) => hasMember(place, instance))
   const known = member ?? instances.find(({ id }) => id === place.instance)
   // If the journal's instance is not in the list, another one must not take its place.
   return known ?? (place.instance === undefined ? instances.toSorted(byMerit)[0] : undefined)

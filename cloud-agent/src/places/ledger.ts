@@ -40,7 +40,7 @@ export interface Ledger {
 }
 
 /**
- * Why the agent starts and deletes nothing by itself: `many-missing` so many instances left the list at once that the
+ * Why the agent starts and gives up nothing by itself: `many-missing` so many instances left the list at once that the
  * observer is probably wrong · `many-silent` so many members fell silent at once that this agent is probably cut off ·
  * `other-account` the credentials belong to somebody else now · `other-agent` another one
  * works with the same key

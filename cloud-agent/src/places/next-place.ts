@@ -1,6 +1,6 @@
 import type { PeerId } from '@muster/mesh/mesh.ts'
 import type { Instance, InstanceFailure, Reservation } from '../cloud/cloud.ts'
-import { type Ending, type EndReason, endingOf, type Market, type Phase, type Place } from './place.ts'
+import { type Ending, type EndReason, endingOf, hasMember, type Market, type Phase, type Place } from './place.ts'
 
 /** What happens to a place. Events about an instance come from its cloud; `joined` and `drained` from the mesh. */
 export type PlaceEvent =
@@ -19,7 +19,7 @@ export type PlaceEvent =
   /** A full list of the cloud is without the instance; that alone means nothing. */
   | { readonly type: 'unlisted' }
   /** Asked for that one id, the cloud says that there is no such instance. */
-  | { readonly type: 'confirmed-gone' }
+  | { readonly type: 'confirmed-gone'; readonly instance: string }
   | { readonly type: 'released' }
   /** A call about the end of the place has failed; it is made again. */
   | { readonly type: 'not-ended' }
@@ -110,7 +110,7 @@ export function nextPlace(place: Place, event: PlaceEvent, rules: PlaceRules): P
     case 'unlisted':
       return isRunning(place) && place.instance !== undefined ? stay(place, ['look']) : stay(place)
     case 'confirmed-gone':
-      return confirmedGone(place, rules)
+      return confirmedGone(place, event.instance, rules)
     case 'released':
       return place.phase === 'deleting' && place.instance === undefined
         ? enter({ ...place, reservation: undefined }, 'gone', rules)
@@ -180,6 +180,8 @@ function unanswered(place: Place, rules: PlaceRules): PlaceStep {
 }
 
 function seen(place: Place, instance: Instance, rules: PlaceRules): PlaceStep {
+  // A late answer about a double must not end the machine that has stayed.
+  if ((place.instance ?? instance.id) !== instance.id && !hasMember(place, instance)) return stay(place)
   // Lists come often, and a place that has not changed is not written down again.
   const known = place.instance === instance.id ? place : { ...place, instance: instance.id }
   switch (place.phase) {
@@ -228,8 +230,8 @@ function notFound(place: Place, rules: PlaceRules): PlaceStep {
   return stay(lookLater(place, rules), mayRepeat ? ['create'] : [])
 }
 
-function confirmedGone(place: Place, rules: PlaceRules): PlaceStep {
-  if (place.instance === undefined) return stay(place)
+function confirmedGone(place: Place, instance: string, rules: PlaceRules): PlaceStep {
+  if (place.instance !== instance) return stay(place)
   const isFresh = place.phase !== 'deleting' && rules.now - (place.askedAt ?? 0) < FRESH_MS
   if (isFresh) return stay(place)
   const ending = place.ending ?? endingOf('deleted')

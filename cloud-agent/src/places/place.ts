@@ -1,7 +1,7 @@
 import type { Price } from '@muster/contexts/wire/clouds.ts'
 import type { Maintenance } from '@muster/contexts/wire/deployments.ts'
 import type { PeerId, Slot } from '@muster/mesh/mesh.ts'
-import type { InstanceFailure, Reservation } from '../cloud/cloud.ts'
+import type { Instance, InstanceFailure, Reservation } from '../cloud/cloud.ts'
 import type { CloudErrorCode } from '../cloud/cloud-error.ts'
 import { placeName } from '../cloud/place-name.ts'
 
@@ -138,6 +138,11 @@ export function isServing({ phase, ending }: Place): boolean {
 /** Whether a member is to take work: it neither ends nor is drained by its owner. */
 export function isWorking({ phase, maintenance }: Place): boolean {
   return phase === 'joined' && maintenance === undefined
+}
+
+/** Whether the member of the place is known to run on that instance. */
+export function hasMember({ address }: Place, { addresses }: Instance): boolean {
+  return address !== undefined && addresses.includes(address)
 }
 
 /** Whether the cloud may take the machine back. */

@@ -32,7 +32,7 @@ const next = (ledger: Ledger, event: LedgerEvent, now: number) =>
   }).ledger
 const endOf = (place: Place): LedgerEvent => ({
   type: 'place',
-  news: { place: place.name, event: { type: 'confirmed-gone' } },
+  news: { place: place.name, event: { type: 'confirmed-gone', instance: place.instance ?? '' } },
 })
 const costsIn = (ledger: Ledger, now: number) =>
   clusterCosts(ledger, SAMPLE_CLUSTER, placesOf(ledger, SAMPLE_CLUSTER), now)

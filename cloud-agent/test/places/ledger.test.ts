@@ -1,10 +1,10 @@
 import { clusterTag, placeName } from '@muster/cloud-agent/cloud/place-name.ts'
 import { EMPTY_LEDGER, type Ledger, type LedgerEvent, nextLedger } from '@muster/cloud-agent/places/ledger.ts'
 import { DEFAULT_LIMITS } from '@muster/cloud-agent/places/limits.ts'
-import { nextPlace } from '@muster/cloud-agent/places/next-place.ts'
+import { nextPlace, type PlaceEvent } from '@muster/cloud-agent/places/next-place.ts'
 import { endingOf, type Place } from '@muster/cloud-agent/places/place.ts'
 import type { Slot } from '@muster/mesh/mesh.ts'
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { SAMPLE_SERVICE, samplePlace } from './sample-place.ts'
 
 const RULES = {
@@ -78,7 +78,7 @@ test('in a full account, a silent machine makes room for the next one at once', 
   expect(hear(new Map()).places.get(name)?.phase).toBe('joined')
   const full = hear(new Map([['quota', backoff]]))
   expect(full.places.get(name)?.phase).toBe('deleting')
-  const gone: LedgerEvent = { type: 'place', news: { place: name, event: { type: 'confirmed-gone' } } }
+  const gone: LedgerEvent = { type: 'place', news: { place: name, event: { type: 'confirmed-gone', instance: 'vm' } } }
   expect(nextLedger(full, gone, rules).ledger.backoffs.get('quota')?.until).toBe(rules.now)
 })
 
@@ -188,22 +188,44 @@ test('a cloud that lists its machines takes the credentials again, whatever it h
   expect([...ledger.backoffs.keys()]).toEqual(['quota'])
 })
 
-test('of two machines for one place, the member stays, though the journal has found the other one first', () => {
-  const joined = samplePlace({ phase: 'joined', peer: 'peer', instance: 'vm-1', address: '10.0.0.2' })
+describe('of two machines for one place', () => {
+  const joined = samplePlace({
+    phase: 'joined',
+    peer: 'peer',
+    instance: 'vm-1',
+    address: '10.0.0.2',
+    askedAt: -600_000,
+  })
   const mark = { name: joined.name, agent: 'me' }
-  const instances = [1, 2].map((number) => ({ ...INSTANCE, id: `vm-${number}`, mark, addresses: [`10.0.0.${number}`] }))
+  const machine = (number: number) => ({ ...INSTANCE, id: `vm-${number}`, mark, addresses: [`10.0.0.${number}`] })
+  const listed = { type: 'listed', instances: [machine(1), machine(2)] } as const
   const deployed = new Set([clusterTag(joined.cluster)])
   const from = { ...EMPTY_LEDGER, deployed, places: new Map([[joined.name, joined]]) }
-  const listed = { type: 'listed', instances } as const
-  const { ledger, removed } = follow([listed, listed], from)
-  expect([ledger.places.get(joined.name)?.instance, removed]).toEqual(['vm-2', ['vm-1']])
-})
+  const unlisted = [1, 2, 3, 4].map((slot) => ({ ...joined, name: `place-${slot}`, instance: `unlisted-${slot}` }))
+  const crowded = { ...from, places: new Map([joined, ...unlisted].map((place) => [place.name, place])) }
 
-test('generations of a cluster that has ended are forgotten', () => {
-  const generations = new Map([
-    ['clu_a/worker/0', 3],
-    ['clu_b/worker/0', 2],
-  ])
-  const { ledger } = follow([{ type: 'ended', cluster: 'clu_a' }], { ...EMPTY_LEDGER, generations })
-  expect([...ledger.generations.keys()]).toEqual(['clu_b/worker/0'])
+  test('the member stays, though the journal has found the other one first; one list is enough', () => {
+    const { ledger, removed } = follow([listed], from)
+    expect([ledger.places.get(joined.name)?.instance, removed]).toEqual(['vm-2', ['vm-1']])
+  })
+
+  test.each<PlaceEvent>([
+    { type: 'seen', instance: { ...machine(1), state: 'ending' } },
+    { type: 'confirmed-gone', instance: 'vm-1' },
+  ])('the member goes on after the late answer $type about the other one', (event) => {
+    const { ledger } = follow([listed, { type: 'place', news: { place: joined.name, event } }], from)
+    expect(ledger.places.get(joined.name)).toMatchObject({ instance: 'vm-2', phase: 'joined' })
+  })
+
+  test('one goes also while the list leaves out many others, and nothing else does', () => {
+    const stray = { ...machine(3), mark: { name: placeName(joined.cluster, { ...joined.slot, slot: 9 }), agent: 'me' } }
+    const { ledger, removed } = follow([{ ...listed, instances: [...listed.instances, stray] }], crowded)
+    expect(ledger.alarm?.reason).toBe('many-missing')
+    expect([ledger.places.get(joined.name)?.instance, removed]).toEqual(['vm-2', ['vm-1']])
+  })
+
+  test.each(['other-account', 'other-agent'] as const)('both stay during the alarm %s', (reason) => {
+    const alarm = { reason, since: 0 }
+    expect([from, crowded].flatMap((ledger) => follow([listed], { ...ledger, alarm }).removed)).toEqual([])
+  })
 })

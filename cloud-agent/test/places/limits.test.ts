@@ -79,7 +79,10 @@ describe('money', () => {
 
   test('of machines that are gone is kept until the month is over', () => {
     const place = worked(0, 3, { phase: 'deleting', ending: endingOf('unwanted') })
-    const gone: LedgerEvent = { type: 'place', news: { place: place.name, event: { type: 'confirmed-gone' } } }
+    const gone: LedgerEvent = {
+      type: 'place',
+      news: { place: place.name, event: { type: 'confirmed-gone', instance: place.instance ?? '' } },
+    }
     const rules = rulesWith(limitsOf({}))
     const { ledger } = nextLedger(ledgerOf(place), gone, rules)
     expect(spentIn(ledger)).toEqual([{ amount: 6, currency: 'EUR' }])

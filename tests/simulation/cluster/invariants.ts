@@ -57,7 +57,7 @@ export function createInvariants(options: InvariantsOptions): () => readonly str
         return []
       }
       isAnyUnowned = true
-      // During an alarm an agent ends nothing.
+      // During an alarm an agent ends only doubles.
       const isAlarmed = world.ledger.alarm !== undefined
       const since = isAlarmed ? world.now : Math.max(unownedSince.get(machine) ?? world.now, listedFrom)
       unownedSince.set(machine, since)

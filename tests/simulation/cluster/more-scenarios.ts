@@ -172,29 +172,18 @@ const largeBurst = scenario({
 })
 
 const doubles = scenario({
-  name: 'clouds make two machines of one request: one is gone within 90 s after they list both, or with the next list',
+  name: 'clouds make two machines of one request: one is gone within 90 s after they list both',
   lies: LATE_LISTS,
   async play(cluster) {
     submit(cluster, 20)
     const seconds = new Map<string, number>()
-    // When the journal has one and the other one joins, a list sets that right, and only the next one ends the first.
-    const first = new Map<string, string>()
     for (let step = 0; step < 180; step += 1) {
       await cluster.run(5 * SECOND)
-      for (const { world } of cluster.sites) {
-        for (const { name, instance } of world.ledger.places.values()) {
-          if (instance !== undefined && !first.has(name)) first.set(name, instance)
-        }
-        // During an alarm an agent ends nothing.
-        const isAlarmed = world.ledger.alarm !== undefined
-        for (const name of listedTwice(world)) seconds.set(name, isAlarmed ? 0 : (seconds.get(name) ?? 0) + 5)
-      }
+      const names = cluster.sites.flatMap(({ world }) => listedTwice(world))
+      for (const name of names) seconds.set(name, (seconds.get(name) ?? 0) + 5)
     }
     if (seconds.size === 0) return ['no machine is made twice']
-    const isMistaken = (name: string) => cluster.sites.every(({ world }) => world.joined.get(name) !== first.get(name))
-    return [...seconds].flatMap(([name, both]) =>
-      atMost(isMistaken(name) ? 150 : 90, both, 'seconds with two machines'),
-    )
+    return atMost(90, Math.max(...seconds.values()), 'seconds with two machines')
   },
 })
 
