@@ -94,3 +94,10 @@ export function startProgram(program: string, args: readonly string[], options: 
   }
   return { pid: child.pid ?? 0, child, stdout: () => said.stdout, stderr: () => said.stderr, ended, stop }
 }
+
+/** What a program has printed when it has ended. @throws when it has failed */
+export async function outputOf(program: RunningProgram): Promise<string> {
+  const { code, stdout, stderr } = await program.ended
+  if (code !== 0) throw new Error(`it ended with ${code}:\n${stderr}`)
+  return stdout
+}

@@ -13,6 +13,7 @@ import { coordinatorRequests } from './coordinator-requests.ts'
 import { decodeAndPlan } from './decode-and-plan.ts'
 import { idleCoordinator } from './idle-coordinator.ts'
 import { idleMachines } from './idle-machines.ts'
+import { idleWorkers } from './idle-workers.ts'
 import { kills } from './kills.ts'
 import { meshBesideSerf } from './mesh-beside-serf.ts'
 import { meshSimulation } from './mesh-simulation.ts'
@@ -41,6 +42,7 @@ const BENCHMARKS: readonly Benchmark[] = [
   meshSimulation,
   meshBesideSerf,
   meshSoak,
+  idleWorkers,
   kills,
   places,
   scenarios,
@@ -61,6 +63,7 @@ failed. Run it on a machine with nothing else to do.
 
   --quick       fewer repetitions: a look, not a measurement
   --minutes N   soak: watch for so long, 1 to 10080 (a week); 30 when left out
+                idle-workers: the same; 10 when left out
   --seeds A-B   kills: only these runs, for example 41-50; all 100 when left out
                 scenarios, more-scenarios, day-apart, mesh-scenarios: these seeds; 1-20 when left out
                 places: these seeds; 1-10000 when left out

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { type BatchClouds, batchCloudsMissing, startBatchClouds } from '../cluster/batch-clouds.ts'
 import { lxcVariables } from '../cluster/machines.ts'
 import { testImage } from '../image/test-image.ts'
-import { PROJECT_ROOT, type RunningProgram, startProgram } from '../program.ts'
+import { outputOf, PROJECT_ROOT, startProgram } from '../program.ts'
 import type { Benchmark } from './report.ts'
 import { median } from './statistics.ts'
 
@@ -55,10 +55,4 @@ async function timeByHand(clouds: BatchClouds): Promise<number> {
     await clouds.lxc(['delete', '--force', '--project', name, ...listed.trim().split('\n')])
   }
   return seconds
-}
-
-async function outputOf(program: RunningProgram): Promise<string> {
-  const { code, stdout, stderr } = await program.ended
-  if (code !== 0) throw new Error(`it ended with ${code}:\n${stderr}`)
-  return stdout
 }

@@ -1,7 +1,7 @@
 import { batchCloudsMissing, startBatchClouds } from '../cluster/batch-clouds.ts'
 import type { TraceOutcome } from '../cluster/traces/trace-outcome.ts'
 import { testImage } from '../image/test-image.ts'
-import type { RunningProgram } from '../program.ts'
+import { outputOf, type RunningProgram } from '../program.ts'
 import type { Benchmark, BenchRow } from './report.ts'
 
 /** Name of the image without the agent. */
@@ -63,9 +63,7 @@ function rowsOf(trace: string, muster: TraceOutcome, peer: TraceOutcome): readon
 }
 
 async function outcomesOf(program: RunningProgram): Promise<readonly Played[]> {
-  const { code, stdout, stderr } = await program.ended
-  if (code !== 0) throw new Error(`it ended with ${code}:\n${stderr}`)
-  return stdout
+  return (await outputOf(program))
     .trim()
     .split('\n')
     .map((line) => {

@@ -7,7 +7,7 @@ import { type BatchCluster, startBatchCluster } from './batch-cluster.ts'
 import { readBed } from './bed.ts'
 import { queueDefinition } from './definition.ts'
 import { type JobLog, type JobRun, startJobLog } from './job-runs.ts'
-import { type ClusterMachine, instancesOf, lxc } from './machines.ts'
+import { type ClusterMachine, instancesOf, lxc, setRoom } from './machines.ts'
 
 /*
  * A cluster that nobody looks after. Its coordinator is killed before the first job comes; workers are killed and
@@ -48,8 +48,8 @@ let headBackAt = 0
 
 beforeAll(async () => {
   const bed = readBed()
-  await setRoom('cloud-a', ROOM_IN_A)
-  await setRoom('cloud-b', ROOM_IN_B)
+  await setRoom(bed, 'cloud-a', ROOM_IN_A)
+  await setRoom(bed, 'cloud-b', ROOM_IN_B)
   batch = await startBatchCluster((line) => process.stdout.write(`${line}\n`))
   jobs = await startJobLog(bed.control.address)
   await batch.publish('spring')
@@ -57,7 +57,7 @@ beforeAll(async () => {
 afterAll(async () => {
   await jobs?.[Symbol.asyncDispose]()
   await batch?.[Symbol.asyncDispose]()
-  for (const cloud of ['cloud-a', 'cloud-b']) await setRoom(cloud, USUAL_ROOM)
+  for (const cloud of ['cloud-a', 'cloud-b']) await setRoom(readBed(), cloud, USUAL_ROOM)
 })
 
 beforeEach(({ onTestFailed }) => {
@@ -200,13 +200,6 @@ function isLost(node: string): boolean {
 
 function isLeaving({ phase }: ClusterMachine): boolean {
   return phase === 'draining' || phase === 'deleting'
-}
-
-/** Machines of the smallest flavor for which a cloud has room. */
-async function setRoom(cloud: string, machines: number): Promise<void> {
-  const limits = [`limits.instances=${machines}`, `limits.cpu=${machines}`, `limits.memory=${machines * 512}MiB`]
-  const { code, stderr } = await lxc(readBed(), ['project', 'set', cloud, ...limits])
-  if (code !== 0) throw new Error(`cannot change the room of ${cloud}: ${stderr}`)
 }
 
 /** Does something to a machine of which neither it nor its agent is told. */

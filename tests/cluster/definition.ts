@@ -22,6 +22,19 @@ clouds: [{ agent: cloud-a }, { agent: cloud-b }]
 
 /** The same cluster with workers that follow the queue, quickly; it keeps its queue. */
 export function queueDefinition(): string {
+  return withQueue('max: 8, idleSeconds: 20', [
+    'agent: cloud-a, weight: 3, closeAfterSeconds: 20',
+    'agent: cloud-b, openAfterSeconds: 5, closeAfterSeconds: 20',
+  ])
+}
+
+/** The same with the default timers, and workers that stay without jobs. @param workers - by name of their cloud */
+export function idleDefinition(workers: Readonly<Record<string, number>>): string {
+  const clouds = Object.entries(workers).map(([cloud, min]) => `agent: ${cloud}, min: ${min}`)
+  return withQueue('max: 100', clouds)
+}
+
+function withQueue(worker: string, clouds: readonly string[]): string {
   return `apiVersion: muster/v1
 kind: Cluster
 metadata: { name: batch }
@@ -37,10 +50,9 @@ services:
     keep: [/var/lib/slurm/slurmctld]
     demand: { source: slurm }
     provides: [{ name: slurmctld, port: 6817, probe: { type: tcp } }]
-  - { name: worker, type: scalable, max: 8, idleSeconds: 20, context: slurm-worker, dependsOn: [cache, head] }
+  - { name: worker, type: scalable, ${worker}, context: slurm-worker, dependsOn: [cache, head] }
 clouds:
-  - { agent: cloud-a, weight: 3, closeAfterSeconds: 20 }
-  - { agent: cloud-b, openAfterSeconds: 5, closeAfterSeconds: 20 }
+${clouds.map((cloud) => `  - { ${cloud} }`).join('\n')}
 `
 }
 

@@ -29,6 +29,13 @@ export async function instancesOf(bed: Bed): Promise<readonly string[]> {
   return stdout.split('\n').filter((line) => line !== '')
 }
 
+/** Sets the quota of a cloud, in machines of the usual size. */
+export async function setRoom(bed: Bed, cloud: string, machines: number): Promise<void> {
+  const limits = [`limits.instances=${machines}`, `limits.cpu=${machines}`, `limits.memory=${machines * 512}MiB`]
+  const { code, stderr } = await lxc(bed, ['project', 'set', cloud, ...limits])
+  if (code !== 0) throw new Error(`cannot change the room of ${cloud}: ${stderr}`)
+}
+
 /** Variables by which `lxc` acts as an administrator of these clouds. */
 export function lxcVariables({ folder }: Pick<Bed, 'folder'>): Readonly<Record<string, string>> {
   return { LXD_DIR: `${folder}/lxd`, LXD_CONF: `${folder}/lxc`, LC_ALL: 'C.UTF-8' }

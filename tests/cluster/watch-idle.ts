@@ -1,0 +1,73 @@
+import { systemClock } from '@muster/runtime/time/clock.ts'
+import { until } from '../until.ts'
+import { startBatchCluster } from './batch-cluster.ts'
+import { readBed } from './bed.ts'
+import { idleDefinition } from './definition.ts'
+import { type ClusterMachine, runIn, setRoom } from './machines.ts'
+
+/*
+ * `watch-idle.ts MINUTES`, in the control network of two clouds: deploys a Slurm cluster that gets no job, and prints an
+ * `IdleMachine` for each of its machines, all as one line of JSON.
+ */
+
+/** What a machine has needed while nothing happened. */
+export interface IdleMachine {
+  readonly service: string
+  readonly cloud: string
+  /** At its network card, with all headers, whoever it was for. */
+  readonly receivedBytesPerSecond: number
+  /** Of a core: its agent, and the programs that the agent has run. */
+  readonly cpuPercent: number
+}
+
+const WORKERS = { 'cloud-a': 20, 'cloud-b': 4 }
+/** A head and a cache. */
+const FIXED = 2
+/** Members compare their records often at first: after three minutes as seldom as they will. */
+const SETTLE_MS = 3 * 60_000
+const COUNTERS = `cat /sys/class/net/eth0/statistics/rx_bytes
+cut -d' ' -f1,14-17 /proc/$(systemctl show --value --property=MainPID muster-agent)/stat`
+
+const say = (line: string) => void process.stderr.write(`${line}\n`)
+const bed = readBed()
+for (const [cloud, workers] of Object.entries(WORKERS)) await setRoom(bed, cloud, workers + FIXED)
+await using batch = await startBatchCluster(say)
+await batch.publish('spring')
+await batch.muster('cluster', 'deploy', batch.file('batch.yaml', idleDefinition(WORKERS)), '--yes')
+await until('all workers in the queue', hasAllWorkers, { timeoutMs: 900_000, everyMs: 5000 })
+say('all workers are in the queue; letting them settle')
+await systemClock.sleep(SETTLE_MS)
+const watches = []
+for (const machine of await batch.machines()) watches.push(await watch(machine))
+say(`watching for ${process.argv[2]} minutes`)
+await systemClock.sleep(Number(process.argv[2]) * 60_000)
+const machines = []
+for (const end of watches) machines.push(await end())
+process.stdout.write(`${JSON.stringify(machines)}\n`)
+await batch.muster('cluster', 'delete', 'batch', '--yes')
+
+async function hasAllWorkers(): Promise<true | undefined> {
+  const idle = await batch.onHead('sinfo --noheader --Node --states=idle --format=%N | wc -l')
+  return Number(idle) === Object.values(WORKERS).reduce((sum, count) => sum + count) || undefined
+}
+
+/** @returns ends the watch */
+async function watch(machine: ClusterMachine): Promise<() => Promise<IdleMachine>> {
+  const before = await readCounters(machine)
+  return async () => {
+    const after = await readCounters(machine)
+    if (after.pid !== before.pid) throw new Error(`the agent of ${machine.instance} has started again`)
+    const seconds = (after.at - before.at) / 1000
+    return {
+      ...{ service: machine.service, cloud: machine.cloud },
+      receivedBytesPerSecond: (after.bytes - before.bytes) / seconds,
+      // A second has 100 ticks.
+      cpuPercent: (after.ticks - before.ticks) / seconds,
+    }
+  }
+}
+
+async function readCounters(machine: ClusterMachine) {
+  const [bytes = Number.NaN, pid, ...ticks] = (await runIn(bed, machine, COUNTERS)).trim().split(/\s+/).map(Number)
+  return { at: systemClock.monotonic(), bytes, pid, ticks: ticks.reduce((sum, one) => sum + one) }
+}
