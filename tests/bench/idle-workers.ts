@@ -29,10 +29,14 @@ export const idleWorkers: Benchmark = {
 
 function resultOf(machines: readonly IdleMachine[], minutes: number): BenchResult {
   const kinds = Map.groupBy(machines, ({ service, cloud }) => `${service} in ${cloud}`)
-  const workers = machines.filter(({ service }) => service === 'worker')
+  const byCloud = [...kinds.values()].filter(([first]) => first?.service === 'worker')
   const target = (key: keyof typeof LIMITS, unit: string) => {
-    const measured = median(workers.map((worker) => worker[key]))
-    return { wish: `the median worker needs ≤ ${LIMITS[key]} ${unit}`, measured, isMet: measured <= LIMITS[key] }
+    const measured = Math.max(...byCloud.map((workers) => median(workers.map((worker) => worker[key]))))
+    return {
+      wish: `in each cloud, the median worker needs ≤ ${LIMITS[key]} ${unit}`,
+      measured,
+      isMet: measured <= LIMITS[key],
+    }
   }
   return {
     name: idleWorkers.name,

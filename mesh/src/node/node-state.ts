@@ -10,13 +10,6 @@ import type { MeshNodeDeps } from './mesh-node.ts'
 import { createNodeMonitor, type NodeMonitor } from './monitor.ts'
 import { createSyncQueue, type SyncQueue } from './sync-queue.ts'
 
-/** Result of the probes of the own service. */
-export interface OwnHealth {
-  readonly health: ServicePayload['health']
-  /** Epoch milliseconds; undefined before the first. */
-  readonly probedAt: number | undefined
-}
-
 /** A connection with a member of the cluster. */
 export interface PeerConnection {
   /** The peer is reachable only through a relay. */
@@ -31,7 +24,8 @@ export interface OwnStatus {
   readonly statements: Map<string, MemberStatement>
   state: PresencePayload['state']
   /** Health of the own service. */
-  health: OwnHealth
+  /** Result of the probes of the own service. */
+  health: ServicePayload['health']
 }
 
 /** State that the parts of one node share; changed in this folder only. */
@@ -67,7 +61,7 @@ export function createNodeState(deps: MeshNodeDeps): NodeState {
     deps,
     monitor: createNodeMonitor(clock, log),
     connections: new Map(),
-    own: { statements: new Map(), state: 'ready', health: { health: 'unknown', probedAt: undefined } },
+    own: { statements: new Map(), state: 'ready', health: 'unknown' },
     alarm: createAlarm(clock),
     syncQueue: createSyncQueue(),
     link: undefined,

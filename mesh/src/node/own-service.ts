@@ -1,6 +1,6 @@
 import type { ProbeSpec, ProbeTarget } from '../directory/probes.ts'
 import type { DefinedPort, DefinedService } from '../trust/definition.ts'
-import type { NodeState, OwnHealth } from './node-state.ts'
+import type { NodeState } from './node-state.ts'
 import { ownMembership } from './phase.ts'
 import { createProber, type Prober } from './prober.ts'
 
@@ -36,7 +36,7 @@ export function createOwnProber(node: NodeState, onHealth: () => void): Prober {
       return performProbe({ ...spec, address }, signal)
     },
     onResult() {
-      node.own.health = healthOf(prober, clock.now())
+      node.own.health = healthOf(prober)
       onHealth()
     },
   })
@@ -74,10 +74,10 @@ export function probeSpecOf({ probe }: DefinedPort, address: string, port: numbe
 }
 
 /** Fails when one port fails, passes when all pass. */
-function healthOf(prober: Prober, probedAt: number): OwnHealth {
+function healthOf(prober: Prober): NodeState['own']['health'] {
   const healths = new Set(prober.runs().map((run) => run.health))
-  if (healths.has('failing')) return { health: 'failing', probedAt }
-  return { health: healths.has('unknown') || healths.size === 0 ? 'unknown' : 'passing', probedAt }
+  if (healths.has('failing')) return 'failing'
+  return healths.has('unknown') || healths.size === 0 ? 'unknown' : 'passing'
 }
 
 function isLoopback(address: string): boolean {

@@ -1,7 +1,6 @@
 import { MeshError } from '../fault.ts'
 import type { MemberStatement } from '../membership/member-messages.ts'
 import { MAX_ADDRESSES, type PresencePayload, type ServicePayload } from '../records/payloads.ts'
-import { DIRECTORY_PACE } from '../records/record.ts'
 import { dispatch } from './dispatch.ts'
 import type { NodeState } from './node-state.ts'
 import { addressOf, ownService } from './own-service.ts'
@@ -9,8 +8,6 @@ import { ownMembership } from './phase.ts'
 
 const MAX_ADDRESS_BYTES = 128
 const MAX_PROGRAM_BYTES = 24
-/** The time of the last probe is published with the refreshes, not after each probe. */
-const RESTATE_MS = DIRECTORY_PACE.refreshMs
 
 /** Publishes this node's presence, its service and the statements of the program. */
 export interface OwnStatements {
@@ -20,7 +17,6 @@ export interface OwnStatements {
 
 /** Creates the publisher without publishing anything. */
 export function createOwnStatements(node: NodeState): OwnStatements {
-  let stated: ServicePayload | undefined
   const say = (statement: MemberStatement) => {
     try {
       dispatch(node, { type: 'state', statement })
@@ -38,8 +34,8 @@ export function createOwnStatements(node: NodeState): OwnStatements {
       const service = ownService(node)
       const address = addressOf(node)
       if (service !== undefined && address !== undefined) {
-        stated = serviceOf(node, { cloud, address, ports: portsOf(service.provides ?? []) }, stated)
-        say({ kind: 'service', subject: service.name, payload: stated })
+        const payload = { cloud, address, ports: portsOf(service.provides ?? []), health: node.own.health }
+        say({ kind: 'service', subject: service.name, payload })
       }
       for (const statement of node.own.statements.values()) say(statement)
     },
@@ -57,16 +53,6 @@ function presenceOf(node: NodeState, cloud: string): PresencePayload {
     program: Buffer.from(program).subarray(0, MAX_PROGRAM_BYTES).toString(),
     ...(address === undefined ? {} : { address }),
   }
-}
-
-type ServiceLocation = Pick<ServicePayload, 'cloud' | 'address' | 'ports'>
-
-function serviceOf(node: NodeState, location: ServiceLocation, before: ServicePayload | undefined): ServicePayload {
-  const { health, probedAt } = node.own.health
-  const isSame = before?.health === health && before.address === location.address
-  const isRecent = probedAt !== undefined && probedAt - (before?.probedAt ?? 0) < RESTATE_MS
-  const shownProbedAt = isSame && isRecent ? before.probedAt : probedAt
-  return { ...location, health, ...(shownProbedAt === undefined ? {} : { probedAt: shownProbedAt }) }
 }
 
 function portsOf(ports: readonly { readonly name: string; readonly port: number }[]): ServicePayload['ports'] {

@@ -46,10 +46,9 @@ const service = struct({
   /** IP address or host name. */
   address: field(1, text(64)),
   ports: field(2, listOf(port, 8)),
-  /** Result of the last functional probe. */
+  /** Result of the last functional probe; a change is published at once. */
   health: field(3, oneOf(['unknown', 'passing', 'failing'])),
-  /** Epoch milliseconds of that probe by the owner's clock. */
-  probedAt: optional(4, time),
+  // Key 4 was the time of that probe.
 })
 
 /** A machine that runs jobs. */

@@ -38,7 +38,7 @@ export interface SignedRecord {
 }
 
 export const MAX_RECORD_BYTES = 512
-/** Lifetime of records and their refresh interval; three refreshes may be lost. */
+/** Lifetime of records and their refresh interval. */
 export interface Pace {
   readonly ttlMs: number
   readonly refreshMs: number
@@ -46,10 +46,11 @@ export interface Pace {
 
 export const DEFAULT_TTL_MS = 90_000
 export const REFRESH_INTERVAL_MS = 30_000
-/** For topics with few subscribers, and for suspicions. */
+/** For topics with few subscribers, and for suspicions; it takes three lost refreshes for a record to expire. */
 export const DEFAULT_PACE: Pace = { ttlMs: DEFAULT_TTL_MS, refreshMs: REFRESH_INTERVAL_MS }
 /**
  * For the topic that all members follow. Each refresh reaches each member once per neighbor, which is most of the
- * traffic of an idle worker. Deaths are found by suspicions, not by expiry, and changes are published at once.
+ * traffic of an idle worker. Deaths are found by suspicions, not by expiry, and changes are published at once. A refresh
+ * that is lost comes with the next sync, before the record expires.
  */
-export const DIRECTORY_PACE: Pace = { ttlMs: 4 * DEFAULT_TTL_MS, refreshMs: 4 * REFRESH_INTERVAL_MS }
+export const DIRECTORY_PACE: Pace = { ttlMs: 600_000, refreshMs: 300_000 }

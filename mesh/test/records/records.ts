@@ -14,7 +14,6 @@ export const SERVICE = {
   address: '10.0.0.7',
   ports: [{ name: 'http', port: 3128 }],
   health: 'passing',
-  probedAt: START - 5000,
 } as const
 export const WORKER = { cloud: 'a', state: 'idle', slots: 4, free: 4 } as const
 

@@ -1,3 +1,4 @@
+import { DIRECTORY_PACE } from '@muster/mesh/internal/records/record.ts'
 import { inflict, type Schedule } from './faults.ts'
 import { problemsAtRest, problemsNow } from './invariants.ts'
 import { createWorld, type WorldOptions } from './world.ts'
@@ -5,7 +6,7 @@ import { createWorld, type WorldOptions } from './world.ts'
 /** The cluster comes up before the first fault. */
 const SETTLE_MS = 30_000
 /** As long as a record of the directory lives, and a round of redialing and refreshing. */
-const REST_MS = 7 * 60_000
+const REST_MS = DIRECTORY_PACE.ttlMs + 60_000
 const LOOK_MS = 10_000
 
 /** What became of a run. */

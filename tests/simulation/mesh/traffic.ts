@@ -18,9 +18,8 @@ const PING_BYTES = 6
 const PING_INTERVAL_MS = 12_000
 /** Opening a stream: the names of multistream-select and of the protocol, the window update and the end of the stream. */
 const STREAM_BYTES = 20 + 20 + 3 * FRAME_BYTES
-/** Heartbeats of gossipsub announce a message in three rounds to one member outside the mesh, 16 bytes each. */
-const ANNOUNCEMENTS = 3
 const MESH = 6
+/** Gossipsub announces a message once, to one member outside the mesh; its id has 16 bytes. */
 const ANNOUNCEMENT_BYTES = 16 + 4 + TOPIC_BYTES + FRAME_BYTES
 
 /** What one machine received, by cause. */
@@ -41,7 +40,7 @@ export function noTraffic(): Traffic {
 export function countGossip(traffic: Traffic, recordBytes: number, degree: number): void {
   const outside = Math.max(0, degree - MESH) / Math.max(1, degree)
   traffic.gossipBytes += recordBytes + TOPIC_BYTES + GOSSIP_FIELDS_BYTES + FRAME_BYTES
-  traffic.gossipBytes += (outside * ANNOUNCEMENTS * ANNOUNCEMENT_BYTES) / MESH
+  traffic.gossipBytes += (outside * ANNOUNCEMENT_BYTES) / MESH
   traffic.messages += 1
 }
 

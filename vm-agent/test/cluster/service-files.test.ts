@@ -63,7 +63,7 @@ test('a file is replaced only when its own content changes, and never by what on
   await settle()
   const [before, jsonBefore, envBefore] = [json(), inode('services.json'), inode('services.env')]
   for (let beat = 0; beat < 5; beat += 1) {
-    state(ANN, 'squid', { address: '10.0.0.1', probedAt: beat })
+    state(ANN, 'squid', { address: '10.0.0.1' })
     await settle()
   }
   expect([inode('services.json'), inode('services.env')]).toEqual([jsonBefore, envBefore])

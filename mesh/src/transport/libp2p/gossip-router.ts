@@ -109,8 +109,9 @@ function optionsOf(topics: ReadonlySet<string>): Partial<GossipsubOpts> {
     D: 6,
     Dlo: 4,
     Dhi: 8,
-    // The next sync delivers missed messages; announcing them to many neighbors costs more than it saves.
+    // The next sync delivers missed messages; announcing them to many neighbors, or again, costs more than it saves.
     Dlazy: 1,
+    mcacheGossip: 1,
     gossipFactor: 0.05,
     floodPublish: false,
     fallbackToFloodsub: false,
