@@ -11,8 +11,7 @@ import { createCondorJobs } from '@muster/vm-agent/assignment/htcondor-jobs.ts'
 import { condorEnded, decodeCondorEnded } from '@muster/vm-agent/demand/ended-jobs.ts'
 import { createForgetWorkers } from '@muster/vm-agent/demand/forget-workers.ts'
 import { CONDOR_JOBS, CONDOR_MACHINES } from '@muster/vm-agent/demand/htcondor-pool.ts'
-import { decodeCondorQueue } from '@muster/vm-agent/demand/htcondor-queue.ts'
-import { NOTHING_REFUSED } from '@muster/vm-agent/demand/htcondor-refusals.ts'
+import { decodeCondorQueue, FIRST_CONDOR_LOOK } from '@muster/vm-agent/demand/htcondor-queue.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { createLab, type Lab } from '../rig/lab.ts'
 import { copyTree, type TreeCopy } from '../trees/debian-tree.ts'
@@ -53,7 +52,7 @@ describe.skipIf(condorMissing() !== undefined)('an HTCondor pool of the ready co
   let near: CondorMachine
   let far: CondorMachine
   let headAddress: string = HOSTS.boss
-  let memory = NOTHING_REFUSED
+  let memory = FIRST_CONDOR_LOOK
   const machines: CondorMachine[] = []
 
   /** A machine in a cloud, as if its agent had applied the context. */
@@ -102,7 +101,7 @@ describe.skipIf(condorMissing() !== undefined)('an HTCondor pool of the ready co
   const history = () => head.output(['condor_history', '-autoformat', 'ClusterId', 'ExitCode', 'NumShadowStarts'])
   /** @returns undefined while the queue does not answer */
   const read = async (): Promise<QueueReport | undefined> => {
-    const texts = { machines: await head.output(CONDOR_MACHINES), jobs: await head.output(CONDOR_JOBS) }
+    const texts = { jobs: await head.output(CONDOR_JOBS), machines: await head.output(CONDOR_MACHINES) }
     if (texts.machines === undefined || texts.jobs === undefined) return undefined
     const look = decodeCondorQueue({ machines: texts.machines, jobs: texts.jobs }, memory, systemClock.now())
     memory = look.memory
@@ -268,7 +267,8 @@ describe.skipIf(condorMissing() !== undefined)('an HTCondor pool of the ready co
   test('a job for two machines at once runs on both', async () => {
     await head.submit(`universe = parallel\nmachine_count = 2\n${JOB}queue 1`)
     expect((await read())?.waiting).toEqual([{ slots: 1, jobs: 2, memoryMiB: 10 }])
-    await untilReport('the job', ({ waiting }) => waiting.length === 0)
+    const report = await untilReport('the job', ({ waiting }) => waiting.length === 0)
+    expect(['far', 'near'].map((name) => usedOf(report, name))).toEqual([1, 1])
     const hosts = await head.output(['condor_q', '-allusers', '-autoformat', 'RemoteHosts'])
     expect(hosts?.match(/near|far/g)?.sort()).toEqual(['far', 'near'])
     await removeJobs()

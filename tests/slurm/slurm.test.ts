@@ -12,8 +12,9 @@ import { systemClock } from '@muster/runtime/time/clock.ts'
 import { createSlurmJobs } from '@muster/vm-agent/assignment/slurm-jobs.ts'
 import { decodeSlurmEnded, SLURM_ENDED } from '@muster/vm-agent/demand/ended-jobs.ts'
 import { createForgetWorkers } from '@muster/vm-agent/demand/forget-workers.ts'
+import type { RunQueueProgram } from '@muster/vm-agent/demand/queue-program.ts'
+import { createQueueReader } from '@muster/vm-agent/demand/read-queue.ts'
 import { createPlaceholderKeeper } from '@muster/vm-agent/demand/slurm-placeholders.ts'
-import { decodeSlurmQueue, SLURM_JOBS, SLURM_NODES } from '@muster/vm-agent/demand/slurm-queue.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { createLab, type Lab } from '../rig/lab.ts'
 import { until } from '../until.ts'
@@ -56,8 +57,11 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready cont
     if (text === undefined) throw new Error(`${argv.join(' ')} has failed`)
     return text
   }
-  const read = async () =>
-    decodeSlurmQueue(await run(['env', 'SLURM_BITSTR_LEN=0', ...SLURM_JOBS]), await run(SLURM_NODES))
+  const { signal } = new AbortController()
+  const runInHead: RunQueueProgram = (argv, _signal, { environment = {} } = {}) =>
+    run(['env', ...Object.entries(environment).map((variable) => variable.join('=')), ...argv])
+  const readQueue = createQueueReader(systemClock, runInHead)
+  const read = () => readQueue({ source: 'slurm' }, signal)
   const submit = (options: string) => head.run(`sbatch -D / -o /dev/null ${options} --wrap 'sleep 600'`)
   const keeper = createPlaceholderKeeper({ clock: systemClock, log: silentLog, run })
   /** As the head does it for a definition whose large workers have this flavor. */
@@ -69,7 +73,7 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready cont
       ],
       clouds: [{ name: 'north' }, { name: 'south' }, { name: 'west' }],
     }
-    return keeper(workerShapes({ definition, clouds: new Map() }, new Map()), new AbortController().signal)
+    return keeper(workerShapes({ definition, clouds: new Map() }, new Map()), signal)
   }
   const placeholders = async () => (await head.run('scontrol --future show nodes')).match(/State=FUTURE/g)?.length
 
@@ -91,7 +95,7 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready cont
     await keepPlaceholders(LARGE)
     expect(await submit('--constraint=south')).toContain('Submitted')
     const waiting = [{ slots: 1, jobs: 1, memoryMiB: 100, needs: [['south']] }]
-    expect(await read()).toEqual({ waiting, machines: [], unfit: 0 })
+    expect(await read()).toEqual({ waiting, machines: [], unfit: 0, awaited: [] })
     expect(await nodes()).toEqual([])
     await head.run('scancel --user=root')
   })
@@ -185,14 +189,16 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready cont
     await submit('--begin=now+1hour')
     await submit('--exclusive --nodes=2')
     await submit('--array=1-500%7 --cpus-per-task=2')
-    const { waiting, machines } = await until('the first job to run, and reasons for the others', async () => {
+    await until('the first job to run, and reasons for the others', async () => {
       const report = await read()
       const isRunning = report.machines.every(({ usedSlots }) => usedSlots > 0)
       // A new job waits for no reason until the head has looked at it.
-      return isRunning && report.waiting.length === 1 ? report : undefined
+      return (isRunning && report.waiting.length === 1) || undefined
     })
+    // Uneven shares are known at the second look.
+    const { waiting, machines } = await read()
     expect(waiting).toEqual([{ slots: 2, jobs: 7, memoryMiB: 200 }])
-    expect(machines.toSorted((one, other) => one.slots - other.slots)).toEqual([
+    expect(machines.toSorted((one, other) => one.slots - other.slots)).toMatchObject([
       {
         name: 'far',
         address: addresses.get('far'),
@@ -260,7 +266,6 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready cont
     const jobs = () => head.run(`squeue --noheader --format='%t %N'`)
     await until('its job', async () => (await jobs()) === 'R lost\n' || undefined)
     await lost.program.stop('SIGKILL')
-    const { signal } = new AbortController()
     const forget = createForgetWorkers(run)
     await forget({ source: 'slurm' }, new Set([addresses.get('lost') ?? '']), signal)
     expect((await nodes()).join()).not.toContain('lost')

@@ -6,7 +6,12 @@ export const CONDOR_JOBS = [
   'JobMaterializeMaxIdle is undefined ? 0 : TotalSubmitProcs - JobMaterializeNextProcId',
   'JobMaterializeMaxIdle is undefined ? 0 : JobMaterializeLimit',
   'RequestMemory ?: 0',
-  ...['RemoteHost ?: "-"', 'StartdIpAddr ?: "-"', 'LastRejMatchTime ?: 0', 'LastRejMatchReason ?: "-"'],
+  ...[
+    'RemoteHosts ?: (RemoteHost ?: "-")',
+    'StartdIpAddr ?: "-"',
+    'LastRejMatchTime ?: 0',
+    'LastRejMatchReason ?: "-"',
+  ],
 ] as const
 /** Asks for the machines. Dynamic slots are left out: they are parts of partitionable ones, which say what is left of them. */
 export const CONDOR_MACHINES = [
@@ -33,9 +38,9 @@ export interface CondorJob {
   /** Jobs that its factory has not made yet, and how many of them there may be at a time; 0 without a factory that waits. */
   readonly toCome: number
   readonly limit: number
-  /** The machine that runs it. */
-  readonly host: string
-  /** Of that machine; empty when it has none that could be read. */
+  /** The machines that run it. */
+  readonly hosts: readonly string[]
+  /** Of the first one; empty when it has none that could be read. */
   readonly address: string
   /** When no machine was found for it the last time, in epoch milliseconds, and why; 0 for never. */
   readonly refusedAt: number
@@ -70,12 +75,12 @@ export function decodeCondorJobs(text: string): readonly CondorJob[] {
       .slice(0, 10)
       .map(Number)
     const [beginsAt = 0, toCome = 0, limit = 0, memory = 0] = times
-    const [host = '', contact = '', refusedAt = '0', ...refusal] = words.slice(10)
+    const [hosts = '', contact = '', refusedAt = '0', ...refusal] = words.slice(10)
     if (!(cluster >= 1) || !(slots >= 1)) return []
     return [
       {
         ...{ kind, cluster, isRunning: status === 2, universe, slots: Math.ceil(slots), machines: machines || 1 },
-        ...{ beginsAt: beginsAt * 1000, toCome, limit, host: host.slice(host.lastIndexOf('@') + 1) },
+        ...{ beginsAt: beginsAt * 1000, toCome, limit, hosts: hosts.split(',').map(hostOf) },
         ...{ memoryMiB: memory > 0 ? Math.ceil(memory) : 0, address: addressOf(contact) },
         ...{ refusedAt: Number(refusedAt) * 1000, refusal: refusal.join(' ') },
       },
@@ -83,12 +88,12 @@ export function decodeCondorJobs(text: string): readonly CondorJob[] {
   })
 }
 
-/**
- * Reads what `CONDOR_MACHINES` has printed.
- *
- * @param jobs - the queue knows at once what runs where; the list of machines follows some time later
- */
-export function decodeCondorMachines(text: string, jobs: readonly CondorJob[]): readonly CondorMachine[] {
+function hostOf(slot: string): string {
+  return slot.slice(slot.lastIndexOf('@') + 1)
+}
+
+/** Reads what `CONDOR_MACHINES` has printed, by the whole name of the host. It follows the jobs some time later. */
+export function decodeCondorMachines(text: string): ReadonlyMap<string, CondorMachine> {
   const machines = new Map<string, CondorMachine>()
   for (const line of text.split('\n')) {
     const [host = '', contact = '', state = '', isDraining, cpus, total, isPartitionable, ...memory] = line
@@ -110,19 +115,7 @@ export function decodeCondorMachines(text: string, jobs: readonly CondorJob[]): 
       usedMemoryMiB: known.usedMemoryMiB + usedMemoryMiB,
     })
   }
-  const running = Map.groupBy(
-    jobs.filter(({ isRunning }) => isRunning),
-    ({ host }) => host,
-  )
-  return Array.from(machines, ([host, machine]) => {
-    const taken = (key: 'slots' | 'memoryMiB', listed: number) =>
-      Math.min(machine[key], Math.max(listed, running.get(host)?.reduce((sum, job) => sum + job[key], 0) ?? 0))
-    return {
-      ...machine,
-      usedSlots: taken('slots', machine.usedSlots),
-      usedMemoryMiB: taken('memoryMiB', machine.usedMemoryMiB),
-    }
-  })
+  return machines
 }
 
 /** Addresses of all machines with which HTCondor reckons, also of those that take no jobs, or are silent. */

@@ -1,6 +1,7 @@
 import type { QueueReport, WaitingJobs } from '@muster/contexts/scaling/queue-report.ts'
 import { type CondorJob, decodeCondorJobs, decodeCondorMachines } from './htcondor-pool.ts'
-import { nextRefusals, type RefusalMemory } from './htcondor-refusals.ts'
+import { NOTHING_REFUSED, nextRefusals, type RefusalMemory } from './htcondor-refusals.ts'
+import { sumUse, type UseByMachine, withUseOfJobs } from './used-slots.ts'
 import { sumWaiting } from './waiting-jobs.ts'
 
 /** Universes whose jobs run on workers: vanilla, Java, parallel, virtual machines. Others run on the head, or in other queues. */
@@ -14,6 +15,15 @@ export interface CondorTexts {
   readonly machines: string
 }
 
+/** What one look leaves for the next. */
+export interface CondorMemory {
+  readonly refusals: RefusalMemory
+  /** See `withUseOfJobs`. */
+  readonly unexplained: UseByMachine
+}
+
+export const FIRST_CONDOR_LOOK: CondorMemory = { refusals: NOTHING_REFUSED, unexplained: new Map() }
+
 /**
  * Reads one look at an HTCondor pool.
  *
@@ -22,12 +32,15 @@ export interface CondorTexts {
  */
 export function decodeCondorQueue(
   texts: CondorTexts,
-  memory: RefusalMemory,
+  memory: CondorMemory,
   now: number,
-): { readonly report: QueueReport; readonly memory: RefusalMemory } {
+): { readonly report: QueueReport; readonly memory: CondorMemory } {
   const jobs = decodeCondorJobs(texts.jobs).filter(({ universe }) => ON_WORKERS.has(universe))
-  const machines = decodeCondorMachines(texts.machines, jobs)
-  const refusals = nextRefusals(memory, { jobs, machines, now })
+  const running = sumUse(jobs.filter(({ isRunning }) => isRunning).flatMap(sharesOf))
+  const { machines, unexplained } = withUseOfJobs(decodeCondorMachines(texts.machines), running, memory.unexplained)
+  // One that has just been given to a job is not empty.
+  const settled = [...machines].flatMap(([host, machine]) => (unexplained.has(host) ? [] : machine))
+  const refusals = nextRefusals(memory.refusals, { jobs, machines: settled, now })
   const limited = limitedKinds(jobs, now)
   const waiting: WaitingJobs[] = []
   let unfit = 0
@@ -39,7 +52,12 @@ export function decodeCondorQueue(
       else waiting.push({ slots: job.slots, jobs: count, memoryMiB: job.memoryMiB })
     }
   }
-  return { report: { waiting: sumWaiting(waiting), machines: [...machines], unfit }, memory: refusals }
+  const report = { waiting: sumWaiting(waiting), machines: [...machines.values()], unfit }
+  return { report, memory: { refusals, unexplained } }
+}
+
+function sharesOf({ hosts, slots, memoryMiB }: CondorJob) {
+  return hosts.map((host) => [host, { usedSlots: slots, usedMemoryMiB: memoryMiB }] as const)
 }
 
 /** A factory with `max_idle` shows a few of its jobs only, and adds others as soon as these run. */

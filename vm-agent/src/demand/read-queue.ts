@@ -5,10 +5,10 @@ import type { Clock } from '@muster/runtime/time/clock.ts'
 import { Value } from 'typebox/value'
 import { condorEnded, decodeCondorEnded, decodeSlurmEnded, SLURM_ENDED, withEndedJobs } from './ended-jobs.ts'
 import { CONDOR_JOBS, CONDOR_MACHINES, condorAddresses } from './htcondor-pool.ts'
-import { decodeCondorQueue } from './htcondor-queue.ts'
-import { NOTHING_REFUSED } from './htcondor-refusals.ts'
+import { decodeCondorQueue, FIRST_CONDOR_LOOK } from './htcondor-queue.ts'
 import { QueueError, type RunQueueProgram } from './queue-program.ts'
 import { decodeSlurmQueue, SLURM_ENVIRONMENT, SLURM_JOBS, SLURM_NODES, slurmAddresses } from './slurm-queue.ts'
+import type { UseByMachine } from './used-slots.ts'
 
 /** A report, and what else was seen with it. */
 export interface QueueLook extends QueueReport {
@@ -21,19 +21,23 @@ export type ReadQueue = (demand: Demand, signal: AbortSignal) => Promise<QueueLo
 
 /** Reads queues with the programs of this machine. */
 export function createQueueReader(clock: Clock, run: RunQueueProgram): ReadQueue {
-  let refusals = NOTHING_REFUSED
+  let unexplained: UseByMachine = new Map()
+  let memory = FIRST_CONDOR_LOOK
   return async ({ source, command }, signal) => {
     if (source === 'slurm') {
+      // Jobs first: then the list of machines has all that they run on.
+      const jobs = await run(SLURM_JOBS, signal, { environment: SLURM_ENVIRONMENT })
       const nodes = await run(SLURM_NODES, signal)
-      const report = decodeSlurmQueue(await run(SLURM_JOBS, signal, { environment: SLURM_ENVIRONMENT }), nodes)
+      const look = decodeSlurmQueue(jobs, nodes, unexplained)
+      unexplained = look.unexplained
       const ended = decodeSlurmEnded(await run(SLURM_ENDED, signal))
-      return { ...withEndedJobs(report, ended), awaited: slurmAddresses(nodes) }
+      return { ...withEndedJobs(look.report, ended), awaited: slurmAddresses(nodes) }
     }
     if (source === 'htcondor') {
-      const machines = await run(CONDOR_MACHINES, signal)
       const jobs = await run(CONDOR_JOBS, signal)
-      const look = decodeCondorQueue({ machines, jobs }, refusals, clock.now())
-      refusals = look.memory
+      const machines = await run(CONDOR_MACHINES, signal)
+      const look = decodeCondorQueue({ machines, jobs }, memory, clock.now())
+      memory = look.memory
       const ended = decodeCondorEnded(await run(condorEnded(clock.now()), signal))
       return { ...withEndedJobs(look.report, ended), awaited: condorAddresses(machines, jobs) }
     }

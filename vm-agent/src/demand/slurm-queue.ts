@@ -1,12 +1,14 @@
 import type { QueueReport, WaitingJobs } from '@muster/contexts/scaling/queue-report.ts'
 import { decodeSlurmConstraint } from './slurm-constraint.ts'
+import { decodeHostlist } from './slurm-hostlist.ts'
+import { sumUse, type Use, type UseByMachine, withUseOfJobs } from './used-slots.ts'
 import { sumWaiting } from './waiting-jobs.ts'
 
-/** Asks for pending jobs, an array in one line. Its text form is the same in all releases. */
+/** Asks for all jobs that have not ended, a pending array in one line. Its text form is the same in all releases. */
 export const SLURM_JOBS = [
-  ...['squeue', '--noheader', '--all', '--states=PENDING'],
+  ...['squeue', '--noheader', '--all'],
   // The constraint comes last, as it may have bars of its own.
-  '--Format=JobArrayID:|,NumCPUs:|,NumNodes:|,Reason:|,MinMemory:|,tres-alloc:|,Feature:',
+  '--Format=StateCompact:|,NodeList:|,JobArrayID:|,NumCPUs:|,NumNodes:|,Reason:|,MinMemory:|,tres-alloc:|,Feature:',
 ] as const
 /** Asks for the machines; with several partitions a machine comes more than once. */
 export const SLURM_NODES = [
@@ -25,23 +27,56 @@ const NONE = '(null)'
 /** States of machines that take jobs; a star means that they do not answer. */
 const TAKING = /^(idle|mix|alloc|comp)[a-z]*$/
 
-/** Reads what `SLURM_JOBS` and `SLURM_NODES` have printed. Lines of another form are left out. */
-export function decodeSlurmQueue(jobs: string, nodes: string): QueueReport {
+/**
+ * Reads what `SLURM_JOBS` and, after it, `SLURM_NODES` have printed. Lines of another form are left out.
+ *
+ * @param before - `unexplained` of the look before; see `withUseOfJobs`
+ */
+export function decodeSlurmQueue(
+  jobs: string,
+  nodes: string,
+  before: UseByMachine = new Map(),
+): { readonly report: QueueReport; readonly unexplained: UseByMachine } {
+  const rows = linesOf(jobs).map((line) => line.split('|'))
+  const listed = new Map(linesOf(nodes).flatMap(machineOf))
+  const { machines, unexplained } = withUseOfJobs(listed, runningOf(rows, listed), before)
+  return { report: { ...pendingOf(rows), machines: [...machines.values()] }, unexplained }
+}
+
+/** The columns of one job. */
+type Row = readonly string[]
+
+function pendingOf(rows: readonly Row[]): Pick<QueueReport, 'waiting' | 'unfit'> {
   const waiting: WaitingJobs[] = []
   let unfit = 0
-  for (const line of linesOf(jobs)) {
-    const [id = '', cpus = '', count = '', reason = '', memory = '', total = '', ...rest] = line.split('|')
+  for (const [state, , id = '', cpus = '', count = '', reason = '', memory = '', total = '', ...rest] of rows) {
     const machines = Number(count)
     const slots = Math.ceil(Number(cpus) / machines)
-    if (!(slots >= 1) || OTHER_REASONS.test(reason)) continue
+    if (state !== 'PD' || !(slots >= 1) || OTHER_REASONS.test(reason)) continue
     const constraint = rest.join('|')
     const needs = constraint === NONE || constraint === '' ? {} : { needs: decodeSlurmConstraint(constraint, machines) }
     const size = { slots, ...(machines > 1 ? { machines } : {}), ...memoryOf(memory, total, slots) }
     if (reason === NO_NODE_FITS) unfit += tasksOf(id)
     else waiting.push({ ...size, jobs: tasksOf(id), ...needs })
   }
-  const machines = new Map(linesOf(nodes).flatMap(machineOf))
-  return { waiting: sumWaiting(waiting), machines: [...machines.values()], unfit }
+  return { waiting: sumWaiting(waiting), unfit }
+}
+
+/** A job tells its sum only. No machine has given more than it says itself: shares may be uneven, and memory not counted. */
+function runningOf(rows: readonly Row[], listed: ReadonlyMap<string, Use>): UseByMachine {
+  const shares = rows.flatMap(([state, nodes = '', , cpus, , , , total = '']) => {
+    // A suspended job has given its processors back.
+    const names = state === 'PD' || state === 'S' ? [] : decodeHostlist(nodes)
+    const shareOf = (sum: number) => Math.ceil(sum / names.length) || 0
+    const share = { usedSlots: shareOf(Number(cpus)), usedMemoryMiB: shareOf(totalMebibytesOf(total)) }
+    return names.map((name) => [name, share] as const)
+  })
+  return new Map(
+    Array.from(sumUse(shares), ([name, sum]) => {
+      const least = (key: keyof Use) => Math.min(sum[key], listed.get(name)?.[key] ?? 0)
+      return [name, { usedSlots: least('usedSlots'), usedMemoryMiB: least('usedMemoryMiB') }]
+    }),
+  )
 }
 
 function machineOf(line: string) {
@@ -67,9 +102,13 @@ function memoryOf(asked: string, total: string, slots: number): Pick<WaitingJobs
   const each = mebibytesOf(asked)
   if (Number.isNaN(each)) return {}
   const nodes = Number(/\bnode=(\d+)/.exec(total)?.[1] ?? 1)
-  const isPerCpu = mebibytesOf(/\bmem=([^,]+)/.exec(total)?.[1] ?? '') > each * nodes
+  const isPerCpu = totalMebibytesOf(total) > each * nodes
   // `--mem=0` takes all that a worker has, of any size: one whose memory is taken has no room for it.
   return { memoryMiB: Math.max(1, Math.ceil(isPerCpu ? each * slots : each)) }
+}
+
+function totalMebibytesOf(total: string): number {
+  return mebibytesOf(/\bmem=([^,]+)/.exec(total)?.[1] ?? '')
 }
 
 /** @returns NaN for a text that is no size */

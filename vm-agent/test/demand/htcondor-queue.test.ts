@@ -1,6 +1,5 @@
 import { condorAddresses } from '@muster/vm-agent/demand/htcondor-pool.ts'
-import { decodeCondorQueue } from '@muster/vm-agent/demand/htcondor-queue.ts'
-import { NOTHING_REFUSED } from '@muster/vm-agent/demand/htcondor-refusals.ts'
+import { decodeCondorQueue, FIRST_CONDOR_LOOK } from '@muster/vm-agent/demand/htcondor-queue.ts'
 import { expect, test } from 'vitest'
 
 /** When HTCondor 23.9.6 printed these lines, but for their memory. */
@@ -27,12 +26,13 @@ const MACHINES = `w1 <10.99.0.2:17927?addrs=10.99.0.2-17927&alias=w1> Unclaimed 
 w2 <10.99.0.3:5955?addrs=10.99.0.3-5955&alias=w2> Unclaimed false 0 4 true 0 4000
 `
 
-const look = (jobs: string, machines = '', memory = NOTHING_REFUSED, now = NOW) =>
+const look = (jobs: string, machines = '', memory = FIRST_CONDOR_LOOK, now = NOW) =>
   decodeCondorQueue({ jobs, machines }, memory, now)
+const lookTwice = (jobs: string, machines: string) => look(jobs, machines, look(jobs, machines).memory)
 const waitingOf = (jobs: string) => look(jobs).report.waiting
 
 test('jobs are counted by their processors, factories with all that follows, licenses not at all', () => {
-  expect(look(JOBS, MACHINES).report).toEqual({
+  expect(lookTwice(JOBS, MACHINES).report).toEqual({
     // Two of the parallel job, three of a factory that may have 42 more, two of the other.
     waiting: [
       { slots: 1, jobs: 2 + 3 + 42 + 2, memoryMiB: 128 },
@@ -81,10 +81,27 @@ test('machines are those that take jobs, whole ones and those in parts, and busy
     ],
   ]
   const running = '1 1 2 5 3 1 0 0 0 128 slot1_1@a.example.org - 0 -\n'
-  expect(look(running, lines.join('\n')).report.machines).toEqual([
+  expect(lookTwice(running, lines.join('\n')).report.machines).toEqual([
     { name: 'a', address: '10.0.0.2', slots: 8, usedSlots: 3, memoryMiB: 8000, usedMemoryMiB: 128 },
     { name: 'b', address: 'fd00::3', slots: 4, usedSlots: 2, memoryMiB: 4000, usedMemoryMiB: 2000 },
   ])
+})
+
+test('a job that begins or ends between the two lists counts once', () => {
+  const machine = (free: number) => `w1 <10.0.0.2:9618> Unclaimed false ${free} 4 true ${free * 1000} 4000\n`
+  const waiting = '1 1 1 5 1 1 0 0 0 1000 - - 0 -\n'
+  const running = '1 1 2 5 1 1 0 0 0 1000 slot1_1@w1 - 0 -\n'
+  const begun = look(waiting, machine(3))
+  expect(begun.report).toMatchObject({ waiting: [{ jobs: 1 }], machines: [{ usedSlots: 0, usedMemoryMiB: 0 }] })
+  const ended = look(running, machine(4), begun.memory)
+  expect(ended.report).toMatchObject({ waiting: [], machines: [{ usedSlots: 1, usedMemoryMiB: 1000 }] })
+  expect(look('', machine(3), ended.memory).report.machines).toMatchObject([{ usedSlots: 0 }])
+})
+
+test('a parallel job takes slots of all its machines as soon as it runs', () => {
+  const machines = ['w1', 'w2'].map((name) => `${name} <10.0.0.2:9618> Unclaimed false 4 4 true 4000 4000\n`).join('')
+  const { report } = look('1 1 2 11 2 3 0 0 0 128 slot1_1@w1,slot1_1@w2,slot1_2@w2 - 0 -\n', machines)
+  expect(report.machines.map(({ usedSlots }) => usedSlots)).toEqual([2, 4])
 })
 
 test('the queue reckons with all machines that it lists, and with those of running jobs', () => {

@@ -1,7 +1,10 @@
+import { decodeHostlist } from '@muster/vm-agent/demand/slurm-hostlist.ts'
 import { decodeSlurmQueue } from '@muster/vm-agent/demand/slurm-queue.ts'
 import { expect, test } from 'vitest'
 
-const jobsOf = (text: string) => decodeSlurmQueue(text, '').waiting
+/** Lines of pending jobs, from their third column on. */
+const pending = (text: string) => decodeSlurmQueue(text.replace(/^(?=.)/gm, 'PD||'), '').report
+const jobsOf = (text: string) => pending(text).waiting
 
 test('waiting jobs are counted by their slots, arrays by the tasks that may run', () => {
   const lines = [
@@ -67,7 +70,7 @@ test('a constraint with a thousand choices is cut, and a longer one is not read'
 })
 
 test('jobs that Slurm holds for want of a node are told, and not counted', () => {
-  expect(decodeSlurmQueue('1_[1-3]|1|1|BadConstraints\n', '')).toMatchObject({ waiting: [], unfit: 3 })
+  expect(pending('1_[1-3]|1|1|BadConstraints\n')).toMatchObject({ waiting: [], unfit: 3 })
 })
 
 test('reasons are whole sentences, and lines of another form are left out', () => {
@@ -85,7 +88,8 @@ test('machines are those that take jobs, each once', () => {
     ],
     ...['w3|drng|1/0/3/4|10.0.0.5', 'w4|idle*|0/4/0/4|10.0.0.6', 'w5|down|0/0/4/4|10.0.0.7', 'w6|future|0/0/0/0|w6'],
   ]
-  expect(decodeSlurmQueue('', `${lines.join('\n')}\n`).machines).toEqual([
+  const jobs = 'R|w1|1|3|1|None|100M|cpu=3,mem=300M,node=1|(null)\nCG|w2|2|2|1|None|100M|cpu=2,mem=200M,node=1|(null)\n'
+  expect(decodeSlurmQueue(jobs, `${lines.join('\n')}\n`).report.machines).toEqual([
     { name: 'w0', address: '10.0.0.2', slots: 4, usedSlots: 0, features: [] },
     {
       name: 'w1',
@@ -98,4 +102,35 @@ test('machines are those that take jobs, each once', () => {
     },
     { name: 'w2', address: '10.0.0.4', slots: 4, usedSlots: 1, features: [] },
   ])
+})
+
+const node = (name: string, used: number) => `${name}|mix|${used}/${4 - used}/0/4|10.0.0.2|4000|${used * 100}|(null)\n`
+const usedOf = ({ report }: ReturnType<typeof decodeSlurmQueue>) =>
+  report.machines.map(({ usedSlots, usedMemoryMiB }) => [usedSlots, usedMemoryMiB])
+
+test('a job that begins after the jobs were listed waits beside a free slot, and runs at the next look', () => {
+  const first = decodeSlurmQueue('PD||1|1|1|None|100M|cpu=1,mem=100M,node=1|(null)\n', node('w1', 1))
+  expect([first.report.waiting, usedOf(first)]).toEqual([[{ slots: 1, jobs: 1, memoryMiB: 100 }], [[0, 0]]])
+  const next = decodeSlurmQueue('R|w1|1|1|1|None|100M|cpu=1,mem=100M,node=1|(null)\n', node('w1', 1), first.unexplained)
+  expect([next.report.waiting, usedOf(next)]).toEqual([[], [[1, 100]]])
+})
+
+test('a job on several machines is shared out evenly at first, and then as it is', () => {
+  const [job, nodes] = ['R|w[1-2]|1|5|2|None|100M|cpu=5,mem=500M,node=2|(null)\n', node('w1', 4) + node('w2', 1)]
+  const first = decodeSlurmQueue(job, nodes)
+  expect(usedOf(first).flat()).toEqual([3, 250, 1, 100])
+  expect(usedOf(decodeSlurmQueue(job, nodes, first.unexplained)).flat()).toEqual([4, 400, 1, 100])
+})
+
+test.each([
+  ['', []],
+  ['far,near', ['far', 'near']],
+  ['w[08-10,12],far', ['w08', 'w09', 'w10', 'w12', 'far']],
+  ['m-[1-2]-a[3,5]-1', ['m-1-a3-1', 'm-1-a5-1', 'm-2-a3-1', 'm-2-a5-1']],
+])('the list of nodes "%s" is read', (text, names) => {
+  expect(decodeHostlist(text)).toEqual(names)
+})
+
+test('a list of nodes without end is cut', () => {
+  expect(decodeHostlist('w[0-99999999999]x[0-99999999999]')).toHaveLength(20_000)
 })

@@ -1,0 +1,22 @@
+/** As many as a report takes. */
+const MAX_NAMES = 20_000
+
+/** The names in a list of nodes as Slurm writes it: `far,w[08-10,12]`. Those beyond 20,000 are left out. */
+export function decodeHostlist(text: string): readonly string[] {
+  return namesOf(text).take(MAX_NAMES).toArray()
+}
+
+function* namesOf(text: string): Generator<string> {
+  for (const [pattern] of text.matchAll(/(?:[^,[]|\[[^[\]]*\])+/g)) yield* expand(pattern)
+}
+
+function* expand(pattern: string): Generator<string> {
+  const [, prefix = '', ranges, rest = ''] = /^([^[]*)\[([\d,-]+)\](.*)$/.exec(pattern) ?? []
+  if (ranges === undefined) return yield pattern
+  for (const range of ranges.split(',')) {
+    const [first = '', last = first] = range.split('-')
+    for (let number = Number(first); number <= Number(last); number += 1) {
+      yield* expand(`${prefix}${String(number).padStart(first.length, '0')}${rest}`)
+    }
+  }
+}
