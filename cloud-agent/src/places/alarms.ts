@@ -4,6 +4,7 @@ import { resumeAnswered } from './backoffs.ts'
 import { compareList, type ListFindings, type SurplusInstance } from './compare-list.ts'
 import { noteFormer } from './former-machines.ts'
 import type { Ledger, LedgerEffect, LedgerRules, LedgerStep } from './ledger.ts'
+import { hasMember } from './place.ts'
 import { tellPlaces } from './tell-places.ts'
 
 /** Up to this number, machines that are missed are each looked into; more, if they are a large part, raise the alarm. */
@@ -43,7 +44,13 @@ export function compareWithCloud(ledger: Ledger, instances: readonly Instance[],
 /** Whatever a list leaves out: two machines that it shows for one place are one too many. */
 function endDoubles(ledger: Ledger, { events, surplus }: ListFindings, rules: LedgerRules): LedgerStep {
   const doubled = new Set(surplus.map(({ name }) => name))
-  const kept = events.filter(({ place, event }) => event.type === 'seen' && doubled.has(place))
+  const kept = events.filter(({ place: name, event }) => {
+    const place = doubled.has(name) ? ledger.places.get(name) : undefined
+    // A late list may lack the addresses by which a member is told from its double.
+    return (
+      place !== undefined && event.type === 'seen' && (place.peer === undefined || hasMember(place, event.instance))
+    )
+  })
   const doubles = surplus.filter(({ name }) => kept.some(({ place }) => place === name))
   return withRemovals(tellPlaces(ledger, kept, rules), doubles)
 }

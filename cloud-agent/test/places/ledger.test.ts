@@ -224,8 +224,22 @@ describe('of two machines for one place', () => {
     expect([ledger.places.get(joined.name)?.instance, removed]).toEqual(['vm-2', ['vm-1']])
   })
 
+  test('both stay while such a list does not tell which one the member is', () => {
+    const instances = listed.instances.map((instance) => ({ ...instance, addresses: [] }))
+    expect(follow([{ ...listed, instances }], crowded).removed).toEqual([])
+  })
+
   test.each(['other-account', 'other-agent'] as const)('both stay during the alarm %s', (reason) => {
     const alarm = { reason, since: 0 }
     expect([from, crowded].flatMap((ledger) => follow([listed], { ...ledger, alarm }).removed)).toEqual([])
   })
+})
+
+test('generations of a cluster that has ended are forgotten', () => {
+  const generations = new Map([
+    ['clu_a/worker/0', 3],
+    ['clu_b/worker/0', 2],
+  ])
+  const { ledger } = follow([{ type: 'ended', cluster: 'clu_a' }], { ...EMPTY_LEDGER, generations })
+  expect([...ledger.generations.keys()]).toEqual(['clu_b/worker/0'])
 })
