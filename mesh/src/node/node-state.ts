@@ -23,7 +23,6 @@ export interface OwnStatus {
   /** Statements of the program, until it withdraws them; by kind and subject. */
   readonly statements: Map<string, MemberStatement>
   state: PresencePayload['state']
-  /** Health of the own service. */
   /** Result of the probes of the own service. */
   health: ServicePayload['health']
 }

@@ -105,7 +105,8 @@ function onHeard(state: DetectorState, event: DetectorEventOf<'heard'>, now: num
     cloud,
     version,
     heardAt: now,
-    expiresAt: now + event.ttlMs,
+    // A suspicion is short-lived, and must not make its sender look silent before the next refresh.
+    expiresAt: Math.max(known.expiresAt, now + event.ttlMs),
     isFollowed,
     hasLeft,
     suspicions,

@@ -255,6 +255,21 @@ const anyEvent: fc.Arbitrary<DetectorEvent> = fc.oneof(
   fc.constant({ type: 'tick' as const }),
 )
 
+test('a short-lived record does not make its sender look silent before its next refresh', () => {
+  const me = observer()
+  me.at(0, {
+    type: 'heard',
+    peer: 'head',
+    cloud: 'a',
+    version: { bootId: 1, sequence: 0 },
+    ttlMs: 600_000,
+    isFollowed: true,
+  })
+  me.hear(1_000, 'head', 1)
+  me.at(360_000, { type: 'tick' })
+  expect([me.status('head'), me.effects.filter(({ type }) => type === 'probe')]).toEqual(['alive', []])
+})
+
 test('whatever happens, no member is gone by fewer than two suspicions before its record expires', () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(anyEvent, fc.integer({ min: 0, max: 4_000 })), { maxLength: 60 }), (events) => {
