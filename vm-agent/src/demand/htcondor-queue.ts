@@ -1,7 +1,7 @@
 import type { QueueReport, WaitingJobs } from '@muster/contexts/scaling/queue-report.ts'
 import { type CondorJob, decodeCondorJobs, decodeCondorMachines } from './htcondor-pool.ts'
 import { NOTHING_REFUSED, nextRefusals, type RefusalMemory } from './htcondor-refusals.ts'
-import { sumUse, type UseByMachine, withUseOfJobs } from './used-slots.ts'
+import { sumUse, type Unexplained, withUseOfJobs } from './used-slots.ts'
 import { sumWaiting } from './waiting-jobs.ts'
 
 /** Universes whose jobs run on workers: vanilla, Java, parallel, virtual machines. Others run on the head, or in other queues. */
@@ -19,7 +19,7 @@ export interface CondorTexts {
 export interface CondorMemory {
   readonly refusals: RefusalMemory
   /** See `withUseOfJobs`. */
-  readonly unexplained: UseByMachine
+  readonly unexplained: Unexplained
 }
 
 export const FIRST_CONDOR_LOOK: CondorMemory = { refusals: NOTHING_REFUSED, unexplained: new Map() }

@@ -8,7 +8,7 @@ import { CONDOR_JOBS, CONDOR_MACHINES, condorAddresses } from './htcondor-pool.t
 import { decodeCondorQueue, FIRST_CONDOR_LOOK } from './htcondor-queue.ts'
 import { QueueError, type RunQueueProgram } from './queue-program.ts'
 import { decodeSlurmQueue, SLURM_ENVIRONMENT, SLURM_JOBS, SLURM_NODES, slurmAddresses } from './slurm-queue.ts'
-import type { UseByMachine } from './used-slots.ts'
+import type { Unexplained } from './used-slots.ts'
 
 /** A report, and what else was seen with it. */
 export interface QueueLook extends QueueReport {
@@ -21,7 +21,7 @@ export type ReadQueue = (demand: Demand, signal: AbortSignal) => Promise<QueueLo
 
 /** Reads queues with the programs of this machine. */
 export function createQueueReader(clock: Clock, run: RunQueueProgram): ReadQueue {
-  let unexplained: UseByMachine = new Map()
+  let unexplained: Unexplained = new Map()
   let memory = FIRST_CONDOR_LOOK
   return async ({ source, command }, signal) => {
     if (source === 'slurm') {

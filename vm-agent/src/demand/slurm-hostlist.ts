@@ -15,8 +15,9 @@ function* expand(pattern: string): Generator<string> {
   if (ranges === undefined) return yield pattern
   for (const range of ranges.split(',')) {
     const [first = '', last = first] = range.split('-')
-    for (let number = Number(first); number <= Number(last); number += 1) {
-      yield* expand(`${prefix}${String(number).padStart(first.length, '0')}${rest}`)
+    // Each range gives a name, so that the limit ends every loop.
+    for (let step = 0; step === 0 || step <= Number(last) - Number(first); step += 1) {
+      yield* expand(`${prefix}${String(Number(first) + step).padStart(first.length, '0')}${rest}`)
     }
   }
 }

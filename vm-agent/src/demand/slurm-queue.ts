@@ -1,7 +1,7 @@
 import type { QueueReport, WaitingJobs } from '@muster/contexts/scaling/queue-report.ts'
 import { decodeSlurmConstraint } from './slurm-constraint.ts'
 import { decodeHostlist } from './slurm-hostlist.ts'
-import { sumUse, type Use, type UseByMachine, withUseOfJobs } from './used-slots.ts'
+import { sumUse, type Unexplained, type Use, type UseByMachine, withUseOfJobs } from './used-slots.ts'
 import { sumWaiting } from './waiting-jobs.ts'
 
 /** Asks for all jobs that have not ended, a pending array in one line. Its text form is the same in all releases. */
@@ -35,8 +35,8 @@ const TAKING = /^(idle|mix|alloc|comp)[a-z]*$/
 export function decodeSlurmQueue(
   jobs: string,
   nodes: string,
-  before: UseByMachine = new Map(),
-): { readonly report: QueueReport; readonly unexplained: UseByMachine } {
+  before: Unexplained = new Map(),
+): { readonly report: QueueReport; readonly unexplained: Unexplained } {
   const rows = linesOf(jobs).map((line) => line.split('|'))
   const listed = new Map(linesOf(nodes).flatMap(machineOf))
   const { machines, unexplained } = withUseOfJobs(listed, runningOf(rows, listed), before)

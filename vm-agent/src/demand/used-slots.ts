@@ -7,6 +7,15 @@ export interface Use {
 /** By the queue's name of the machine. */
 export type UseByMachine = ReadonlyMap<string, Required<Use>>
 
+/** The use of one machine by both lists. */
+interface Look {
+  readonly shown: Use
+  readonly jobs: Required<Use>
+}
+
+/** Machines that show more use than their jobs explain, by the queue's name. */
+export type Unexplained = ReadonlyMap<string, Look>
+
 /** A machine as its queue lists it. */
 interface ListedMachine extends Use {
   readonly slots: number
@@ -32,24 +41,30 @@ export function sumUse(shares: readonly (readonly [machine: string, share: Requi
  * What the list of machines shows beyond that, such as jobs of another queue, counts when two looks in a row show it.
  *
  * @param before - `unexplained` of the look before
- * @returns `unexplained` has only machines that show more than their jobs take
  */
 export function withUseOfJobs<Machine extends ListedMachine>(
   listed: ReadonlyMap<string, Machine>,
   running: UseByMachine,
-  before: UseByMachine,
-): { readonly machines: ReadonlyMap<string, Machine>; readonly unexplained: UseByMachine } {
+  before: Unexplained,
+): { readonly machines: ReadonlyMap<string, Machine>; readonly unexplained: Unexplained } {
   const machines = new Map<string, Machine>()
-  const unexplained = new Map<string, Required<Use>>()
-  for (const [name, machine] of listed) {
-    const jobs = running.get(name) ?? UNUSED
-    const beyond = (key: keyof Use) => Math.max(0, (machine[key] ?? 0) - jobs[key])
-    const used = (key: keyof Use, all: number) =>
-      Math.min(all, jobs[key] + Math.min(beyond(key), before.get(name)?.[key] ?? 0))
-    const memory = machine.memoryMiB === undefined ? {} : { usedMemoryMiB: used('usedMemoryMiB', machine.memoryMiB) }
-    machines.set(name, { ...machine, usedSlots: used('usedSlots', machine.slots), ...memory })
-    const rest = { usedSlots: beyond('usedSlots'), usedMemoryMiB: beyond('usedMemoryMiB') }
-    if (rest.usedSlots + rest.usedMemoryMiB > 0) unexplained.set(name, rest)
+  const unexplained = new Map<string, Look>()
+  for (const [name, shown] of listed) {
+    const look = { shown, jobs: running.get(name) ?? UNUSED }
+    const used = (key: keyof Use, all: number) => Math.min(all, look.jobs[key] + lastingOf(key, look, before.get(name)))
+    const memory = shown.memoryMiB === undefined ? {} : { usedMemoryMiB: used('usedMemoryMiB', shown.memoryMiB) }
+    machines.set(name, { ...shown, usedSlots: used('usedSlots', shown.slots), ...memory })
+    if (beyond('usedSlots', look) + beyond('usedMemoryMiB', look) > 0) unexplained.set(name, look)
   }
   return { machines, unexplained }
+}
+
+/** What two looks leave unexplained. A job that is listed now may explain what the one before has shown. */
+function lastingOf(key: keyof Use, look: Look, before: Look | undefined): number {
+  if (before === undefined) return 0
+  return Math.min(beyond(key, look), beyond(key, before), beyond(key, { shown: before.shown, jobs: look.jobs }))
+}
+
+function beyond(key: keyof Use, { shown, jobs }: Look): number {
+  return Math.max(0, (shown[key] ?? 0) - jobs[key])
 }

@@ -115,6 +115,14 @@ test('a job that begins after the jobs were listed waits beside a free slot, and
   expect([next.report.waiting, usedOf(next)]).toEqual([[], [[1, 100]]])
 })
 
+test('so does the next job on the same machine', () => {
+  const job = (state: string, id: number) =>
+    `${state}|${state === 'R' ? 'w1' : ''}|${id}|1|1|None|100M|cpu=1,mem=100M|(null)\n`
+  const first = decodeSlurmQueue(job('PD', 1), node('w1', 1))
+  const next = decodeSlurmQueue(job('R', 1) + job('PD', 2), node('w1', 2), first.unexplained)
+  expect([next.report.waiting[0]?.jobs, usedOf(next)]).toEqual([1, [[1, 100]]])
+})
+
 test('a job on several machines is shared out evenly at first, and then as it is', () => {
   const [job, nodes] = ['R|w[1-2]|1|5|2|None|100M|cpu=5,mem=500M,node=2|(null)\n', node('w1', 4) + node('w2', 1)]
   const first = decodeSlurmQueue(job, nodes)
@@ -131,6 +139,6 @@ test.each([
   expect(decodeHostlist(text)).toEqual(names)
 })
 
-test('a list of nodes without end is cut', () => {
-  expect(decodeHostlist('w[0-99999999999]x[0-99999999999]')).toHaveLength(20_000)
+test.each(['w[0-99999999999]x[0-99999999999]', 'w[0-99999999999]x[2-1]'])('the endless list %s is cut', (text) => {
+  expect(decodeHostlist(text)).toHaveLength(20_000)
 })
