@@ -1,9 +1,11 @@
+import { isRealTime } from '@muster/contexts/is-real-time.ts'
 import { ClusterId } from '@muster/contexts/wire/clusters.ts'
 import { pageOf } from '@muster/contexts/wire/common.ts'
 import { CloudDayCosts, Day } from '@muster/contexts/wire/costs.ts'
 import { CloudHistory, MAX_HISTORY_HOURS } from '@muster/contexts/wire/usage.ts'
 import { Type } from 'typebox'
 import { readHistory } from '../clusters/deployment/history.ts'
+import { ApiError } from '../http/api-error.ts'
 import { answer, needsAccount, problems } from '../http/replies.ts'
 import type { App, Parts } from '../parts.ts'
 import { wireTime } from '../wire-time.ts'
@@ -51,6 +53,7 @@ export function registerUsageRoutes(app: App, { guards, store, clock }: Parts): 
     handler: async (request) => {
       const { id } = await findCluster(store.read, request, request.params.id)
       const since = request.query.since ?? wireTime(clock.now() - COSTS_MS).slice(0, 10)
+      if (!isRealTime(since)) throw new ApiError('invalid-request', `The calendar has no ${since}.`)
       return { items: [...(await store.read.clusterCosts.since(id, since))] }
     },
   })

@@ -36,7 +36,9 @@ test('a cluster costs what its agents tell, the last word for each day, and no a
     ['north', '2026-01-31', 660],
   ])
   expect(await read('2026-01-31')).toHaveLength(1)
-  expect((await alice.call('GET', pathOf(cluster, '/costs?since=yesterday'))).status).toBe(400)
+  for (const day of ['yesterday', '2026-02-30']) {
+    expect((await alice.call('GET', pathOf(cluster, `/costs?since=${day}`))).status, day).toBe(400)
+  }
 })
 
 test('a cluster has a history with reasons, in which the silence of an agent is a gap', async () => {
