@@ -15,10 +15,11 @@ import type { EventBook } from '../exchange/event-book.ts'
 import type { OfferWatch } from '../exchange/offer-watch.ts'
 import type { Keeper } from '../keeper/keeper.ts'
 import { placesOf } from '../places/ledger.ts'
-import { endingOf } from '../places/place.ts'
+import { endingOf, type Place } from '../places/place.ts'
 import { fillCloud } from '../scaling/fill-cloud.ts'
 import { type ScalingTargets, scaleWish } from '../scaling/scaling-targets.ts'
 import { deploymentInPhase } from '../scaling/spare-cloud.ts'
+import { ailmentOf, createAilmentWatch } from './ailments.ts'
 import { cloudStatement } from './cloud-record.ts'
 import { type ClusterReadiness, clusterReadiness } from './cluster-readiness.ts'
 import type { Clusters } from './clusters.ts'
@@ -54,6 +55,7 @@ export function createSteering(deps: SteeringDeps): Service {
   const { clock, changed, keeper } = deps
   const silenceOf = createSilenceWatch()
   const blockedBy = createDependencyWatch()
+  const newsOfAiling = createAilmentWatch()
   const agentSince = clock.now()
 
   /** Tells who has joined, and who is not heard. */
@@ -101,6 +103,16 @@ export function createSteering(deps: SteeringDeps): Service {
     }
   }
 
+  const tellOfAiling = () => {
+    const { places, silent } = keeper.ledger()
+    const contextOf = (place: string) => deps.assignments.wordOf(place)?.context
+    const ailingOf = (place: Place) =>
+      ailmentOf(place, { silent, mesh: deps.clusters.nodeOf(place.cluster)?.mesh, contextOf })
+    for (const { place, ...words } of newsOfAiling(places.values(), ailingOf, clock.now())) {
+      deps.events.add({ cluster: place.cluster, at: isoTime(clock.now()), machine: machineName(place.slot), ...words })
+    }
+  }
+
   const publish = ({ cluster, cloud, isEnding }: Deployment, node: MeshNode, { areFixedReady }: ClusterReadiness) => {
     const room = deps.offers.current()?.room
     node.publish(cloudStatement(keeper.ledger(), { cluster, cloud, isEnding, isReady: areFixedReady(), room }))
@@ -139,6 +151,7 @@ export function createSteering(deps: SteeringDeps): Service {
         endOverdue()
         const deployments = [...deps.deployments.all().values()]
         listen(deployments)
+        tellOfAiling()
         for (const deployment of deployments) steer(deployment)
         endDrained()
         ready()

@@ -4,6 +4,7 @@ import { PROGRAM } from '../agent/agent-version.ts'
 import type { CloudUsers } from '../agent/cloud-users.ts'
 import type { Assignments } from '../assignments/assignments.ts'
 import type { SeenInstances } from '../cloud/seen-instances.ts'
+import { ailmentOf } from '../clusters/ailments.ts'
 import type { Clusters } from '../clusters/clusters.ts'
 import { type Deployment, hasOwnScaling } from '../deployments/open-deployment.ts'
 import type { Keeper } from '../keeper/keeper.ts'
@@ -34,7 +35,7 @@ export interface NewsSources {
   readonly defaultImage: string | undefined
   readonly keeper: Pick<Keeper, 'ledger'>
   readonly seen: SeenInstances
-  readonly clusters: Pick<Clusters, 'addresses' | 'troubleOf'>
+  readonly clusters: Pick<Clusters, 'addresses' | 'troubleOf' | 'nodeOf'>
   readonly assignments: Pick<Assignments, 'wordOf'>
   readonly offers: Pick<OfferWatch, 'current' | 'trouble'>
   readonly events: Pick<EventBook, 'pending'>
@@ -129,10 +130,12 @@ export function reportOf(
   const { cluster, revision } = deployment
   const ledger = keeper.ledger()
   const limits = sources.power.limits()
+  const contextOf = (place: string) => assignments.wordOf(place)?.context
+  const mesh = clusters.nodeOf(cluster)?.mesh
   const facts: ReportFacts = {
     instance: seen.instance,
-    contextOf: (place) => assignments.wordOf(place)?.context,
-    isSilent: (place) => ledger.silent.has(place.name),
+    contextOf,
+    ailmentOf: (place) => ailmentOf(place, { silent: ledger.silent, mesh, contextOf }),
     whyWaiting: (place) => whyWaiting(ledger, usage, place, { limits, now: sources.now() }),
   }
   const trouble = sources.refusalOf(cluster) ?? clusters.troubleOf(cluster) ?? budgetSpent(limits, usage, cluster)

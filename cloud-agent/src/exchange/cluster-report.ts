@@ -9,8 +9,8 @@ import type { Ending, EndReason, Place } from '../places/place.ts'
 export interface ReportFacts {
   instance(id: string): Pick<Instance, 'addresses'> | undefined
   contextOf(place: string): MachineReport['context']
-  /** Whether the mesh does not hear it. */
-  isSilent(place: Place): boolean
+  /** Why it does not do its work, though it has joined. */
+  ailmentOf(place: Place): string | undefined
   /** Why a wanted machine is not asked for now. */
   whyWaiting(place: Place): string | undefined
 }
@@ -58,7 +58,7 @@ function machineReport(place: Place, facts: ReportFacts): MachineReport {
   // Many clouds showed it last while it had none yet.
   const addresses = shown.length === 0 && place.address !== undefined ? [place.address] : shown
   const context = facts.contextOf(place.name)
-  const reason = ending === undefined ? waitingWords(place, facts) : endingWords(ending)
+  const reason = ending === undefined ? (facts.ailmentOf(place) ?? waitingWords(place, facts)) : endingWords(ending)
   return {
     service: slot.service,
     slot: slot.slot,
@@ -74,8 +74,7 @@ function machineReport(place: Place, facts: ReportFacts): MachineReport {
   }
 }
 
-function waitingWords(place: Place, { whyWaiting, isSilent }: ReportFacts): string | undefined {
-  if (isSilent(place)) return 'it does not answer'
+function waitingWords(place: Place, { whyWaiting }: ReportFacts): string | undefined {
   if (place.phase === 'ambiguous') return 'the cloud did not answer whether it makes this machine'
   return place.phase === 'wanted' ? whyWaiting(place) : undefined
 }

@@ -55,16 +55,20 @@ function openKeeper(clock: Clock) {
   return { keeper, instances, seen: rememberInstances(cloud, ignore), scaling: openScalingTargets(journal) }
 }
 
-/** An agent whose machines join at once, always answer, and never finish their work. */
+/** An agent whose machines join at once, and never finish their work. All but the first always answer. */
 function startAgent() {
   const clock = createVirtualClock()
   const { instances, ...parts } = openKeeper(clock)
   const places = () => [...parts.keeper.ledger().places.values()]
   const wanted = { workers: 2 }
+  const first = { status: 'alive', health: 'passing' }
   const events: unknown[] = []
   const members = () =>
-    places().flatMap(({ name, slot, instance }) => (instance ? [{ peer: name, slot, status: 'alive' }] : []))
-  const node = { mesh: { members, resolve: () => [] }, publish: () => undefined } as unknown as MeshNode
+    places().flatMap(({ name, slot, instance }) =>
+      instance ? [{ peer: name, slot, status: slot.slot === 0 ? first.status : 'alive' }] : [],
+    )
+  const resolve = () => [{ owner: places()[0]?.name, health: first.health }]
+  const node = { mesh: { members, resolve }, publish: () => undefined } as unknown as MeshNode
   const steering = createSteering({
     ...{ ...parts, clock, changed: createBell() },
     clusters: { nodeOf: () => node },
@@ -81,7 +85,7 @@ function startAgent() {
     stop.abort()
     await ended
   })
-  return { clock, wanted, events, instances, phases: () => places().map(({ phase }) => phase) }
+  return { clock, wanted, first, events, instances, phases: () => places().map(({ phase }) => phase) }
 }
 
 test('a busy machine is deleted at the drain deadline of its service, not before, and its owner is told', async () => {
@@ -95,4 +99,26 @@ test('a busy machine is deleted at the drain deadline of its service, not before
   expect([phases(), instances.size]).toEqual([['joined'], 1])
   const text = expect.stringContaining('is being deleted: it has not finished its work within 15 min')
   expect(events).toMatchObject([{ cluster: 'clu_1', machine: 'worker-1', text, isTrouble: true }])
+})
+
+test.each([
+  [{ health: 'failing' }, 'its service does not pass its probe'],
+  [{ status: 'gone' }, 'it does not answer'],
+])('the owner is told once of a machine with %o for a minute, and when it works again', async (fault, words) => {
+  const { clock, first, events } = startAgent()
+  const well = { ...first }
+  const lasting = async (state: Partial<typeof first>, minutes: number) => {
+    Object.assign(first, state)
+    await clock.advance(minutes * MINUTE)
+  }
+  await lasting(well, 1)
+  await lasting(fault, 0.5)
+  await lasting(well, 1)
+  expect(events).toEqual([])
+  await lasting(fault, 2)
+  await lasting(well, 1)
+  expect(events).toMatchObject([
+    { machine: 'worker-0', text: `does not work: ${words}`, isTrouble: true },
+    { machine: 'worker-0', text: 'works again', isTrouble: false },
+  ])
 })

@@ -1,8 +1,8 @@
 import { isSelfScaling, queueOwner, scalableServices, serviceForJob } from '../scaling/scalable-services.ts'
 import type { ClusterDefinition, ClusterService } from '../wire/clusters.ts'
-import type { Deployment } from '../wire/deployments.ts'
+import type { Deployment, MachineReport } from '../wire/deployments.ts'
 import { describeBudget } from './budget.ts'
-import { deploymentProgress, type MachineState } from './deployment-progress.ts'
+import { deploymentProgress, type MachineState, stateOfMachine } from './deployment-progress.ts'
 import { neededMachines } from './needed-machines.ts'
 import { nameMachines } from './slots.ts'
 
@@ -10,12 +10,13 @@ import { nameMachines } from './slots.ts'
 export interface ServiceExplanation {
   readonly service: string
   readonly wanted: number
+  /** Without those that do not answer, or fail their probe. */
   readonly ready: number
   /** Not asked for yet: see the obstacles. */
   readonly waiting: number
   readonly starting: number
   readonly leaving: number
-  /** What has led to the wanted number, and which machines drain. */
+  /** What has led to the wanted number, and which machines drain or do not work. */
   readonly why: readonly string[]
   /** What is in the way of more; empty when no more are needed. */
   readonly obstacles: readonly string[]
@@ -33,14 +34,20 @@ export function explainCluster(definition: ClusterDefinition, deployment: Deploy
     const isBegun = own.some((one) => one.ready + one.waiting + one.starting + one.updating + one.failed > 0)
     const needed = wanted > 0 && !isBegun ? dependenciesOf(service) : []
     const obstacles = [...obstaclesOf(service, definition, deployment), ...needed]
+    const ailing = withReason(service, deployment, (one) => stateOfMachine(one, service, deployment) === 'ready')
+    const draining = withReason(service, deployment, ({ phase }) => phase === 'draining')
     return {
       service: service.name,
       wanted,
-      ready: sum('ready'),
+      ready: sum('ready') - ailing.length,
       waiting: sum('waiting'),
       starting: sum('starting') + sum('updating'),
       leaving: sum('leaving'),
-      why: [...whyWanted(service, definition, deployment, wanted), ...whyLeaving(service, deployment)],
+      why: [
+        ...whyWanted(service, definition, deployment, wanted),
+        ...byReason('Not working', ailing),
+        ...byReason('Leaving', draining),
+      ],
       obstacles,
       ways: waysOf(service, definition, deployment, { wanted, obstacles }),
     }
@@ -55,7 +62,9 @@ function whyWanted(
 ): readonly string[] {
   if (kind === 'singleton') return [`The definition says ${count} in the whole cluster.`]
   if (kind === 'per-cloud') {
-    const phases = deployment.clouds.flatMap(({ phase }) => (phase === undefined ? [] : [sentence(phase.why)]))
+    const phases = deployment.clouds.flatMap(({ name: cloud, phase }) =>
+      phase === undefined ? [] : [phaseWords(cloud, phase.why)],
+    )
     return [`The definition says ${count} in each cloud that is used.`, ...phases]
   }
   const reasons = neededMachines(deployment, services).find(({ service }) => service === name)?.why ?? []
@@ -72,16 +81,22 @@ function whyWanted(
   ]
 }
 
-/** One sentence for each reason. */
-function whyLeaving({ name }: ClusterService, { clouds }: Deployment): readonly string[] {
-  const draining = clouds.flatMap(({ name: cloud, machines }) =>
-    machines.flatMap(({ service, slot, phase, reason }) =>
-      service === name && phase === 'draining' && reason !== undefined ? { service, cloud, slot, reason } : [],
-    ),
+/** The chosen machines of a service of which their agent gives a reason. */
+function withReason({ name }: ClusterService, { clouds }: Deployment, isChosen: (machine: MachineReport) => boolean) {
+  return clouds.flatMap(({ name: cloud, machines }) =>
+    machines
+      .filter(isChosen)
+      .flatMap(({ service, slot, reason }) =>
+        service === name && reason !== undefined ? { service, cloud, slot, reason } : [],
+      ),
   )
+}
+
+/** One sentence for each reason. */
+function byReason(heading: string, machines: ReturnType<typeof withReason>): readonly string[] {
   return Array.from(
-    Map.groupBy(draining, ({ reason }) => reason),
-    ([reason, machines]) => `Leaving: ${nameMachines(machines)} (${reason}).`,
+    Map.groupBy(machines, ({ reason }) => reason),
+    ([reason, alike]) => `${heading}: ${nameMachines(alike)} (${reason}).`,
   )
 }
 
@@ -150,6 +165,11 @@ function minimumWays(clouds: ClusterDefinition['clouds'], wanted: number): reado
   const keeping = clouds.filter(({ min = 0 }) => min > 0)
   if (wanted > keeping.reduce((sum, { min = 0 }) => sum + min, 0)) return []
   return keeping.map(({ name, min }) => `Lower min of the cloud ${name}, now ${min}, to have fewer.`)
+}
+
+/** Most reasons name their cloud themselves. */
+function phaseWords(cloud: string, why: string): string {
+  return why.includes(`${cloud}:`) ? sentence(why) : `${cloud}: ${why}.`
 }
 
 function sentence(words: string): string {

@@ -130,3 +130,11 @@ test('a spent budget is named while the head still blames max, and what it holds
   expect(explained(running, 'jobs wait', most)).toMatchObject(named)
   expect(explained(running, 'jobs wait', most, `here: ${hold}`)).toMatchObject(named)
 })
+
+test('a machine that does not work is named, and is not ready', () => {
+  const machines = [machine(0), machine(1, { reason: 'it does not answer' })]
+  expect(workersOf([cloud('here', { machines, ...needs(2, 'no jobs wait') })])).toMatchObject({
+    ready: 1,
+    why: ['No jobs wait.', 'Not working: worker-1@here (it does not answer).'],
+  })
+})

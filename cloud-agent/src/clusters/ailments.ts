@@ -1,0 +1,52 @@
+import type { MachineReport } from '@muster/contexts/wire/deployments.ts'
+import type { Mesh } from '@muster/mesh/mesh.ts'
+import { isWorking, type Place } from '../places/place.ts'
+import type { Silence } from '../places/silence.ts'
+
+/** What is known of the machines of one cluster besides their places. */
+export interface AilmentFacts {
+  readonly silent: Pick<Silence, 'has'>
+  /** Undefined while this agent takes no part in the cluster. */
+  readonly mesh: Pick<Mesh, 'resolve'> | undefined
+  contextOf(place: string): MachineReport['context']
+}
+
+/** What the owner of a cluster is told about one machine. */
+export interface AilmentNews {
+  readonly place: Place
+  readonly text: string
+  readonly isTrouble: boolean
+}
+
+/** Connections break, and programs start again. */
+const PATIENCE_MS = 60_000
+
+/** Why a machine that has joined does not do its work, in words for people; undefined when it does. */
+export function ailmentOf(place: Place, { silent, mesh, contextOf }: AilmentFacts): string | undefined {
+  if (silent.has(place.name)) return 'it does not answer'
+  // Its context may not have started the service yet.
+  if (!isWorking(place) || contextOf(place.name)?.state === 'applying') return undefined
+  const own = mesh?.resolve(place.slot.service).find(({ owner }) => owner === place.peer)
+  return own?.health === 'failing' ? 'its service does not pass its probe' : undefined
+}
+
+/**
+ * Notices machines that do not work for a minute, and when they do again.
+ *
+ * @returns a function that takes all places and the time in epoch milliseconds, and gives what is new
+ */
+export function createAilmentWatch() {
+  let known = new Map<string, { readonly since: number; readonly told: string | undefined }>()
+  return (places: Iterable<Place>, ailingOf: (place: Place) => string | undefined, now: number) => {
+    const before = known
+    known = new Map()
+    return [...places].filter(isWorking).flatMap((place): readonly AilmentNews[] => {
+      const ailment = ailingOf(place)
+      const { since, told } = before.get(place.name) ?? { since: now, told: undefined }
+      if (ailment === undefined) return told === undefined ? [] : [{ place, text: 'works again', isTrouble: false }]
+      const isNews = ailment !== told && now - since >= PATIENCE_MS
+      known.set(place.name, { since, told: isNews ? ailment : told })
+      return isNews ? [{ place, text: `does not work: ${ailment}`, isTrouble: true }] : []
+    })
+  }
+}
