@@ -40,9 +40,11 @@ export interface QueryDeps {
 export async function queryPeriodically(deps: QueryDeps, signal: AbortSignal): Promise<void> {
   const { clock, random, answeredAt, ask } = deps
   let askedAt = clock.monotonic()
+  // The first answers may come before this process is a member of its cluster, and be lost.
+  const readyAt = askedAt + ALONE_MS
   while (!signal.aborted) {
     const seenAt = answeredAt()
-    const isAnswered = seenAt !== undefined && seenAt >= askedAt
+    const isAnswered = seenAt !== undefined && seenAt >= Math.max(askedAt, readyAt)
     const waitMs = (isAnswered ? contentMs(deps.members()) : ALONE_MS) * (1 + random.fraction())
     const dueAt = (isAnswered ? seenAt : askedAt) + waitMs
     await clock.sleep(Math.max(0, dueAt - clock.monotonic()), signal).catch(() => undefined)

@@ -28,7 +28,7 @@ function segmentOf(count: number) {
     }
     void queryPeriodically(parts, ending.signal)
   }
-  return { clock, questions: () => questions }
+  return { clock, questions: () => questions, ask }
 }
 
 describe('mDNS discovery', () => {
@@ -50,6 +50,15 @@ describe('mDNS discovery', () => {
       expect(answersPerHour).toBeLessThanOrEqual(count < 100 ? 50 : 250)
     },
   )
+
+  test('asks once more after its start, when nobody may have listened to the answers yet', async () => {
+    const { clock, questions, ask } = segmentOf(3)
+    await ask()
+    await clock.advance(60_000)
+    expect(questions()).toBe(2)
+    await clock.advance(4 * 60_000)
+    expect(questions()).toBe(2)
+  })
 
   test('ends with its signal', async () => {
     const { clock, questions } = segmentOf(2)
