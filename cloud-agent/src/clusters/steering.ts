@@ -19,13 +19,13 @@ import { endingOf, type Place } from '../places/place.ts'
 import { fillCloud } from '../scaling/fill-cloud.ts'
 import { type ScalingTargets, scaleWish } from '../scaling/scaling-targets.ts'
 import { deploymentInPhase } from '../scaling/spare-cloud.ts'
-import { ailmentOf, createAilmentWatch } from './ailments.ts'
 import { cloudStatement } from './cloud-record.ts'
 import { type ClusterReadiness, clusterReadiness } from './cluster-readiness.ts'
 import type { Clusters } from './clusters.ts'
 import { createDependencyWatch } from './dependency-watch.ts'
 import { whyDrainIsOver } from './drain-limit.ts'
 import { memberNews } from './member-news.ts'
+import { createOutageWatch, outageOf } from './outages.ts'
 import type { ReadyElsewhere } from './ready-elsewhere.ts'
 import { createSilenceWatch } from './silence-watch.ts'
 
@@ -55,7 +55,7 @@ export function createSteering(deps: SteeringDeps): Service {
   const { clock, changed, keeper } = deps
   const silenceOf = createSilenceWatch()
   const blockedBy = createDependencyWatch()
-  const newsOfAiling = createAilmentWatch()
+  const newsOfOutages = createOutageWatch()
   const agentSince = clock.now()
 
   /** Tells who has joined, and who is not heard. */
@@ -103,12 +103,12 @@ export function createSteering(deps: SteeringDeps): Service {
     }
   }
 
-  const tellOfAiling = () => {
+  const tellOfOutages = () => {
     const { places, silent } = keeper.ledger()
     const contextOf = (place: string) => deps.assignments.wordOf(place)?.context
-    const ailingOf = (place: Place) =>
-      ailmentOf(place, { silent, mesh: deps.clusters.nodeOf(place.cluster)?.mesh, contextOf })
-    for (const { place, ...words } of newsOfAiling(places.values(), ailingOf, clock.now())) {
+    const outageAt = (place: Place) =>
+      outageOf(place, { silent, mesh: deps.clusters.nodeOf(place.cluster)?.mesh, contextOf })
+    for (const { place, ...words } of newsOfOutages(places.values(), outageAt, clock.now())) {
       deps.events.add({ cluster: place.cluster, at: isoTime(clock.now()), machine: machineName(place.slot), ...words })
     }
   }
@@ -151,7 +151,7 @@ export function createSteering(deps: SteeringDeps): Service {
         endOverdue()
         const deployments = [...deps.deployments.all().values()]
         listen(deployments)
-        tellOfAiling()
+        tellOfOutages()
         for (const deployment of deployments) steer(deployment)
         endDrained()
         ready()

@@ -4,8 +4,8 @@ import { PROGRAM } from '../agent/agent-version.ts'
 import type { CloudUsers } from '../agent/cloud-users.ts'
 import type { Assignments } from '../assignments/assignments.ts'
 import type { SeenInstances } from '../cloud/seen-instances.ts'
-import { ailmentOf } from '../clusters/ailments.ts'
 import type { Clusters } from '../clusters/clusters.ts'
+import { outageOf } from '../clusters/outages.ts'
 import { type Deployment, hasOwnScaling } from '../deployments/open-deployment.ts'
 import type { Keeper } from '../keeper/keeper.ts'
 import type { CloudOwner } from '../owner/cloud-owner.ts'
@@ -135,7 +135,7 @@ export function reportOf(
   const facts: ReportFacts = {
     instance: seen.instance,
     contextOf,
-    ailmentOf: (place) => ailmentOf(place, { silent: ledger.silent, mesh, contextOf }),
+    outageOf: (place) => outageOf(place, { silent: ledger.silent, mesh, contextOf }),
     whyWaiting: (place) => whyWaiting(ledger, usage, place, { limits, now: sources.now() }),
   }
   const trouble = sources.refusalOf(cluster) ?? clusters.troubleOf(cluster) ?? budgetSpent(limits, usage, cluster)

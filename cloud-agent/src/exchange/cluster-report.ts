@@ -10,7 +10,7 @@ export interface ReportFacts {
   instance(id: string): Pick<Instance, 'addresses'> | undefined
   contextOf(place: string): MachineReport['context']
   /** Why it does not do its work, though it has joined. */
-  ailmentOf(place: Place): string | undefined
+  outageOf(place: Place): string | undefined
   /** Why a wanted machine is not asked for now. */
   whyWaiting(place: Place): string | undefined
 }
@@ -58,7 +58,7 @@ function machineReport(place: Place, facts: ReportFacts): MachineReport {
   // Many clouds showed it last while it had none yet.
   const addresses = shown.length === 0 && place.address !== undefined ? [place.address] : shown
   const context = facts.contextOf(place.name)
-  const reason = ending === undefined ? (facts.ailmentOf(place) ?? waitingWords(place, facts)) : endingWords(ending)
+  const reason = ending === undefined ? (facts.outageOf(place) ?? waitingWords(place, facts)) : endingWords(ending)
   return {
     service: slot.service,
     slot: slot.slot,

@@ -22,7 +22,7 @@ test('a cluster is told with its addresses and reasons, in the order of its mach
   const report = clusterReport({ cluster: CLUSTER, revision: 3 }, places, {
     instance: (id) => ({ addresses: id === 'new' ? [] : ['10.0.0.1', '192.0.2.1'] }),
     contextOf: () => undefined,
-    ailmentOf: () => undefined,
+    outageOf: () => undefined,
     whyWaiting: () => 'the owner allows 1 machine',
   })
   expect(Value.Check(ClusterReport, report)).toBe(true)

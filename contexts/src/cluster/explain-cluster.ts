@@ -34,18 +34,18 @@ export function explainCluster(definition: ClusterDefinition, deployment: Deploy
     const isBegun = own.some((one) => one.ready + one.waiting + one.starting + one.updating + one.failed > 0)
     const needed = wanted > 0 && !isBegun ? dependenciesOf(service) : []
     const obstacles = [...obstaclesOf(service, definition, deployment), ...needed]
-    const ailing = withReason(service, deployment, (one) => stateOfMachine(one, service, deployment) === 'ready')
+    const notWorking = withReason(service, deployment, (one) => stateOfMachine(one, service, deployment) === 'ready')
     const draining = withReason(service, deployment, ({ phase }) => phase === 'draining')
     return {
       service: service.name,
       wanted,
-      ready: sum('ready') - ailing.length,
+      ready: sum('ready') - notWorking.length,
       waiting: sum('waiting'),
       starting: sum('starting') + sum('updating'),
       leaving: sum('leaving'),
       why: [
         ...whyWanted(service, definition, deployment, wanted),
-        ...byReason('Not working', ailing),
+        ...byReason('Not working', notWorking),
         ...byReason('Leaving', draining),
       ],
       obstacles,

@@ -4,7 +4,7 @@ import { isWorking, type Place } from '../places/place.ts'
 import type { Silence } from '../places/silence.ts'
 
 /** What is known of the machines of one cluster besides their places. */
-export interface AilmentFacts {
+export interface OutageFacts {
   readonly silent: Pick<Silence, 'has'>
   /** Undefined while this agent takes no part in the cluster. */
   readonly mesh: Pick<Mesh, 'resolve'> | undefined
@@ -12,7 +12,7 @@ export interface AilmentFacts {
 }
 
 /** What the owner of a cluster is told about one machine. */
-export interface AilmentNews {
+export interface OutageNews {
   readonly place: Place
   readonly text: string
   readonly isTrouble: boolean
@@ -22,7 +22,7 @@ export interface AilmentNews {
 const PATIENCE_MS = 60_000
 
 /** Why a machine that has joined does not do its work, in words for people; undefined when it does. */
-export function ailmentOf(place: Place, { silent, mesh, contextOf }: AilmentFacts): string | undefined {
+export function outageOf(place: Place, { silent, mesh, contextOf }: OutageFacts): string | undefined {
   if (silent.has(place.name)) return 'it does not answer'
   // Its context may not have started the service yet.
   if (!isWorking(place) || contextOf(place.name)?.state === 'applying') return undefined
@@ -35,18 +35,18 @@ export function ailmentOf(place: Place, { silent, mesh, contextOf }: AilmentFact
  *
  * @returns a function that takes all places and the time in epoch milliseconds, and gives what is new
  */
-export function createAilmentWatch() {
+export function createOutageWatch() {
   let known = new Map<string, { readonly since: number; readonly told: string | undefined }>()
-  return (places: Iterable<Place>, ailingOf: (place: Place) => string | undefined, now: number) => {
+  return (places: Iterable<Place>, outageAt: (place: Place) => string | undefined, now: number) => {
     const before = known
     known = new Map()
-    return [...places].filter(isWorking).flatMap((place): readonly AilmentNews[] => {
-      const ailment = ailingOf(place)
+    return [...places].filter(isWorking).flatMap((place): readonly OutageNews[] => {
+      const outage = outageAt(place)
       const { since, told } = before.get(place.name) ?? { since: now, told: undefined }
-      if (ailment === undefined) return told === undefined ? [] : [{ place, text: 'works again', isTrouble: false }]
-      const isNews = ailment !== told && now - since >= PATIENCE_MS
-      known.set(place.name, { since, told: isNews ? ailment : told })
-      return isNews ? [{ place, text: `does not work: ${ailment}`, isTrouble: true }] : []
+      if (outage === undefined) return told === undefined ? [] : [{ place, text: 'works again', isTrouble: false }]
+      const isNews = outage !== told && now - since >= PATIENCE_MS
+      known.set(place.name, { since, told: isNews ? outage : told })
+      return isNews ? [{ place, text: `does not work: ${outage}`, isTrouble: true }] : []
     })
   }
 }
