@@ -107,6 +107,15 @@ describe('what an administrator has set', () => {
 })
 
 describe('files of others', () => {
+  test('a purge keeps the settings and state of the coordinator and the cloud agent', async () => {
+    using tree = makeSmallTree()
+    await installIn(tree)
+    const others = ['/etc/muster/coordinator.ini', '/etc/muster/clouds.yaml', '/var/lib/muster-cloud-agent/key']
+    for (const path of others) tree.write(path, 'theirs')
+    await uninstall({ root: tree.root, isPurge: true })
+    expect(others.map(tree.read)).toEqual(others.map(() => 'theirs'))
+  })
+
   test('where one of ours shall be, nothing is changed and the next step is said; force takes it over', async () => {
     using tree = makeSmallTree()
     tree.write(PATHS.launcher, 'not ours')

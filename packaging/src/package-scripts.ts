@@ -20,6 +20,14 @@ const FORGET = `for name in before after; do
   if [ "$(readlink "/bin/sh.$name")" = bash ]; then rm -f "/bin/sh.$name"; fi
 done
 if ${HAS_SYSTEMD}; then systemctl daemon-reload; fi`
+/**
+ * Deletes the agent's identity, journal and join token; dpkg itself deletes the conffiles. `/var/lib/muster` and
+ * `/run/muster` belong to the agent alone. `/etc/muster` is shared with the coordinator and the cloud agent, so it is
+ * removed only if it is empty.
+ */
+const PURGE = `rm -rf /var/lib/muster /run/muster
+rm -f /etc/muster/join.conf
+rmdir /etc/muster 2>/dev/null || true`
 
 /** Scripts of the Debian package, by their names there. */
 export const DEBIAN_SCRIPTS: Readonly<Record<string, string>> = {
@@ -38,13 +46,12 @@ esac`),
   prerm: script(`if [ "$1" = remove ]; then
 ${indent(STOP)}
 fi`),
-  // Identity, journal and settings go when everything of the package is to go, and not before.
   postrm: script(`case "$1" in
 remove)
 ${indent(FORGET)}
   ;;
 purge)
-  rm -rf /var/lib/muster /etc/muster /run/muster
+${indent(PURGE)}
   ;;
 esac`),
 }
