@@ -14,33 +14,13 @@ const onRealClouds = ['tests/clouds/openstack/*.test.ts', 'tests/cluster/*.test.
  * Test files that start whole machines, networks and clouds, need a Debian tree, build executables, packages and releases, let the
  * shipped agent replace itself, or walk a long way through the pages: `npm run test:machines`.
  */
-const onMachines = [
-  'tests/{nspawn,htcondor,slurm,rig,public-contexts,ready-contexts}/*.test.ts',
-  'tests/packaging/{packages,cached-build,cloud-drivers}.test.ts',
-  'packaging/test/release/release.test.ts',
-  'tests/{user-data,bootstrap,image-hooks}/cloud-init.test.ts',
-  'tests/image-hooks/{debian-tree,executable}.test.ts',
-  'tests/faults/apply-faults.test.ts',
-  'tests/pairing/agent-stop.test.ts',
-  'tests/world/tour.test.ts',
-  'tests/kills/kills.test.ts',
-  'tests/simulation/scaling/moving.test.ts',
-  'tests/browser/{audit,clouds,clusters,lost-keys,owned-machine,settings,sharing,spine,update-all,whole-way}.test.ts',
-  'tests/sso/pages.test.ts',
-  'vm-agent/test/update/{crash,update}.test.ts',
-  'tests/clouds/{behind-nat,foreign-clients,full-cloud,imported-cluster,incus,kept-folders,lost-state,moving}.test.ts',
-  'tests/clouds/{doctor,lost-journal,queue,replaced-head,shared-cloud,thrift,vacuum,without-coordinator}.test.ts',
-]
+const onMachines = ['**/*.system.test.ts']
 
 /** Test files that are about PostgreSQL alone. */
 const onPostgres = ['coordinator/test/postgres/*.test.ts', 'tests/postgres/*.test.ts']
 
 /** Test files of the store, which are run once more on a PostgreSQL server. */
-const onEachStore = [
-  'coordinator/test/{storage-quota,store/store,store/cluster-log,store/cluster-usage}.test.ts',
-  'coordinator/test/clusters/mesh/cluster-keeping.test.ts',
-  'coordinator/test/market/publish-ready.test.ts',
-]
+const onEachStore = ['**/*.store.test.ts']
 
 /** With these, all of the coordinator's queries are reached. Their second run takes long: `npm run test:machines`. */
 const routesOnEachStore = [
@@ -71,22 +51,25 @@ export default defineConfig({
     sequence: { sequencer: LongestFirst },
     // Tests start the same programs hundreds of times; Node keeps what it has compiled.
     env: { NODE_COMPILE_CACHE: join(import.meta.dirname, '.cache/node') },
-    coverage: { provider: 'v8', include: ['{contexts,runtime,vm-agent,image-hooks,coordinator,cli}/src/**'] },
+    coverage: {
+      provider: 'v8',
+      include: ['{protocol,contexts,clusters,runtime,vm-agent,image-hooks,coordinator,cli}/src/**'],
+    },
     projects: [
       {
         extends: true,
         test: {
           name: 'muster',
           include: [
-            '{contexts,runtime,mesh,vm-agent,cloud-agent,image-hooks,coordinator,cli,packaging,tests}/**/*.test.ts',
+            '{protocol,contexts,clusters,runtime,mesh,vm-agent,cloud-agent,image-hooks,coordinator,cli,packaging,tests}/**/*.test.ts',
           ],
           exclude: [...exclude, ...throughVite, ...onPostgres, ...onRealClouds, ...onMachines],
         },
       },
       { extends: true, test: { name: 'web', include: throughVite, exclude, experimental: { viteModuleRunner: true } } },
-      { extends: true, test: { name: 'machines', include: onMachines, exclude } },
+      { extends: true, test: { name: 'system', include: onMachines, exclude } },
       { extends: true, test: { name: 'postgres', include: [...onEachStore, ...onPostgres], ...withPostgres } },
-      { extends: true, test: { name: 'postgres-routes', include: routesOnEachStore, ...withPostgres } },
+      { extends: true, test: { name: 'system-postgres', include: routesOnEachStore, ...withPostgres } },
     ],
   },
 })

@@ -17,7 +17,7 @@ const stamps = join(root, '.cache', 'stamps')
 const TASKS = {
   start: {
     needsPages: true,
-    script: 'world/start.ts',
+    script: 'demo/start.ts',
     does: 'the whole system on this machine; --tour shows it',
   },
   test: {
@@ -167,7 +167,7 @@ function buildPages(node) {
   const sources = [
     join(root, 'package-lock.json'),
     ...filesBelow(join(root, 'coordinator/web')),
-    ...filesBelow(join(root, 'contexts/src')),
+    ...['protocol', 'contexts', 'clusters'].flatMap((name) => filesBelow(join(root, name))),
     // The help is made of these.
     ...filesBelow(join(root, 'docs')),
     join(root, 'README.md'),

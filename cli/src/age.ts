@@ -1,4 +1,4 @@
-import { spanWords } from '@muster/contexts/span-words.ts'
+import { spanWords } from '@muster/protocol/format/duration.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 
 /** A time that has passed, short; empty when it is not known. */

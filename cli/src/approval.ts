@@ -1,7 +1,7 @@
-import type { ApiClient } from '@muster/contexts/api/client.ts'
-import { untilApproved } from '@muster/contexts/api/until-approved.ts'
-import { printable } from '@muster/contexts/userdata/printable.ts'
-import type { DeviceKind } from '@muster/contexts/wire/accounts.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { untilApproved } from '@muster/protocol/api/until-approved.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import type { DeviceKind } from '@muster/protocol/wire/accounts.ts'
 import type { CliWorld } from './world.ts'
 
 /**

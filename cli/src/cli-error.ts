@@ -1,11 +1,11 @@
-import { ApiError } from '@muster/contexts/api/api-error.ts'
+import { ConsoleError } from '@muster/clusters/operations/console-error.ts'
+import { DeployError, type DeployErrorCode } from '@muster/clusters/planning/deploy-error.ts'
 import { BootstrapError } from '@muster/contexts/bootstrap/bootstrap-error.ts'
-import { ConsoleError } from '@muster/contexts/cluster/console-error.ts'
-import { DeployError, type DeployErrorCode } from '@muster/contexts/cluster/deploy-error.ts'
-import { CodedError, ContextError, PairingError } from '@muster/contexts/fault.ts'
-import { OrderError, type OrderErrorCode } from '@muster/contexts/orders/order-error.ts'
-import { ReleaseError } from '@muster/contexts/release/release-error.ts'
-import type { ConsoleRefusal } from '@muster/contexts/wire/consoles.ts'
+import { ApiError } from '@muster/protocol/api/api-error.ts'
+import { CodedError, ContextError, PairingError } from '@muster/protocol/errors/coded-error.ts'
+import { OrderError, type OrderErrorCode } from '@muster/protocol/orders/order-error.ts'
+import { ReleaseError } from '@muster/protocol/release/release-error.ts'
+import type { ConsoleRefusal } from '@muster/protocol/wire/consoles.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 
 /**

@@ -1,5 +1,5 @@
-import type { CloudGuest, GuestState } from '@muster/contexts/cluster/cloud-guests.ts'
-import { describeAllowance, describePrice, describeRoom } from '@muster/contexts/cluster/offer-words.ts'
+import type { CloudGuest, GuestState } from '@muster/clusters/planning/cloud-guests.ts'
+import { describeAllowance, describePrice, describeRoom } from '@muster/clusters/planning/offer-words.ts'
 import { formatTable } from './table.ts'
 import type { Terminal } from './terminal.ts'
 

@@ -1,7 +1,7 @@
-import { readBudget } from '@muster/contexts/cluster/read-budget.ts'
-import { printable } from '@muster/contexts/userdata/printable.ts'
-import type { CloudAllowance } from '@muster/contexts/wire/clouds.ts'
-import { withoutUndefined } from '@muster/contexts/without-undefined.ts'
+import { readBudget } from '@muster/clusters/costs/read-budget.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import type { CloudAllowance } from '@muster/protocol/wire/clouds.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { CliError } from './cli-error.ts'
 
 /** What somebody may take of a cloud, as it is typed. */

@@ -1,10 +1,10 @@
-import { ApiError } from '@muster/contexts/api/api-error.ts'
-import type { ApiClient } from '@muster/contexts/api/client.ts'
-import { findCluster as findStored } from '@muster/contexts/cluster/find-cluster.ts'
+import { findCluster as findStored } from '@muster/clusters/definition/find-cluster.ts'
 import { annotate } from '@muster/contexts/userdata/annotate.ts'
 import type { Diagnostic } from '@muster/contexts/userdata/diagnostic.ts'
-import type { ClusterMesh } from '@muster/contexts/wire/cluster-mesh.ts'
-import type { Cluster, NewCluster } from '@muster/contexts/wire/clusters.ts'
+import { ApiError } from '@muster/protocol/api/api-error.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import type { ClusterMesh } from '@muster/protocol/wire/cluster-mesh.ts'
+import type { Cluster, NewCluster } from '@muster/protocol/wire/clusters.ts'
 import { rememberAgents, rememberedAgents } from './agents/agent-addresses.ts'
 import { diagnosticJson, displayName } from './checked-context.ts'
 import { CliError } from './cli-error.ts'
@@ -31,7 +31,7 @@ export async function checkCluster(world: CliWorld, file: string): Promise<Check
   const bytes = await readBytes(world.terminal, file, MAX_FILE_BYTES)
   const text = new TextDecoder().decode(bytes)
   // The reader of YAML is loaded when a file has to be read.
-  const { decodeClusterFile } = await import('@muster/contexts/cluster/definition-file.ts')
+  const { decodeClusterFile } = await import('@muster/clusters/definition/definition-file.ts')
   const { cluster, origin, diagnostics } = decodeClusterFile(text)
   if (diagnostics.length > 0) {
     const shown = annotate(diagnostics, text, { file: displayName(file) }).trimEnd()

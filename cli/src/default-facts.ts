@@ -1,4 +1,4 @@
-import type { InstanceFacts } from '@muster/contexts/plan/facts.ts'
+import type { InstanceFacts } from '@muster/contexts/resources/facts.ts'
 
 /** A machine of no special kind: what a context is planned for when no real machine is at hand. */
 export const DEFAULT_FACTS: InstanceFacts = {

@@ -1,5 +1,5 @@
-import type { DefinitionDifference } from '@muster/contexts/cluster/compare-definitions.ts'
-import { printable } from '@muster/contexts/userdata/printable.ts'
+import type { DefinitionDifference } from '@muster/clusters/definition/compare-definitions.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
 import type { Style, Terminal } from './terminal.ts'
 
 const SIGNS: Readonly<Record<DefinitionDifference['change'], readonly [string, Style]>> = {

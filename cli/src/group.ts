@@ -1,6 +1,6 @@
-import type { ApiClient } from '@muster/contexts/api/client.ts'
-import type { Group } from '@muster/contexts/wire/groups.ts'
-import { referenceOf } from '@muster/contexts/wire/sharing.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import type { Group } from '@muster/protocol/wire/groups.ts'
+import { referenceOf } from '@muster/protocol/wire/sharing.ts'
 import { CliError } from './cli-error.ts'
 import type { CliWorld } from './world.ts'
 

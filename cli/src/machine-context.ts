@@ -1,6 +1,6 @@
-import type { ApiClient } from '@muster/contexts/api/client.ts'
 import { digestText } from '@muster/contexts/context/digest.ts'
-import type { Proposal } from '@muster/contexts/orders/owned-machine.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import type { Proposal } from '@muster/protocol/orders/owned-machine.ts'
 import { type ParameterOptions, readParameterOptions, refuseUnusable } from './context-parameters.ts'
 import { findVersion, parseContextName, plainText } from './stored-context.ts'
 import type { CliWorld } from './world.ts'

@@ -1,7 +1,7 @@
-import type { ApiClient } from '@muster/contexts/api/client.ts'
-import { allItems } from '@muster/contexts/api/paging.ts'
-import type { WhoseOptions } from '@muster/contexts/api/shares-api.ts'
-import type { Machine } from '@muster/contexts/wire/machines.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { allItems } from '@muster/protocol/api/paging.ts'
+import type { WhoseOptions } from '@muster/protocol/api/shares-api.ts'
+import type { Machine } from '@muster/protocol/wire/machines.ts'
 import { CliError } from './cli-error.ts'
 import type { CliWorld } from './world.ts'
 

@@ -1,4 +1,4 @@
-import { printable } from '@muster/contexts/userdata/printable.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
 import type { Command } from 'commander'
 
 /** What was probably meant by a command line that lacks an argument; undefined when there is no telling. */

@@ -1,8 +1,8 @@
-import type { CallOptions } from '@muster/contexts/api/requester.ts'
 import { shellWord } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { orNone } from '@muster/contexts/context/readable-contexts.ts'
 import { isBehind, originNotices } from '@muster/contexts/market/origin-words.ts'
-import type { Origin } from '@muster/contexts/wire/contexts.ts'
+import type { CallOptions } from '@muster/protocol/api/requester.ts'
+import type { Origin } from '@muster/protocol/wire/contexts.ts'
 import type { CliWorld } from './world.ts'
 
 /** The part of the API for one kind of things that can be copied. */

@@ -1,5 +1,5 @@
-import { ContextError } from '@muster/contexts/fault.ts'
-import { Secret } from '@muster/contexts/secret.ts'
+import { ContextError } from '@muster/protocol/errors/coded-error.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { CliError } from './cli-error.ts'
 import { readBytes } from './text-file.ts'
 import type { CliWorld } from './world.ts'

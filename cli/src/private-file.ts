@@ -1,5 +1,5 @@
 import { readFile, stat } from 'node:fs/promises'
-import { decodeJson } from '@muster/contexts/json.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import type { Static, TSchema } from 'typebox'

@@ -1,15 +1,15 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { getAsset, getAssetKeys, isSea } from 'node:sea'
-import { compareStrings } from '@muster/contexts/compare-strings.ts'
-import { printable } from '@muster/contexts/userdata/printable.ts'
 import { didYouMean } from '@muster/contexts/userdata/suggest.ts'
+import { compareStrings } from '@muster/protocol/compare-strings.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
 import { CliError } from './cli-error.ts'
 
 /** Texts that are shipped with this program, to start from: their folders in the checkout, which `packaging` puts inside. */
 const READY = {
   context: { folder: 'contexts/library', ending: '.context' },
-  cluster: { folder: 'contexts/clusters', ending: '.yaml' },
+  cluster: { folder: 'clusters/library', ending: '.yaml' },
 } as const
 
 /** A text to start from. */

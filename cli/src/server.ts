@@ -1,5 +1,5 @@
-import { type ApiClient, createApiClient } from '@muster/contexts/api/client.ts'
-import { Secret } from '@muster/contexts/secret.ts'
+import { type ApiClient, createApiClient } from '@muster/protocol/api/client.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { CliError } from './cli-error.ts'
 import { loadCredentials } from './credentials.ts'
 import { version } from './version.ts'

@@ -1,6 +1,6 @@
-import { describeResource } from '@muster/contexts/plan/describe.ts'
 import type { Plan } from '@muster/contexts/plan/plan.ts'
-import { addressOf, type Resource, UNDO_BY_KIND, type Undo } from '@muster/contexts/plan/resource.ts'
+import { describeResource } from '@muster/contexts/resources/describe.ts'
+import { addressOf, type Resource, UNDO_BY_KIND, type Undo } from '@muster/contexts/resources/resource.ts'
 import type { CliWorld } from './world.ts'
 
 const UNDO_NOTE: Readonly<Record<Undo, string>> = {

@@ -1,4 +1,4 @@
-import { printable } from '@muster/contexts/userdata/printable.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
 import Table from 'cli-table3'
 import type { Terminal } from './terminal.ts'
 

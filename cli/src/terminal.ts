@@ -1,7 +1,7 @@
 import { createInterface } from 'node:readline/promises'
 import { type Readable, Writable } from 'node:stream'
 import { styleText } from 'node:util'
-import { Secret } from '@muster/contexts/secret.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { CliError } from './cli-error.ts'
 
 /** Styles of the words that deserve one; never the only carrier of a meaning. */

@@ -1,14 +1,14 @@
 import { existsSync } from 'node:fs'
-import type { ApiClient } from '@muster/contexts/api/client.ts'
-import { chunksOf } from '@muster/contexts/api/requester.ts'
 import { MAX_USER_DATA_BYTES } from '@muster/contexts/bootstrap/user-data.ts'
 import { readContextName } from '@muster/contexts/context/find-context.ts'
 import { NO_VALUES } from '@muster/contexts/parameters/fill-in.ts'
 import { renderContext } from '@muster/contexts/parameters/render-context.ts'
-import { openChannel } from '@muster/contexts/release/channel.ts'
-import { channelPath, isChannelName, MAX_CHANNEL_CHARS, type Release } from '@muster/contexts/release/release.ts'
-import { decodeReleaseKeys, type ReleaseKey } from '@muster/contexts/release/release-keys.ts'
 import { annotate } from '@muster/contexts/userdata/annotate.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { chunksOf } from '@muster/protocol/api/requester.ts'
+import { openChannel } from '@muster/protocol/release/channel.ts'
+import { decodeReleaseKeys, type ReleaseKey } from '@muster/protocol/release/release-keys.ts'
+import { channelPath, isChannelName, MAX_CHANNEL_CHARS, type Release } from '@muster/protocol/wire/release-manifest.ts'
 import {
   checkContext,
   diagnosticJson,

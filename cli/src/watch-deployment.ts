@@ -1,8 +1,8 @@
-import type { ApiClient } from '@muster/contexts/api/client.ts'
-import { type DeploymentProgress, deploymentProgress } from '@muster/contexts/cluster/deployment-progress.ts'
-import { printable } from '@muster/contexts/userdata/printable.ts'
-import type { Cluster } from '@muster/contexts/wire/clusters.ts'
-import type { ClusterLogEntry, Deployment } from '@muster/contexts/wire/deployments.ts'
+import { type DeploymentProgress, deploymentProgress } from '@muster/clusters/status/deployment-progress.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters.ts'
+import type { ClusterLogEntry, Deployment } from '@muster/protocol/wire/deployments.ts'
 import { progressLine } from './deployment-tables.ts'
 import type { CliWorld } from './world.ts'
 

@@ -1,4 +1,4 @@
-import type { Fetch } from '@muster/contexts/api/requester.ts'
+import type { Fetch } from '@muster/protocol/api/requester.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import type { Environment } from './environment.ts'

@@ -1,4 +1,4 @@
-import type { ProgressStep } from '@muster/contexts/orders/owned-machine.ts'
+import type { ProgressStep } from '@muster/protocol/orders/owned-machine.ts'
 import { expect, test } from 'vitest'
 import { newsOf, showSteps } from '../src/pairing-report.ts'
 

@@ -1,4 +1,4 @@
-import type { Eviction } from '@muster/contexts/wire/assignments.ts'
+import type { Eviction } from '@muster/protocol/wire/assignments.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 
 /** Machines that a cloud takes back. */

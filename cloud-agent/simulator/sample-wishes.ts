@@ -1,4 +1,4 @@
-import type { SpotWish } from '@muster/contexts/wire/clusters.ts'
+import type { SpotWish } from '@muster/protocol/wire/clusters.ts'
 import type { ServiceWish } from '../src/places/change-places.ts'
 
 const SIZE = { flavor: 'small', cpus: 1, memoryMiB: 1024 }

@@ -1,5 +1,5 @@
-import type { SpotWish } from '@muster/contexts/wire/clusters.ts'
 import type { MemberView } from '@muster/mesh/mesh.ts'
+import type { SpotWish } from '@muster/protocol/wire/clusters.ts'
 import { createSeededRandom, type Random } from '@muster/runtime/time/random.ts'
 import { createSilenceWatch } from '../src/clusters/silence-watch.ts'
 import type { ServiceWish } from '../src/places/change-places.ts'

@@ -1,4 +1,4 @@
-import type { InstanceFacts } from '../src/plan/facts.ts'
+import type { InstanceFacts } from '../src/resources/facts.ts'
 
 /** A machine for plans: two processors, Debian, nothing from a cloud. */
 export const FACTS: InstanceFacts = {

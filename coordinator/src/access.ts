@@ -1,4 +1,4 @@
-import { RIGHTS, type Right } from '@muster/contexts/wire/sharing.ts'
+import { RIGHTS, type Right } from '@muster/protocol/wire/sharing.ts'
 import { GROUP_PROOF_MS } from './store/provider-groups.ts'
 
 /** Who asks, and when. */

@@ -1,4 +1,4 @@
-import { Credentials } from '@muster/contexts/wire/accounts.ts'
+import { Credentials } from '@muster/protocol/wire/accounts.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 import { Argument, type Command } from 'commander'

@@ -10,7 +10,7 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join, relative } from 'node:path'
-import { compareStrings } from '@muster/contexts/compare-strings.ts'
+import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import { layAgentTree, type PackageTree } from './agent-tree.ts'
 import type { BuildInput, BuiltProgram } from './build-program.ts'
 import { DEBIAN_SCRIPTS } from './package-scripts.ts'

@@ -1,7 +1,7 @@
 import { chmodSync, copyFileSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { compareStrings } from '@muster/contexts/compare-strings.ts'
+import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import type { PackageTree } from './agent-tree.ts'
 import { BuildError } from './build-error.ts'
 import type { BuiltProgram } from './build-program.ts'

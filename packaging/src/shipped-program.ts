@@ -79,7 +79,7 @@ export const SHIPPED_PROGRAMS: readonly ShippedProgram[] = [
     entry: 'cli/src/main.ts',
     manifest: 'cli/package.json',
     // To start from; see cli/src/ready-files.ts.
-    assets: ['contexts/library', 'contexts/clusters'],
+    assets: ['contexts/library', 'clusters/library'],
     unpacksAssets: false,
     isInParts: false,
     startsWith: [],
@@ -96,7 +96,7 @@ export const SHIPPED_PROGRAMS: readonly ShippedProgram[] = [
       'coordinator/web/dist',
       // For its market; see coordinator/src/market/ready-texts.ts.
       'contexts/library',
-      'contexts/clusters',
+      'clusters/library',
       'node_modules/@fastify/swagger-ui/static',
       `${DATABASE_ADDON}${process.arch}.node`,
     ],

@@ -25,20 +25,20 @@ afterEach(() => rmSync(root, { recursive: true, force: true }))
 describe('removing the agent package', () => {
   test("a purge deletes the agent's files and keeps those of the coordinator, the cloud agent and the administrator", () => {
     create([...AGENT_FILES, ...OTHER_FILES])
-    runScript(DEBIAN_SCRIPTS.postrm, 'purge')
+    runScript(DEBIAN_SCRIPTS['postrm'], 'purge')
     expect(existing([...AGENT_FILES, ...OTHER_FILES])).toEqual(OTHER_FILES)
   })
 
   test('a purge deletes /etc/muster once it is empty, and can be repeated', () => {
     create(AGENT_FILES)
-    runScript(DEBIAN_SCRIPTS.postrm, 'purge')
-    runScript(DEBIAN_SCRIPTS.postrm, 'purge')
+    runScript(DEBIAN_SCRIPTS['postrm'], 'purge')
+    runScript(DEBIAN_SCRIPTS['postrm'], 'purge')
     expect(existing(['etc/muster', 'var/lib/muster', 'run/muster'])).toEqual([])
   })
 
   test.each([
-    ['Debian', DEBIAN_SCRIPTS.postrm, 'remove'],
-    ['RPM', RPM_SCRIPTS.postun, '0'],
+    ['Debian', DEBIAN_SCRIPTS['postrm'], 'remove'],
+    ['RPM', RPM_SCRIPTS['postun'], '0'],
   ])('a plain %s removal keeps all settings and state', (_, script, action) => {
     create([...AGENT_FILES, ...OTHER_FILES])
     runScript(script, action)

@@ -1,6 +1,6 @@
 import type { SourceFile } from './source.ts'
 
-/** A part of the project as DESIGN.md section 4 draws it. */
+/** A part of the project: one npm workspace. */
 export interface Workspace {
   readonly folder: string
   /** Package name under which others import it; undefined when nobody may. */
@@ -9,8 +9,11 @@ export interface Workspace {
   readonly mayImport: readonly string[]
 }
 
+/** Packages without I/O, which also run in the browser. Each may import only those before it. */
+export const PURE_PACKAGES = ['protocol', 'contexts', 'clusters']
+
 const EVERYTHING = [
-  'contexts',
+  ...PURE_PACKAGES,
   'runtime',
   'mesh',
   'vm-agent',
@@ -20,7 +23,7 @@ const EVERYTHING = [
   'cli',
   'image-hooks',
   'packaging',
-  'world',
+  'demo',
 ]
 
 /**
@@ -28,19 +31,25 @@ const EVERYTHING = [
  * ours they get the pure part only.
  */
 export const WORKSPACES: readonly Workspace[] = [
-  { folder: 'contexts', packageName: '@muster/contexts', mayImport: [] },
-  { folder: 'runtime', packageName: '@muster/runtime', mayImport: [] },
-  { folder: 'mesh', packageName: '@muster/mesh', mayImport: ['contexts', 'runtime'] },
-  { folder: 'vm-agent', packageName: '@muster/vm-agent', mayImport: ['contexts', 'runtime', 'mesh', 'image-hooks'] },
-  { folder: 'cloud-agent', packageName: '@muster/cloud-agent', mayImport: ['contexts', 'runtime', 'mesh'] },
-  { folder: 'coordinator/web', packageName: '@muster/web', mayImport: ['contexts'] },
-  { folder: 'coordinator', packageName: '@muster/coordinator', mayImport: ['contexts', 'runtime', 'mesh'] },
-  { folder: 'cli', packageName: '@muster/cli', mayImport: ['contexts', 'runtime', 'mesh'] },
-  { folder: 'image-hooks', packageName: '@muster/image-hooks', mayImport: ['contexts', 'runtime'] },
+  { folder: 'protocol', packageName: '@muster/protocol', mayImport: [] },
+  { folder: 'contexts', packageName: '@muster/contexts', mayImport: ['protocol'] },
+  { folder: 'clusters', packageName: '@muster/clusters', mayImport: ['protocol', 'contexts'] },
+  { folder: 'runtime', packageName: '@muster/runtime', mayImport: ['protocol'] },
+  { folder: 'mesh', packageName: '@muster/mesh', mayImport: [...PURE_PACKAGES, 'runtime'] },
+  {
+    folder: 'vm-agent',
+    packageName: '@muster/vm-agent',
+    mayImport: [...PURE_PACKAGES, 'runtime', 'mesh', 'image-hooks'],
+  },
+  { folder: 'cloud-agent', packageName: '@muster/cloud-agent', mayImport: [...PURE_PACKAGES, 'runtime', 'mesh'] },
+  { folder: 'coordinator/web', packageName: '@muster/web', mayImport: PURE_PACKAGES },
+  { folder: 'coordinator', packageName: '@muster/coordinator', mayImport: [...PURE_PACKAGES, 'runtime', 'mesh'] },
+  { folder: 'cli', packageName: '@muster/cli', mayImport: [...PURE_PACKAGES, 'runtime', 'mesh'] },
+  { folder: 'image-hooks', packageName: '@muster/image-hooks', mayImport: [...PURE_PACKAGES, 'runtime'] },
   // Makes files to ship from all of the others, whose sources it hands to a bundler.
-  { folder: 'packaging', packageName: '@muster/packaging', mayImport: ['contexts', 'runtime'] },
+  { folder: 'packaging', packageName: '@muster/packaging', mayImport: [...PURE_PACKAGES, 'runtime'] },
   // Puts running parts together as processes; nobody imports it but the tests, by path.
-  { folder: 'world', packageName: undefined, mayImport: ['contexts', 'runtime'] },
+  { folder: 'demo', packageName: undefined, mayImport: [...PURE_PACKAGES, 'runtime'] },
   { folder: 'tests', packageName: undefined, mayImport: EVERYTHING },
 ]
 

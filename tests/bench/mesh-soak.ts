@@ -1,5 +1,5 @@
 import { loadavg } from 'node:os'
-import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { createLab, type Lab, type LabHost } from '../rig/lab.ts'
 import { createMeshRig, type MeshRig } from '../rig/mesh-rig.ts'

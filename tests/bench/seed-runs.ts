@@ -1,6 +1,6 @@
 import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { spanWords } from '@muster/contexts/span-words.ts'
+import { spanWords } from '@muster/protocol/format/duration.ts'
 import { decodeLines, encodeLine } from '@muster/runtime/files/checked-lines.ts'
 import { type Static, Type } from 'typebox'
 import { Value } from 'typebox/value'

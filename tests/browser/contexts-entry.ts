@@ -1,5 +1,9 @@
-import { encodeBase64url } from '@muster/contexts/pairing/bytes.ts'
-import { createClaimantChannel, createMachineChannel } from '@muster/contexts/pairing/channel.ts'
+import { planContext } from '@muster/contexts/plan/plan-context.ts'
+import type { InstanceFacts } from '@muster/contexts/resources/facts.ts'
+import { decodeContext } from '@muster/contexts/userdata/decode.ts'
+import { printDocument } from '@muster/contexts/userdata/print.ts'
+import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
+import { createClaimantChannel, createMachineChannel } from '@muster/protocol/pairing/channel.ts'
 import {
   answerClaimant,
   checkClaimant,
@@ -7,14 +11,10 @@ import {
   finishClaimant,
   type HandshakeOptions,
   startClaimant,
-} from '@muster/contexts/pairing/handshake.ts'
-import { parsePin } from '@muster/contexts/pairing/pin.ts'
-import type { InstanceFacts } from '@muster/contexts/plan/facts.ts'
-import { planContext } from '@muster/contexts/plan/plan-context.ts'
-import { Secret } from '@muster/contexts/secret.ts'
-import { decodeContext } from '@muster/contexts/userdata/decode.ts'
-import { printDocument } from '@muster/contexts/userdata/print.ts'
-import type { Keyring } from '@muster/contexts/wire/keyring.ts'
+} from '@muster/protocol/pairing/handshake.ts'
+import { parsePin } from '@muster/protocol/pairing/pin.ts'
+import { Secret } from '@muster/protocol/secret.ts'
+import type { Keyring } from '@muster/protocol/wire/keyring.ts'
 
 /** A machine that exists nowhere. */
 export const FACTS: InstanceFacts = {

@@ -1,5 +1,5 @@
-import { createApiClient } from '@muster/contexts/api/client.ts'
-import { Secret } from '@muster/contexts/secret.ts'
+import { createApiClient } from '@muster/protocol/api/client.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type Person, signUp } from '../running/account.ts'

@@ -1,8 +1,8 @@
 import { readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import type { ApiClient } from '@muster/contexts/api/client.ts'
 import { sealText } from '@muster/contexts/context/seal.ts'
-import { Secret } from '@muster/contexts/secret.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { signUp } from '../running/account.ts'
 import { until } from '../until.ts'
@@ -192,6 +192,11 @@ In the definition:
     await api.clusters.define(id, unlimited, etag)
     const planned = JSON.parse((await muster('cluster', 'plan', file, '--json')).stdout)
     expect(planned.changes.at(-1).details).toContain('Budget: 9 machine hours a day → none')
+
+    // Scaling does not deploy the saved version either.
+    expect(await muster('cluster', 'scale', farm(), 'worker=3', '--yes')).toMatchObject({ code: 0 })
+    const { definitionVersion } = await api.clusters.deployment(id)
+    expect((await api.clusters.version(id, definitionVersion)).definition.budget).toEqual(value.definition.budget)
   })
 
   test('goes on when a context is gone, since its agents have it', async () => {

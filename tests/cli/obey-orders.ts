@@ -1,17 +1,17 @@
-import type { MachinesApi } from '@muster/contexts/api/machines-api.ts'
-import type { Party } from '@muster/contexts/orders/party.ts'
-import { openSealed, sealFor } from '@muster/contexts/orders/sealed.ts'
-import { readStatement, signStatement } from '@muster/contexts/orders/statement.ts'
-import type { Keyring } from '@muster/contexts/wire/keyring.ts'
-import type { ContextReference, MachineStatus } from '@muster/contexts/wire/machines.ts'
+import type { MachinesApi } from '@muster/protocol/api/machines-api.ts'
+import type { Party } from '@muster/protocol/orders/party.ts'
+import { openSealed, sealFor } from '@muster/protocol/orders/sealed.ts'
+import { readStatement, signStatement } from '@muster/protocol/orders/statement.ts'
+import type { Keyring } from '@muster/protocol/wire/keyring.ts'
+import type { ContextReference, MachineStatus } from '@muster/protocol/wire/machines.ts'
 import {
   type HistoryEntry,
   type MachineReply,
   Order,
   type OrderRequest,
   type SignedReply,
-} from '@muster/contexts/wire/order-messages.ts'
-import type { ExchangeAnswer, MachineExchange } from '@muster/contexts/wire/orders.ts'
+} from '@muster/protocol/wire/order-messages.ts'
+import type { ExchangeAnswer, MachineExchange } from '@muster/protocol/wire/orders.ts'
 import { finished, type Script, TICKET } from './scripted-machine.ts'
 
 /** The machine of a test after pairing. */

@@ -1,6 +1,6 @@
 import { digestText } from '@muster/contexts/context/digest.ts'
 import { sealText } from '@muster/contexts/context/seal.ts'
-import { Secret } from '@muster/contexts/secret.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { type Person, signUp } from '../running/account.ts'
 import { withWrongSecret } from '../running/claim.ts'

@@ -1,4 +1,4 @@
-import { ALL_SCOPES } from '@muster/contexts/wire/accounts.ts'
+import { ALL_SCOPES } from '@muster/protocol/wire/accounts.ts'
 import { signUp } from '../running/account.ts'
 import { type CommandLine, createCommandLine } from './command-line.ts'
 import { type CoordinatorHere, startCoordinatorHere } from './coordinator-here.ts'

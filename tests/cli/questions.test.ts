@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { sealText } from '@muster/contexts/context/seal.ts'
-import { Secret } from '@muster/contexts/secret.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { PROJECT_ROOT } from '../program.ts'
 import { type Person, signUp } from '../running/account.ts'

@@ -2,7 +2,7 @@ import { createCloudstackClient } from '@muster/cloud-agent/drivers/cloudstack/c
 import { createCloudstackCloud } from '@muster/cloud-agent/drivers/cloudstack/cloudstack-cloud.ts'
 import { CLOUDSTACK_FIELDS } from '@muster/cloud-agent/drivers/cloudstack/cloudstack-settings.ts'
 import { createCloudHttp } from '@muster/cloud-agent/http/cloud-http.ts'
-import { Secret } from '@muster/contexts/secret.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { decodeConfigText } from '@muster/runtime/config/config.ts'
 import { type Clock, systemClock } from '@muster/runtime/time/clock.ts'
 import { expect, test } from 'vitest'

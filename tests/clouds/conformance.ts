@@ -1,7 +1,7 @@
 import { createHash, randomBytes } from 'node:crypto'
 import type { Cloud, CreateOrder, Instance, PlaceMark, Reservation } from '@muster/cloud-agent/cloud/cloud.ts'
 import { placeName } from '@muster/cloud-agent/cloud/place-name.ts'
-import { Secret } from '@muster/contexts/secret.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { until } from '../until.ts'
 

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import type { KeptCopy } from '@muster/contexts/wire/kept-copies.ts'
+import type { KeptCopy } from '@muster/protocol/wire/kept-copies.ts'
 
 /** The copies of kept folders that an agent has. @param state - its state folder */
 export function copiesIn(state: string): readonly { readonly folder: string; readonly takenAt: string }[] {

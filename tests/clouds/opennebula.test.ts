@@ -1,7 +1,7 @@
 import { createOpennebulaCloud } from '@muster/cloud-agent/drivers/opennebula/opennebula-cloud.ts'
 import { OPENNEBULA_FIELDS } from '@muster/cloud-agent/drivers/opennebula/opennebula-settings.ts'
 import { createCloudHttp } from '@muster/cloud-agent/http/cloud-http.ts'
-import { Secret } from '@muster/contexts/secret.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { decodeConfigText } from '@muster/runtime/config/config.ts'
 import { type Clock, systemClock } from '@muster/runtime/time/clock.ts'
 import { expect, onTestFinished, test } from 'vitest'

@@ -5,7 +5,7 @@ import {
 } from '@muster/cloud-agent/drivers/openstack/openstack-credentials.ts'
 import { OPENSTACK_FIELDS } from '@muster/cloud-agent/drivers/openstack/openstack-settings.ts'
 import { createCloudHttp } from '@muster/cloud-agent/http/cloud-http.ts'
-import { Secret } from '@muster/contexts/secret.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { decodeConfigText } from '@muster/runtime/config/config.ts'
 import { type Clock, systemClock } from '@muster/runtime/time/clock.ts'
 import { describe, expect, onTestFinished, test } from 'vitest'

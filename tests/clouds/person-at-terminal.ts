@@ -1,5 +1,5 @@
-import type { ApiClient } from '@muster/contexts/api/client.ts'
-import { ALL_SCOPES } from '@muster/contexts/wire/accounts.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { ALL_SCOPES } from '@muster/protocol/wire/accounts.ts'
 import { expect } from 'vitest'
 import { type CommandLine, createCommandLine } from '../cli/command-line.ts'
 import type { EndedHere } from '../cli/here.ts'

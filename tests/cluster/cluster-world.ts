@@ -1,5 +1,5 @@
-import type { ApiClient } from '@muster/contexts/api/client.ts'
-import { ALL_SCOPES } from '@muster/contexts/wire/accounts.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { ALL_SCOPES } from '@muster/protocol/wire/accounts.ts'
 import { createCommandLine } from '../cli/command-line.ts'
 import { type ConfiguredAgent, configureAgent } from '../clouds/configured-agent.ts'
 import { copiesIn } from '../clouds/kept-copies.ts'

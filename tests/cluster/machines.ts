@@ -1,4 +1,4 @@
-import type { Deployment, MachineReport } from '@muster/contexts/wire/deployments.ts'
+import type { Deployment, MachineReport } from '@muster/protocol/wire/deployments.ts'
 import { startProgram } from '../program.ts'
 import type { Bed } from './bed.ts'
 import type { ClusterWorld } from './cluster-world.ts'

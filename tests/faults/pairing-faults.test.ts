@@ -1,4 +1,4 @@
-import type { OwnedMachine } from '@muster/contexts/orders/owned-machine.ts'
+import type { OwnedMachine } from '@muster/protocol/orders/owned-machine.ts'
 import { describe, expect, type TestContext, test, vi } from 'vitest'
 import { type Person, signUp } from '../running/account.ts'
 import { type Machine, startMachine } from '../running/agent.ts'

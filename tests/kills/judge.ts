@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
-import type { Deployment } from '@muster/contexts/wire/deployments.ts'
+import type { Deployment } from '@muster/protocol/wire/deployments.ts'
 import type { MemberLine } from '@muster/vm-agent/control/questions.ts'
 import type { KillWorld } from './kill-world.ts'
 import { askMachine, machineProcesses, machinesInLedgers, placeWords } from './sight.ts'

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import type { ApiClient } from '@muster/contexts/api/client.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { type CloudHere, createCloudHere } from '../clouds/cloud-agent.ts'
 import type { RunningProgram } from '../program.ts'
 import { signUp } from '../running/account.ts'

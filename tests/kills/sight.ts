@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Deployment } from '@muster/contexts/wire/deployments.ts'
+import type { Deployment } from '@muster/protocol/wire/deployments.ts'
 import { askAgent } from '@muster/vm-agent/control/ask-agent.ts'
 import type { AnswerTo, MemberLine, Question } from '@muster/vm-agent/control/questions.ts'
 import type { KillCloud } from './kill-world.ts'

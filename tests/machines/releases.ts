@@ -1,7 +1,7 @@
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { DEFAULT_CHANNEL } from '@muster/contexts/release/release.ts'
 import { cachedBuild } from '@muster/packaging/cached-build.ts'
+import { DEFAULT_CHANNEL } from '@muster/protocol/wire/release-manifest.ts'
 import { PROJECT_ROOT, startProgram } from '../program.ts'
 
 /** What a site's coordinator offers to machines, signed by a key of the site. */

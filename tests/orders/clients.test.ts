@@ -1,5 +1,5 @@
-import { type OwnerClient, openClient } from '@muster/contexts/orders/client.ts'
-import { decodeLink } from '@muster/contexts/orders/link.ts'
+import { type OwnerClient, openClient } from '@muster/protocol/orders/client.ts'
+import { decodeLink } from '@muster/protocol/orders/link.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'

@@ -1,4 +1,4 @@
-import type { ClientRecord, ClientStore } from '@muster/contexts/orders/client.ts'
+import type { ClientRecord, ClientStore } from '@muster/protocol/orders/client.ts'
 
 /** Keeps the record of a client as long as the test runs. */
 export function createMemoryStore(): ClientStore & { readonly record: () => ClientRecord | undefined } {

@@ -1,4 +1,4 @@
-import type { ClientStore, OwnerClient } from '@muster/contexts/orders/client.ts'
+import type { ClientStore, OwnerClient } from '@muster/protocol/orders/client.ts'
 import {
   offerCloud,
   readCloudUsers,
@@ -6,9 +6,9 @@ import {
   shareCloud,
   takeOverCloud,
   unshareCloud,
-} from '@muster/contexts/orders/cloud-users.ts'
-import { admitGuests, readGuests, renewGuests, takeMachineOver } from '@muster/contexts/orders/guests.ts'
-import { decodeLink } from '@muster/contexts/orders/link.ts'
+} from '@muster/protocol/orders/cloud-users.ts'
+import { admitGuests, readGuests, renewGuests, takeMachineOver } from '@muster/protocol/orders/guests.ts'
+import { decodeLink } from '@muster/protocol/orders/link.ts'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type CoordinatorHere, startCoordinatorHere } from '../cli/coordinator-here.ts'
 import { offerMachine } from '../cli/offer-machine.ts'

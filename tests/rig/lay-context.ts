@@ -1,12 +1,12 @@
 import { spawnSync } from 'node:child_process'
 import { chmodSync, chownSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import type { InstanceFacts } from '@muster/contexts/plan/facts.ts'
 import { planContext } from '@muster/contexts/plan/plan-context.ts'
-import type { Ownership, Resource } from '@muster/contexts/plan/resource.ts'
-import { applyTextEdits } from '@muster/contexts/plan/text-edit-apply.ts'
-import { Secret } from '@muster/contexts/secret.ts'
+import type { InstanceFacts } from '@muster/contexts/resources/facts.ts'
+import type { Ownership, Resource } from '@muster/contexts/resources/resource.ts'
+import { applyTextEdits } from '@muster/contexts/resources/text-edit-apply.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { readLibrary } from '../library.ts'
 
 /** A ready context for one machine of a cluster. */

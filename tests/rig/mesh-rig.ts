@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
 import { until } from '../until.ts'
 import { type RigCoordinator, startRigCoordinator } from './rig-coordinator.ts'
 import type { RigHost } from './rig-host.ts'

@@ -19,7 +19,7 @@ function typesOf(project: string): readonly string[] {
 
 const steps = [
   { name: 'types', argv: typesOf('.') },
-  { name: 'types of the pure package without node', argv: typesOf('contexts') },
+  { name: 'types of the pure packages, without Node', argv: typesOf('tsconfig.pure.json') },
   { name: 'types of the pages', argv: typesOf('coordinator/web') },
   { name: 'lint and format', argv: [biome, 'check', '--error-on-warnings', ...fix, '.'] },
 ] as const

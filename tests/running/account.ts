@@ -1,6 +1,6 @@
-import { type ApiClient, createApiClient } from '@muster/contexts/api/client.ts'
-import { createCookieFetch } from '@muster/contexts/api/cookie-fetch.ts'
-import type { Fetch } from '@muster/contexts/api/requester.ts'
+import { type ApiClient, createApiClient } from '@muster/protocol/api/client.ts'
+import { createCookieFetch } from '@muster/protocol/api/cookie-fetch.ts'
+import type { Fetch } from '@muster/protocol/api/requester.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 
 /** A person with an account and a session. */

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type IdentityProvider, type ProviderPerson, startIdentityProvider } from '../../world/identity-provider.ts'
+import { type IdentityProvider, type ProviderPerson, startIdentityProvider } from '../../demo/identity-provider.ts'
 import { type Coordinator, startCoordinator } from '../running/coordinator.ts'
 
 /**

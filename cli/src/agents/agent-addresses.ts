@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import type { Cluster } from '@muster/contexts/wire/clusters.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters.ts'
 import { messageOf } from '@muster/runtime/logging/message-of.ts'
 import { type Static, Type } from 'typebox'
 import { readPrivateFile, writePrivateFile } from '../private-file.ts'

@@ -1,4 +1,4 @@
-import type { AgentClient } from '@muster/contexts/cluster/agent-client.ts'
+import type { AgentClient } from '@muster/clusters/operations/agent-client.ts'
 import type { DeploymentSource } from '../watch-deployment.ts'
 
 /** The deployment as a cloud agent tells of it, with the events of all clouds. */

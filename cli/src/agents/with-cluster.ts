@@ -1,5 +1,5 @@
-import type { ApiClient } from '@muster/contexts/api/client.ts'
-import type { Cluster } from '@muster/contexts/wire/clusters.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters.ts'
 import { findCluster } from '../cluster.ts'
 import { openServer } from '../server.ts'
 import type { CliWorld } from '../world.ts'

@@ -1,5 +1,5 @@
-import { timeWords } from '@muster/contexts/time-words.ts'
-import type { DeviceKind } from '@muster/contexts/wire/accounts.ts'
+import { timeWords } from '@muster/protocol/format/time.ts'
+import type { DeviceKind } from '@muster/protocol/wire/accounts.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { CliError } from '../cli-error.ts'

@@ -1,4 +1,4 @@
-import type { PasswordChange } from '@muster/contexts/wire/accounts.ts'
+import type { PasswordChange } from '@muster/protocol/wire/accounts.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { CliError } from '../cli-error.ts'

@@ -1,5 +1,5 @@
-import { printable } from '@muster/contexts/userdata/printable.ts'
-import type { Identity } from '@muster/contexts/wire/providers.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import type { Identity } from '@muster/protocol/wire/providers.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { timeAgo } from '../age.ts'

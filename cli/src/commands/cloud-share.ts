@@ -1,6 +1,7 @@
-import { guestsOf } from '@muster/contexts/cluster/cloud-guests.ts'
-import { describeAllowance } from '@muster/contexts/cluster/offer-words.ts'
-import type { OwnerClient } from '@muster/contexts/orders/client.ts'
+import { guestsOf } from '@muster/clusters/planning/cloud-guests.ts'
+import { describeAllowance } from '@muster/clusters/planning/offer-words.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import {
   offerCloud,
   readCloudUsers,
@@ -9,11 +10,10 @@ import {
   takeOfferBack,
   takeOverCloud,
   unshareCloud,
-} from '@muster/contexts/orders/cloud-users.ts'
-import { describeDoubt } from '@muster/contexts/orders/describe-doubt.ts'
-import { printable } from '@muster/contexts/userdata/printable.ts'
-import type { Cloud } from '@muster/contexts/wire/cloud-agents.ts'
-import { referenceOf } from '@muster/contexts/wire/sharing.ts'
+} from '@muster/protocol/orders/cloud-users.ts'
+import { describeDoubt } from '@muster/protocol/orders/describe-doubt.ts'
+import type { Cloud } from '@muster/protocol/wire/cloud-agents.ts'
+import { referenceOf } from '@muster/protocol/wire/sharing.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { type Command, Option } from 'commander'
 import { CliError } from '../cli-error.ts'

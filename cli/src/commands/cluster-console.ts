@@ -1,4 +1,4 @@
-import { askForConsole, readConsole } from '@muster/contexts/cluster/read-console.ts'
+import { askForConsole, readConsole } from '@muster/clusters/operations/read-console.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { addVia, type Via } from '../agents/with-agent.ts'

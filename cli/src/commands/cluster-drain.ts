@@ -1,5 +1,5 @@
-import { type DrainWish, drainMachines, findMachine } from '@muster/contexts/cluster/drain-machines.ts'
-import type { Deployment } from '@muster/contexts/wire/deployments.ts'
+import { type DrainWish, drainMachines, findMachine } from '@muster/clusters/operations/drain-machines.ts'
+import type { Deployment } from '@muster/protocol/wire/deployments.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { drainVia } from '../agents/change-via.ts'

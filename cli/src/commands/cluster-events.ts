@@ -1,5 +1,5 @@
-import { inOrderOfTime } from '@muster/contexts/cluster/log-order.ts'
-import type { ClusterLogEntry } from '@muster/contexts/wire/deployments.ts'
+import { inOrderOfTime } from '@muster/clusters/status/log-order.ts'
+import type { ClusterLogEntry } from '@muster/protocol/wire/deployments.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { agentSource } from '../agents/agent-source.ts'

@@ -1,6 +1,6 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { importCluster } from '@muster/contexts/cluster/import-cluster.ts'
+import { importCluster } from '@muster/clusters/definition/import-cluster.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'

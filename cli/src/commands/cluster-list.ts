@@ -1,5 +1,5 @@
-import { allItems } from '@muster/contexts/api/paging.ts'
-import { referenceOf } from '@muster/contexts/wire/sharing.ts'
+import { allItems } from '@muster/protocol/api/paging.ts'
+import { referenceOf } from '@muster/protocol/wire/sharing.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { timeAgo } from '../age.ts'

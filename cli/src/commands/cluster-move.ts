@@ -1,15 +1,16 @@
-import { draftDeployment, keepsContents, requireDeployable } from '@muster/contexts/cluster/deploy-cluster.ts'
+import { isSelfScaling } from '@muster/clusters/autoscaler/scalable-services.ts'
+import { draftDeployment, keepsContents, requireDeployable } from '@muster/clusters/deploy/deploy-cluster.ts'
+import { definitionToRevise } from '@muster/clusters/deploy/deployed-definition.ts'
+import { reviseDeployment } from '@muster/clusters/deploy/revise-deployment.ts'
 import {
   courseAfter,
   leavingWithout,
   type MoveWish,
   planMove,
   stayingServices,
-} from '@muster/contexts/cluster/move-workers.ts'
-import { reviseDeployment } from '@muster/contexts/cluster/revise-deployment.ts'
-import { isSelfScaling } from '@muster/contexts/scaling/scalable-services.ts'
-import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
-import type { Deployment } from '@muster/contexts/wire/deployments.ts'
+} from '@muster/clusters/operations/move-workers.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import type { Deployment } from '@muster/protocol/wire/deployments.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { leaveVia, scaleVia } from '../agents/change-via.ts'
@@ -60,8 +61,11 @@ async function move(world: CliWorld, wanted: string, flags: MoveFlags): Promise<
   if (via !== undefined) return await withAgent(world, wanted, via, (agent) => moveVia(world, agent, wish, isWaiting))
   const { terminal, signal, clock } = world
   const api = await openServer(world)
-  const { id, name, definition } = await findCluster(world, api, wanted)
-  const { machines } = await api.clusters.deployment(id, { signal })
+  const cluster = await findCluster(world, api, wanted)
+  const { id, name } = cluster
+  const deployment = await api.clusters.deployment(id, { signal })
+  const definition = await definitionToRevise(api, cluster, deployment, { signal })
+  const { machines } = deployment
   const staying = stayingServices({ definition, machines }, from)
   if (isSelfScaling(definition.services)) {
     const change = (seen: Deployment) => courseAfter(definition, seen.leaving ?? [], wish)

@@ -1,6 +1,6 @@
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { type ReadyCluster, readReadyCluster } from '@muster/contexts/cluster/ready-cluster.ts'
+import { type ReadyCluster, readReadyCluster } from '@muster/clusters/definition/ready-cluster.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { CliError } from '../cli-error.ts'

@@ -1,4 +1,4 @@
-import { reviseDeployment } from '@muster/contexts/cluster/revise-deployment.ts'
+import { reviseDeployment } from '@muster/clusters/deploy/revise-deployment.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { pauseVia } from '../agents/change-via.ts'

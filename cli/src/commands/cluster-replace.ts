@@ -1,5 +1,5 @@
-import { reviseDeployment } from '@muster/contexts/cluster/revise-deployment.ts'
-import type { ReplacedMachine } from '@muster/contexts/wire/deployments.ts'
+import { reviseDeployment } from '@muster/clusters/deploy/revise-deployment.ts'
+import type { ReplacedMachine } from '@muster/protocol/wire/deployments.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { replaceVia } from '../agents/change-via.ts'

@@ -1,5 +1,5 @@
-import { machineName } from '@muster/contexts/cluster/slots.ts'
-import type { ClusterMesh, MeshMember } from '@muster/contexts/wire/cluster-mesh.ts'
+import { machineName } from '@muster/clusters/definition/slots.ts'
+import type { ClusterMesh, MeshMember } from '@muster/protocol/wire/cluster-mesh.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { CliError } from '../cli-error.ts'

@@ -1,6 +1,7 @@
-import { draftDeployment, keepsContents, requireDeployable } from '@muster/contexts/cluster/deploy-cluster.ts'
-import type { CountWish } from '@muster/contexts/cluster/machine-targets.ts'
-import type { ClusterService } from '@muster/contexts/wire/clusters.ts'
+import { draftDeployment, keepsContents, requireDeployable } from '@muster/clusters/deploy/deploy-cluster.ts'
+import { definitionToRevise } from '@muster/clusters/deploy/deployed-definition.ts'
+import type { CountWish } from '@muster/clusters/planning/machine-targets.ts'
+import type { ClusterService } from '@muster/protocol/wire/clusters.ts'
 import type { ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { type Command, InvalidArgumentError } from 'commander'
 import { scaleVia } from '../agents/change-via.ts'
@@ -52,9 +53,11 @@ async function scale(
   }
   const { terminal, signal, clock } = world
   const api = await openServer(world)
-  const { id, name, definition } = await findCluster(world, api, wanted)
+  const cluster = await findCluster(world, api, wanted)
+  const { id, name } = cluster
   // Fails before the first deployment, which needs a file.
-  await api.clusters.deployment(id, { signal })
+  const deployment = await api.clusters.deployment(id, { signal })
+  const definition = await definitionToRevise(api, cluster, deployment, { signal })
   const client = await openOwnerClient(world, api)
   const draft = await draftDeployment(api, { name, definition, counts }, { signal, now: clock.now() })
   terminal.note(stepLines(terminal, draft.steps).join('\n'))

@@ -1,4 +1,4 @@
-import type { ClusterMesh } from '@muster/contexts/wire/cluster-mesh.ts'
+import type { ClusterMesh } from '@muster/protocol/wire/cluster-mesh.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { describeAge } from '../age.ts'

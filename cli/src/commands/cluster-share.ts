@@ -1,6 +1,6 @@
-import { copyDefinition } from '@muster/contexts/cluster/copy-definition.ts'
-import { printable } from '@muster/contexts/userdata/printable.ts'
-import { RIGHTS, referenceOf } from '@muster/contexts/wire/sharing.ts'
+import { copyDefinition } from '@muster/clusters/definition/copy-definition.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { RIGHTS, referenceOf } from '@muster/protocol/wire/sharing.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { findCluster } from '../cluster.ts'
@@ -69,7 +69,7 @@ async function clone(world: CliWorld, wanted: string, name: string, out: string)
   const cluster = await findCluster(world, api, wanted)
   requireRight(cluster, 'use')
   // The writer of YAML is loaded when a file has to be written.
-  const { writeClusterFile } = await import('@muster/contexts/cluster/write-definition.ts')
+  const { writeClusterFile } = await import('@muster/clusters/definition/write-definition.ts')
   const origin = `${referenceOf(cluster)}@${cluster.version}`
   await writeNewFile(out, writeClusterFile(name, copyDefinition(cluster), origin))
   world.terminal.print(

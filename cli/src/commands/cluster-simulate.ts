@@ -1,11 +1,15 @@
-import { describeBudget } from '@muster/contexts/cluster/budget.ts'
-import { countWords } from '@muster/contexts/count-words.ts'
-import { quantileOf } from '@muster/contexts/scaling/boot-limit.ts'
-import { type JobTrace, readJobs } from '@muster/contexts/scaling/read-jobs.ts'
-import { type ClusterSimulation, type FarmSample, simulateCluster } from '@muster/contexts/scaling/simulate-cluster.ts'
-import { unsimulatedKeys } from '@muster/contexts/scaling/unsimulated-keys.ts'
-import { spanWords } from '@muster/contexts/span-words.ts'
-import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
+import { quantileOf } from '@muster/clusters/autoscaler/boot-limit.ts'
+import { describeBudget } from '@muster/clusters/costs/budget.ts'
+import { type JobTrace, readJobs } from '@muster/clusters/simulation/read-jobs.ts'
+import {
+  type ClusterSimulation,
+  type FarmSample,
+  simulateCluster,
+} from '@muster/clusters/simulation/simulate-cluster.ts'
+import { unsimulatedKeys } from '@muster/clusters/simulation/unsimulated-keys.ts'
+import { countWords } from '@muster/protocol/format/count.ts'
+import { spanWords } from '@muster/protocol/format/duration.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { type Command, InvalidArgumentError } from 'commander'

@@ -1,5 +1,5 @@
 import type { ContextHeading } from '@muster/contexts/userdata/heading.ts'
-import { printable } from '@muster/contexts/userdata/printable.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { checkContext, diagnosticJson, invalidContext, isValid, reportDiagnostics } from '../checked-context.ts'

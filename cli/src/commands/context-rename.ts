@@ -1,5 +1,5 @@
-import { printable } from '@muster/contexts/userdata/printable.ts'
-import type { ContextChange } from '@muster/contexts/wire/contexts.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import type { ContextChange } from '@muster/protocol/wire/contexts.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import type { CommandHost } from '../command-host.ts'

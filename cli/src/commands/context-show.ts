@@ -1,5 +1,5 @@
-import { allItems } from '@muster/contexts/api/paging.ts'
 import { isBehind } from '@muster/contexts/market/origin-words.ts'
+import { allItems } from '@muster/protocol/api/paging.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { timeAgo } from '../age.ts'

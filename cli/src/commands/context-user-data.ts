@@ -5,7 +5,7 @@ import {
   USER_DATA_FORMATS,
   type UserDataFormat,
 } from '@muster/contexts/bootstrap/user-data.ts'
-import { DEFAULT_CHANNEL } from '@muster/contexts/release/release.ts'
+import { DEFAULT_CHANNEL } from '@muster/protocol/wire/release-manifest.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { type Command, Option } from 'commander'
 import { CliError } from '../cli-error.ts'

@@ -1,4 +1,4 @@
-import { Secret } from '@muster/contexts/secret.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { byApproval } from '../approval.ts'

@@ -1,5 +1,5 @@
-import { ApiError } from '@muster/contexts/api/api-error.ts'
-import { Secret } from '@muster/contexts/secret.ts'
+import { ApiError } from '@muster/protocol/api/api-error.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import type { CommandHost } from '../command-host.ts'

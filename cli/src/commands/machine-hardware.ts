@@ -1,5 +1,5 @@
-import { hardwareFacts } from '@muster/contexts/hardware-words.ts'
-import { printable } from '@muster/contexts/userdata/printable.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { hardwareFacts } from '@muster/protocol/format/hardware.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import type { CommandHost } from '../command-host.ts'

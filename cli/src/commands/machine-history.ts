@@ -1,6 +1,6 @@
 import { programName } from '@muster/contexts/plan/program-name.ts'
-import { printable } from '@muster/contexts/userdata/printable.ts'
-import type { HistoryEntry } from '@muster/contexts/wire/order-messages.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import type { HistoryEntry } from '@muster/protocol/wire/order-messages.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { timeAgo } from '../age.ts'

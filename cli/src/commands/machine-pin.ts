@@ -1,5 +1,5 @@
-import { requestPin } from '@muster/contexts/orders/request-pin.ts'
-import { printable } from '@muster/contexts/userdata/printable.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { requestPin } from '@muster/protocol/orders/request-pin.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import type { CommandHost } from '../command-host.ts'

@@ -1,5 +1,5 @@
-import { takeMachineOver } from '@muster/contexts/orders/guests.ts'
-import { printable } from '@muster/contexts/userdata/printable.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { takeMachineOver } from '@muster/protocol/orders/guests.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import type { CommandHost } from '../command-host.ts'

@@ -1,5 +1,5 @@
 import { entryLink } from '@muster/contexts/market/entry-link.ts'
-import { isCluster } from '@muster/contexts/wire/market.ts'
+import { isCluster } from '@muster/protocol/wire/market.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import type { CommandHost } from '../command-host.ts'

@@ -1,5 +1,5 @@
-import { printable } from '@muster/contexts/userdata/printable.ts'
-import { referenceOf } from '@muster/contexts/wire/sharing.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { referenceOf } from '@muster/protocol/wire/sharing.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import type { CommandHost } from '../command-host.ts'

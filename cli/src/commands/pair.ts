@@ -1,5 +1,5 @@
-import { claimMachine } from '@muster/contexts/pairing/claimant.ts'
-import { type Pin, parsePin } from '@muster/contexts/pairing/pin.ts'
+import { claimMachine } from '@muster/protocol/pairing/claimant.ts'
+import { type Pin, parsePin } from '@muster/protocol/pairing/pin.ts'
 import type { ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { applyToMachine, reportApply } from '../apply-to-machine.ts'

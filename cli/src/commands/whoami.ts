@@ -1,4 +1,4 @@
-import { timeWords } from '@muster/contexts/time-words.ts'
+import { timeWords } from '@muster/protocol/format/time.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import type { CommandHost } from '../command-host.ts'

@@ -1,6 +1,6 @@
 import { stat, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
-import { decodeJson } from '@muster/contexts/json.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { Type } from 'typebox'
 import { CliError } from '../cli-error.ts'
 import { readBytes } from '../text-file.ts'

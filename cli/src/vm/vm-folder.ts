@@ -1,6 +1,6 @@
 import { mkdir, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { compareStrings } from '@muster/contexts/compare-strings.ts'
+import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { type Static, Type } from 'typebox'
 import { CliError } from '../cli-error.ts'

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { printable } from '@muster/contexts/userdata/printable.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliWorld } from '../world.ts'
 import { createTextOfConsole, lastPin } from './console-text.ts'

@@ -1,6 +1,6 @@
-import type { ApiClient } from '@muster/contexts/api/client.ts'
-import { machineName } from '@muster/contexts/cluster/slots.ts'
+import { machineName } from '@muster/clusters/definition/slots.ts'
 import type { NetworkHost } from '@muster/mesh/mesh.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { type Bell, createBell } from '@muster/runtime/async/bell.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'

@@ -1,5 +1,5 @@
 import { isAbsolute, join, resolve } from 'node:path'
-import { readMultiaddr } from '@muster/contexts/cluster/multiaddr.ts'
+import { readMultiaddr } from '@muster/contexts/join/multiaddr.ts'
 import {
   decodeConfigText,
   type Field,

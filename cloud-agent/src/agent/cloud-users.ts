@@ -1,5 +1,5 @@
-import type { CloudUser, Price } from '@muster/contexts/wire/clouds.ts'
-import { withoutUndefined } from '@muster/contexts/without-undefined.ts'
+import type { CloudUser, Price } from '@muster/protocol/wire/clouds.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { Journal } from '../journal/journal.ts'
 import { toldUntil } from '../places/costs.ts'
 import type { Ledger } from '../places/ledger.ts'

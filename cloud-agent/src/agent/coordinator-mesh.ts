@@ -1,4 +1,4 @@
-import type { ApiClient } from '@muster/contexts/api/client.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Journal } from '../journal/journal.ts'
 

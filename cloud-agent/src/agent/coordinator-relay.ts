@@ -1,4 +1,4 @@
-import { withPeer } from '@muster/contexts/cluster/multiaddr.ts'
+import { withPeer } from '@muster/contexts/join/multiaddr.ts'
 import type { CoordinatorMesh } from './coordinator-mesh.ts'
 
 /** Each makes user-data longer. */

@@ -1,8 +1,8 @@
 import { join } from 'node:path'
-import { decodeJson } from '@muster/contexts/json.ts'
-import { EnrolledAgent } from '@muster/contexts/wire/cloud-agents.ts'
 import { openPrivateFolder, readPrivateFile, writePrivateFile } from '@muster/mesh/storage/private-file.ts'
 import { StorageError } from '@muster/mesh/storage/storage-error.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { EnrolledAgent } from '@muster/protocol/wire/cloud-agents.ts'
 import { type Static, Type } from 'typebox'
 import { AgentError } from './agent-error.ts'
 

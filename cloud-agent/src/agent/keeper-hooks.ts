@@ -1,4 +1,4 @@
-import { machineName } from '@muster/contexts/cluster/slots.ts'
+import { machineName } from '@muster/clusters/definition/slots.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { requestMachine } from '../clusters/machine-request.ts'
 import { eventOfChange } from '../exchange/place-event.ts'

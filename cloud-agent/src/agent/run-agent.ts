@@ -1,5 +1,5 @@
-import { encodeBase64url } from '@muster/contexts/pairing/bytes.ts'
-import { Secret } from '@muster/contexts/secret.ts'
+import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { createNotifier, createNotifyService, type NotifyEnvironment } from '@muster/runtime/lifecycle/sd-notify.ts'
 import { runServices, type Service } from '@muster/runtime/lifecycle/service.ts'
 import { createFullCloud } from '../clusters/full-cloud.ts'

@@ -1,6 +1,6 @@
-import { readBudget } from '@muster/contexts/cluster/read-budget.ts'
-import { MAX_CLOUD_USERS } from '@muster/contexts/wire/cloud-agents.ts'
-import type { Price } from '@muster/contexts/wire/clouds.ts'
+import { readBudget } from '@muster/clusters/costs/read-budget.ts'
+import { MAX_CLOUD_USERS } from '@muster/protocol/wire/cloud-agents.ts'
+import type { Price } from '@muster/protocol/wire/clouds.ts'
 import {
   type ConfigOf,
   type Field,

@@ -1,8 +1,8 @@
-import { fillForService } from '@muster/contexts/cluster/fill-contexts.ts'
-import { clusterSecret, secretNamesIn } from '@muster/contexts/cluster/secrets.ts'
+import { clusterSecret, secretNamesIn } from '@muster/clusters/definition/secrets.ts'
+import { fillForService } from '@muster/clusters/deploy/fill-contexts.ts'
 import { digestText } from '@muster/contexts/context/digest.ts'
-import { Secret } from '@muster/contexts/secret.ts'
-import type { Assignment } from '@muster/contexts/wire/assignments.ts'
+import { Secret } from '@muster/protocol/secret.ts'
+import type { Assignment } from '@muster/protocol/wire/assignments.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
 import type { ContextNotices } from './context-notices.ts'
 

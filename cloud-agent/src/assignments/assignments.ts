@@ -1,13 +1,13 @@
-import { decodeJson } from '@muster/contexts/json.ts'
-import { hasSucceeded } from '@muster/contexts/wire/apply-success.ts'
+import { MeshError } from '@muster/mesh/fault.ts'
+import type { PeerId } from '@muster/mesh/mesh.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { hasSucceeded } from '@muster/protocol/wire/apply-success.ts'
 import {
   type Assignment,
   type AssignmentNews,
   AssignmentRequest,
   type MoveAnswer,
-} from '@muster/contexts/wire/assignments.ts'
-import { MeshError } from '@muster/mesh/fault.ts'
-import type { PeerId } from '@muster/mesh/mesh.ts'
+} from '@muster/protocol/wire/assignments.ts'
 import type { Bell } from '@muster/runtime/async/bell.ts'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'

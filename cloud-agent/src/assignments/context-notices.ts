@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
-import { decodeJson } from '@muster/contexts/json.ts'
-import { VersionNotice } from '@muster/contexts/wire/cloud-agents.ts'
-import type { EntryNotice } from '@muster/contexts/wire/entry-notices.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { VersionNotice } from '@muster/protocol/wire/cloud-agents.ts'
+import type { EntryNotice } from '@muster/protocol/wire/entry-notices.ts'
 import { Type } from 'typebox'
 import type { Journal } from '../journal/journal.ts'
 

@@ -1,6 +1,6 @@
-import { decodeJson } from '@muster/contexts/json.ts'
-import type { AssignmentRequest } from '@muster/contexts/wire/assignments.ts'
-import { MachineReport } from '@muster/contexts/wire/deployments.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import type { AssignmentRequest } from '@muster/protocol/wire/assignments.ts'
+import { MachineReport } from '@muster/protocol/wire/deployments.ts'
 import type { Journal } from '../journal/journal.ts'
 
 /** What a machine has told of itself with its last question. */

@@ -1,5 +1,5 @@
-import type { Secret } from '@muster/contexts/secret.ts'
-import type { Price } from '@muster/contexts/wire/clouds.ts'
+import type { Secret } from '@muster/protocol/secret.ts'
+import type { Price } from '@muster/protocol/wire/clouds.ts'
 import type { CloudErrorCode } from './cloud-error.ts'
 
 /**

@@ -5,10 +5,10 @@ import {
   budgetWords,
   firstDayOf,
   unfitForBudget,
-} from '@muster/contexts/cluster/budget.ts'
-import { sumDays } from '@muster/contexts/cluster/cost-sums.ts'
-import type { Price } from '@muster/contexts/wire/clouds.ts'
-import type { DayCosts } from '@muster/contexts/wire/costs.ts'
+} from '@muster/clusters/costs/budget.ts'
+import { sumDays } from '@muster/clusters/costs/cost-sums.ts'
+import type { Price } from '@muster/protocol/wire/clouds.ts'
+import type { DayCosts } from '@muster/protocol/wire/costs.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'

@@ -1,5 +1,5 @@
 import { rm } from 'node:fs/promises'
-import { withPeer } from '@muster/contexts/cluster/multiaddr.ts'
+import { withPeer } from '@muster/contexts/join/multiaddr.ts'
 import type { MeshNode, NetworkHost } from '@muster/mesh/mesh.ts'
 import type { Bell } from '@muster/runtime/async/bell.ts'
 import { followBell } from '@muster/runtime/async/follow-bell.ts'

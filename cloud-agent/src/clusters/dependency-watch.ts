@@ -1,4 +1,4 @@
-import type { ClusterService } from '@muster/contexts/wire/clusters.ts'
+import type { ClusterService } from '@muster/protocol/wire/clusters.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
 import { isServing, type Place } from '../places/place.ts'
 

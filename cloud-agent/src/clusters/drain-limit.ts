@@ -1,5 +1,5 @@
-import { spanWords } from '@muster/contexts/span-words.ts'
-import type { ClusterService } from '@muster/contexts/wire/clusters.ts'
+import { spanWords } from '@muster/protocol/format/duration.ts'
+import type { ClusterService } from '@muster/protocol/wire/clusters.ts'
 import type { Place } from '../places/place.ts'
 
 /** A machine that was told to drain has to ask for news so often, else nobody finishes anything there. */

@@ -1,6 +1,6 @@
-import { MAX_HAND_OVERS } from '@muster/contexts/wire/deployments.ts'
 import { signHandOver } from '@muster/mesh/trust/hand-over.ts'
 import type { Identity } from '@muster/mesh/trust/identity.ts'
+import { MAX_HAND_OVERS } from '@muster/protocol/wire/deployments.ts'
 import type { Bell } from '@muster/runtime/async/bell.ts'
 import { followBell } from '@muster/runtime/async/follow-bell.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'

@@ -1,5 +1,5 @@
-import { isOneMachine } from '@muster/contexts/cluster/one-machine.ts'
-import type { Price } from '@muster/contexts/wire/clouds.ts'
+import { isOneMachine } from '@muster/clusters/failover/one-machine.ts'
+import type { Price } from '@muster/protocol/wire/clouds.ts'
 import { machinesHere } from '../deployments/cluster-wish.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
 import type { BudgetWatch } from './budget-watch.ts'

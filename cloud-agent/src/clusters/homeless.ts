@@ -1,4 +1,4 @@
-import { isOneMachine } from '@muster/contexts/cluster/one-machine.ts'
+import { isOneMachine } from '@muster/clusters/failover/one-machine.ts'
 import type { Room } from '../cloud/cloud.ts'
 import { clusterTag } from '../cloud/place-name.ts'
 import { machinesHere } from '../deployments/cluster-wish.ts'

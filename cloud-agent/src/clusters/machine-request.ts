@@ -1,4 +1,4 @@
-import { renderAdmission } from '@muster/contexts/cluster/join-section.ts'
+import { renderAdmission } from '@muster/contexts/join/join-section.ts'
 import { MeshError } from '@muster/mesh/fault.ts'
 import type { MeshNode } from '@muster/mesh/mesh.ts'
 import { CloudError } from '../cloud/cloud-error.ts'

@@ -1,5 +1,5 @@
-import type { MachineReport } from '@muster/contexts/wire/deployments.ts'
 import type { Mesh } from '@muster/mesh/mesh.ts'
+import type { MachineReport } from '@muster/protocol/wire/deployments.ts'
 import { isWorking, type Place } from '../places/place.ts'
 import type { Silence } from '../places/silence.ts'
 

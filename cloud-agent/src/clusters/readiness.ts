@@ -1,5 +1,5 @@
-import type { ProvidedPort } from '@muster/contexts/wire/clusters.ts'
 import type { Answer, MemberView } from '@muster/mesh/mesh.ts'
+import type { ProvidedPort } from '@muster/protocol/wire/clusters.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
 
 /** What is known of a cluster's members. */

@@ -1,4 +1,4 @@
-import type { MachineReport } from '@muster/contexts/wire/deployments.ts'
+import type { MachineReport } from '@muster/protocol/wire/deployments.ts'
 import type { Bell } from '@muster/runtime/async/bell.ts'
 import { followBell } from '@muster/runtime/async/follow-bell.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'

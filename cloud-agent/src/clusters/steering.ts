@@ -1,4 +1,4 @@
-import { machineName } from '@muster/contexts/cluster/slots.ts'
+import { machineName } from '@muster/clusters/definition/slots.ts'
 import type { MeshNode } from '@muster/mesh/mesh.ts'
 import type { Bell } from '@muster/runtime/async/bell.ts'
 import { followBell } from '@muster/runtime/async/follow-bell.ts'

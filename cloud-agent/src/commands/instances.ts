@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { textTable } from '@muster/contexts/text-table.ts'
+import { textTable } from '@muster/protocol/format/text-table.ts'
 import { print, printJson } from '@muster/runtime/commands/command-io.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'

@@ -1,4 +1,4 @@
-import { type ApiClient, createApiClient } from '@muster/contexts/api/client.ts'
+import { type ApiClient, createApiClient } from '@muster/protocol/api/client.ts'
 import { createFetch } from '@muster/runtime/http/create-fetch.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 import { PROGRAM } from '../agent/agent-version.ts'

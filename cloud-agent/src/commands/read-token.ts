@@ -1,7 +1,7 @@
 import { createInterface } from 'node:readline/promises'
 import { Writable } from 'node:stream'
 import { text } from 'node:stream/consumers'
-import { Secret } from '@muster/contexts/secret.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { AgentError } from '../agent/agent-error.ts'
 import { readCredentialsFile } from '../drivers/credentials-file.ts'
 import type { AgentIo } from './agent-io.ts'

@@ -1,7 +1,7 @@
-import { ConsoleError } from '@muster/contexts/cluster/console-error.ts'
-import type { Statement } from '@muster/contexts/orders/statement.ts'
-import { type ConsoleQuestion, MAX_QUESTION_LIFE_MS } from '@muster/contexts/wire/consoles.ts'
+import { ConsoleError } from '@muster/clusters/operations/console-error.ts'
 import { MAX_CLOCK_SKEW_MS } from '@muster/mesh/trust/membership.ts'
+import type { Statement } from '@muster/protocol/orders/statement.ts'
+import { type ConsoleQuestion, MAX_QUESTION_LIFE_MS } from '@muster/protocol/wire/consoles.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 

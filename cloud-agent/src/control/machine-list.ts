@@ -1,5 +1,5 @@
-import { machineName } from '@muster/contexts/cluster/slots.ts'
-import { compareStrings } from '@muster/contexts/compare-strings.ts'
+import { machineName } from '@muster/clusters/definition/slots.ts'
+import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import { type Static, Type } from 'typebox'
 import type { Instance } from '../cloud/cloud.ts'
 import { readPlaceName } from '../cloud/place-name.ts'

@@ -1,7 +1,7 @@
-import { machinesAfter } from '@muster/contexts/cluster/replacements.ts'
-import { readStatement } from '@muster/contexts/orders/statement.ts'
-import { decodeBase64url } from '@muster/contexts/pairing/bytes.ts'
-import { Amendment } from '@muster/contexts/wire/cluster-orders.ts'
+import { machinesAfter } from '@muster/clusters/operations/replacements.ts'
+import { decodeBase64url } from '@muster/protocol/encoding/bytes.ts'
+import { readStatement } from '@muster/protocol/orders/statement.ts'
+import { Amendment } from '@muster/protocol/wire/cluster-orders.ts'
 import type { Deployment } from './open-deployment.ts'
 
 /** An amendment, as the agent keeps it and passes it on. */

@@ -1,5 +1,5 @@
-import { generationOfMove, withHandOvers } from '@muster/contexts/cluster/hand-overs.ts'
-import type { HandOver } from '@muster/contexts/wire/deployments.ts'
+import { generationOfMove, withHandOvers } from '@muster/clusters/failover/hand-overs.ts'
+import type { HandOver } from '@muster/protocol/wire/deployments.ts'
 import { amendDeployment, type HeldAmendment } from './amendment.ts'
 import type { Deployment } from './open-deployment.ts'
 

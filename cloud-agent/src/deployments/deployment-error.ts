@@ -1,4 +1,4 @@
-import { CodedError } from '@muster/contexts/fault.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 
 /**
  * Why a deployment is not followed: `forged` its parts are not what the coordinator has signed · `not-ours` its definition

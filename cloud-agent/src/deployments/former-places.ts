@@ -1,5 +1,5 @@
-import { isOneMachine } from '@muster/contexts/cluster/one-machine.ts'
-import type { DeployedMachines } from '@muster/contexts/wire/deployments.ts'
+import { isOneMachine } from '@muster/clusters/failover/one-machine.ts'
+import type { DeployedMachines } from '@muster/protocol/wire/deployments.ts'
 import type { Deployment } from './open-deployment.ts'
 
 /** Other clouds that have had the one machine of a service which is to be here now. */

@@ -1,19 +1,19 @@
+import { isSelfScaling } from '@muster/clusters/autoscaler/scalable-services.ts'
 import { digestText } from '@muster/contexts/context/digest.ts'
-import { decodeJson } from '@muster/contexts/json.ts'
-import { openSealed } from '@muster/contexts/orders/sealed.ts'
-import { isSelfScaling } from '@muster/contexts/scaling/scalable-services.ts'
-import type { Secret } from '@muster/contexts/secret.ts'
-import { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
+import type { PeerId } from '@muster/mesh/mesh.ts'
+import { verifyDefinition } from '@muster/mesh/trust/definition.ts'
+import { verifyDeployment } from '@muster/mesh/trust/deployment.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { openSealed } from '@muster/protocol/orders/sealed.ts'
+import type { Secret } from '@muster/protocol/secret.ts'
+import { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
 import {
   type DeployedMachines,
   type DeploymentOrder,
   type DrainedMachines,
   type HandOver,
   Parcel,
-} from '@muster/contexts/wire/deployments.ts'
-import type { PeerId } from '@muster/mesh/mesh.ts'
-import { verifyDefinition } from '@muster/mesh/trust/definition.ts'
-import { verifyDeployment } from '@muster/mesh/trust/deployment.ts'
+} from '@muster/protocol/wire/deployments.ts'
 import type { HeldAmendment } from './amendment.ts'
 import { DeploymentError } from './deployment-error.ts'
 

@@ -1,4 +1,4 @@
-import type { ClusterService } from '@muster/contexts/wire/clusters.ts'
+import type { ClusterService } from '@muster/protocol/wire/clusters.ts'
 import { type Static, Type } from 'typebox'
 import type { Deployment } from './open-deployment.ts'
 

@@ -1,5 +1,5 @@
-import { type CloudReport, type ClusterReport, MAX_AMENDMENTS } from '@muster/contexts/wire/cloud-agents.ts'
-import { MAX_HAND_OVERS } from '@muster/contexts/wire/deployments.ts'
+import { type CloudReport, type ClusterReport, MAX_AMENDMENTS } from '@muster/protocol/wire/cloud-agents.ts'
+import { MAX_HAND_OVERS } from '@muster/protocol/wire/deployments.ts'
 import { PROGRAM } from '../agent/agent-version.ts'
 import type { CloudUsers } from '../agent/cloud-users.ts'
 import type { Assignments } from '../assignments/assignments.ts'

@@ -1,4 +1,4 @@
-import type { CloudTrouble } from '@muster/contexts/wire/cloud-agents.ts'
+import type { CloudTrouble } from '@muster/protocol/wire/cloud-agents.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { Alarm, Ledger } from '../places/ledger.ts'
 import type { OfferTrouble } from './offer-watch.ts'

@@ -1,4 +1,4 @@
-import { AgentEvent } from '@muster/contexts/wire/cloud-agents.ts'
+import { AgentEvent } from '@muster/protocol/wire/cloud-agents.ts'
 import { Value } from 'typebox/value'
 import type { EventStore } from '../journal/journal.ts'
 

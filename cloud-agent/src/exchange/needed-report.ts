@@ -1,4 +1,4 @@
-import type { NeededMachines } from '@muster/contexts/wire/deployments.ts'
+import type { NeededMachines } from '@muster/protocol/wire/deployments.ts'
 import { machinesHere } from '../deployments/cluster-wish.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
 import type { CloudLimits } from '../places/limits.ts'

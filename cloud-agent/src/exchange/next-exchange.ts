@@ -1,6 +1,6 @@
-import { type AgentExchange, type ClusterReport, MAX_TOLD_DAYS } from '@muster/contexts/wire/cloud-agents.ts'
-import type { ClusterDayCosts } from '@muster/contexts/wire/costs.ts'
-import { withoutUndefined } from '@muster/contexts/without-undefined.ts'
+import { type AgentExchange, type ClusterReport, MAX_TOLD_DAYS } from '@muster/protocol/wire/cloud-agents.ts'
+import type { ClusterDayCosts } from '@muster/protocol/wire/costs.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 
 /** All that an agent has to tell, changed or not. */
 export interface AgentNews extends Omit<AgentExchange, 'offer' | 'isEnabled' | 'waitMs'> {

@@ -1,5 +1,5 @@
-import { CodedError } from '@muster/contexts/fault.ts'
-import { withoutUndefined } from '@muster/contexts/without-undefined.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { createBell } from '@muster/runtime/async/bell.ts'
 import { followBell } from '@muster/runtime/async/follow-bell.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'

@@ -1,5 +1,5 @@
-import { machineName } from '@muster/contexts/cluster/slots.ts'
-import type { AgentEvent } from '@muster/contexts/wire/cloud-agents.ts'
+import { machineName } from '@muster/clusters/definition/slots.ts'
+import type { AgentEvent } from '@muster/protocol/wire/cloud-agents.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { MachineWord } from '../assignments/machine-words.ts'
 import type { PlaceChange } from '../places/ledger.ts'

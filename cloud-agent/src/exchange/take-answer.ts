@@ -1,4 +1,4 @@
-import type { AgentExchangeAnswer } from '@muster/contexts/wire/cloud-agents.ts'
+import type { AgentExchangeAnswer } from '@muster/protocol/wire/cloud-agents.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { Deployments } from '../deployments/deployments.ts'

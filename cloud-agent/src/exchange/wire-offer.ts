@@ -1,5 +1,5 @@
-import type { CloudOffer as WireOffer } from '@muster/contexts/wire/clouds.ts'
-import { withoutUndefined } from '@muster/contexts/without-undefined.ts'
+import type { CloudOffer as WireOffer } from '@muster/protocol/wire/clouds.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { CloudOffer, Flavor, Image } from '../cloud/cloud.ts'
 
 /** What an offer depends on besides the cloud. */

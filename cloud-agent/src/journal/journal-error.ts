@@ -1,4 +1,4 @@
-import { CodedError } from '@muster/contexts/fault.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 
 /**
  * Why the journal cannot be used: `damaged` something else than an unfinished write at its end is wrong · `in-use` another

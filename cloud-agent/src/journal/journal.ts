@@ -1,7 +1,7 @@
 import { chmodSync, mkdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { DatabaseSync, type StatementSync } from 'node:sqlite'
-import type { DayCosts } from '@muster/contexts/wire/costs.ts'
+import type { DayCosts } from '@muster/protocol/wire/costs.ts'
 import { messageOf } from '@muster/runtime/logging/message-of.ts'
 import type { Backoff, BackoffScope } from '../places/backoffs.ts'
 import type { FormerCluster } from '../places/former-machines.ts'

@@ -1,4 +1,4 @@
-import { type Boot, bootLimitMs, withBoot } from '@muster/contexts/scaling/boot-limit.ts'
+import { type Boot, bootLimitMs, withBoot } from '@muster/clusters/autoscaler/boot-limit.ts'
 import type { Journal } from '../journal/journal.ts'
 import type { PlaceChange } from '../places/ledger.ts'
 

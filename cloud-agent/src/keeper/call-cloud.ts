@@ -1,4 +1,4 @@
-import { Secret } from '@muster/contexts/secret.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Cloud, CreateOrder, Reservation } from '../cloud/cloud.ts'
 import { CloudError } from '../cloud/cloud-error.ts'

@@ -1,5 +1,5 @@
-import { knowsClient } from '@muster/contexts/orders/keyring.ts'
-import type { AgentAnswer, AgentQuestion } from '@muster/contexts/wire/agent-questions.ts'
+import { knowsClient } from '@muster/protocol/orders/keyring.ts'
+import type { AgentAnswer, AgentQuestion } from '@muster/protocol/wire/agent-questions.ts'
 import type { RoomFor } from '../clusters/homeless.ts'
 import { openAmendment } from '../deployments/amendment.ts'
 import type { Deployments } from '../deployments/deployments.ts'

@@ -1,8 +1,8 @@
-import { CodedError } from '@muster/contexts/fault.ts'
-import { knowsClient } from '@muster/contexts/orders/keyring.ts'
-import { readStatement, type Statement } from '@muster/contexts/orders/statement.ts'
-import { ClusterOrder, MAX_ORDER_LIFE_MS, type OrderRefusal } from '@muster/contexts/wire/cluster-orders.ts'
-import type { Keyring } from '@muster/contexts/wire/keyring.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
+import { knowsClient } from '@muster/protocol/orders/keyring.ts'
+import { readStatement, type Statement } from '@muster/protocol/orders/statement.ts'
+import { ClusterOrder, MAX_ORDER_LIFE_MS, type OrderRefusal } from '@muster/protocol/wire/cluster-orders.ts'
+import type { Keyring } from '@muster/protocol/wire/keyring.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
 

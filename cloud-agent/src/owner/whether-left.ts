@@ -1,4 +1,4 @@
-import type { AgentAnswer, AgentQuestion } from '@muster/contexts/wire/agent-questions.ts'
+import type { AgentAnswer, AgentQuestion } from '@muster/protocol/wire/agent-questions.ts'
 import { hasForeignMachines } from '../clusters/homeless.ts'
 import { machinesHere } from '../deployments/cluster-wish.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'

@@ -1,5 +1,5 @@
-import { sumDays } from '@muster/contexts/cluster/cost-sums.ts'
-import { type DayCosts, MAX_COSTED_DAYS, type ServiceCosts } from '@muster/contexts/wire/costs.ts'
+import { sumDays } from '@muster/clusters/costs/cost-sums.ts'
+import { type DayCosts, MAX_COSTED_DAYS, type ServiceCosts } from '@muster/protocol/wire/costs.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { Ledger } from './ledger.ts'
 import { type Place, priceOf } from './place.ts'

@@ -1,4 +1,4 @@
-import type { Eviction } from '@muster/contexts/wire/assignments.ts'
+import type { Eviction } from '@muster/protocol/wire/assignments.ts'
 import type { PlaceEvent } from './next-place.ts'
 import { isSpot, type Place } from './place.ts'
 

@@ -1,5 +1,5 @@
-import { describeAllowance, describePrice } from '@muster/contexts/cluster/offer-words.ts'
-import type { Price } from '@muster/contexts/wire/clouds.ts'
+import { describeAllowance, describePrice } from '@muster/clusters/planning/offer-words.ts'
+import type { Price } from '@muster/protocol/wire/clouds.ts'
 import { type Place, priceOf } from './place.ts'
 import { NOTHING_USED, type Share, type Usage } from './usage.ts'
 

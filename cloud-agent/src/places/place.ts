@@ -1,6 +1,6 @@
-import type { Price } from '@muster/contexts/wire/clouds.ts'
-import type { Maintenance } from '@muster/contexts/wire/deployments.ts'
 import type { PeerId, Slot } from '@muster/mesh/mesh.ts'
+import type { Price } from '@muster/protocol/wire/clouds.ts'
+import type { Maintenance } from '@muster/protocol/wire/deployments.ts'
 import type { Instance, InstanceFailure, Reservation } from '../cloud/cloud.ts'
 import type { CloudErrorCode } from '../cloud/cloud-error.ts'
 import { placeName } from '../cloud/place-name.ts'

@@ -1,4 +1,4 @@
-import type { Price } from '@muster/contexts/wire/clouds.ts'
+import type { Price } from '@muster/protocol/wire/clouds.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { type Place, priceOf } from './place.ts'
 

@@ -1,4 +1,4 @@
-import type { Price } from '@muster/contexts/wire/clouds.ts'
+import type { Price } from '@muster/protocol/wire/clouds.ts'
 import { type BackoffScope, type Purpose, purposeOf, scopesOf } from './backoffs.ts'
 import type { Ledger } from './ledger.ts'
 import type { CloudLimits } from './limits.ts'

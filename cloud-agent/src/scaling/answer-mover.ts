@@ -1,6 +1,6 @@
-import { queueOwner } from '@muster/contexts/scaling/scalable-services.ts'
-import type { MoveAnswer } from '@muster/contexts/wire/assignments.ts'
-import type { ClusterService } from '@muster/contexts/wire/clusters.ts'
+import { queueOwner } from '@muster/clusters/autoscaler/scalable-services.ts'
+import type { MoveAnswer } from '@muster/protocol/wire/assignments.ts'
+import type { ClusterService } from '@muster/protocol/wire/clusters.ts'
 import { isServing, type Place } from '../places/place.ts'
 import { isFresh, type ScalingTargets } from './scaling-targets.ts'
 

@@ -1,4 +1,4 @@
-import type { ScaleState } from '@muster/contexts/wire/scaling.ts'
+import type { ScaleState } from '@muster/protocol/wire/scaling.ts'
 import { machinesHere } from '../deployments/cluster-wish.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
 import { isServing, isWorking, mayExist, type Place } from '../places/place.ts'

@@ -1,5 +1,5 @@
-import { queueOwner } from '@muster/contexts/scaling/scalable-services.ts'
-import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
+import { queueOwner } from '@muster/clusters/autoscaler/scalable-services.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
 import { type Static, Type } from 'typebox'
 import type { PlaceChange } from '../places/ledger.ts'
 import { isSpot, type Place } from '../places/place.ts'

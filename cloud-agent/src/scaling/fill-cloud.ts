@@ -1,5 +1,5 @@
-import type { ClusterService } from '@muster/contexts/wire/clusters.ts'
-import type { ScaleTarget } from '@muster/contexts/wire/scaling.ts'
+import type { ClusterService } from '@muster/protocol/wire/clusters.ts'
+import type { ScaleTarget } from '@muster/protocol/wire/scaling.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'

@@ -1,5 +1,5 @@
-import { decodeJson } from '@muster/contexts/json.ts'
-import type { ClusterService } from '@muster/contexts/wire/clusters.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import type { ClusterService } from '@muster/protocol/wire/clusters.ts'
 import type { Journal } from '../journal/journal.ts'
 import type { PlaceChange } from '../places/ledger.ts'
 import { Fizzle, fizzleAfter } from './vacuum.ts'

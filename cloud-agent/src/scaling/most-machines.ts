@@ -1,4 +1,4 @@
-import type { ScaleState } from '@muster/contexts/wire/scaling.ts'
+import type { ScaleState } from '@muster/protocol/wire/scaling.ts'
 import type { Flavor, Room } from '../cloud/cloud.ts'
 import type { ClusterUser } from '../places/limits.ts'
 import { mayExist, type Place } from '../places/place.ts'

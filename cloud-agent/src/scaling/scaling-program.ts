@@ -1,7 +1,7 @@
-import { decodeJson } from '@muster/contexts/json.ts'
-import { ScaleRequest } from '@muster/contexts/wire/scaling.ts'
 import { MeshError } from '@muster/mesh/fault.ts'
 import type { AnswerProgram } from '@muster/mesh/node/program-requests.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { ScaleRequest } from '@muster/protocol/wire/scaling.ts'
 import type { AnswerHead } from './answer-head.ts'
 
 /** Serves `/muster/scale/1`. A request that cannot be read is refused as `malformed`, and changes nothing. */

@@ -1,5 +1,5 @@
-import { decodeJson, isSameJson } from '@muster/contexts/json.ts'
-import { Allowance, CloudPhase, ScaleTarget, ServiceLoad } from '@muster/contexts/wire/scaling.ts'
+import { decodeJson, isSameJson } from '@muster/protocol/encoding/json.ts'
+import { Allowance, CloudPhase, ScaleTarget, ServiceLoad } from '@muster/protocol/wire/scaling.ts'
 import { type Static, Type } from 'typebox'
 import type { Journal } from '../journal/journal.ts'
 import type { ClusterWish } from '../places/change-places.ts'

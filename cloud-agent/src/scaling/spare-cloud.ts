@@ -1,5 +1,5 @@
-import { FIRST_PHASE, isSpareCloud, machinesInPhase } from '@muster/contexts/scaling/cloud-phase.ts'
-import type { CloudPhase } from '@muster/contexts/wire/scaling.ts'
+import { FIRST_PHASE, isSpareCloud, machinesInPhase } from '@muster/clusters/autoscaler/cloud-phase.ts'
+import type { CloudPhase } from '@muster/protocol/wire/scaling.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
 import type { KnownTargets } from './scaling-targets.ts'
 

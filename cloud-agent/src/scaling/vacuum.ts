@@ -1,5 +1,5 @@
-import { countWords } from '@muster/contexts/count-words.ts'
-import { spanWords } from '@muster/contexts/span-words.ts'
+import { countWords } from '@muster/protocol/format/count.ts'
+import { spanWords } from '@muster/protocol/format/duration.ts'
 import { type Static, Type } from 'typebox'
 import type { PlaceChange } from '../places/ledger.ts'
 import { type EndReason, isServing, type Place } from '../places/place.ts'

@@ -1,7 +1,7 @@
 import { isServiceReady, type MemberFacts } from '@muster/cloud-agent/clusters/readiness.ts'
 import type { Deployment } from '@muster/cloud-agent/deployments/open-deployment.ts'
-import type { ClusterService } from '@muster/contexts/wire/clusters.ts'
 import type { Answer, MemberView } from '@muster/mesh/mesh.ts'
+import type { ClusterService } from '@muster/protocol/wire/clusters.ts'
 import { describe, expect, test } from 'vitest'
 import { sampleDeployment } from '../deployments/sample-deployment.ts'
 import { machines } from '../deployments/signed-deployment.ts'

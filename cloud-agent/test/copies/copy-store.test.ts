@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { openCopyStore } from '@muster/cloud-agent/copies/copy-store.ts'
-import type { KeptCopy } from '@muster/contexts/wire/kept-copies.ts'
+import type { KeptCopy } from '@muster/protocol/wire/kept-copies.ts'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 
 let folder: string

@@ -1,5 +1,5 @@
 import { openDeployment } from '@muster/cloud-agent/deployments/open-deployment.ts'
-import type { DeploymentOrder } from '@muster/contexts/wire/deployments.ts'
+import type { DeploymentOrder } from '@muster/protocol/wire/deployments.ts'
 import { expect, test } from 'vitest'
 import { drawParties, machines, PARCEL, signOrder } from './signed-deployment.ts'
 

@@ -1,6 +1,6 @@
 import { createExchangeService } from '@muster/cloud-agent/exchange/exchange-service.ts'
-import { ApiError } from '@muster/contexts/api/api-error.ts'
-import type { AgentExchangeAnswer } from '@muster/contexts/wire/cloud-agents.ts'
+import { ApiError } from '@muster/protocol/api/api-error.ts'
+import type { AgentExchangeAnswer } from '@muster/protocol/wire/cloud-agents.ts'
 import { createBell } from '@muster/runtime/async/bell.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'

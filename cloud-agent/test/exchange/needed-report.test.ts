@@ -1,5 +1,5 @@
 import { neededReport } from '@muster/cloud-agent/exchange/needed-report.ts'
-import { unfitForBudget } from '@muster/contexts/cluster/budget.ts'
+import { unfitForBudget } from '@muster/clusters/costs/budget.ts'
 import { expect, test } from 'vitest'
 import { sampleDeployment } from '../deployments/sample-deployment.ts'
 

@@ -1,5 +1,5 @@
 import { type AgentNews, NOTHING_CONFIRMED, nextExchange } from '@muster/cloud-agent/exchange/next-exchange.ts'
-import type { ClusterReport } from '@muster/contexts/wire/cloud-agents.ts'
+import type { ClusterReport } from '@muster/protocol/wire/cloud-agents.ts'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 

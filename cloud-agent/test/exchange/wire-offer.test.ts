@@ -1,6 +1,6 @@
 import type { CloudOffer } from '@muster/cloud-agent/cloud/cloud.ts'
 import { toWireOffer } from '@muster/cloud-agent/exchange/wire-offer.ts'
-import { CloudOffer as WireOffer } from '@muster/contexts/wire/clouds.ts'
+import { CloudOffer as WireOffer } from '@muster/protocol/wire/clouds.ts'
 import fc from 'fast-check'
 import { Value } from 'typebox/value'
 import { expect, test } from 'vitest'

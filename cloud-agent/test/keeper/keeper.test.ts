@@ -8,7 +8,7 @@ import { type Journal, openJournal } from '@muster/cloud-agent/journal/journal.t
 import { createKeeper, type Keeper } from '@muster/cloud-agent/keeper/keeper.ts'
 import { DEFAULT_LIMITS } from '@muster/cloud-agent/places/limits.ts'
 import { memoryCloud } from '@muster/cloud-agent/simulator/memory-cloud.ts'
-import { Secret } from '@muster/contexts/secret.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { runServices } from '@muster/runtime/lifecycle/service.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'

@@ -1,6 +1,6 @@
 import { openOwnerKeyrings } from '@muster/cloud-agent/owner/owner-keyrings.ts'
-import { signKeyring } from '@muster/contexts/orders/keyring.ts'
-import type { Party } from '@muster/contexts/orders/party.ts'
+import { signKeyring } from '@muster/protocol/orders/keyring.ts'
+import type { Party } from '@muster/protocol/orders/party.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { expect, test } from 'vitest'
 import { drawClient, keyringOf, OWNER } from './owner-world.ts'

@@ -4,7 +4,7 @@ import { endingOf, type Place } from '@muster/cloud-agent/places/place.ts'
 import { moneySpent } from '@muster/cloud-agent/places/spending.ts'
 import { usageOf } from '@muster/cloud-agent/places/usage.ts'
 import { whyWaiting } from '@muster/cloud-agent/places/why-waiting.ts'
-import type { Price } from '@muster/contexts/wire/clouds.ts'
+import type { Price } from '@muster/protocol/wire/clouds.ts'
 import { describe, expect, test } from 'vitest'
 import { SAMPLE_CLUSTER, SAMPLE_SIZE, samplePlace } from './sample-place.ts'
 

@@ -3,7 +3,7 @@ import { EMPTY_LEDGER, type Ledger, type LedgerEvent, nextLedger } from '@muster
 import { DEFAULT_LIMITS } from '@muster/cloud-agent/places/limits.ts'
 import type { PlaceEvent } from '@muster/cloud-agent/places/next-place.ts'
 import type { Market, Place } from '@muster/cloud-agent/places/place.ts'
-import type { SpotWish } from '@muster/contexts/wire/clusters.ts'
+import type { SpotWish } from '@muster/protocol/wire/clusters.ts'
 import { expect, test } from 'vitest'
 import { SAMPLE_CLUSTER, SAMPLE_SERVICE } from './sample-place.ts'
 

@@ -6,7 +6,7 @@ import {
   withPlaceChange,
 } from '@muster/cloud-agent/scaling/evicted-workers.ts'
 import { countNow } from '@muster/cloud-agent/scaling/scaling-targets.ts'
-import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
 import { expect, test } from 'vitest'
 import { samplePlace } from '../places/sample-place.ts'
 

@@ -1,4 +1,4 @@
-import { CodedError } from '../fault.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 
 /**
  * Why there is no user-data.

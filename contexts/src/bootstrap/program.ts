@@ -1,4 +1,4 @@
-import type { ReleaseFile } from '../release/release.ts'
+import type { ReleaseFile } from '@muster/protocol/wire/release-manifest.ts'
 import { folderOf, UNIT_FILE, WANTED_FILE, WORK_FOLDER } from './layout.ts'
 import { quoteShell } from './shell-quote.ts'
 

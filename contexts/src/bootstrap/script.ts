@@ -1,3 +1,4 @@
+import { SCRIPT_START } from '../userdata/script-start.ts'
 import {
   folderOf,
   PROGRAM_FILE,
@@ -8,7 +9,6 @@ import {
   WANTED_TEXT,
   WORK_FOLDER,
 } from './layout.ts'
-import { SCRIPT_START } from './script-start.ts'
 import { quoteShell } from './shell-quote.ts'
 
 const END = 'END_OF_MUSTER_BOOTSTRAP'

@@ -1,4 +1,4 @@
-import { printable } from '../userdata/printable.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
 
 /** A text as one word of a POSIX shell, whatever is in it; a text without NUL characters comes back as it is. */
 export function quoteShell(text: string): string {

@@ -1,8 +1,8 @@
-import type { ApiClient } from '../api/client.ts'
-import { allItems } from '../api/paging.ts'
-import type { CallOptions } from '../api/requester.ts'
-import { findEntry } from '../market/find-entry.ts'
-import type { Context } from '../wire/contexts.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { allItems } from '@muster/protocol/api/paging.ts'
+import type { CallOptions } from '@muster/protocol/api/requester.ts'
+import type { Context } from '@muster/protocol/wire/contexts.ts'
+import { findEntry } from './find-entry.ts'
 import { orNone, readableContexts } from './readable-contexts.ts'
 
 /** A context as commands and definitions name it: `NAME` or `OWNER/NAME`, and `@VERSION` where one is meant. */

@@ -1,7 +1,7 @@
-import { ApiError } from '../api/api-error.ts'
-import type { ApiClient } from '../api/client.ts'
-import type { CallOptions } from '../api/requester.ts'
-import type { Context } from '../wire/contexts.ts'
+import { ApiError } from '@muster/protocol/api/api-error.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import type { CallOptions } from '@muster/protocol/api/requester.ts'
+import type { Context } from '@muster/protocol/wire/contexts.ts'
 
 /** Contexts that are looked up for one list: each is a request. */
 const MOST_CONTEXTS = 50

@@ -1,8 +1,8 @@
+import { ContextError } from '@muster/protocol/errors/coded-error.ts'
+import type { Secret } from '@muster/protocol/secret.ts'
+import { MAX_STORED_CONTEXT_CHARS } from '@muster/protocol/wire/contexts.ts'
 import { armor, Decrypter, Encrypter, type Identity, type Stanza } from 'age-encryption'
-import { ContextError } from '../fault.ts'
-import type { Secret } from '../secret.ts'
 import { MAX_CONTEXT_BYTES } from '../userdata/document.ts'
-import { MAX_STORED_CONTEXT_CHARS } from '../wire/contexts.ts'
 
 /** How to seal. */
 export interface SealOptions {

@@ -1,4 +1,4 @@
-import { type ListType, splitEntries } from '../plugins/option-values.ts'
+import { type ListType, splitEntries } from '../sections/option-values.ts'
 import type { Option } from '../userdata/ini.ts'
 import { START } from '../userdata/text.ts'
 

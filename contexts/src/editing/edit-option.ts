@@ -1,5 +1,5 @@
-import { findOption } from '../plugins/option-values.ts'
-import type { KeySchema } from '../plugins/schema.ts'
+import { findOption } from '../sections/option-values.ts'
+import type { KeySchema } from '../sections/schema.ts'
 import { decodeContext } from '../userdata/decode.ts'
 import type { ContextDocument } from '../userdata/document.ts'
 import { BOOT_BLOCK_BEGIN, SELECTION_SECTION } from '../userdata/known-sections.ts'

@@ -1,5 +1,5 @@
 import { SELECTION_SCHEMA, selectPlugins } from '../plan/select-plugins.ts'
-import { findKey } from '../plugins/schema.ts'
+import { findKey } from '../sections/schema.ts'
 import { decodeContext } from '../userdata/decode.ts'
 import { SELECTION_SECTION } from '../userdata/known-sections.ts'
 import { entriesOf, setEntry } from './edit-entry.ts'

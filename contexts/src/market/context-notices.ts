@@ -1,8 +1,8 @@
-import type { ApiClient } from '../api/client.ts'
-import type { CallOptions } from '../api/requester.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import type { CallOptions } from '@muster/protocol/api/requester.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import type { ContextNotice } from '@muster/protocol/wire/market.ts'
 import { orNone } from '../context/readable-contexts.ts'
-import type { ClusterDefinition } from '../wire/clusters.ts'
-import type { ContextNotice } from '../wire/market.ts'
 
 /** What there is to say about the contexts that a definition names; nothing for a token that may not read them. */
 export async function contextNotices(

@@ -1,7 +1,7 @@
+import type { ParameterRecord } from '@muster/protocol/wire/parameters.ts'
 import { readParameters } from '../parameters/declarations.ts'
 import { valueProblem } from '../parameters/value-problem.ts'
 import { decodeContext } from '../userdata/decode.ts'
-import type { ParameterRecord } from '../wire/parameters.ts'
 
 /** Longest part of a link with values that is read. */
 const MAX_CHARS = 8000

@@ -1,6 +1,6 @@
-import type { Deprecation, EntryNotice } from '../wire/entry-notices.ts'
-import type { ContextNotice } from '../wire/market.ts'
-import { referenceOf } from '../wire/sharing.ts'
+import type { Deprecation, EntryNotice } from '@muster/protocol/wire/entry-notices.ts'
+import type { ContextNotice } from '@muster/protocol/wire/market.ts'
+import { referenceOf } from '@muster/protocol/wire/sharing.ts'
 
 /** Why something of the market is outdated, and what to take instead. */
 export function deprecationWords({ reason, successor }: Deprecation): string {

@@ -1,4 +1,4 @@
-import type { Origin } from '../wire/contexts.ts'
+import type { Origin } from '@muster/protocol/wire/contexts.ts'
 import { deprecationWords } from './notice-words.ts'
 
 /** Whether the original has versions that the owner of its copy does not know of. */

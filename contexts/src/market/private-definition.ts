@@ -1,5 +1,5 @@
+import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters.ts'
 import { isSecretName } from '../plugins/cernvm/environment.ts'
-import type { ClusterDefinition, ClusterService } from '../wire/clusters.ts'
 import { findPrivatePieces, type PrivatePiece } from './private-pieces.ts'
 
 /** A private value in the definition of a cluster. */

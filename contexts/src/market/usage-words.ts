@@ -1,5 +1,5 @@
-import { countWords } from '../count-words.ts'
-import type { MarketEntryDetails } from '../wire/market.ts'
+import { countWords } from '@muster/protocol/format/count.ts'
+import type { MarketEntryDetails } from '@muster/protocol/wire/market.ts'
 
 /** How many people run a context, on how many machines, and whether it could be applied there. */
 export function usageWords({ people, machines, failed }: NonNullable<MarketEntryDetails['usage']>): string {

@@ -1,5 +1,5 @@
+import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
 import type { ContextDocument } from '../userdata/document.ts'
-import { printable, shorten } from '../userdata/printable.ts'
 import { createProblemList } from '../userdata/problem.ts'
 import { didYouMean } from '../userdata/suggest.ts'
 import { START } from '../userdata/text.ts'

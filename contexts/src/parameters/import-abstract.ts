@@ -1,5 +1,5 @@
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { Type } from 'typebox'
-import { decodeJson } from '../json.ts'
 import { type AbstractField, readAbstractForm } from './abstract-form.ts'
 
 /*

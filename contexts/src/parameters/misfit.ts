@@ -1,5 +1,5 @@
-import { listTypeOf, splitEntries, unquote } from '../plugins/option-values.ts'
-import type { KeySchema } from '../plugins/schema.ts'
+import { listTypeOf, splitEntries, unquote } from '../sections/option-values.ts'
+import type { KeySchema } from '../sections/schema.ts'
 import type { Diagnostic } from '../userdata/diagnostic.ts'
 import type { Option } from '../userdata/ini.ts'
 import { readIni } from '../userdata/ini-reader.ts'

@@ -1,5 +1,5 @@
+import type { ParameterState } from '@muster/protocol/wire/parameters.ts'
 import type { ContextDocument } from '../userdata/document.ts'
-import type { ParameterState } from '../wire/parameters.ts'
 import { type Parameter, readParameters } from './declarations.ts'
 import type { ParameterSources } from './fill-in.ts'
 

@@ -1,4 +1,4 @@
-import { findPlaceholders, PARAMETER_PREFIX } from '../plan/placeholder-forms.ts'
+import { findPlaceholders, PARAMETER_PREFIX } from './placeholder-forms.ts'
 
 /** Names of the parameters in the value of an option, each once. */
 export function parametersIn(text: string): readonly string[] {

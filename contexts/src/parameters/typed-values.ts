@@ -1,6 +1,6 @@
-import { ContextError } from '../fault.ts'
+import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
+import { ContextError } from '@muster/protocol/errors/coded-error.ts'
 import { decodeContext } from '../userdata/decode.ts'
-import { printable, shorten } from '../userdata/printable.ts'
 import { didYouMean } from '../userdata/suggest.ts'
 import { readParameters } from './declarations.ts'
 

@@ -1,8 +1,8 @@
-import { checkSection } from '../plugins/check-section.ts'
-import type { KeySchema } from '../plugins/schema.ts'
+import { MAX_PARAMETER_CHARS } from '@muster/protocol/wire/parameters.ts'
+import { checkSection } from '../sections/check-section.ts'
+import type { KeySchema } from '../sections/schema.ts'
 import { isError } from '../userdata/diagnostic.ts'
 import { START } from '../userdata/text.ts'
-import { MAX_PARAMETER_CHARS } from '../wire/parameters.ts'
 
 /** Why a value is not one of this type; undefined when it is, and for an empty one. Secrets are not repeated. */
 export function valueProblem(schema: KeySchema, value: string): { message: string; hint?: string } | undefined {

@@ -1,9 +1,9 @@
+import { describeAddress } from '../resources/describe.ts'
+import type { InstanceFacts } from '../resources/facts.ts'
+import type { Resource } from '../resources/resource.ts'
 import type { Diagnostic } from '../userdata/diagnostic.ts'
 import { createProblemList } from '../userdata/problem.ts'
 import { START } from '../userdata/text.ts'
-import { describeAddress } from './describe.ts'
-import type { InstanceFacts } from './facts.ts'
-import type { Resource } from './resource.ts'
 
 /**
  * Commands, files and keys of accounts that neither the plan makes nor the machine has, as far as it is known: they are

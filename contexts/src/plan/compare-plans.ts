@@ -1,5 +1,5 @@
-import { isEqualResource } from './equal-resource.ts'
-import { addressOf, type Resource } from './resource.ts'
+import { isEqualResource } from '../resources/equal-resource.ts'
+import { addressOf, type Resource } from '../resources/resource.ts'
 
 /** What one version of a context wants, and another does not. */
 export interface PlanDifference {

@@ -1,10 +1,10 @@
+import { describeAddress } from '../resources/describe.ts'
+import { isEqualResource } from '../resources/equal-resource.ts'
+import { addressOf, type EditResource, type Resource, type ServiceResource } from '../resources/resource.ts'
+import type { TextEdit } from '../resources/text-edit.ts'
 import type { Diagnostic } from '../userdata/diagnostic.ts'
 import { problem } from '../userdata/problem.ts'
 import { START } from '../userdata/text.ts'
-import { describeAddress } from './describe.ts'
-import { isEqualResource } from './equal-resource.ts'
-import { addressOf, type EditResource, type Resource, type ServiceResource } from './resource.ts'
-import type { TextEdit } from './text-edit.ts'
 
 /** One resource for each address, in the order of the first wish, and the wishes that contradict each other. */
 export interface MergeResult {

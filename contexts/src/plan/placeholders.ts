@@ -1,18 +1,8 @@
-import { JOIN_SECTION } from '../cluster/join-section.ts'
+import { Secret } from '@muster/protocol/secret.ts'
+import { JOIN_SECTION } from '../join/join-section.ts'
 import { checkBootBlock } from '../parameters/boot-settings.ts'
 import { type FilledParameters, fillIn, secretsOf } from '../parameters/fill-in.ts'
 import { describeMisfit, findMisfit } from '../parameters/misfit.ts'
-import { assignmentsFor, behindFirstLine, takesVariables } from '../parameters/script-variables.ts'
-import { findMisplaced, findUnused, notInScripts, type PlacedValue, valueInOption } from '../parameters/uses.ts'
-import { keyOf } from '../plugins/registry.ts'
-import { Secret } from '../secret.ts'
-import type { Diagnostic } from '../userdata/diagnostic.ts'
-import type { ContextDocument, LeadingScript } from '../userdata/document.ts'
-import type { Option, Section } from '../userdata/ini.ts'
-import { createProblemList, type ProblemList } from '../userdata/problem.ts'
-import { didYouMean } from '../userdata/suggest.ts'
-import { type Span, spanWithin } from '../userdata/text.ts'
-import type { InstanceFacts } from './facts.ts'
 import {
   exampleOf,
   findPlaceholders,
@@ -21,7 +11,17 @@ import {
   type Placeholder,
   placeholderWords,
   SECRET_PREFIX,
-} from './placeholder-forms.ts'
+} from '../parameters/placeholder-forms.ts'
+import { assignmentsFor, behindFirstLine, takesVariables } from '../parameters/script-variables.ts'
+import { findMisplaced, findUnused, notInScripts, type PlacedValue, valueInOption } from '../parameters/uses.ts'
+import { keyOf } from '../plugins/registry.ts'
+import type { InstanceFacts } from '../resources/facts.ts'
+import type { Diagnostic } from '../userdata/diagnostic.ts'
+import type { ContextDocument, LeadingScript } from '../userdata/document.ts'
+import type { Option, Section } from '../userdata/ini.ts'
+import { createProblemList, type ProblemList } from '../userdata/problem.ts'
+import { didYouMean } from '../userdata/suggest.ts'
+import { type Span, spanWithin } from '../userdata/text.ts'
 
 /**
  * Where the values of placeholders come from: `examples` for a look at a context away from any machine · `no-cluster` a

@@ -1,5 +1,5 @@
+import type { Resource } from '../resources/resource.ts'
 import type { Diagnostic } from '../userdata/diagnostic.ts'
-import type { Resource } from './resource.ts'
 
 /** Wanted resources of one context for one machine, in the order in which they are to be applied. */
 export interface Plan {

@@ -1,7 +1,7 @@
 import { withExamples } from '../parameters/fill-in.ts'
+import type { InstanceFacts } from '../resources/facts.ts'
 import { type Diagnostic, isError } from '../userdata/diagnostic.ts'
 import type { ContextDocument } from '../userdata/document.ts'
-import type { InstanceFacts } from './facts.ts'
 import { planContext } from './plan-context.ts'
 
 /** Why a value cannot be used. */

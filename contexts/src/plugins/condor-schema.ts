@@ -1,4 +1,4 @@
-import type { KeySchema, PluginSchema } from './schema.ts'
+import type { KeySchema, PluginSchema } from '../sections/schema.ts'
 
 /** A shorter secret could be guessed by trying. */
 export const MIN_SECRET_CHARS = 16

@@ -1,5 +1,7 @@
-import type { Resource } from '../plan/resource.ts'
-import { shellAssignment } from '../plan/shell-assignment.ts'
+import type { Resource } from '../resources/resource.ts'
+import { shellAssignment } from '../resources/shell-assignment.ts'
+import { optionFinder, parseBoolean, parseInteger } from '../sections/option-values.ts'
+import type { PluginSchema } from '../sections/schema.ts'
 import type { Option } from '../userdata/ini.ts'
 import { createProblemList, type ProblemList } from '../userdata/problem.ts'
 import { spanWithin } from '../userdata/text.ts'
@@ -10,9 +12,7 @@ import {
   readRepositories,
 } from './cernvm/repositories.ts'
 import { isHostAndPort, isSafePath } from './names.ts'
-import { optionFinder, parseBoolean, parseInteger } from './option-values.ts'
 import { defineContextPlugin } from './plugin.ts'
-import type { PluginSchema } from './schema.ts'
 
 /** Read after the files that come with the client, and never written by it. */
 const CONFIG = '/etc/cvmfs/default.local'

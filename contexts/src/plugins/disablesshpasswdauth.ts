@@ -1,6 +1,6 @@
-import type { EditResource } from '../plan/resource.ts'
+import type { EditResource } from '../resources/resource.ts'
+import type { PluginSchema } from '../sections/schema.ts'
 import { defineContextPlugin } from './plugin.ts'
-import type { PluginSchema } from './schema.ts'
 
 const schema: PluginSchema = {
   description:

@@ -1,10 +1,10 @@
-import type { InstanceFacts } from '../plan/facts.ts'
+import type { InstanceFacts } from '../resources/facts.ts'
+import { optionFinder } from '../sections/option-values.ts'
+import type { PluginSchema } from '../sections/schema.ts'
 import { problem } from '../userdata/problem.ts'
 import { type Span, START } from '../userdata/text.ts'
 import { isHostName } from './names.ts'
-import { optionFinder } from './option-values.ts'
 import { defineContextPlugin } from './plugin.ts'
-import type { PluginSchema } from './schema.ts'
 
 const schema: PluginSchema = {
   description: 'Gives the machine its name, now and after a reboot.',

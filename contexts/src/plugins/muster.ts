@@ -1,11 +1,5 @@
-import { JOIN_SCHEMA } from '../cluster/join-schema.ts'
-import {
-  decodeJoinSection,
-  JOIN_FILE,
-  JOIN_SECTION,
-  type JoinSettings,
-  renderJoinText,
-} from '../cluster/join-section.ts'
+import { JOIN_SCHEMA } from '../join/join-schema.ts'
+import { decodeJoinSection, JOIN_FILE, JOIN_SECTION, type JoinSettings, renderJoinText } from '../join/join-section.ts'
 import { defineContextPlugin } from './plugin.ts'
 
 /** `[muster]`: leaves what the agent joins its cluster with. Without the section it does nothing. */

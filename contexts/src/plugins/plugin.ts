@@ -1,10 +1,10 @@
-import type { InstanceFacts } from '../plan/facts.ts'
-import type { Resource } from '../plan/resource.ts'
+import type { InstanceFacts } from '../resources/facts.ts'
+import type { Resource } from '../resources/resource.ts'
+import { checkSection } from '../sections/check-section.ts'
+import { listTypeOf } from '../sections/option-values.ts'
+import { findKey, type PluginSchema } from '../sections/schema.ts'
 import { type Diagnostic, isError } from '../userdata/diagnostic.ts'
 import type { Section } from '../userdata/ini.ts'
-import { checkSection } from './check-section.ts'
-import { listTypeOf } from './option-values.ts'
-import { findKey, type PluginSchema } from './schema.ts'
 import { copySection, type SectionCopy, tidySection } from './section-copy.ts'
 
 /**

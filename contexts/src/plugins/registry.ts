@@ -1,3 +1,4 @@
+import { findKey, type KeySchema } from '../sections/schema.ts'
 import { apptainerPlugin } from './apptainer.ts'
 import { cernvmPlugin } from './cernvm/cernvm.ts'
 import { condorPlugin } from './condor.ts'
@@ -7,7 +8,6 @@ import { hostnamePlugin } from './hostname.ts'
 import { musterPlugin } from './muster.ts'
 import type { AnyContextPlugin } from './plugin.ts'
 import { rootSshKeysPlugin } from './rootsshkeys.ts'
-import { findKey, type KeySchema } from './schema.ts'
 import { slurmPlugin } from './slurm.ts'
 import { squidPlugin } from './squid.ts'
 

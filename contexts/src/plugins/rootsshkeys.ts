@@ -1,9 +1,9 @@
-import type { Resource } from '../plan/resource.ts'
+import type { Resource } from '../resources/resource.ts'
+import type { PluginSchema } from '../sections/schema.ts'
+import { readSshPublicKey } from '../sections/ssh-public-key.ts'
 import { problem } from '../userdata/problem.ts'
 import { type Span, START } from '../userdata/text.ts'
 import { defineContextPlugin } from './plugin.ts'
-import type { PluginSchema } from './schema.ts'
-import { readSshPublicKey } from './ssh-public-key.ts'
 
 const schema: PluginSchema = {
   description:

@@ -1,4 +1,4 @@
-import type { InstanceFacts } from '../plan/facts.ts'
+import type { InstanceFacts } from '../resources/facts.ts'
 
 /** Where the head keeps its queue. */
 export const STATE_FOLDER = '/var/lib/slurm/slurmctld'

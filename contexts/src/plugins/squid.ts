@@ -1,9 +1,9 @@
-import type { Resource } from '../plan/resource.ts'
+import type { Resource } from '../resources/resource.ts'
+import { optionFinder, parseInteger, splitEntries } from '../sections/option-values.ts'
+import type { PluginSchema } from '../sections/schema.ts'
 import { createProblemList } from '../userdata/problem.ts'
 import { isHostName, isSafePath } from './names.ts'
-import { optionFinder, parseInteger, splitEntries } from './option-values.ts'
 import { defineContextPlugin } from './plugin.ts'
-import type { PluginSchema } from './schema.ts'
 
 const DEFAULT_CACHE_DIR = '/var/spool/squid'
 /** Size of the cache on disk, in MB as squid counts. */

@@ -1,5 +1,5 @@
+import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
 import type { Diagnostic } from './diagnostic.ts'
-import { printable, shorten } from './printable.ts'
 import { maskSecretLine } from './secret-keys.ts'
 import { splitLines } from './text.ts'
 

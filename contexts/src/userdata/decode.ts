@@ -1,4 +1,3 @@
-import { SCRIPT_START } from '../bootstrap/script-start.ts'
 import { decodeBase64Leniently } from './base64.ts'
 import { splitBootBlock } from './boot-block.ts'
 import { type ContextParts, leaveAlone, mergeParts, NOTHING, relocate } from './context-parts.ts'
@@ -15,6 +14,7 @@ import { undoBase64 } from './packed-text.ts'
 import { createProblemList, problem, sortProblems } from './problem.ts'
 import { readBytesAsText } from './readable-text.ts'
 import { splitScripts } from './script.ts'
+import { SCRIPT_START } from './script-start.ts'
 import { isBlank, type Line, type Span, START, spanFrom, spanOf, splitLines } from './text.ts'
 
 /** First words of texts that are for cloud-init, and the type of the part they would have in a message. */

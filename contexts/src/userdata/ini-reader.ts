@@ -1,7 +1,7 @@
+import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
 import { withoutSectionIndents } from './indentation.ts'
 import type { IniPart, Option, Section } from './ini.ts'
 import { BOOT_BLOCK_END, headerName, knownSections } from './known-sections.ts'
-import { printable, shorten } from './printable.ts'
 import { createProblemList, type ProblemList } from './problem.ts'
 import { maskSecretLine } from './secret-keys.ts'
 import { isBlank, isBlankChar, type Line, plainBlanks, type Span, spanOf, trimBlank } from './text.ts'

@@ -1,4 +1,4 @@
-import { ContextError } from '../fault.ts'
+import { ContextError } from '@muster/protocol/errors/coded-error.ts'
 import { MAX_CONTEXT_BYTES } from './document.ts'
 import { isGzip, undoBase64 } from './packed-text.ts'
 import { problem } from './problem.ts'

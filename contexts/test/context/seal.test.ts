@@ -4,10 +4,10 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { Secret } from '@muster/protocol/secret.ts'
 import { armor, Encrypter, generateIdentity, identityToRecipient } from 'age-encryption'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { isSealed, openText, sealText } from '../../src/context/seal.ts'
-import { Secret } from '../../src/secret.ts'
 
 const run = promisify(execFile)
 const PASSPHRASE = new Secret('correct horse battery')

@@ -1,10 +1,10 @@
+import { Secret } from '@muster/protocol/secret.ts'
 import { describe, expect, test } from 'vitest'
 import type { ParameterSources } from '../../src/parameters/fill-in.ts'
 import { renderContext } from '../../src/parameters/render-context.ts'
-import { describeResource } from '../../src/plan/describe.ts'
 import { planContext } from '../../src/plan/plan-context.ts'
-import type { Resource } from '../../src/plan/resource.ts'
-import { Secret } from '../../src/secret.ts'
+import { describeResource } from '../../src/resources/describe.ts'
+import type { Resource } from '../../src/resources/resource.ts'
 import { decodeContext } from '../../src/userdata/decode.ts'
 import { FACTS } from '../example-facts.ts'
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { comparePlans } from '../../src/plan/compare-plans.ts'
-import { describeResource } from '../../src/plan/describe.ts'
 import { planContext } from '../../src/plan/plan-context.ts'
+import { describeResource } from '../../src/resources/describe.ts'
 import { decodeContext } from '../../src/userdata/decode.ts'
 import { FACTS } from '../example-facts.ts'
 

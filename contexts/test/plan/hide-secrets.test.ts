@@ -1,7 +1,7 @@
+import { shorten } from '@muster/protocol/encoding/printable.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { expect, test } from 'vitest'
-import { hideSecrets } from '../../src/plan/hide-secrets.ts'
-import { Secret } from '../../src/secret.ts'
-import { shorten } from '../../src/userdata/printable.ts'
+import { hideSecrets } from '../../src/resources/hide-secrets.ts'
 
 const VALUE = 'q7Rt-secret_of-the-pool'
 

@@ -1,8 +1,8 @@
+import { Secret } from '@muster/protocol/secret.ts'
 import { describe, expect, it } from 'vitest'
 import { mergeResources } from '../../src/plan/merge.ts'
-import type { EditResource, FileResource, Resource } from '../../src/plan/resource.ts'
-import type { TextEdit } from '../../src/plan/text-edit.ts'
-import { Secret } from '../../src/secret.ts'
+import type { EditResource, FileResource, Resource } from '../../src/resources/resource.ts'
+import type { TextEdit } from '../../src/resources/text-edit.ts'
 
 function file(plugin: string, content: string | Secret, path = '/etc/f'): FileResource {
   const bytes = content instanceof Secret ? content : new TextEncoder().encode(content)

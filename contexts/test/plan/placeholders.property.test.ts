@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { findPlaceholders } from '../../src/plan/placeholder-forms.ts'
+import { findPlaceholders } from '../../src/parameters/placeholder-forms.ts'
 import { placeValues } from '../../src/plan/placeholders.ts'
 import { decodeContext } from '../../src/userdata/decode.ts'
 import { FACTS } from '../example-facts.ts'

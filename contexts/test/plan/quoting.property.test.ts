@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { quoteForShell } from '../../src/plan/shell-assignment.ts'
+import { quoteForShell } from '../../src/resources/shell-assignment.ts'
 
 it('A quoted value is read back unchanged by a shell, whatever is in it', () => {
   const value = fc.oneof(

@@ -1,9 +1,9 @@
+import { Secret } from '@muster/protocol/secret.ts'
 import { describe, expect, it } from 'vitest'
-import { type Change, type ChangeAction, hasEffect } from '../../src/plan/change.ts'
-import { describeResource } from '../../src/plan/describe.ts'
-import { renderChange, renderChanges } from '../../src/plan/render-change.ts'
-import { addressOf, type Resource, type Undo } from '../../src/plan/resource.ts'
-import { Secret } from '../../src/secret.ts'
+import { type Change, type ChangeAction, hasEffect } from '../../src/resources/change.ts'
+import { describeResource } from '../../src/resources/describe.ts'
+import { renderChange, renderChanges } from '../../src/resources/render-change.ts'
+import { addressOf, type Resource, type Undo } from '../../src/resources/resource.ts'
 
 const origin = { plugin: 'cernvm' }
 

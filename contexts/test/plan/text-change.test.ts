@@ -1,9 +1,9 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { digestText } from '../../src/context/digest.ts'
-import { compareTexts, takeOut } from '../../src/plan/text-change.ts'
-import type { TextEdit } from '../../src/plan/text-edit.ts'
-import { applyTextEdits } from '../../src/plan/text-edit-apply.ts'
+import { compareTexts, takeOut } from '../../src/resources/text-change.ts'
+import type { TextEdit } from '../../src/resources/text-edit.ts'
+import { applyTextEdits } from '../../src/resources/text-edit-apply.ts'
 
 const mark = (line: string) => digestText(`salt ${line}`).slice(0, 16)
 

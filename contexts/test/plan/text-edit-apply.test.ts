@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { shellAssignment } from '../../src/plan/shell-assignment.ts'
-import type { TextEdit } from '../../src/plan/text-edit.ts'
-import { applyTextEdits } from '../../src/plan/text-edit-apply.ts'
+import { shellAssignment } from '../../src/resources/shell-assignment.ts'
+import type { TextEdit } from '../../src/resources/text-edit.ts'
+import { applyTextEdits } from '../../src/resources/text-edit-apply.ts'
 
 function set(key: string, value: string | undefined, separator = '='): TextEdit {
   return { edit: 'set', key, value, separator }

@@ -1,5 +1,5 @@
+import { Secret } from '@muster/protocol/secret.ts'
 import { describe, expect, it } from 'vitest'
-import { Secret } from '../../src/secret.ts'
 import { planText } from './plan-text.ts'
 
 const SELECT = '[amiconfig]\nplugins=condor\n[condor]\n'

@@ -1,6 +1,6 @@
 import { SELECTION_SCHEMA } from '../../src/plan/select-plugins.ts'
 import { PLUGIN_ORDER, PLUGINS } from '../../src/plugins/registry.ts'
-import type { KeySchema, PluginSchema } from '../../src/plugins/schema.ts'
+import type { KeySchema, PluginSchema } from '../../src/sections/schema.ts'
 import { BOOT_KEY_ALIASES, BOOT_KEYS } from '../../src/userdata/boot-keys.ts'
 import { DIAGNOSTIC_CODES } from '../../src/userdata/diagnostic-codes.ts'
 

@@ -1,5 +1,5 @@
+import { Secret } from '@muster/protocol/secret.ts'
 import { describe, expect, it } from 'vitest'
-import { Secret } from '../../src/secret.ts'
 import { FACTS } from '../example-facts.ts'
 import { planText } from './plan-text.ts'
 

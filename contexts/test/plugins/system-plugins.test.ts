@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { applyTextEdits } from '../../src/plan/text-edit-apply.ts'
+import { applyTextEdits } from '../../src/resources/text-edit-apply.ts'
 import { FACTS } from '../example-facts.ts'
 import { planText } from './plan-text.ts'
 

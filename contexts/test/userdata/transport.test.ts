@@ -1,6 +1,6 @@
 import { gzipSync } from 'node:zlib'
+import { ContextError } from '@muster/protocol/errors/coded-error.ts'
 import { describe, expect, it } from 'vitest'
-import { ContextError } from '../../src/fault.ts'
 import { MAX_CONTEXT_BYTES } from '../../src/userdata/document.ts'
 import { readTransport } from '../../src/userdata/transport.ts'
 

@@ -3,7 +3,7 @@ import {
   type DeviceAuthorization,
   type DeviceKind,
   type IssuedToken,
-} from '@muster/contexts/wire/accounts.ts'
+} from '@muster/protocol/wire/accounts.ts'
 import { networkOf } from '../address.ts'
 import { groupsOf } from '../fairness/groups.ts'
 import { ApiError, slowDown } from '../http/api-error.ts'

@@ -1,4 +1,4 @@
-import type { PasswordChange } from '@muster/contexts/wire/accounts.ts'
+import type { PasswordChange } from '@muster/protocol/wire/accounts.ts'
 import { groupsOf } from '../fairness/groups.ts'
 import { ApiError } from '../http/api-error.ts'
 import type { AccountPrincipal } from '../http/principal.ts'

@@ -1,4 +1,4 @@
-import { ALL_SCOPES, type SessionInfo } from '@muster/contexts/wire/accounts.ts'
+import { ALL_SCOPES, type SessionInfo } from '@muster/protocol/wire/accounts.ts'
 import { ApiError } from '../http/api-error.ts'
 import { SESSION_IDLE_MS } from '../http/guard.ts'
 import type { AccountPrincipal } from '../http/principal.ts'

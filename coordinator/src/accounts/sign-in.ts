@@ -1,4 +1,4 @@
-import type { Credentials } from '@muster/contexts/wire/accounts.ts'
+import type { Credentials } from '@muster/protocol/wire/accounts.ts'
 import { networkOf } from '../address.ts'
 import { groupsOf } from '../fairness/groups.ts'
 import { ApiError } from '../http/api-error.ts'

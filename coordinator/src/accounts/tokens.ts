@@ -1,4 +1,4 @@
-import type { ApiToken, IssuedToken, Scope } from '@muster/contexts/wire/accounts.ts'
+import type { ApiToken, IssuedToken, Scope } from '@muster/protocol/wire/accounts.ts'
 import { ApiError } from '../http/api-error.ts'
 import type { AccountPrincipal } from '../http/principal.ts'
 import type { Parts } from '../parts.ts'

@@ -2,9 +2,9 @@ import type {
   AdministeredAccount,
   AdministeredMachine,
   AdministeredProvider,
-} from '@muster/contexts/wire/administration.ts'
-import type { Group } from '@muster/contexts/wire/groups.ts'
-import { MACHINE_SILENT_AFTER_MS } from '@muster/contexts/wire/machines.ts'
+} from '@muster/protocol/wire/administration.ts'
+import type { Group } from '@muster/protocol/wire/groups.ts'
+import { MACHINE_SILENT_AFTER_MS } from '@muster/protocol/wire/machines.ts'
 import type { Parts } from '../parts.ts'
 import { examineProvider } from '../providers/examine.ts'
 import type { AnybodysGroup, AnybodysMachine, CountedAccount } from '../store/administration.ts'

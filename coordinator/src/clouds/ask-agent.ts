@@ -1,5 +1,5 @@
-import { MAX_QUESTIONS } from '@muster/contexts/wire/cloud-agents.ts'
-import type { ConsoleRequest, PendingQuestion, SealedConsole } from '@muster/contexts/wire/consoles.ts'
+import { MAX_QUESTIONS } from '@muster/protocol/wire/cloud-agents.ts'
+import type { ConsoleRequest, PendingQuestion, SealedConsole } from '@muster/protocol/wire/consoles.ts'
 import { ApiError, notFound } from '../http/api-error.ts'
 import { type Look, untilNews } from '../http/long-poll.ts'
 import type { Parts } from '../parts.ts'

@@ -1,5 +1,5 @@
-import type { Cloud, CloudChange, EnrollmentToken, NewCloud } from '@muster/contexts/wire/cloud-agents.ts'
-import type { EventType } from '@muster/contexts/wire/events.ts'
+import type { Cloud, CloudChange, EnrollmentToken, NewCloud } from '@muster/protocol/wire/cloud-agents.ts'
+import type { EventType } from '@muster/protocol/wire/events.ts'
 import { ApiError } from '../http/api-error.ts'
 import type { KeyedAnswer } from '../http/idempotency.ts'
 import type { Parts } from '../parts.ts'

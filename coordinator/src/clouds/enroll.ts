@@ -1,5 +1,5 @@
-import type { EnrolledAgent, Enrollment } from '@muster/contexts/wire/cloud-agents.ts'
 import { isPeerId } from '@muster/mesh/trust/peer-id.ts'
+import type { EnrolledAgent, Enrollment } from '@muster/protocol/wire/cloud-agents.ts'
 import { accessOf } from '../access.ts'
 import { requireMeshes } from '../clusters/change.ts'
 import { ApiError } from '../http/api-error.ts'

@@ -5,10 +5,10 @@ import {
   MAX_NOTICES,
   type SeenKeyring,
   type VersionNotice,
-} from '@muster/contexts/wire/cloud-agents.ts'
-import type { DeploymentOrder } from '@muster/contexts/wire/deployments.ts'
-import { MAX_KEYRING_VERSIONS } from '@muster/contexts/wire/keyring.ts'
-import type { HandOver } from '@muster/contexts/wire/machine-access.ts'
+} from '@muster/protocol/wire/cloud-agents.ts'
+import type { DeploymentOrder } from '@muster/protocol/wire/deployments.ts'
+import { MAX_KEYRING_VERSIONS } from '@muster/protocol/wire/keyring.ts'
+import type { HandOver } from '@muster/protocol/wire/machine-access.ts'
 import { Value } from 'typebox/value'
 import { isGone } from '../clusters/deployment/settle.ts'
 import { ApiError } from '../http/api-error.ts'

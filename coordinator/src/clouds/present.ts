@@ -1,5 +1,5 @@
-import type { Cloud, CloudReport } from '@muster/contexts/wire/cloud-agents.ts'
-import { MACHINE_SILENT_AFTER_MS } from '@muster/contexts/wire/machines.ts'
+import type { Cloud, CloudReport } from '@muster/protocol/wire/cloud-agents.ts'
+import { MACHINE_SILENT_AFTER_MS } from '@muster/protocol/wire/machines.ts'
 import type { Asker } from '../access.ts'
 import { presentSharing } from '../sharing/present.ts'
 import type { StoredCloud } from '../store/clouds.ts'

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { AgentEvent, AgentExchange, ClusterReport } from '@muster/contexts/wire/cloud-agents.ts'
-import type { ClusterDayCosts } from '@muster/contexts/wire/costs.ts'
+import type { AgentEvent, AgentExchange, ClusterReport } from '@muster/protocol/wire/cloud-agents.ts'
+import type { ClusterDayCosts } from '@muster/protocol/wire/costs.ts'
 import { takeAmendment } from '../clusters/deployment/amend.ts'
 import { countContexts } from '../clusters/deployment/count-contexts.ts'
 import { checkHandOvers, takeHandOvers } from '../clusters/deployment/hand-over.ts'

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import type { ContextFormat } from '@muster/contexts/wire/contexts.ts'
+import type { ContextFormat } from '@muster/protocol/wire/contexts.ts'
 import { ApiError } from '../http/api-error.ts'
 
 /** Largest plain context in bytes; a sealed one may be as large as the wire allows. */

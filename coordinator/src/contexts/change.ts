@@ -1,5 +1,5 @@
-import { countWords } from '@muster/contexts/count-words.ts'
-import type { Context, ContextChange, NewContext, NewContextVersion } from '@muster/contexts/wire/contexts.ts'
+import { countWords } from '@muster/protocol/format/count.ts'
+import type { Context, ContextChange, NewContext, NewContextVersion } from '@muster/protocol/wire/contexts.ts'
 import { accessOf } from '../access.ts'
 import { ApiError } from '../http/api-error.ts'
 import { etagOf } from '../http/etag.ts'

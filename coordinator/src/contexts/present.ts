@@ -1,4 +1,4 @@
-import type { Context, ContextVersionInfo } from '@muster/contexts/wire/contexts.ts'
+import type { Context, ContextVersionInfo } from '@muster/protocol/wire/contexts.ts'
 import { type Asker, accessOf } from '../access.ts'
 import { notFound } from '../http/api-error.ts'
 import { presentSharing } from '../sharing/present.ts'

@@ -1,4 +1,4 @@
-import { ContextId } from '@muster/contexts/wire/contexts.ts'
+import { ContextId } from '@muster/protocol/wire/contexts.ts'
 import { ApiError } from '../http/api-error.ts'
 import { indexEntry } from '../market/publish.ts'
 import type { SharedKind } from '../sharing/kind.ts'

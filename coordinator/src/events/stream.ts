@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import type { ServerResponse } from 'node:http'
-import type { Event } from '@muster/contexts/wire/events.ts'
+import type { Event } from '@muster/protocol/wire/events.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
 import type { AccountPrincipal } from '../http/principal.ts'
 import type { Parts } from '../parts.ts'

@@ -1,5 +1,5 @@
-import type { Group, IssuedInvitation, NewInvitation } from '@muster/contexts/wire/groups.ts'
-import { referenceOf } from '@muster/contexts/wire/sharing.ts'
+import type { Group, IssuedInvitation, NewInvitation } from '@muster/protocol/wire/groups.ts'
+import { referenceOf } from '@muster/protocol/wire/sharing.ts'
 import { ApiError, notFound } from '../http/api-error.ts'
 import type { KeyedAnswer } from '../http/idempotency.ts'
 import type { AccountPrincipal } from '../http/principal.ts'

@@ -1,4 +1,4 @@
-import type { Group, Invitation } from '@muster/contexts/wire/groups.ts'
+import type { Group, Invitation } from '@muster/protocol/wire/groups.ts'
 import type { StoredInvitation } from '../store/group-invitations.ts'
 import type { ListedGroup } from '../store/groups.ts'
 import { wireTime } from '../wire-time.ts'

@@ -1,5 +1,5 @@
-import { CodedError, type FaultOptions } from '@muster/contexts/fault.ts'
-import type { Problem } from '@muster/contexts/wire/common.ts'
+import { CodedError, type FaultOptions } from '@muster/protocol/errors/coded-error.ts'
+import type { Problem } from '@muster/protocol/wire/common.ts'
 import { type ApiErrorCode, ERROR_TABLE } from './error-table.ts'
 
 /** What a failing answer may carry beside the code. */

@@ -1,5 +1,5 @@
 import fastifyCompress from '@fastify/compress'
-import { API_BASE } from '@muster/contexts/wire/common.ts'
+import { API_BASE } from '@muster/protocol/wire/common.ts'
 import type { App } from '../parts.ts'
 
 /**

@@ -1,4 +1,4 @@
-import { ALL_SCOPES, type Scope } from '@muster/contexts/wire/accounts.ts'
+import { ALL_SCOPES, type Scope } from '@muster/protocol/wire/accounts.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { FastifyRequest } from 'fastify'
 import type { Limits } from '../limits.ts'

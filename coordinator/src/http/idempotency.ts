@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { compareStrings } from '@muster/contexts/compare-strings.ts'
+import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { ReplyKey, StoredReply } from '../store/idempotent-replies.ts'

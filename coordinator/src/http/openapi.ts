@@ -1,6 +1,6 @@
 import fastifySwagger from '@fastify/swagger'
 import fastifySwaggerUi from '@fastify/swagger-ui'
-import { Problem } from '@muster/contexts/wire/common.ts'
+import { Problem } from '@muster/protocol/wire/common.ts'
 import type { App } from '../parts.ts'
 import { VERSION } from '../version.ts'
 

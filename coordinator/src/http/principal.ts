@@ -1,4 +1,4 @@
-import type { Scope } from '@muster/contexts/wire/accounts.ts'
+import type { Scope } from '@muster/protocol/wire/accounts.ts'
 import type { Asker } from '../access.ts'
 import type { EnrolledCloud, StoredCloud } from '../store/clouds.ts'
 import type { StoredMachine } from '../store/machines.ts'

@@ -1,4 +1,4 @@
-import type { Problem } from '@muster/contexts/wire/common.ts'
+import type { Problem } from '@muster/protocol/wire/common.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { FastifyError, FastifyReply, FastifyRequest, FastifySchemaValidationError } from 'fastify'
 import { ApiError, notFound } from './api-error.ts'

@@ -1,5 +1,5 @@
-import type { Scope } from '@muster/contexts/wire/accounts.ts'
-import type { Problem } from '@muster/contexts/wire/common.ts'
+import type { Scope } from '@muster/protocol/wire/accounts.ts'
+import type { Problem } from '@muster/protocol/wire/common.ts'
 import { type TSchema, Type } from 'typebox'
 import { type ApiErrorCode, ERROR_TABLE } from './error-table.ts'
 

@@ -1,4 +1,4 @@
-import { breachWords } from '@muster/contexts/wire/schema-words.ts'
+import { breachWords } from '@muster/protocol/wire/schema-words.ts'
 import type { FastifySchemaCompiler, FastifySchemaValidationError } from 'fastify'
 import type { TSchema } from 'typebox'
 import { Compile, type Validator } from 'typebox/compile'

@@ -1,4 +1,4 @@
-import type { Problem } from '@muster/contexts/wire/common.ts'
+import type { Problem } from '@muster/protocol/wire/common.ts'
 import type { FastifySchemaValidationError } from 'fastify'
 
 type Item = NonNullable<Problem['errors']>[number]

@@ -1,11 +1,11 @@
-import { knowsClient } from '@muster/contexts/orders/keyring.ts'
+import { knowsClient } from '@muster/protocol/orders/keyring.ts'
 import {
   type AccessChange,
   MAX_GUESTS,
   MachineAccess,
   type StoredAccess,
-} from '@muster/contexts/wire/machine-access.ts'
-import { includesRight, isProvenGroup, RIGHTS } from '@muster/contexts/wire/sharing.ts'
+} from '@muster/protocol/wire/machine-access.ts'
+import { includesRight, isProvenGroup, RIGHTS } from '@muster/protocol/wire/sharing.ts'
 import { ApiError, notFound } from '../http/api-error.ts'
 import { latestKeyring, readSigned } from '../orders/keyring.ts'
 import { requireNext } from '../orders/next-version.ts'

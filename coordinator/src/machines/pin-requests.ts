@@ -1,4 +1,4 @@
-import type { PinRequest } from '@muster/contexts/wire/machines.ts'
+import type { PinRequest } from '@muster/protocol/wire/machines.ts'
 import { ApiError } from '../http/api-error.ts'
 import type { Parts } from '../parts.ts'
 import type { StoredMachine, StoredPinRequest } from '../store/machines.ts'

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
-import { MachineStatus } from '@muster/contexts/wire/machines.ts'
-import type { MachineExchange } from '@muster/contexts/wire/orders.ts'
+import { MachineStatus } from '@muster/protocol/wire/machines.ts'
+import type { MachineExchange } from '@muster/protocol/wire/orders.ts'
 import { Value } from 'typebox/value'
 import { ApiError } from '../http/api-error.ts'
 import type { Parts } from '../parts.ts'

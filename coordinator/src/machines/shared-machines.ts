@@ -1,4 +1,4 @@
-import { MachineId } from '@muster/contexts/wire/machines.ts'
+import { MachineId } from '@muster/protocol/wire/machines.ts'
 import type { SharedKind } from '../sharing/kind.ts'
 import type { StoredMachine } from '../store/machines.ts'
 

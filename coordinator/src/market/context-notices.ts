@@ -1,6 +1,6 @@
 import { readContextName } from '@muster/contexts/context/find-context.ts'
-import type { ContextNotice } from '@muster/contexts/wire/market.ts'
-import { isCluster } from '@muster/contexts/wire/market.ts'
+import type { ContextNotice } from '@muster/protocol/wire/market.ts'
+import { isCluster } from '@muster/protocol/wire/market.ts'
 import type { AccountPrincipal } from '../http/principal.ts'
 import type { Repositories } from '../store/repositories.ts'
 import { readNotices } from './notices.ts'

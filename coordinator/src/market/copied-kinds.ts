@@ -1,4 +1,4 @@
-import { referenceOf } from '@muster/contexts/wire/sharing.ts'
+import { referenceOf } from '@muster/protocol/wire/sharing.ts'
 import type { Asker } from '../access.ts'
 import { findReadableCluster } from '../clusters/readable-cluster.ts'
 import { SHARED_CLUSTERS } from '../clusters/shared-clusters.ts'

@@ -1,4 +1,4 @@
-import type { Deprecation, DeprecationWish } from '@muster/contexts/wire/entry-notices.ts'
+import type { Deprecation, DeprecationWish } from '@muster/protocol/wire/entry-notices.ts'
 import { ApiError, notFound } from '../http/api-error.ts'
 import type { Thing } from '../sharing/kind.ts'
 import { isListed, type StoredEntry } from '../store/market.ts'

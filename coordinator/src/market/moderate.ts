@@ -1,4 +1,4 @@
-import type { ModeratedEntry, Moderation } from '@muster/contexts/wire/market.ts'
+import type { ModeratedEntry, Moderation } from '@muster/protocol/wire/market.ts'
 import { notFound } from '../http/api-error.ts'
 import type { AccountPrincipal } from '../http/principal.ts'
 import type { Parts } from '../parts.ts'

@@ -1,4 +1,4 @@
-import type { EntryNotice } from '@muster/contexts/wire/entry-notices.ts'
+import type { EntryNotice } from '@muster/protocol/wire/entry-notices.ts'
 import type { Repositories } from '../store/repositories.ts'
 import { readDeprecations } from './deprecate.ts'
 

@@ -1,4 +1,4 @@
-import type { Origin, SeenOrigin } from '@muster/contexts/wire/contexts.ts'
+import type { Origin, SeenOrigin } from '@muster/protocol/wire/contexts.ts'
 import type { Asker } from '../access.ts'
 import { ApiError, notFound } from '../http/api-error.ts'
 import type { Repositories } from '../store/repositories.ts'

@@ -1,4 +1,4 @@
-import type { MarketEntry } from '@muster/contexts/wire/market.ts'
+import type { MarketEntry } from '@muster/protocol/wire/market.ts'
 import type { StoredEntry } from '../store/market.ts'
 import type { Repositories } from '../store/repositories.ts'
 import { wireTime } from '../wire-time.ts'

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto'
-import type { ReadyEntry, ReadyTexts } from '@muster/contexts/market/ready-entries.ts'
-import { compareVersions } from '@muster/contexts/release/version.ts'
-import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
-import { isCluster } from '@muster/contexts/wire/market.ts'
+import type { ReadyEntry, ReadyTexts } from '@muster/clusters/definition/ready-entries.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import { isCluster } from '@muster/protocol/wire/market.ts'
+import { compareVersions } from '@muster/protocol/wire/version.ts'
 import { accessOf } from '../access.ts'
 import { inspectBody } from '../contexts/body.ts'
 import type { Parts } from '../parts.ts'
@@ -41,7 +41,7 @@ export async function publishReady(deps: Deps, texts: ReadyTexts, release: strin
   const digest = createHash('sha256').update(JSON.stringify(texts)).digest('hex')
   if (!isDue(await deps.store.read.settings.get(LAST), release, digest)) return false
   // Loaded when it is needed: nothing else here reads definitions from files.
-  const { readReadyEntries } = await import('@muster/contexts/market/ready-entries.ts')
+  const { readReadyEntries } = await import('@muster/clusters/definition/ready-entries.ts')
   const entries = readReadyEntries(texts)
   requireRoom(deps, JSON.stringify(entries).length)
   return await deps.store.write(async (tx) => {

@@ -1,4 +1,4 @@
-import type { Publication } from '@muster/contexts/wire/market.ts'
+import type { Publication } from '@muster/protocol/wire/market.ts'
 import { ApiError, notFound } from '../http/api-error.ts'
 import type { AccountPrincipal } from '../http/principal.ts'
 import type { Parts } from '../parts.ts'

@@ -1,4 +1,4 @@
-import type { Cluster } from '@muster/contexts/wire/clusters.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters.ts'
 import { presentCluster } from '../clusters/present.ts'
 import { forEverybody } from '../clusters/readable-cluster.ts'
 import { notFound } from '../http/api-error.ts'

@@ -1,6 +1,6 @@
 import { readContextName } from '@muster/contexts/context/find-context.ts'
 import { findPrivateInDefinition, privateInDefinitionWords } from '@muster/contexts/market/private-definition.ts'
-import { isCluster } from '@muster/contexts/wire/market.ts'
+import { isCluster } from '@muster/protocol/wire/market.ts'
 import { SHARED_CLUSTERS } from '../clusters/shared-clusters.ts'
 import { SHARED_CONTEXTS } from '../contexts/shared-contexts.ts'
 import { ApiError, notFound } from '../http/api-error.ts'

@@ -1,4 +1,4 @@
-import type { Context } from '@muster/contexts/wire/contexts.ts'
+import type { Context } from '@muster/protocol/wire/contexts.ts'
 import { type Asker, accessOf, decideAccess } from '../access.ts'
 import { presentOne, presentPublished } from '../contexts/present.ts'
 import { ApiError, notFound } from '../http/api-error.ts'

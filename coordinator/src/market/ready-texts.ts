@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs'
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { compareStrings } from '@muster/contexts/compare-strings.ts'
-import type { ReadyText, ReadyTexts } from '@muster/contexts/market/ready-entries.ts'
+import type { ReadyText, ReadyTexts } from '@muster/clusters/definition/ready-entries.ts'
+import { compareStrings } from '@muster/protocol/compare-strings.ts'
 
 /** Reads the contexts and definitions that come with Muster; undefined for a program without its files. */
 export async function readReadyTexts(folder: string): Promise<ReadyTexts | undefined> {

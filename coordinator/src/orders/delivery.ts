@@ -1,4 +1,4 @@
-import type { DeliveryState } from '@muster/contexts/wire/orders.ts'
+import type { DeliveryState } from '@muster/protocol/wire/orders.ts'
 import type { StoredDelivery } from '../store/orders.ts'
 
 const MINUTE_MS = 60_000

@@ -1,5 +1,5 @@
-import type { EntryNotice } from '@muster/contexts/wire/entry-notices.ts'
-import type { ExchangeAnswer, MachineExchange } from '@muster/contexts/wire/orders.ts'
+import type { EntryNotice } from '@muster/protocol/wire/entry-notices.ts'
+import type { ExchangeAnswer, MachineExchange } from '@muster/protocol/wire/orders.ts'
 import { ApiError } from '../http/api-error.ts'
 import { fitAnswer } from '../http/fit-answer.ts'
 import type { Look } from '../http/long-poll.ts'

@@ -1,4 +1,4 @@
-import { type IssuedOrder, MAX_EXCHANGED, type NewOrder } from '@muster/contexts/wire/orders.ts'
+import { type IssuedOrder, MAX_EXCHANGED, type NewOrder } from '@muster/protocol/wire/orders.ts'
 import { type Asker, accessOf } from '../access.ts'
 import { ApiError, notFound } from '../http/api-error.ts'
 import type { KeyedAnswer } from '../http/idempotency.ts'

@@ -1,4 +1,4 @@
-import type { OrderView } from '@muster/contexts/wire/orders.ts'
+import type { OrderView } from '@muster/protocol/wire/orders.ts'
 import { createFairPlaces } from '../fairness/fair-places.ts'
 import { ApiError, notFound } from '../http/api-error.ts'
 import { fitAnswer } from '../http/fit-answer.ts'

@@ -1,4 +1,4 @@
-import type { MachineExchange } from '@muster/contexts/wire/orders.ts'
+import type { MachineExchange } from '@muster/protocol/wire/orders.ts'
 import type { Parts } from '../parts.ts'
 import { hasRoom } from '../storage-quota.ts'
 import type { StoredMachine } from '../store/machines.ts'

@@ -1,4 +1,4 @@
-import type { MachineFacts } from '@muster/contexts/wire/pairings.ts'
+import type { MachineFacts } from '@muster/protocol/wire/pairings.ts'
 import { accessOf } from '../access.ts'
 import { ApiError } from '../http/api-error.ts'
 import type { Parts } from '../parts.ts'

@@ -1,4 +1,4 @@
-import type { Claim } from '@muster/contexts/wire/pairings.ts'
+import type { Claim } from '@muster/protocol/wire/pairings.ts'
 import { accessOf } from '../access.ts'
 import { networkOf } from '../address.ts'
 import { groupsOf } from '../fairness/groups.ts'

@@ -1,4 +1,4 @@
-import { PIN_ALPHABET } from '@muster/contexts/pairing/pin.ts'
+import { PIN_ALPHABET } from '@muster/protocol/pairing/pin.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 
 /** Random letters of the alphabet of PINs, each as likely. */

@@ -1,4 +1,4 @@
-import type { Mailbox, PairingState } from '@muster/contexts/wire/pairings.ts'
+import type { Mailbox, PairingState } from '@muster/protocol/wire/pairings.ts'
 import { createFairPlaces } from '../fairness/fair-places.ts'
 import { groupsOf } from '../fairness/groups.ts'
 import { ApiError, notFound } from '../http/api-error.ts'

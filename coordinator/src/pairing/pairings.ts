@@ -4,7 +4,7 @@ import {
   type NewPairing,
   PIN_LIFE_MS,
   type RejectClaim,
-} from '@muster/contexts/wire/pairings.ts'
+} from '@muster/protocol/wire/pairings.ts'
 import { networkOf } from '../address.ts'
 import { ApiError, slowDown } from '../http/api-error.ts'
 import type { Parts } from '../parts.ts'

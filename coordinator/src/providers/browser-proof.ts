@@ -1,5 +1,5 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
-import { ProviderPurpose } from '@muster/contexts/wire/providers.ts'
+import { ProviderPurpose } from '@muster/protocol/wire/providers.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { Value } from 'typebox/value'
 

@@ -1,4 +1,4 @@
-import { ProviderName } from '@muster/contexts/wire/providers.ts'
+import { ProviderName } from '@muster/protocol/wire/providers.ts'
 import {
   type ConfigOf,
   type FieldDecoder,

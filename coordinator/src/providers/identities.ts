@@ -1,4 +1,4 @@
-import type { IdentityList } from '@muster/contexts/wire/providers.ts'
+import type { IdentityList } from '@muster/protocol/wire/providers.ts'
 import { isConfirmed } from '../accounts/sessions.ts'
 import { ApiError, notFound } from '../http/api-error.ts'
 import type { AccountPrincipal } from '../http/principal.ts'

@@ -1,4 +1,4 @@
-import type { ProviderPurpose } from '@muster/contexts/wire/providers.ts'
+import type { ProviderPurpose } from '@muster/protocol/wire/providers.ts'
 import type { Visitor } from '../accounts/familiar-places.ts'
 import { requireConfirmed, type StartedSession, startSession } from '../accounts/sessions.ts'
 import { networkOf } from '../address.ts'

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import type { ReleaseFile } from '@muster/contexts/release/release.ts'
+import type { ReleaseFile } from '@muster/protocol/wire/release-manifest.ts'
 import { messageOf } from '@muster/runtime/logging/message-of.ts'
 import type { ReleaseConfig } from '../config.ts'
 import type { Finding } from '../operator/doctor.ts'

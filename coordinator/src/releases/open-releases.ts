@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises'
-import { decodeReleaseKeys, type ReleaseKey } from '@muster/contexts/release/release-keys.ts'
+import { decodeReleaseKeys, type ReleaseKey } from '@muster/protocol/release/release-keys.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import { messageOf } from '@muster/runtime/logging/message-of.ts'
 import type { ReleaseConfig } from '../config.ts'

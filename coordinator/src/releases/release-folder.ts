@@ -1,15 +1,15 @@
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { openChannel, RELEASE_TYP } from '@muster/contexts/release/channel.ts'
+import { openChannel, RELEASE_TYP } from '@muster/protocol/release/channel.ts'
+import { ReleaseError } from '@muster/protocol/release/release-error.ts'
+import { isReleaseKey, type ReleaseKey } from '@muster/protocol/release/release-keys.ts'
 import {
   channelPath,
   filePath,
   isChannelName,
   MAX_CHANNEL_CHARS,
   type Release,
-} from '@muster/contexts/release/release.ts'
-import { ReleaseError } from '@muster/contexts/release/release-error.ts'
-import { isReleaseKey, type ReleaseKey } from '@muster/contexts/release/release-keys.ts'
+} from '@muster/protocol/wire/release-manifest.ts'
 import { type OpenedFile, openRegular } from '@muster/runtime/files/read-file.ts'
 import { messageOf } from '@muster/runtime/logging/message-of.ts'
 

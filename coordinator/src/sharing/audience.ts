@@ -1,4 +1,4 @@
-import { referenceOf } from '@muster/contexts/wire/sharing.ts'
+import { referenceOf } from '@muster/protocol/wire/sharing.ts'
 import type { Asker } from '../access.ts'
 import { GROUP_PROOF_MS, type ProviderGroup } from '../store/provider-groups.ts'
 import type { Repositories } from '../store/repositories.ts'

@@ -1,4 +1,4 @@
-import { isProvenGroup } from '@muster/contexts/wire/sharing.ts'
+import { isProvenGroup } from '@muster/protocol/wire/sharing.ts'
 import { type Asker, decideAccess } from '../access.ts'
 import { ApiError, notFound } from '../http/api-error.ts'
 import type { Repositories } from '../store/repositories.ts'

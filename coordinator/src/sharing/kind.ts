@@ -1,5 +1,5 @@
-import type { Scope } from '@muster/contexts/wire/accounts.ts'
-import type { Right } from '@muster/contexts/wire/sharing.ts'
+import type { Scope } from '@muster/protocol/wire/accounts.ts'
+import type { Right } from '@muster/protocol/wire/sharing.ts'
 import type { TString } from 'typebox'
 import type { Access } from '../access.ts'
 import type { Parts } from '../parts.ts'

@@ -1,4 +1,4 @@
-import type { Right } from '@muster/contexts/wire/sharing.ts'
+import type { Right } from '@muster/protocol/wire/sharing.ts'
 import { type Asker, decideAccess } from '../access.ts'
 import type { Repositories } from '../store/repositories.ts'
 import { nameAudiences } from './audience.ts'

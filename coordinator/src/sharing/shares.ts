@@ -1,4 +1,4 @@
-import type { NewShare, Share } from '@muster/contexts/wire/sharing.ts'
+import type { NewShare, Share } from '@muster/protocol/wire/sharing.ts'
 import type { Wanted } from '../access.ts'
 import { ApiError, notFound } from '../http/api-error.ts'
 import type { AccountPrincipal } from '../http/principal.ts'

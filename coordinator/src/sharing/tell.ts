@@ -1,4 +1,4 @@
-import type { Right } from '@muster/contexts/wire/sharing.ts'
+import type { Right } from '@muster/protocol/wire/sharing.ts'
 import type { NewEvent } from '../store/events.ts'
 import type { Transaction } from '../store/store.ts'
 import { accountsOf } from './audience.ts'

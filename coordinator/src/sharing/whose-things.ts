@@ -1,4 +1,4 @@
-import { Login } from '@muster/contexts/wire/accounts.ts'
+import { Login } from '@muster/protocol/wire/accounts.ts'
 import { type Static, Type } from 'typebox'
 import type { OwnerFilter } from '../store/shares.ts'
 

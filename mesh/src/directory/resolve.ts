@@ -1,4 +1,4 @@
-import { compareStrings } from '@muster/contexts/compare-strings.ts'
+import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import { hashFraction } from '../hash-fraction.ts'
 import type { MemberStatus } from '../membership/failure-detector/detector-state.ts'
 import type { ServicePayload } from '../records/payloads.ts'

@@ -3,7 +3,7 @@ import { resetOnAbort } from '../transport/reset-on-abort.ts'
 import type { FrameProtocol, Streams } from '../transport/streams.ts'
 import type { PeerId } from '../trust/membership.ts'
 
-/** Machines ask their cloud agent what they shall be; see `contexts/src/wire/assignments.ts`. */
+/** Machines ask their cloud agent what they shall be; see `protocol/src/wire/assignments.ts`. */
 export const CONTEXT_PROTOCOL: FrameProtocol = {
   name: '/muster/context/1',
   // A context of 1 MiB whose characters all need an escape in JSON, with its secrets.
@@ -22,7 +22,7 @@ export const DEFINITION_PROTOCOL: FrameProtocol = {
   maxPerPeer: 2,
 }
 
-/** Cloud agents of one cluster ask each other; see `contexts/src/wire/agent-questions.ts`. */
+/** Cloud agents of one cluster ask each other; see `protocol/src/wire/agent-questions.ts`. */
 export const AGENT_PROTOCOL: FrameProtocol = {
   name: '/muster/agent/1',
   // Reports of 2000 machines, or 300 events with the ends of consoles.
@@ -31,7 +31,7 @@ export const AGENT_PROTOCOL: FrameProtocol = {
   maxPerPeer: 4,
 }
 
-/** The head of a cluster tells cloud agents how many machines its queue needs; see `contexts/src/wire/scaling.ts`. */
+/** The head of a cluster tells cloud agents how many machines its queue needs; see `protocol/src/wire/scaling.ts`. */
 export const SCALING_PROTOCOL: FrameProtocol = {
   name: '/muster/scale/1',
   maxFrameBytes: 1024 * 1024,
@@ -39,7 +39,7 @@ export const SCALING_PROTOCOL: FrameProtocol = {
   maxPerPeer: 2,
 }
 
-/** Copies of folders go to cloud agents and back, in pieces; see `contexts/src/wire/kept-copies.ts`. */
+/** Copies of folders go to cloud agents and back, in pieces; see `protocol/src/wire/kept-copies.ts`. */
 export const KEEP_PROTOCOL: FrameProtocol = {
   name: '/muster/keep/1',
   // A piece of 3 MiB as base64url.

@@ -1,4 +1,4 @@
-import type { Secret } from '@muster/contexts/secret.ts'
+import type { Secret } from '@muster/protocol/secret.ts'
 import type { RememberedPeer } from '../membership/dialing/dialing-state.ts'
 import type { IssuerJournal } from '../trust/token-registry.ts'
 

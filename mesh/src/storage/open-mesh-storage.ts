@@ -1,6 +1,6 @@
 import { rename } from 'node:fs/promises'
 import { join } from 'node:path'
-import { Secret } from '@muster/contexts/secret.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { createMutex, type Mutex } from '@muster/runtime/async/mutex.ts'
 import { clearTemporaryFiles } from '@muster/runtime/files/durable-file.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'

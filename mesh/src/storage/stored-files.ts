@@ -1,4 +1,4 @@
-import { parseJson } from '@muster/contexts/json.ts'
+import { parseJson } from '@muster/protocol/encoding/json.ts'
 import { MAX_ADDRESSES, type RememberedPeer } from '../membership/dialing/dialing-state.ts'
 import { isPeerId } from '../trust/peer-id.ts'
 

@@ -17,7 +17,7 @@ const Machines = Type.Object({
   /** Ids of flavor and image at the cloud. */
   flavor: Id,
   image: Id,
-  /** When the one machine of a service has left this cloud; see `contexts/src/cluster/one-machine.ts`. */
+  /** When the one machine of a service has left this cloud; see `clusters/src/failover/one-machine.ts`. */
   leftIn: Type.Optional(Counter),
   isLost: Type.Optional(Type.Boolean()),
 })
@@ -47,7 +47,7 @@ const Claims = Type.Object({
   destination: Type.Optional(Label),
   /** SHA-256 in hex of the sealed contexts and secrets. */
   parcel: Type.Optional(Digest),
-  /** Who may give orders for the owner, as one of his clients has signed it; see `contexts/src/orders/keyring.ts`. */
+  /** Who may give orders for the owner, as one of his clients has signed it; see `protocol/src/orders/keyring.ts`. */
   keyring: Type.Optional(Type.String({ maxLength: 40_000 })),
 })
 const KIND: DocumentKind<typeof Claims> = {

@@ -1,6 +1,6 @@
 import { type Identity, signedBytes, verifySignature } from './identity.ts'
 
-/** The word of a cloud agent that another cloud has a machine now; see `contexts/src/cluster/hand-overs.ts`. */
+/** The word of a cloud agent that another cloud has a machine now; see `clusters/src/failover/hand-overs.ts`. */
 export interface SignedHandOver {
   /** PeerId of the agent. Whether it had the machine is for the reader to find out. */
   readonly by: string

@@ -1,4 +1,4 @@
-import { Secret } from '@muster/contexts/secret.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import { createVirtualClock, type VirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'

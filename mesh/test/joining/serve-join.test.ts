@@ -1,4 +1,4 @@
-import type { Secret } from '@muster/contexts/secret.ts'
+import type { Secret } from '@muster/protocol/secret.ts'
 import { describe, expect, test } from 'vitest'
 import { exchangeJoin, JOIN_PROTOCOL } from '../../src/joining/join-protocol.ts'
 import type { FrameStream } from '../../src/transport/streams.ts'

@@ -1,4 +1,4 @@
-import type { Secret } from '@muster/contexts/secret.ts'
+import type { Secret } from '@muster/protocol/secret.ts'
 import { type Log, silentLog } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'

@@ -1,4 +1,4 @@
-import type { Secret } from '@muster/contexts/secret.ts'
+import type { Secret } from '@muster/protocol/secret.ts'
 import type { RememberedPeer } from '../../src/membership/dialing/dialing-state.ts'
 import type { MeshStorage, StoredDocuments } from '../../src/storage/mesh-storage.ts'
 import type { TokenEntry } from '../../src/trust/join-token.ts'

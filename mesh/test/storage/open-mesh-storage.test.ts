@@ -9,7 +9,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
-import { Secret } from '@muster/contexts/secret.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { openMeshStorage } from '../../src/storage/open-mesh-storage.ts'

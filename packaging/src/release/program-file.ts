@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import { constants, createReadStream } from 'node:fs'
 import { access, open, stat } from 'node:fs/promises'
 import { basename, resolve } from 'node:path'
-import type { ReleaseFile } from '@muster/contexts/release/release.ts'
+import type { ReleaseFile } from '@muster/protocol/wire/release-manifest.ts'
 import { messageOf } from '@muster/runtime/logging/message-of.ts'
 import { PublishError } from './publish-error.ts'
 

@@ -1,9 +1,9 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { CodedError } from '@muster/contexts/fault.ts'
-import { openChannel } from '@muster/contexts/release/channel.ts'
-import { channelPath, filePath, type Release } from '@muster/contexts/release/release.ts'
-import type { ReleaseKey } from '@muster/contexts/release/release-keys.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
+import { openChannel } from '@muster/protocol/release/channel.ts'
+import type { ReleaseKey } from '@muster/protocol/release/release-keys.ts'
+import { channelPath, filePath, type Release } from '@muster/protocol/wire/release-manifest.ts'
 import { isWhole } from './publish.ts'
 
 /** Result of checking one channel. */

@@ -1,6 +1,6 @@
-import { decideMachines, type HeardCloud, NO_SCALING_MEMORY } from '@muster/contexts/scaling/decide-machines.ts'
-import type { QueueReport } from '@muster/contexts/scaling/queue-report.ts'
-import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
+import { decideMachines, type HeardCloud, NO_SCALING_MEMORY } from '@muster/clusters/autoscaler/decide-machines.ts'
+import type { QueueReport } from '@muster/clusters/autoscaler/queue-report.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
 import { queueReading } from '@muster/vm-agent/demand/queue-workers.ts'
 
 /*

@@ -1,8 +1,8 @@
-import { createFarmClouds } from '@muster/contexts/scaling/farm-clouds.ts'
-import { createFarmScaler } from '@muster/contexts/scaling/farm-scaler.ts'
-import { scalableServices } from '@muster/contexts/scaling/scalable-services.ts'
-import { runFarm } from '@muster/contexts/scaling/simulate-cluster.ts'
-import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
+import { scalableServices } from '@muster/clusters/autoscaler/scalable-services.ts'
+import { createFarmClouds } from '@muster/clusters/simulation/farm-clouds.ts'
+import { createFarmScaler } from '@muster/clusters/simulation/farm-scaler.ts'
+import { runFarm } from '@muster/clusters/simulation/simulate-cluster.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
 import { compareOnTrace, type Measure, TRACE_CASES, type TraceFigures } from '../../simulation/scaling/trace-figures.ts'
 import { type Findings, joinFindings, timeFindings } from './findings.ts'
 

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { createProcessCloud } from '@muster/cloud-agent/drivers/process/process-cloud.ts'
-import { Secret } from '@muster/contexts/secret.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { PROJECT_ROOT } from '../../program.ts'
 import type { TriedProject } from './project.ts'

@@ -1,5 +1,5 @@
 import { World } from '@muster/cloud-agent/simulator/world.ts'
-import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
 import { workersOf } from './invariants.ts'
 import {
   atMost,

@@ -1,5 +1,5 @@
-import { decodeJson } from '@muster/contexts/json.ts'
-import { ScaleAnswer, ScaleRequest } from '@muster/contexts/wire/scaling.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { ScaleAnswer, ScaleRequest } from '@muster/protocol/wire/scaling.ts'
 import type { Static, TSchema } from 'typebox'
 import type { Answering } from './network.ts'
 

@@ -1,5 +1,5 @@
-import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
 import type { MemberView } from '@muster/mesh/mesh.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { AskAgent } from '@muster/vm-agent/demand/ask-program.ts'

@@ -1,4 +1,4 @@
-import { isSameJson } from '@muster/contexts/json.ts'
+import { isSameJson } from '@muster/protocol/encoding/json.ts'
 import { workersOf } from './invariants.ts'
 import type { JobMachine } from './jobs.ts'
 import type { Site } from './site.ts'

@@ -1,5 +1,5 @@
 import type { ScalingTargets } from '@muster/cloud-agent/scaling/scaling-targets.ts'
-import type { ScaleAnswer } from '@muster/contexts/wire/scaling.ts'
+import type { ScaleAnswer } from '@muster/protocol/wire/scaling.ts'
 import { MORE_SCENARIOS } from './more-scenarios.ts'
 import type { Scenario, Tampering } from './scenario.ts'
 import { SCENARIOS } from './scenarios.ts'

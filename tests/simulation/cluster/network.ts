@@ -1,5 +1,5 @@
-import type { ScaleAnswer, ScaleRequest } from '@muster/contexts/wire/scaling.ts'
 import { MeshError } from '@muster/mesh/fault.ts'
+import type { ScaleAnswer, ScaleRequest } from '@muster/protocol/wire/scaling.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { AGENT_LIMIT_MS } from '@muster/vm-agent/demand/ask-program.ts'

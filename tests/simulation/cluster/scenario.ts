@@ -1,5 +1,5 @@
 import type { CloudLies } from '@muster/cloud-agent/simulator/simulated-cloud.ts'
-import type { ClusterDefinition, ClusterService } from '@muster/contexts/wire/clusters.ts'
+import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters.ts'
 import type { Travel } from './network.ts'
 import { type ClusterOptions, createSimulatedCluster, type SimulatedCluster } from './simulated-cluster.ts'
 

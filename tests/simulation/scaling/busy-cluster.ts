@@ -1,6 +1,6 @@
 import { isServing, mayExist, type Place } from '@muster/cloud-agent/places/place.ts'
-import type { MoveWish } from '@muster/contexts/wire/assignments.ts'
-import type { ClusterCloud, ClusterDefinition, ClusterService } from '@muster/contexts/wire/clusters.ts'
+import type { MoveWish } from '@muster/protocol/wire/assignments.ts'
+import type { ClusterCloud, ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters.ts'
 import { workersOf } from '../cluster/invariants.ts'
 import { HONEST, MINUTE, SLOTS } from '../cluster/scenario.ts'
 import { createSimulatedCluster, type SimulatedCluster } from '../cluster/simulated-cluster.ts'

@@ -1,15 +1,15 @@
-import type { HeardCloud } from '@muster/contexts/scaling/decide-machines.ts'
-import type { Farm, Job } from '@muster/contexts/scaling/farm.ts'
+import type { HeardCloud } from '@muster/clusters/autoscaler/decide-machines.ts'
+import { scalableServices } from '@muster/clusters/autoscaler/scalable-services.ts'
+import type { Farm, Job } from '@muster/clusters/simulation/farm.ts'
 import {
   type CloudTrouble,
   createFarmClouds,
   type FarmClouds,
   type PhaseChange,
-} from '@muster/contexts/scaling/farm-clouds.ts'
-import { createFarmScaler } from '@muster/contexts/scaling/farm-scaler.ts'
-import { scalableServices } from '@muster/contexts/scaling/scalable-services.ts'
-import { runFarm } from '@muster/contexts/scaling/simulate-cluster.ts'
-import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
+} from '@muster/clusters/simulation/farm-clouds.ts'
+import { createFarmScaler } from '@muster/clusters/simulation/farm-scaler.ts'
+import { runFarm } from '@muster/clusters/simulation/simulate-cluster.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { expect, test } from 'vitest'
 

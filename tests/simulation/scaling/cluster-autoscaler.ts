@@ -1,5 +1,5 @@
-import type { Farm } from '@muster/contexts/scaling/farm.ts'
-import type { ScalableService } from '@muster/contexts/scaling/sight.ts'
+import type { ScalableService } from '@muster/clusters/autoscaler/sight.ts'
+import type { Farm } from '@muster/clusters/simulation/farm.ts'
 
 /**
  * The rule of Kubernetes' Cluster Autoscaler, as a peer to compare with: machines for all that waits, less those on their

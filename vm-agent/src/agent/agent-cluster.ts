@@ -1,4 +1,4 @@
-import type { JoinSettings } from '@muster/contexts/cluster/join-section.ts'
+import type { JoinSettings } from '@muster/contexts/join/join-section.ts'
 import { createBell } from '@muster/runtime/async/bell.ts'
 import { createFetch } from '@muster/runtime/http/create-fetch.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'

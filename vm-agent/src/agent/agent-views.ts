@@ -1,4 +1,4 @@
-import type { MachineFacts } from '@muster/contexts/wire/pairings.ts'
+import type { MachineFacts } from '@muster/protocol/wire/pairings.ts'
 import { createBell } from '@muster/runtime/async/bell.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { ViewSource } from '../console/console-service.ts'

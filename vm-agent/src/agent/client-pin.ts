@@ -1,5 +1,5 @@
-import type { Keyring, PartyKeys } from '@muster/contexts/wire/keyring.ts'
-import { PIN_LIFE_MS } from '@muster/contexts/wire/pairings.ts'
+import type { Keyring, PartyKeys } from '@muster/protocol/wire/keyring.ts'
+import { PIN_LIFE_MS } from '@muster/protocol/wire/pairings.ts'
 import { createBell } from '@muster/runtime/async/bell.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'

@@ -1,4 +1,4 @@
-import { encodeBase64url } from '@muster/contexts/pairing/bytes.ts'
+import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
 import { contextWords } from '../console/words.ts'
 import type { AgentKey } from '../machine/agent-key.ts'
 import { loadPairingRecord, type PairingRecord, savePairingRecord } from '../machine/pairing-record.ts'

@@ -1,5 +1,5 @@
-import { createMachineClient } from '@muster/contexts/api/machine-client.ts'
-import { Secret } from '@muster/contexts/secret.ts'
+import { createMachineClient } from '@muster/protocol/api/machine-client.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import { loadAgentKey } from '../machine/agent-key.ts'
 import { AGENT_VERSION } from '../machine/agent-version.ts'

@@ -1,4 +1,4 @@
-import type { MachineStatus, PinRequestOutcome } from '@muster/contexts/wire/machines.ts'
+import type { MachineStatus, PinRequestOutcome } from '@muster/protocol/wire/machines.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Report } from '../orders/exchange-service.ts'

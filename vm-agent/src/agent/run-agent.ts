@@ -1,5 +1,5 @@
-import type { Fetch } from '@muster/contexts/api/requester.ts'
-import type { ApplySummary, ContextReference } from '@muster/contexts/wire/machines.ts'
+import type { Fetch } from '@muster/protocol/api/requester.ts'
+import type { ApplySummary, ContextReference } from '@muster/protocol/wire/machines.ts'
 import { createBell } from '@muster/runtime/async/bell.ts'
 import { createNotifier, createNotifyService, type NotifyEnvironment } from '@muster/runtime/lifecycle/sd-notify.ts'
 import { runServices, type Service } from '@muster/runtime/lifecycle/service.ts'

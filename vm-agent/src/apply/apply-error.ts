@@ -1,4 +1,4 @@
-import { CodedError } from '@muster/contexts/fault.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { CodedError } from '@muster/contexts/fault.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import {
   NoFlockError,
   type StateLock,

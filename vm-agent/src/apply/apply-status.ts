@@ -1,6 +1,6 @@
 import { join } from 'node:path'
-import type { ContextReference } from '@muster/contexts/wire/machines.ts'
-import type { HistoryEntry } from '@muster/contexts/wire/order-messages.ts'
+import type { ContextReference } from '@muster/protocol/wire/machines.ts'
+import type { HistoryEntry } from '@muster/protocol/wire/order-messages.ts'
 import { describeHolder, readHolder } from '@muster/runtime/lifecycle/state-lock.ts'
 import { readApplyHistory } from './apply-history.ts'
 import { APPLY_LOCK } from './apply-lock.ts'

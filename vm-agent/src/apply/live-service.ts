@@ -1,4 +1,4 @@
-import type { ServiceResource } from '@muster/contexts/plan/resource.ts'
+import type { ServiceResource } from '@muster/contexts/resources/resource.ts'
 import { AS_WANTED, type Finding, type HandlerWarning } from './handlers/handler.ts'
 import type { Machine } from './machine.ts'
 

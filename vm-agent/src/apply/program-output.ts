@@ -1,6 +1,6 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { countWords } from '@muster/contexts/count-words.ts'
+import { countWords } from '@muster/protocol/format/count.ts'
 import type { ProgramResult } from '@muster/runtime/process/run-program.ts'
 import { fileFault } from './apply-error.ts'
 import type { ProgramRun } from './apply-report.ts'

@@ -1,4 +1,4 @@
-import { waitsForValues } from '@muster/contexts/wire/unfilled-apply.ts'
+import { waitsForValues } from '@muster/protocol/wire/unfilled-apply.ts'
 import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
 import { ApplyError } from './apply-error.ts'
 import { rememberApply } from './apply-history.ts'

@@ -1,9 +1,9 @@
-import { countWords } from '@muster/contexts/count-words.ts'
-import { countChanges } from '@muster/contexts/plan/change.ts'
 import { programName } from '@muster/contexts/plan/program-name.ts'
-import { renderChange } from '@muster/contexts/plan/render-change.ts'
+import { countChanges } from '@muster/contexts/resources/change.ts'
+import { renderChange } from '@muster/contexts/resources/render-change.ts'
 import { type Diagnostic, isError } from '@muster/contexts/userdata/diagnostic.ts'
-import { printable } from '@muster/contexts/userdata/printable.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { countWords } from '@muster/protocol/format/count.ts'
 import type { ApplyReport } from './apply-report.ts'
 import { describeRun } from './program-output.ts'
 

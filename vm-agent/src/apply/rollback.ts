@@ -1,4 +1,4 @@
-import type { ContextReference } from '@muster/contexts/wire/machines.ts'
+import type { ContextReference } from '@muster/protocol/wire/machines.ts'
 import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
 import { transactionDepsOf } from './apply-context.ts'
 import { ApplyError } from './apply-error.ts'

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
-import { decodeJson } from '@muster/contexts/json.ts'
-import { ContextReference } from '@muster/contexts/wire/machines.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { ContextReference } from '@muster/protocol/wire/machines.ts'
 import { Type } from 'typebox'
 import { readStateText } from './state-text.ts'
 

@@ -1,6 +1,6 @@
 import { digestText } from '@muster/contexts/context/digest.ts'
-import { hasSucceeded } from '@muster/contexts/wire/apply-success.ts'
-import type { Assignment, AssignmentRequest, MoveWish } from '@muster/contexts/wire/assignments.ts'
+import { hasSucceeded } from '@muster/protocol/wire/apply-success.ts'
+import type { Assignment, AssignmentRequest, MoveWish } from '@muster/protocol/wire/assignments.ts'
 import { aborted } from '@muster/runtime/async/aborted.ts'
 import { createBell } from '@muster/runtime/async/bell.ts'
 import { runUnless } from '@muster/runtime/async/run-unless.ts'

@@ -1,5 +1,5 @@
-import { type Assignment, type AssignmentRequest, MoveAnswer, MoveWish } from '@muster/contexts/wire/assignments.ts'
-import type { ApplySummary } from '@muster/contexts/wire/machines.ts'
+import { type Assignment, type AssignmentRequest, MoveAnswer, MoveWish } from '@muster/protocol/wire/assignments.ts'
+import type { ApplySummary } from '@muster/protocol/wire/machines.ts'
 import { type Static, Type } from 'typebox'
 
 /**

@@ -1,5 +1,5 @@
-import { printable } from '@muster/contexts/userdata/printable.ts'
-import type { EntryNotice } from '@muster/contexts/wire/entry-notices.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import type { EntryNotice } from '@muster/protocol/wire/entry-notices.ts'
 import type { AssignmentRecord, ContextOutcome } from './assignment-state.ts'
 
 /** An assignment for people; no secrets. */

@@ -1,5 +1,5 @@
-import type { Assignment, AssignmentNews } from '@muster/contexts/wire/assignments.ts'
-import type { ApplySummary } from '@muster/contexts/wire/machines.ts'
+import type { Assignment, AssignmentNews } from '@muster/protocol/wire/assignments.ts'
+import type { ApplySummary } from '@muster/protocol/wire/machines.ts'
 import type { AssignmentRecord, AssignmentState, ContextOutcome, MoveRequest } from './assignment-state.ts'
 
 /** Starts of the agent in a row at which an apply did not end, after which it is given up: it may be what ends the agent. */

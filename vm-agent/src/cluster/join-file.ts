@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { open, stat } from 'node:fs/promises'
-import { decodeJoinText, JOIN_FILE, type JoinSettings } from '@muster/contexts/cluster/join-section.ts'
+import { decodeJoinText, JOIN_FILE, type JoinSettings } from '@muster/contexts/join/join-section.ts'
 import type { PlaceholderSource } from '@muster/contexts/plan/placeholders.ts'
 import { readUpTo } from '@muster/runtime/files/read-file.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'

@@ -1,5 +1,5 @@
-import type { InstanceFacts } from '@muster/contexts/plan/facts.ts'
 import { type PlaceholderSource, placeValues } from '@muster/contexts/plan/placeholders.ts'
+import type { InstanceFacts } from '@muster/contexts/resources/facts.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
 import type { StandingContext } from '../apply/standing-context.ts'
 

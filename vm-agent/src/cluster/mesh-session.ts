@@ -1,4 +1,4 @@
-import type { JoinSettings } from '@muster/contexts/cluster/join-section.ts'
+import type { JoinSettings } from '@muster/contexts/join/join-section.ts'
 import type { Mesh, MeshNode } from '@muster/mesh/mesh.ts'
 import { runServices, type Service } from '@muster/runtime/lifecycle/service.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'

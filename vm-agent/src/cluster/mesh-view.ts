@@ -1,4 +1,4 @@
-import { machineName } from '@muster/contexts/cluster/slots.ts'
+import { machineName } from '@muster/clusters/definition/slots.ts'
 import type { Mesh } from '@muster/mesh/mesh.ts'
 
 /** The membership of this machine, for people and reports; no secrets. */

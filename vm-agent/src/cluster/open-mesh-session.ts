@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import type { JoinSettings } from '@muster/contexts/cluster/join-section.ts'
+import type { JoinSettings } from '@muster/contexts/join/join-section.ts'
 import type { Mesh, NetworkHost, NetworkHostOptions } from '@muster/mesh/mesh.ts'
 import { createMeshNode } from '@muster/mesh/node/create-mesh-node.ts'
 import { openMeshStorage } from '@muster/mesh/storage/open-mesh-storage.ts'

@@ -1,4 +1,4 @@
-import type { JoinSettings } from '@muster/contexts/cluster/join-section.ts'
+import type { JoinSettings } from '@muster/contexts/join/join-section.ts'
 import { meshMetrics, renderMetrics } from '@muster/mesh/node/metrics.ts'
 import { createLibp2pHost } from '@muster/mesh/transport/libp2p/create-host.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'

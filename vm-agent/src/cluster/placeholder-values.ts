@@ -1,4 +1,4 @@
-import { MASTER_NAME, SECRET_PREFIX } from '@muster/contexts/plan/placeholder-forms.ts'
+import { MASTER_NAME, SECRET_PREFIX } from '@muster/contexts/parameters/placeholder-forms.ts'
 import type { PlaceholderSource } from '@muster/contexts/plan/placeholders.ts'
 import { hostPort } from '@muster/mesh/directory/render-environment.ts'
 import type { Answer, Mesh } from '@muster/mesh/mesh.ts'

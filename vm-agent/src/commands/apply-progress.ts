@@ -1,4 +1,4 @@
-import { shorten } from '@muster/contexts/userdata/printable.ts'
+import { shorten } from '@muster/protocol/encoding/printable.ts'
 import type { CommandIo } from '@muster/runtime/commands/command-io.ts'
 import type { ApplyProgress } from '../apply/apply-report.ts'
 

@@ -1,5 +1,5 @@
-import { type Change, countChanges, hasEffect } from '@muster/contexts/plan/change.ts'
-import { renderChanges } from '@muster/contexts/plan/render-change.ts'
+import { type Change, countChanges, hasEffect } from '@muster/contexts/resources/change.ts'
+import { renderChanges } from '@muster/contexts/resources/render-change.ts'
 import { annotate } from '@muster/contexts/userdata/annotate.ts'
 import { type CommandIo, print, printJson, warn } from '@muster/runtime/commands/command-io.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'

@@ -1,5 +1,5 @@
-import { printable } from '@muster/contexts/userdata/printable.ts'
-import type { MoveAnswer } from '@muster/contexts/wire/assignments.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import type { MoveAnswer } from '@muster/protocol/wire/assignments.ts'
 import type { MoveMessage } from '../control/questions.ts'
 
 const ANSWERS: Readonly<Record<MoveAnswer['state'], string>> = {

@@ -1,5 +1,5 @@
-import { shorten } from '@muster/contexts/userdata/printable.ts'
-import { MAX_MOVE_REASON } from '@muster/contexts/wire/assignments.ts'
+import { shorten } from '@muster/protocol/encoding/printable.ts'
+import { MAX_MOVE_REASON } from '@muster/protocol/wire/assignments.ts'
 import type { CommandIo } from '@muster/runtime/commands/command-io.ts'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
 import { type Command, Option } from 'commander'

@@ -1,4 +1,4 @@
-import { CodedError } from '@muster/contexts/fault.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { ApplyError, EXIT_BY_CODE } from '../apply/apply-error.ts'

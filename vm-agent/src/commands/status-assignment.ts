@@ -1,6 +1,6 @@
 import { noticeLines } from '@muster/contexts/market/notice-words.ts'
-import { timeWords } from '@muster/contexts/time-words.ts'
-import { printable } from '@muster/contexts/userdata/printable.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { timeWords } from '@muster/protocol/format/time.ts'
 import type { AssignmentRecord, MoveRequest } from '../assignment/assignment-state.ts'
 import { assignmentWords } from '../assignment/assignment-words.ts'
 import { moveAnswerWords } from './move-words.ts'

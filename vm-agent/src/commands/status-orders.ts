@@ -1,5 +1,5 @@
-import { printable } from '@muster/contexts/userdata/printable.ts'
-import type { ContextReference } from '@muster/contexts/wire/machines.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import type { ContextReference } from '@muster/protocol/wire/machines.ts'
 import type { PairingRecord } from '../machine/pairing-record.ts'
 import { ordersFor } from '../orders/orders-record.ts'
 import { isFollowing } from '../orders/orders-state.ts'

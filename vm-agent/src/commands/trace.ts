@@ -1,5 +1,5 @@
-import { shortPeer } from '@muster/contexts/cluster/slots.ts'
-import { printable } from '@muster/contexts/userdata/printable.ts'
+import { shortPeer } from '@muster/clusters/definition/slots.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
 import { type CommandIo, print, warn } from '@muster/runtime/commands/command-io.ts'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'

@@ -1,5 +1,5 @@
-import { countWords } from '@muster/contexts/count-words.ts'
 import { type VerifyReport, verify } from '@muster/image-hooks/verify.ts'
+import { countWords } from '@muster/protocol/format/count.ts'
 import { type CommandIo, print, printJson, warn } from '@muster/runtime/commands/command-io.ts'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'

@@ -1,4 +1,4 @@
-import { timeWords } from '@muster/contexts/time-words.ts'
+import { timeWords } from '@muster/protocol/format/time.ts'
 import { drawLarge, SPOKEN } from './letters.ts'
 import { drawPinCode } from './qr.ts'
 import type { ConsoleBody, ConsoleSize, ConsoleView } from './view.ts'

@@ -1,4 +1,4 @@
-import { timeWords } from '@muster/contexts/time-words.ts'
+import { timeWords } from '@muster/protocol/format/time.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { meshWords } from '../cluster/mesh-view.ts'
 import type { ConsoleBody, ConsoleView } from './view.ts'

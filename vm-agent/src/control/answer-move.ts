@@ -1,4 +1,4 @@
-import type { MoveWish } from '@muster/contexts/wire/assignments.ts'
+import type { MoveWish } from '@muster/protocol/wire/assignments.ts'
 import { Refusal } from '@muster/runtime/control/control-error.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { AgentCluster } from '../agent/agent-cluster.ts'

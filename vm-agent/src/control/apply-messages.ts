@@ -1,6 +1,6 @@
 import type { Diagnostic as ContextDiagnostic } from '@muster/contexts/userdata/diagnostic.ts'
-import { ApplySummary, ContextReference } from '@muster/contexts/wire/machines.ts'
-import { ParameterRecord } from '@muster/contexts/wire/parameters.ts'
+import { ApplySummary, ContextReference } from '@muster/protocol/wire/machines.ts'
+import { ParameterRecord } from '@muster/protocol/wire/parameters.ts'
 import { type Static, Type } from 'typebox'
 import type { ApplyPreview, ApplyProgress, ApplyReport } from '../apply/apply-report.ts'
 

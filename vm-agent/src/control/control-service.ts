@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { CodedError } from '@muster/contexts/fault.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { Refusal } from '@muster/runtime/control/control-error.ts'
 import { createControlService } from '@muster/runtime/control/control-service.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'

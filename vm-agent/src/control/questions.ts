@@ -1,4 +1,4 @@
-import { MoveWish } from '@muster/contexts/wire/assignments.ts'
+import { MoveWish } from '@muster/protocol/wire/assignments.ts'
 import type { Fields } from '@muster/runtime/control/protocol.ts'
 import { type Static, Type } from 'typebox'
 import { Value } from 'typebox/value'

@@ -1,8 +1,8 @@
-import { decodeJson } from '@muster/contexts/json.ts'
-import { ScaleAnswer, type ScaleRequest } from '@muster/contexts/wire/scaling.ts'
 import { MeshError } from '@muster/mesh/fault.ts'
 import type { MeshNode, PeerId } from '@muster/mesh/mesh.ts'
 import { SCALING_PROTOCOL } from '@muster/mesh/node/program-requests.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { ScaleAnswer, type ScaleRequest } from '@muster/protocol/wire/scaling.ts'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
 import type { ClusterSession } from './demand-service.ts'
 

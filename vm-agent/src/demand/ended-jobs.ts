@@ -1,4 +1,4 @@
-import type { QueueReport } from '@muster/contexts/scaling/queue-report.ts'
+import type { QueueReport } from '@muster/clusters/autoscaler/queue-report.ts'
 
 /** Jobs that a machine has ended lately. */
 interface EndedJobs {

@@ -1,4 +1,4 @@
-import type { Demand } from '@muster/contexts/wire/clusters.ts'
+import type { Demand } from '@muster/protocol/wire/clusters.ts'
 import { forgetCondorMachines } from './htcondor-forget.ts'
 import type { RunQueueProgram } from './queue-program.ts'
 import { SLURM_NODES } from './slurm-queue.ts'

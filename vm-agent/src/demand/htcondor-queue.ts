@@ -1,4 +1,4 @@
-import type { QueueReport, WaitingJobs } from '@muster/contexts/scaling/queue-report.ts'
+import type { QueueReport, WaitingJobs } from '@muster/clusters/autoscaler/queue-report.ts'
 import { type CondorJob, decodeCondorJobs, decodeCondorMachines } from './htcondor-pool.ts'
 import { NOTHING_REFUSED, nextRefusals, type RefusalMemory } from './htcondor-refusals.ts'
 import { sumUse, type Unexplained, withUseOfJobs } from './used-slots.ts'

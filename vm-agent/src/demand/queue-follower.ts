@@ -1,16 +1,16 @@
-import { isSameJson } from '@muster/contexts/json.ts'
 import {
   decideMachines,
   type HeardCloud,
   NO_SCALING_MEMORY,
   type QueueReading,
   type ScalingMemory,
-} from '@muster/contexts/scaling/decide-machines.ts'
-import { queueOwner } from '@muster/contexts/scaling/scalable-services.ts'
-import { serviceLoads } from '@muster/contexts/scaling/service-loads.ts'
-import { workerShapes } from '@muster/contexts/scaling/worker-shapes.ts'
-import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
-import type { ScaleRequest, ScaleTarget } from '@muster/contexts/wire/scaling.ts'
+} from '@muster/clusters/autoscaler/decide-machines.ts'
+import { queueOwner } from '@muster/clusters/autoscaler/scalable-services.ts'
+import { serviceLoads } from '@muster/clusters/autoscaler/service-loads.ts'
+import { workerShapes } from '@muster/clusters/autoscaler/worker-shapes.ts'
+import { isSameJson } from '@muster/protocol/encoding/json.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import type { ScaleRequest, ScaleTarget } from '@muster/protocol/wire/scaling.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { AskAgent } from './ask-program.ts'

@@ -1,5 +1,5 @@
-import { isSameJson } from '@muster/contexts/json.ts'
-import type { QueueReading } from '@muster/contexts/scaling/decide-machines.ts'
+import type { QueueReading } from '@muster/clusters/autoscaler/decide-machines.ts'
+import { isSameJson } from '@muster/protocol/encoding/json.ts'
 
 const LOOK_EVERY_MS = 5_000
 const LONGEST_REST_MS = 15_000

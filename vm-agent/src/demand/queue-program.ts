@@ -1,4 +1,4 @@
-import { CodedError } from '@muster/contexts/fault.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { runProgram } from '@muster/runtime/process/run-program.ts'
 import { environmentFor, ROOT_ACCOUNT } from '@muster/runtime/process/system-environment.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'

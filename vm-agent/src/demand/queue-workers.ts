@@ -1,8 +1,8 @@
-import { machineName } from '@muster/contexts/cluster/slots.ts'
-import type { QueueReading, QueueWorker } from '@muster/contexts/scaling/decide-machines.ts'
-import type { QueueReport } from '@muster/contexts/scaling/queue-report.ts'
-import { MAX_UNHEARD } from '@muster/contexts/wire/scaling.ts'
+import type { QueueReading, QueueWorker } from '@muster/clusters/autoscaler/decide-machines.ts'
+import type { QueueReport } from '@muster/clusters/autoscaler/queue-report.ts'
+import { machineName } from '@muster/clusters/definition/slots.ts'
 import type { MemberView } from '@muster/mesh/mesh.ts'
+import { MAX_UNHEARD } from '@muster/protocol/wire/scaling.ts'
 
 /**
  * A report as the cluster sees it. Machines that are no members are left out, as no agent could end them. The mesh remembers

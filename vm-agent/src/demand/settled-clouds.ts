@@ -1,5 +1,5 @@
-import type { HeardCloud, QueueReading, ScalingDecision } from '@muster/contexts/scaling/decide-machines.ts'
-import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
+import type { HeardCloud, QueueReading, ScalingDecision } from '@muster/clusters/autoscaler/decide-machines.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
 
 /** The last word of the head, when the agents of all clouds have taken it. */
 export interface SettledClouds {

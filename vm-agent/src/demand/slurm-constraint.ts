@@ -1,4 +1,4 @@
-import { MAX_CHOICES } from '@muster/contexts/scaling/queue-report.ts'
+import { MAX_CHOICES } from '@muster/clusters/autoscaler/queue-report.ts'
 
 type Choices = readonly (readonly string[])[]
 

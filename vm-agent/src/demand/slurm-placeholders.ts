@@ -1,5 +1,5 @@
+import type { WorkerShape } from '@muster/clusters/autoscaler/worker-shapes.ts'
 import { digestText } from '@muster/contexts/context/digest.ts'
-import type { WorkerShape } from '@muster/contexts/scaling/worker-shapes.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { QueueError, type RunQueueProgram } from './queue-program.ts'

@@ -1,4 +1,4 @@
-import type { QueueReport, WaitingJobs } from '@muster/contexts/scaling/queue-report.ts'
+import type { QueueReport, WaitingJobs } from '@muster/clusters/autoscaler/queue-report.ts'
 import { decodeSlurmConstraint } from './slurm-constraint.ts'
 import { decodeHostlist } from './slurm-hostlist.ts'
 import { sumUse, type Unexplained, type Use, type UseByMachine, withUseOfJobs } from './used-slots.ts'

@@ -1,4 +1,4 @@
-import { MAX_WAITING, type WaitingJobs } from '@muster/contexts/scaling/queue-report.ts'
+import { MAX_WAITING, type WaitingJobs } from '@muster/clusters/autoscaler/queue-report.ts'
 
 /** Counts jobs that need the same together. Those of further kinds than a report takes are seen when others have begun. */
 export function sumWaiting(waiting: readonly WaitingJobs[]): WaitingJobs[] {

@@ -1,5 +1,5 @@
-import type { Fetch } from '@muster/contexts/api/requester.ts'
-import { parseJson } from '@muster/contexts/json.ts'
+import type { Fetch } from '@muster/protocol/api/requester.ts'
+import { parseJson } from '@muster/protocol/encoding/json.ts'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
 import type { TreeReader } from '../machine/small-file.ts'
 import type { EvictionNotice, EvictionSource } from './eviction-source.ts'

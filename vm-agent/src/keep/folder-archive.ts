@@ -1,4 +1,4 @@
-import { decodeJson } from '@muster/contexts/json.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { type Static, Type } from 'typebox'
 import { nameOf, parentOf } from '../apply/entry.ts'
 import { KeepError } from './keep-error.ts'

@@ -1,4 +1,4 @@
-import { CodedError } from '@muster/contexts/fault.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 
 /**
  * Why folders are not copied or not restored: `too-large` their files, or too many of them · `changing` they never

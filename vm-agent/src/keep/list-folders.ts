@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { lstatSync, readlinkSync, type Stats } from 'node:fs'
-import { MAX_KEPT_BYTES } from '@muster/contexts/wire/kept-copies.ts'
+import { MAX_KEPT_BYTES } from '@muster/protocol/wire/kept-copies.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { withHostPath } from '@muster/runtime/files/tree/host-path.ts'
 import { createDiskTree, MODE_BITS } from '../apply/disk-tree.ts'

@@ -1,5 +1,5 @@
-import { parseJson } from '@muster/contexts/json.ts'
-import type { InstanceMetadata } from '@muster/contexts/plan/facts.ts'
+import type { InstanceMetadata } from '@muster/contexts/resources/facts.ts'
+import { parseJson } from '@muster/protocol/encoding/json.ts'
 import type { TreeReader } from './small-file.ts'
 
 /** Where cloud-init leaves what the cloud told it, without passwords. */

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { Timestamp } from '@muster/contexts/wire/common.ts'
+import { Timestamp } from '@muster/protocol/wire/common.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { Type } from 'typebox'
 import type { ChangedEvidence, MachineEvidence } from './machine-evidence.ts'

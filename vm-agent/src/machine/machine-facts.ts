@@ -1,5 +1,5 @@
 import { availableParallelism, hostname, uptime } from 'node:os'
-import type { MachineFacts } from '@muster/contexts/wire/pairings.ts'
+import type { MachineFacts } from '@muster/protocol/wire/pairings.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { AGENT_VERSION } from './agent-version.ts'

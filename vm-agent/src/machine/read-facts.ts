@@ -1,5 +1,5 @@
 import { arch, availableParallelism } from 'node:os'
-import type { InstanceFacts } from '@muster/contexts/plan/facts.ts'
+import type { InstanceFacts } from '@muster/contexts/resources/facts.ts'
 import { readCloudMetadata } from './cloud-metadata.ts'
 import { readHostName } from './host-name.ts'
 import { readMemoryMiB } from './memory-size.ts'

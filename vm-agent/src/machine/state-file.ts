@@ -1,4 +1,4 @@
-import { parseJson } from '@muster/contexts/json.ts'
+import { parseJson } from '@muster/protocol/encoding/json.ts'
 import { removeFile, replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { PrivateFileError, readPrivateFile } from '@muster/runtime/files/private-file.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'

@@ -3,7 +3,7 @@ import {
   MAX_EXCHANGED,
   MAX_SEALED_CHARS,
   type MachineExchange,
-} from '@muster/contexts/wire/orders.ts'
+} from '@muster/protocol/wire/orders.ts'
 import type { Envelopes } from './envelopes.ts'
 import type { HeldOrder, OrdersState, UnheardAnswer } from './orders-state.ts'
 

@@ -1,4 +1,4 @@
-import type { Hardware, UndoView, ViewPart } from '@muster/contexts/wire/order-messages.ts'
+import type { Hardware, UndoView, ViewPart } from '@muster/protocol/wire/order-messages.ts'
 import { readApplyHistory } from '../apply/apply-history.ts'
 import type { ApplyDeps } from '../apply/apply-report.ts'
 import { previewRollback } from '../apply/rollback.ts'

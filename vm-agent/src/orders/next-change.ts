@@ -1,4 +1,4 @@
-import type { ContextReference } from '@muster/contexts/wire/machines.ts'
+import type { ContextReference } from '@muster/protocol/wire/machines.ts'
 import type { OrderEffect, OrderEventOf } from './order-events.ts'
 import {
   type Following,

@@ -1,4 +1,4 @@
-import { CodedError } from '@muster/contexts/fault.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import type { TaskGroup } from '@muster/runtime/async/task-group.ts'
 import type { MachineOrdersDeps } from './machine-orders.ts'
 import type { MachineWork } from './machine-work.ts'

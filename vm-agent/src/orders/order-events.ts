@@ -1,4 +1,4 @@
-import type { Keyring } from '@muster/contexts/wire/keyring.ts'
+import type { Keyring } from '@muster/protocol/wire/keyring.ts'
 import type {
   Hardware,
   HistoryEntry,
@@ -7,7 +7,7 @@ import type {
   Planned,
   UndoView,
   ViewPart,
-} from '@muster/contexts/wire/order-messages.ts'
+} from '@muster/protocol/wire/order-messages.ts'
 import type { MachineSnapshot, Proposal } from './orders-state.ts'
 
 /** One kind of reply. */

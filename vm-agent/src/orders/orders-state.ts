@@ -1,7 +1,7 @@
-import type { Keyring, PartyKeys } from '@muster/contexts/wire/keyring.ts'
-import type { MachineAccess } from '@muster/contexts/wire/machine-access.ts'
-import type { ContextReference } from '@muster/contexts/wire/machines.ts'
-import type { MachineReply, OrderRequest } from '@muster/contexts/wire/order-messages.ts'
+import type { Keyring, PartyKeys } from '@muster/protocol/wire/keyring.ts'
+import type { MachineAccess } from '@muster/protocol/wire/machine-access.ts'
+import type { ContextReference } from '@muster/protocol/wire/machines.ts'
+import type { MachineReply, OrderRequest } from '@muster/protocol/wire/order-messages.ts'
 
 /** A context that an order brings. */
 export type Proposal = Omit<Extract<OrderRequest, { type: 'plan' }>, 'type'>

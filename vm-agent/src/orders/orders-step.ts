@@ -1,4 +1,4 @@
-import type { MachineReply } from '@muster/contexts/wire/order-messages.ts'
+import type { MachineReply } from '@muster/protocol/wire/order-messages.ts'
 import type { OrderEffect } from './order-events.ts'
 import type { HeldOrder, OrdersState } from './orders-state.ts'
 

@@ -1,7 +1,7 @@
-import type { Change } from '@muster/contexts/plan/change.ts'
-import type { ResourceKind } from '@muster/contexts/plan/resource.ts'
-import { shorten } from '@muster/contexts/userdata/printable.ts'
-import type { WireChange } from '@muster/contexts/wire/order-messages.ts'
+import type { Change } from '@muster/contexts/resources/change.ts'
+import type { ResourceKind } from '@muster/contexts/resources/resource.ts'
+import { shorten } from '@muster/protocol/encoding/printable.ts'
+import type { WireChange } from '@muster/protocol/wire/order-messages.ts'
 
 /** Changes as they are sent for approval, in the order of the plan. */
 export interface ShownChanges {

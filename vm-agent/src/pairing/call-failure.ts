@@ -1,4 +1,4 @@
-import { ApiError } from '@muster/contexts/api/api-error.ts'
+import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import type { NetworkCard, NetworkFacts } from '../machine/network-facts.ts'
 import type { CallFailure } from './pairing-events.ts'

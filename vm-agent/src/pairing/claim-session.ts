@@ -1,14 +1,14 @@
-import { PairingError } from '@muster/contexts/fault.ts'
-import { decodeBase64url, encodeBase64url } from '@muster/contexts/pairing/bytes.ts'
-import { createMachineChannel, type SealedChannel } from '@muster/contexts/pairing/channel.ts'
+import { decodeBase64url, encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
+import { PairingError } from '@muster/protocol/errors/coded-error.ts'
+import { createMachineChannel, type SealedChannel } from '@muster/protocol/pairing/channel.ts'
 import {
   type AwaitingClaimantTag,
   answerClaimant,
   checkClaimant,
   type HandshakeOptions,
-} from '@muster/contexts/pairing/handshake.ts'
-import type { Keyring } from '@muster/contexts/wire/keyring.ts'
-import type { ClaimantMessage, MachineMessage } from '@muster/contexts/wire/pairing-messages.ts'
+} from '@muster/protocol/pairing/handshake.ts'
+import type { Keyring } from '@muster/protocol/wire/keyring.ts'
+import type { ClaimantMessage, MachineMessage } from '@muster/protocol/wire/pairing-messages.ts'
 
 /** Result of one message of the claimant. */
 export type SessionOutput =

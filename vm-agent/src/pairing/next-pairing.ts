@@ -1,4 +1,4 @@
-import { PIN_LIFE_MS } from '@muster/contexts/wire/pairings.ts'
+import { PIN_LIFE_MS } from '@muster/protocol/wire/pairings.ts'
 import {
   onBadMessage,
   onCompleted,

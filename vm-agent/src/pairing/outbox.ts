@@ -1,4 +1,4 @@
-import { ApiError } from '@muster/contexts/api/api-error.ts'
+import { ApiError } from '@muster/protocol/api/api-error.ts'
 import { type BoundedQueue, createBoundedQueue } from '@muster/runtime/async/queue.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'

@@ -1,6 +1,6 @@
-import type { Pin } from '@muster/contexts/pairing/pin.ts'
-import type { Keyring } from '@muster/contexts/wire/keyring.ts'
-import type { PairingState as MailboxState } from '@muster/contexts/wire/pairings.ts'
+import type { Pin } from '@muster/protocol/pairing/pin.ts'
+import type { Keyring } from '@muster/protocol/wire/keyring.ts'
+import type { PairingState as MailboxState } from '@muster/protocol/wire/pairings.ts'
 import type { Claimant, PairedMachine } from './pairing-state.ts'
 import type { Trouble } from './trouble.ts'
 

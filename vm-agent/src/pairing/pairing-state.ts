@@ -1,6 +1,6 @@
-import type { Pin } from '@muster/contexts/pairing/pin.ts'
-import type { Secret } from '@muster/contexts/secret.ts'
-import type { Keyring } from '@muster/contexts/wire/keyring.ts'
+import type { Pin } from '@muster/protocol/pairing/pin.ts'
+import type { Secret } from '@muster/protocol/secret.ts'
+import type { Keyring } from '@muster/protocol/wire/keyring.ts'
 import type { Trouble } from './trouble.ts'
 
 /** Wrong PINs after which a PIN is burned. Higher: an attacker at the coordinator gains guesses. */

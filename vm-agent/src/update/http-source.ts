@@ -1,5 +1,5 @@
-import type { Fetch, FetchAnswer } from '@muster/contexts/api/requester.ts'
-import { channelPath, filePath, MAX_CHANNEL_CHARS } from '@muster/contexts/release/release.ts'
+import type { Fetch, FetchAnswer } from '@muster/protocol/api/requester.ts'
+import { channelPath, filePath, MAX_CHANNEL_CHARS } from '@muster/protocol/wire/release-manifest.ts'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
 import type { FilePart, ReleaseSource } from './release-source.ts'
 import { UpdateError } from './update-error.ts'

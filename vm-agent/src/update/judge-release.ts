@@ -1,5 +1,10 @@
-import { type Platform, type Release, type ReleaseFile, releaseFileFor } from '@muster/contexts/release/release.ts'
-import { compareVersions, isVersion } from '@muster/contexts/release/version.ts'
+import {
+  type Platform,
+  type Release,
+  type ReleaseFile,
+  releaseFileFor,
+} from '@muster/protocol/wire/release-manifest.ts'
+import { compareVersions, isVersion } from '@muster/protocol/wire/version.ts'
 import type { FailedVersion, SeenRelease } from './ledger.ts'
 
 /** Facts with which a release is compared. */

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { decodeJson } from '@muster/contexts/json.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { type Static, Type } from 'typebox'
 import { readStateFile, writeStateRecord } from '../machine/state-file.ts'
 

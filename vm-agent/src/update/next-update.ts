@@ -1,4 +1,4 @@
-import type { Release, ReleaseFile } from '@muster/contexts/release/release.ts'
+import type { Release, ReleaseFile } from '@muster/protocol/wire/release-manifest.ts'
 import type { Verdict } from './judge-release.ts'
 import type { TrialRecord } from './ledger.ts'
 

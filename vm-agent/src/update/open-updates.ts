@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import type { Fetch } from '@muster/contexts/api/requester.ts'
+import type { Fetch } from '@muster/protocol/api/requester.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'

@@ -1,4 +1,4 @@
-import type { Fetch } from '@muster/contexts/api/requester.ts'
+import type { Fetch } from '@muster/protocol/api/requester.ts'
 
 /** Notices whether a coordinator answers. */
 export interface Reach {

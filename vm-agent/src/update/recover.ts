@@ -1,4 +1,4 @@
-import { compareVersions, isVersion } from '@muster/contexts/release/version.ts'
+import { compareVersions, isVersion } from '@muster/protocol/wire/version.ts'
 import type { FailedVersion, Ledger, TrialRecord } from './ledger.ts'
 import { type Pointers, TRIAL_STARTS } from './version-store.ts'
 

@@ -1,4 +1,4 @@
-import { CHANNEL_PATTERN, DEFAULT_CHANNEL } from '@muster/contexts/release/release.ts'
+import { CHANNEL_PATTERN, DEFAULT_CHANNEL } from '@muster/protocol/wire/release-manifest.ts'
 import { type Field, type FieldDecoder, integer, oneOf } from '@muster/runtime/config/config.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 

@@ -1,5 +1,5 @@
-import { JOIN_SECTION } from '@muster/contexts/cluster/join-section.ts'
 import { digestText } from '@muster/contexts/context/digest.ts'
+import { JOIN_SECTION } from '@muster/contexts/join/join-section.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
 import type { Diagnostic } from '@muster/contexts/userdata/diagnostic.ts'
 import type { ContextDocument } from '@muster/contexts/userdata/document.ts'

@@ -1,4 +1,4 @@
-import { printable, shorten } from '@muster/contexts/userdata/printable.ts'
+import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
 import type { ApplyReport } from '../apply/apply-report.ts'
 import type { UserDataEntry } from './user-data-record.ts'
 

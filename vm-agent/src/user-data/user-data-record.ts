@@ -1,6 +1,6 @@
 import { join } from 'node:path'
-import { decodeJson } from '@muster/contexts/json.ts'
-import { Timestamp } from '@muster/contexts/wire/common.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { Timestamp } from '@muster/protocol/wire/common.ts'
 import { Type } from 'typebox'
 import { readStateText, writeStateText } from '../apply/state-text.ts'
 

@@ -1,4 +1,4 @@
-import type { ApplySummary } from '@muster/contexts/wire/machines.ts'
+import type { ApplySummary } from '@muster/protocol/wire/machines.ts'
 
 /** State of the context in the user-data, for people; no secrets. */
 export type UserDataView =

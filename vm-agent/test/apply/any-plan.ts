@@ -1,4 +1,4 @@
-import type { Resource } from '@muster/contexts/plan/resource.ts'
+import type { Resource } from '@muster/contexts/resources/resource.ts'
 import fc from 'fast-check'
 import { ORIGIN } from './apply-fixture.ts'
 import type { Node } from './tree-fixture.ts'

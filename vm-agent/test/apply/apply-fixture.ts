@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { digestText } from '@muster/contexts/context/digest.ts'
-import type { Resource } from '@muster/contexts/plan/resource.ts'
+import type { Resource } from '@muster/contexts/resources/resource.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'

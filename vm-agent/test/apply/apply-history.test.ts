@@ -1,6 +1,6 @@
 import { lstatSync } from 'node:fs'
 import { join } from 'node:path'
-import { hasSucceeded } from '@muster/contexts/wire/apply-success.ts'
+import { hasSucceeded } from '@muster/protocol/wire/apply-success.ts'
 import { describe, expect, test } from 'vitest'
 import { readApplyHistory, rememberUndo } from '../../src/apply/apply-history.ts'
 import { prepareStateDirectory } from '../../src/apply/state-directory.ts'

@@ -1,4 +1,4 @@
-import type { Resource } from '@muster/contexts/plan/resource.ts'
+import type { Resource } from '@muster/contexts/resources/resource.ts'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { ApplyError } from '../../src/apply/apply-error.ts'

@@ -1,6 +1,6 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Resource } from '@muster/contexts/plan/resource.ts'
+import type { Resource } from '@muster/contexts/resources/resource.ts'
 import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
 import { describe, expect, test } from 'vitest'
 import { rollbackApply } from '../../src/apply/rollback.ts'

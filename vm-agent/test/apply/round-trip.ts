@@ -1,4 +1,4 @@
-import type { Resource } from '@muster/contexts/plan/resource.ts'
+import type { Resource } from '@muster/contexts/resources/resource.ts'
 import { expect } from 'vitest'
 import { applyResources, depsFor, previewResources } from './apply-fixture.ts'
 import { snapshot } from './tree-fixture.ts'

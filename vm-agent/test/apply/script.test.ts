@@ -10,8 +10,8 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
-import type { Resource } from '@muster/contexts/plan/resource.ts'
-import { Secret } from '@muster/contexts/secret.ts'
+import type { Resource } from '@muster/contexts/resources/resource.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
 import { describe, expect, test } from 'vitest'
 import { applyResources, applyText, depsFor, ORIGIN, previewResources } from './apply-fixture.ts'

@@ -1,6 +1,6 @@
 import { lstatSync, mkdirSync, readFileSync, readlinkSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Resource } from '@muster/contexts/plan/resource.ts'
+import type { Resource } from '@muster/contexts/resources/resource.ts'
 import { describe, expect, test } from 'vitest'
 import { decodeRunLevels } from '../../src/apply/init-script.ts'
 import { decodeInstall, unitName } from '../../src/apply/unit-files.ts'

@@ -1,5 +1,5 @@
-import type { AssignmentNews } from '@muster/contexts/wire/assignments.ts'
-import type { ApplySummary } from '@muster/contexts/wire/machines.ts'
+import type { AssignmentNews } from '@muster/protocol/wire/assignments.ts'
+import type { ApplySummary } from '@muster/protocol/wire/machines.ts'
 import { type AssignmentState, reportOf, restoredState } from '@muster/vm-agent/assignment/assignment-state.ts'
 import { type AssignmentEvent, MAX_CUTS, nextAssignment } from '@muster/vm-agent/assignment/next-assignment.ts'
 import { describe, expect, test } from 'vitest'

@@ -1,4 +1,4 @@
-import { PIN_ALPHABET } from '@muster/contexts/pairing/pin.ts'
+import { PIN_ALPHABET } from '@muster/protocol/pairing/pin.ts'
 import { statusLine } from '@muster/vm-agent/agent/status-line.ts'
 import { drawLarge, LETTER_ROWS, SPOKEN } from '@muster/vm-agent/console/letters.ts'
 import { renderConsole } from '@muster/vm-agent/console/render.ts'

@@ -1,4 +1,4 @@
-import { Secret } from '@muster/contexts/secret.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { renderSerial } from '@muster/vm-agent/console/serial.ts'
 import type { ConsoleView } from '@muster/vm-agent/console/view.ts'
 import fc from 'fast-check'

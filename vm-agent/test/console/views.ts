@@ -1,4 +1,4 @@
-import { Secret } from '@muster/contexts/secret.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import type { ConsoleBody, ConsoleView } from '@muster/vm-agent/console/view.ts'
 
 export const PIN = 'WDJB-MJHT'

@@ -1,4 +1,4 @@
-import type { QueueReading } from '@muster/contexts/scaling/decide-machines.ts'
+import type { QueueReading } from '@muster/clusters/autoscaler/decide-machines.ts'
 import { expect, test } from 'vitest'
 import { isSameLook, restAfterLook } from '../../src/demand/queue-looks.ts'
 

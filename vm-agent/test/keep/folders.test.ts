@@ -19,7 +19,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promiseHooks } from 'node:v8'
-import { Secret } from '@muster/contexts/secret.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 import type { FolderArchive } from '@muster/vm-agent/keep/folder-archive.ts'

@@ -1,8 +1,8 @@
-import { withClient, withoutClient } from '@muster/contexts/orders/keyring.ts'
-import type { Party } from '@muster/contexts/orders/party.ts'
-import { signStatement } from '@muster/contexts/orders/statement.ts'
-import type { Guest, MachineAccess, TakeOver } from '@muster/contexts/wire/machine-access.ts'
-import type { OrderRequest } from '@muster/contexts/wire/order-messages.ts'
+import { withClient, withoutClient } from '@muster/protocol/orders/keyring.ts'
+import type { Party } from '@muster/protocol/orders/party.ts'
+import { signStatement } from '@muster/protocol/orders/statement.ts'
+import type { Guest, MachineAccess, TakeOver } from '@muster/protocol/wire/machine-access.ts'
+import type { OrderRequest } from '@muster/protocol/wire/order-messages.ts'
 import { beforeEach, expect, test } from 'vitest'
 import { ACCOUNT, clientOf, createHousehold, type Household, MACHINE, proposalOf } from './household.ts'
 

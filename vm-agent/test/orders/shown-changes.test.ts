@@ -1,4 +1,4 @@
-import type { Change } from '@muster/contexts/plan/change.ts'
+import type { Change } from '@muster/contexts/resources/change.ts'
 import { showChanges } from '@muster/vm-agent/orders/shown-changes.ts'
 import { expect, test } from 'vitest'
 

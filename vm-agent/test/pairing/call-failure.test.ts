@@ -1,4 +1,4 @@
-import { ApiError, unreachable } from '@muster/contexts/api/api-error.ts'
+import { ApiError, unreachable } from '@muster/protocol/api/api-error.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import type { NetworkCard } from '@muster/vm-agent/machine/network-facts.ts'
 import { callFailureOf, failureOn, troubleOf } from '@muster/vm-agent/pairing/call-failure.ts'

@@ -1,4 +1,4 @@
-import { Secret } from '@muster/contexts/secret.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { nextPairing } from '@muster/vm-agent/pairing/next-pairing.ts'
 import type { PairingEffect, PairingEvent } from '@muster/vm-agent/pairing/pairing-events.ts'
 import { type PairingState, unpairedState, wakeAt } from '@muster/vm-agent/pairing/pairing-state.ts'

@@ -1,4 +1,4 @@
-import { PIN_LIFE_MS } from '@muster/contexts/wire/pairings.ts'
+import { PIN_LIFE_MS } from '@muster/protocol/wire/pairings.ts'
 import type { PairingEffect } from '@muster/vm-agent/pairing/pairing-events.ts'
 import { expect, test } from 'vitest'
 import {

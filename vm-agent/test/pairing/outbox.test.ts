@@ -1,4 +1,4 @@
-import { ApiError } from '@muster/contexts/api/api-error.ts'
+import { ApiError } from '@muster/protocol/api/api-error.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { createOutbox } from '@muster/vm-agent/pairing/outbox.ts'

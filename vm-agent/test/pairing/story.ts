@@ -1,5 +1,5 @@
-import { Secret } from '@muster/contexts/secret.ts'
-import type { Keyring } from '@muster/contexts/wire/keyring.ts'
+import { Secret } from '@muster/protocol/secret.ts'
+import type { Keyring } from '@muster/protocol/wire/keyring.ts'
 import { nextPairing } from '@muster/vm-agent/pairing/next-pairing.ts'
 import type { PairingEffect, PairingEvent } from '@muster/vm-agent/pairing/pairing-events.ts'
 import { type PairedMachine, type PairingState, unpairedState } from '@muster/vm-agent/pairing/pairing-state.ts'

@@ -1,4 +1,4 @@
-import type { Release } from '@muster/contexts/release/release.ts'
+import type { Release } from '@muster/protocol/wire/release-manifest.ts'
 import { type JudgeFacts, judgeRelease } from '@muster/vm-agent/update/judge-release.ts'
 import { EMPTY_LEDGER, type Ledger, type TrialRecord } from '@muster/vm-agent/update/ledger.ts'
 import { nextUpdate, type UpdateEvent, type UpdateState } from '@muster/vm-agent/update/next-update.ts'

@@ -1,4 +1,4 @@
-import { parseJson } from '@muster/contexts/json.ts'
+import { parseJson } from '@muster/protocol/encoding/json.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { type Static, type TSchema, Type } from 'typebox'
 import { CloudError } from '../../cloud/cloud-error.ts'

@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises'
-import { Secret } from '@muster/contexts/secret.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { type Static, Type } from 'typebox'
 import type { Cloud, CreateOrder, Instance } from '../../cloud/cloud.ts'

@@ -1,5 +1,5 @@
 import { createHmac } from 'node:crypto'
-import type { Secret } from '@muster/contexts/secret.ts'
+import type { Secret } from '@muster/protocol/secret.ts'
 
 /** A key of an account, as its web page shows it. */
 export interface CloudstackKey {

@@ -1,4 +1,4 @@
-import { parseJson } from '@muster/contexts/json.ts'
+import { parseJson } from '@muster/protocol/encoding/json.ts'
 import { type Static, Type } from 'typebox'
 import { CloudError } from '../../cloud/cloud-error.ts'
 import type { CloudAnswer, CloudHttp, CloudRequest } from '../../http/cloud-http.ts'

@@ -1,4 +1,4 @@
-import type { Secret } from '@muster/contexts/secret.ts'
+import type { Secret } from '@muster/protocol/secret.ts'
 import { CloudError, cloudWords } from '../../cloud/cloud-error.ts'
 import type { CloudAnswer, CloudHttp } from '../../http/cloud-http.ts'
 import { type Page, readAllPages } from '../../http/pages.ts'

@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises'
-import { Secret } from '@muster/contexts/secret.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Cloud, Image, Instance, Room } from '../../cloud/cloud.ts'

@@ -1,5 +1,5 @@
-import { parseJson } from '@muster/contexts/json.ts'
-import { Secret } from '@muster/contexts/secret.ts'
+import { parseJson } from '@muster/protocol/encoding/json.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { createMutex } from '@muster/runtime/async/mutex.ts'
 import { type Static, Type } from 'typebox'
 import { CloudError } from '../../cloud/cloud-error.ts'

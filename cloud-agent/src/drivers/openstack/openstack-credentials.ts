@@ -1,4 +1,4 @@
-import { Secret } from '@muster/contexts/secret.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import { parse } from 'yaml'
 

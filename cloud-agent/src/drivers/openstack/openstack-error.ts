@@ -1,4 +1,4 @@
-import { parseJson } from '@muster/contexts/json.ts'
+import { parseJson } from '@muster/protocol/encoding/json.ts'
 import type { InstanceFailure } from '../../cloud/cloud.ts'
 import { CloudError, type CloudErrorCode, cloudWords } from '../../cloud/cloud-error.ts'
 import type { CloudAnswer } from '../../http/cloud-http.ts'

@@ -1,6 +1,6 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import type { Secret } from '@muster/contexts/secret.ts'
+import type { Secret } from '@muster/protocol/secret.ts'
 
 /** What makes one machine differ from another. */
 export interface MachineRootOptions {

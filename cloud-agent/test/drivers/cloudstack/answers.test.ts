@@ -7,7 +7,7 @@ import {
   decodeRoom,
 } from '@muster/cloud-agent/drivers/cloudstack/decode.ts'
 import { signedQuery } from '@muster/cloud-agent/drivers/cloudstack/sign.ts'
-import { Secret } from '@muster/contexts/secret.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { decodeConfigText } from '@muster/runtime/config/config.ts'
 import { describe, expect, test } from 'vitest'
 

@@ -4,7 +4,7 @@ import { OPENNEBULA_FIELDS } from '@muster/cloud-agent/drivers/opennebula/openne
 import { extraTemplate, instanceOf } from '@muster/cloud-agent/drivers/opennebula/virtual-machines.ts'
 import { parseXml } from '@muster/cloud-agent/drivers/opennebula/xml.ts'
 import { decodeReply } from '@muster/cloud-agent/drivers/opennebula/xml-rpc.ts'
-import { Secret } from '@muster/contexts/secret.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { decodeConfigText } from '@muster/runtime/config/config.ts'
 import { describe, expect, test } from 'vitest'
 

@@ -1,5 +1,5 @@
-import type { InstanceFacts } from '../../plan/facts.ts'
-import type { Resource } from '../../plan/resource.ts'
+import type { InstanceFacts } from '../../resources/facts.ts'
+import type { Resource } from '../../resources/resource.ts'
 import { defineContextPlugin } from '../plugin.ts'
 import { planDesktop, planIcons } from './desktop.ts'
 import { planEnvironment } from './environment.ts'

@@ -1,9 +1,9 @@
-import type { Resource } from '../../plan/resource.ts'
+import type { Resource } from '../../resources/resource.ts'
+import { splitEntries } from '../../sections/option-values.ts'
 import { decodeBase64 } from '../../userdata/base64.ts'
 import type { Option } from '../../userdata/ini.ts'
 import type { ProblemList } from '../../userdata/problem.ts'
 import { type Span, trimBlank } from '../../userdata/text.ts'
-import { splitEntries } from '../option-values.ts'
 
 /** One entry of `desktop_icons`. */
 export interface DesktopIcon {

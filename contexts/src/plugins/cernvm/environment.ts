@@ -1,10 +1,10 @@
-import type { Resource } from '../../plan/resource.ts'
-import { quoteForShell } from '../../plan/shell-assignment.ts'
+import type { Resource } from '../../resources/resource.ts'
+import { quoteForShell } from '../../resources/shell-assignment.ts'
+import { splitEntries, unquote } from '../../sections/option-values.ts'
 import type { Option } from '../../userdata/ini.ts'
 import type { ProblemList } from '../../userdata/problem.ts'
 import { trimBlank } from '../../userdata/text.ts'
 import { isVariableName } from '../names.ts'
-import { splitEntries, unquote } from '../option-values.ts'
 
 /** One entry of `environment`. */
 export interface Variable {

@@ -1,13 +1,13 @@
-import type { Resource } from '../../plan/resource.ts'
-import { shellAssignment } from '../../plan/shell-assignment.ts'
-import type { TextEdit } from '../../plan/text-edit.ts'
-import { Secret } from '../../secret.ts'
+import { Secret } from '@muster/protocol/secret.ts'
+import type { Resource } from '../../resources/resource.ts'
+import { shellAssignment } from '../../resources/shell-assignment.ts'
+import type { TextEdit } from '../../resources/text-edit.ts'
+import { parseInteger, unquote } from '../../sections/option-values.ts'
 import { decodeBase64Text } from '../../userdata/base64.ts'
 import type { Option } from '../../userdata/ini.ts'
 import type { ProblemList } from '../../userdata/problem.ts'
 import type { Span } from '../../userdata/text.ts'
 import { isAccountName, isHostAndPort, isSafePath } from '../names.ts'
-import { parseInteger, unquote } from '../option-values.ts'
 
 /** A grid proxy to install: its text, or a file of the machine that holds it. */
 export interface GridProxy {

@@ -1,9 +1,9 @@
-import type { Resource } from '../../plan/resource.ts'
+import type { Resource } from '../../resources/resource.ts'
+import { type Entry, splitEntries } from '../../sections/option-values.ts'
 import type { Option } from '../../userdata/ini.ts'
 import type { ProblemList } from '../../userdata/problem.ts'
 import { type Span, trimBlank } from '../../userdata/text.ts'
 import { isAccountName, isUnitName } from '../names.ts'
-import { type Entry, splitEntries } from '../option-values.ts'
 
 /** Wanted swap in MiB, in all or for each CPU. */
 export interface SwapWish {

@@ -1,11 +1,11 @@
-import type { Resource } from '../../plan/resource.ts'
-import { shellAssignment } from '../../plan/shell-assignment.ts'
+import type { Resource } from '../../resources/resource.ts'
+import { shellAssignment } from '../../resources/shell-assignment.ts'
+import { splitEntries } from '../../sections/option-values.ts'
 import { decodeBase64 } from '../../userdata/base64.ts'
 import type { Option } from '../../userdata/ini.ts'
 import type { ProblemList } from '../../userdata/problem.ts'
 import { type Span, trimBlank } from '../../userdata/text.ts'
 import { isHostAndPort, isRepositoryName } from '../names.ts'
-import { splitEntries } from '../option-values.ts'
 
 /** One entry of `extra_repositories`. */
 export interface ExtraRepository {

@@ -1,4 +1,4 @@
-import type { KeySchema, PluginSchema, Purpose } from '../schema.ts'
+import type { KeySchema, PluginSchema, Purpose } from '../../sections/schema.ts'
 
 const SOFTWARE: readonly KeySchema[] = [
   {

@@ -1,7 +1,7 @@
-import type { Resource } from '../../plan/resource.ts'
-import { shellAssignment } from '../../plan/shell-assignment.ts'
-import type { TextEdit } from '../../plan/text-edit.ts'
-import { unquote } from '../option-values.ts'
+import type { Resource } from '../../resources/resource.ts'
+import { shellAssignment } from '../../resources/shell-assignment.ts'
+import type { TextEdit } from '../../resources/text-edit.ts'
+import { unquote } from '../../sections/option-values.ts'
 import { variableList } from './environment.ts'
 import type { CernvmSettings } from './settings.ts'
 

@@ -1,10 +1,10 @@
-import type { Resource } from '../../plan/resource.ts'
+import type { Resource } from '../../resources/resource.ts'
+import { splitEntries } from '../../sections/option-values.ts'
+import { readSshPublicKey } from '../../sections/ssh-public-key.ts'
 import type { Option } from '../../userdata/ini.ts'
 import type { ProblemList } from '../../userdata/problem.ts'
 import type { Span } from '../../userdata/text.ts'
 import { isAccountName } from '../names.ts'
-import { splitEntries } from '../option-values.ts'
-import { readSshPublicKey } from '../ssh-public-key.ts'
 
 /** One entry of `ssh_keys`. */
 export interface UserKey {

@@ -1,10 +1,10 @@
-import type { Origin, PasswordValue, Resource } from '../../plan/resource.ts'
-import { Secret } from '../../secret.ts'
+import { Secret } from '@muster/protocol/secret.ts'
+import type { Origin, PasswordValue, Resource } from '../../resources/resource.ts'
+import { type Entry, splitEntries } from '../../sections/option-values.ts'
 import type { Option } from '../../userdata/ini.ts'
 import type { ProblemList } from '../../userdata/problem.ts'
 import { type Span, trimBlank } from '../../userdata/text.ts'
 import { isAccountName } from '../names.ts'
-import { type Entry, splitEntries } from '../option-values.ts'
 
 /** One entry of `users`. */
 export interface UserEntry {

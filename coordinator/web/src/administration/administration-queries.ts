@@ -1,4 +1,4 @@
-import type { Page } from '@muster/contexts/wire/common.ts'
+import type { Page } from '@muster/protocol/wire/common.ts'
 import { infiniteQueryOptions, queryOptions, useMutation, useQueryClient } from '@tanstack/react-query'
 import { api } from '../api/api.ts'
 

@@ -1,5 +1,5 @@
 import { Button, Group, Text } from '@mantine/core'
-import type { Page } from '@muster/contexts/wire/common.ts'
+import type { Page } from '@muster/protocol/wire/common.ts'
 import type { InfiniteData, UseInfiniteQueryResult } from '@tanstack/react-query'
 import { Loading } from '../shell/loading.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'

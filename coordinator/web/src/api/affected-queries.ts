@@ -1,4 +1,4 @@
-import type { EventType } from '@muster/contexts/wire/events.ts'
+import type { EventType } from '@muster/protocol/wire/events.ts'
 
 /** First part of a query's key: what it is about. */
 export type QuerySubject =

@@ -1,4 +1,4 @@
-import { createApiClient } from '@muster/contexts/api/client.ts'
+import { createApiClient } from '@muster/protocol/api/client.ts'
 import { browserRandom } from './browser-random.ts'
 
 /** The coordinator that served this page; the session cookie says who asks. */

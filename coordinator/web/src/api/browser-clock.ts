@@ -1,4 +1,4 @@
-import type { PollClock } from '@muster/contexts/pairing/ports.ts'
+import type { PollClock } from '@muster/protocol/ports.ts'
 
 /** Time of the browser, for polling. */
 export const browserClock: PollClock = {

@@ -1,6 +1,6 @@
-import { ApiError } from '@muster/contexts/api/api-error.ts'
-import { allItems } from '@muster/contexts/api/paging.ts'
-import type { StoredOffer } from '@muster/contexts/wire/cloud-agents.ts'
+import { ApiError } from '@muster/protocol/api/api-error.ts'
+import { allItems } from '@muster/protocol/api/paging.ts'
+import type { StoredOffer } from '@muster/protocol/wire/cloud-agents.ts'
 import { queryOptions } from '@tanstack/react-query'
 import { api } from './api.ts'
 

@@ -1,5 +1,5 @@
-import { noteFileOrigin } from '@muster/contexts/cluster/note-origin.ts'
-import type { ClusterDefinition, NewCluster, NewClusterMachine } from '@muster/contexts/wire/clusters.ts'
+import { noteFileOrigin } from '@muster/clusters/definition/note-origin.ts'
+import type { ClusterDefinition, NewCluster, NewClusterMachine } from '@muster/protocol/wire/clusters.ts'
 import { useMutation, useQueryClient } from '@tanstack/react-query'
 import { api } from './api.ts'
 import { clusterQuery } from './queries.ts'

@@ -1,6 +1,6 @@
-import { ApiError } from '@muster/contexts/api/api-error.ts'
-import { allItems } from '@muster/contexts/api/paging.ts'
-import type { ClusterLogEntry, Deployment } from '@muster/contexts/wire/deployments.ts'
+import { ApiError } from '@muster/protocol/api/api-error.ts'
+import { allItems } from '@muster/protocol/api/paging.ts'
+import type { ClusterLogEntry, Deployment } from '@muster/protocol/wire/deployments.ts'
 import { queryOptions } from '@tanstack/react-query'
 import { api } from './api.ts'
 

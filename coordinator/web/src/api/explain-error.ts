@@ -1,5 +1,5 @@
-import { ApiError } from '@muster/contexts/api/api-error.ts'
-import { CodedError } from '@muster/contexts/fault.ts'
+import { ApiError } from '@muster/protocol/api/api-error.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 
 /** An error as a person reads it. */
 export interface Explained {

@@ -1,4 +1,4 @@
-import { ApiError } from '@muster/contexts/api/api-error.ts'
+import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { UseMutationResult, UseQueryResult } from '@tanstack/react-query'
 
 /** Whether a thing was deleted, or may not be seen any more; to those who ask, both are the same. */

@@ -1,4 +1,4 @@
-import { API_BASE } from '@muster/contexts/wire/common.ts'
+import { API_BASE } from '@muster/protocol/wire/common.ts'
 import { type QueryClient, useQueryClient } from '@tanstack/react-query'
 import { useEffect, useState } from 'react'
 import { AFFECTED_BY_EVENT, type QuerySubject } from './affected-queries.ts'

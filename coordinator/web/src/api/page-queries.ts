@@ -1,4 +1,4 @@
-import { ApiError } from '@muster/contexts/api/api-error.ts'
+import { ApiError } from '@muster/protocol/api/api-error.ts'
 import { MutationCache, QueryCache, QueryClient } from '@tanstack/react-query'
 import { sessionQuery } from './queries.ts'
 

@@ -1,4 +1,4 @@
-import type { AcceptedReply, ProviderPurpose } from '@muster/contexts/wire/providers.ts'
+import type { AcceptedReply, ProviderPurpose } from '@muster/protocol/wire/providers.ts'
 import { useMutation, useQueryClient } from '@tanstack/react-query'
 import { rememberNext } from '../accounts/provider-trip.ts'
 import { enter } from './account-mutations.ts'

@@ -1,6 +1,6 @@
 import { Alert, Button, Code, Group, Paper, Spoiler, Stack, Text, Title } from '@mantine/core'
-import { countWords } from '@muster/contexts/count-words.ts'
-import type { Machine } from '@muster/contexts/wire/machines.ts'
+import { countWords } from '@muster/protocol/format/count.ts'
+import type { Machine } from '@muster/protocol/wire/machines.ts'
 import { IconAlertTriangle, IconCheck } from '@tabler/icons-react'
 import { Link } from '@tanstack/react-router'
 import { describeOutcome } from '../machines/apply-outcome.ts'

@@ -1,6 +1,6 @@
-import type { FinishedApply, ProgressStep } from '@muster/contexts/orders/owned-machine.ts'
-import type { Planned, Refused } from '@muster/contexts/wire/order-messages.ts'
-import type { ParameterRecord, ParameterState } from '@muster/contexts/wire/parameters.ts'
+import type { FinishedApply, ProgressStep } from '@muster/protocol/orders/owned-machine.ts'
+import type { Planned, Refused } from '@muster/protocol/wire/order-messages.ts'
+import type { ParameterRecord, ParameterState } from '@muster/protocol/wire/parameters.ts'
 
 /** Which version of which context is proposed, and its text, opened if it was sealed. */
 export interface ContextChoice {

@@ -1,5 +1,5 @@
-import type { ProgressStep } from '@muster/contexts/orders/owned-machine.ts'
-import type { WireChange } from '@muster/contexts/wire/order-messages.ts'
+import type { ProgressStep } from '@muster/protocol/orders/owned-machine.ts'
+import type { WireChange } from '@muster/protocol/wire/order-messages.ts'
 
 /** One change while it is applied. */
 export interface ApplyStep {

@@ -1,7 +1,7 @@
-import type { Context } from '@muster/contexts/wire/contexts.ts'
-import type { Machine } from '@muster/contexts/wire/machines.ts'
-import { isCluster, type MarketEntry } from '@muster/contexts/wire/market.ts'
-import { referenceOf } from '@muster/contexts/wire/sharing.ts'
+import type { Context } from '@muster/protocol/wire/contexts.ts'
+import type { Machine } from '@muster/protocol/wire/machines.ts'
+import { isCluster, type MarketEntry } from '@muster/protocol/wire/market.ts'
+import { referenceOf } from '@muster/protocol/wire/sharing.ts'
 import { byLastUse } from '../contexts/context-order.ts'
 
 /** A context that can be chosen for a machine. */

@@ -1,6 +1,6 @@
 import { Button, Code, Group, Paper, Stack, Text } from '@mantine/core'
-import { countWords } from '@muster/contexts/count-words.ts'
-import type { ParameterState } from '@muster/contexts/wire/parameters.ts'
+import { countWords } from '@muster/protocol/format/count.ts'
+import type { ParameterState } from '@muster/protocol/wire/parameters.ts'
 import { MachinePlanView } from '../plan/machine-plan-view.tsx'
 import { ActionBar } from '../shell/action-bar.tsx'
 import type { ApplyState } from './apply-state.ts'

@@ -1,5 +1,5 @@
 import { Stack } from '@mantine/core'
-import type { ProgressStep } from '@muster/contexts/orders/owned-machine.ts'
+import type { ProgressStep } from '@muster/protocol/orders/owned-machine.ts'
 import { StepLine } from './step-line.tsx'
 
 /** The last milestone: how the applying itself went. */

@@ -1,5 +1,5 @@
 import { Group, Loader, Text } from '@mantine/core'
-import type { ProgressStep } from '@muster/contexts/orders/owned-machine.ts'
+import type { ProgressStep } from '@muster/protocol/orders/owned-machine.ts'
 import { IconAlertTriangle, IconCheck, IconCircleX } from '@tabler/icons-react'
 
 interface StepLineProps {

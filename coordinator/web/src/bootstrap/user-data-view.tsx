@@ -6,7 +6,7 @@ import {
   requireFit,
   type UserDataFormat,
 } from '@muster/contexts/bootstrap/user-data.ts'
-import type { OfferedRelease } from '@muster/contexts/wire/releases.ts'
+import type { OfferedRelease } from '@muster/protocol/wire/releases.ts'
 import { IconDownload } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import { useMemo } from 'react'

@@ -1,4 +1,4 @@
-import type { Cloud } from '@muster/contexts/wire/cloud-agents.ts'
+import type { Cloud } from '@muster/protocol/wire/cloud-agents.ts'
 
 /**
  * `ready` machines can be started there · `trouble` its agent answers, and something is in its way · `off` its owner has

@@ -1,4 +1,4 @@
-import { ClusterLabel } from '@muster/contexts/wire/clusters.ts'
+import { ClusterLabel } from '@muster/protocol/wire/clusters.ts'
 import { Value } from 'typebox/value'
 
 /** What is wrong with a wished name of a cloud, which definitions of clusters name; undefined when it is fine. */

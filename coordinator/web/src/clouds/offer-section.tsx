@@ -1,6 +1,6 @@
 import { Badge, Button, Group, Paper, Stack, Table, Text, TextInput, Title } from '@mantine/core'
-import { describePrice, describeSize } from '@muster/contexts/cluster/offer-words.ts'
-import type { CloudOffer, OfferedFlavor, OfferedImage } from '@muster/contexts/wire/clouds.ts'
+import { describePrice, describeSize } from '@muster/clusters/planning/offer-words.ts'
+import type { CloudOffer, OfferedFlavor, OfferedImage } from '@muster/protocol/wire/clouds.ts'
 import { IconSearch } from '@tabler/icons-react'
 import { type ReactNode, useState } from 'react'
 import { NoMatch } from '../shell/no-match.tsx'

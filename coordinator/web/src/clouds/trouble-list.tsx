@@ -1,5 +1,5 @@
 import { Alert, Stack, Text } from '@mantine/core'
-import type { CloudTrouble } from '@muster/contexts/wire/cloud-agents.ts'
+import type { CloudTrouble } from '@muster/protocol/wire/cloud-agents.ts'
 import { IconAlertTriangle } from '@tabler/icons-react'
 import { AgeText } from '../shell/age-text.tsx'
 

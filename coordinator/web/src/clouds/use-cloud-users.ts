@@ -6,9 +6,9 @@ import {
   takeOfferBack,
   takeOverCloud,
   unshareCloud,
-} from '@muster/contexts/orders/cloud-users.ts'
-import { OrderError } from '@muster/contexts/orders/order-error.ts'
-import type { CloudAllowance } from '@muster/contexts/wire/clouds.ts'
+} from '@muster/protocol/orders/cloud-users.ts'
+import { OrderError } from '@muster/protocol/orders/order-error.ts'
+import type { CloudAllowance } from '@muster/protocol/wire/clouds.ts'
 import { useMutation, useQuery, useQueryClient } from '@tanstack/react-query'
 import { type Owner, useOwner } from '../orders/owner-query.ts'
 

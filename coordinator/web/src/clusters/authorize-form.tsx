@@ -1,5 +1,5 @@
 import { Button, Group, NativeSelect, NumberInput, SimpleGrid, Stack, Text } from '@mantine/core'
-import type { ClusterDefinition, NewClusterMachine } from '@muster/contexts/wire/clusters.ts'
+import type { ClusterDefinition, NewClusterMachine } from '@muster/protocol/wire/clusters.ts'
 import { type FormEvent, useState } from 'react'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 

@@ -1,5 +1,5 @@
 import { List, Stack, Text, Title } from '@mantine/core'
-import type { ClusterMesh } from '@muster/contexts/wire/cluster-mesh.ts'
+import type { ClusterMesh } from '@muster/protocol/wire/cluster-mesh.ts'
 import { describeTime } from '../shell/time-text.ts'
 
 /** Machines that may join and have not yet. */

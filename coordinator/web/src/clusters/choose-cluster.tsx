@@ -1,4 +1,4 @@
-import { definitionIn } from '@muster/contexts/cluster/ready-cluster.ts'
+import { definitionIn } from '@muster/clusters/definition/ready-cluster.ts'
 import { useQuery } from '@tanstack/react-query'
 import { cloudsQuery } from '../api/cloud-queries.ts'
 import { Choices } from '../shell/choices.tsx'

@@ -1,6 +1,6 @@
 import { Group, NativeSelect, Stack, Title } from '@mantine/core'
-import { copyDefinition } from '@muster/contexts/cluster/copy-definition.ts'
-import type { Cluster } from '@muster/contexts/wire/clusters.ts'
+import { copyDefinition } from '@muster/clusters/definition/copy-definition.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters.ts'
 import { useQuery } from '@tanstack/react-query'
 import { useState } from 'react'
 import { clusterVersionQuery, clusterVersionsQuery } from '../api/queries.ts'

@@ -1,6 +1,6 @@
 import { Badge, Group, Stack, Text } from '@mantine/core'
-import { compareDefinitions, type DefinitionDifference } from '@muster/contexts/cluster/compare-definitions.ts'
-import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
+import { compareDefinitions, type DefinitionDifference } from '@muster/clusters/definition/compare-definitions.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
 import { useMemo } from 'react'
 
 const LOOK: Readonly<Record<DefinitionDifference['change'], { readonly word: string; readonly color: string }>> = {

@@ -1,4 +1,4 @@
-import type { ClusterMesh } from '@muster/contexts/wire/cluster-mesh.ts'
+import type { ClusterMesh } from '@muster/protocol/wire/cluster-mesh.ts'
 import { shortSpan } from './member-words.ts'
 
 /** Data older than this is not shown as if it held. */

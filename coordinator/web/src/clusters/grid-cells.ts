@@ -1,4 +1,4 @@
-import type { MeshMember } from '@muster/contexts/wire/cluster-mesh.ts'
+import type { MeshMember } from '@muster/protocol/wire/cluster-mesh.ts'
 import { byPlace } from './member-list.ts'
 import type { AwaitedPlace, BoxContent } from './picture.ts'
 

@@ -1,5 +1,5 @@
 import { Alert, Button, List, Stack, Text } from '@mantine/core'
-import { type ImportNote, importCluster } from '@muster/contexts/cluster/import-cluster.ts'
+import { type ImportNote, importCluster } from '@muster/clusters/definition/import-cluster.ts'
 import { useQuery } from '@tanstack/react-query'
 import { useState } from 'react'
 import { cloudsQuery } from '../api/cloud-queries.ts'

@@ -1,5 +1,5 @@
-import { compareStrings } from '@muster/contexts/compare-strings.ts'
-import type { ClusterMesh } from '@muster/contexts/wire/cluster-mesh.ts'
+import { compareStrings } from '@muster/protocol/compare-strings.ts'
+import type { ClusterMesh } from '@muster/protocol/wire/cluster-mesh.ts'
 import type { Box, PictureLink, Point } from './picture.ts'
 import { SIZES } from './picture-sizes.ts'
 

@@ -1,5 +1,5 @@
 import { Stack, Text } from '@mantine/core'
-import type { ClusterMesh, MeshMember } from '@muster/contexts/wire/cluster-mesh.ts'
+import type { ClusterMesh, MeshMember } from '@muster/protocol/wire/cluster-mesh.ts'
 import { AgeText } from '../shell/age-text.tsx'
 import { type Fact, FactList } from '../shell/fact-list.tsx'
 import { describeTime } from '../shell/time-text.ts'

@@ -1,6 +1,6 @@
 import { Button, Chip, Group, Stack, Text, TextInput } from '@mantine/core'
-import { countWords } from '@muster/contexts/count-words.ts'
-import type { ClusterMesh } from '@muster/contexts/wire/cluster-mesh.ts'
+import { countWords } from '@muster/protocol/format/count.ts'
+import type { ClusterMesh } from '@muster/protocol/wire/cluster-mesh.ts'
 import { IconSearch } from '@tabler/icons-react'
 import { useState } from 'react'
 import { NoMatch } from '../shell/no-match.tsx'

@@ -1,5 +1,5 @@
-import { compareStrings } from '@muster/contexts/compare-strings.ts'
-import type { ClusterMesh, MemberStatus, MeshMember } from '@muster/contexts/wire/cluster-mesh.ts'
+import { compareStrings } from '@muster/protocol/compare-strings.ts'
+import type { ClusterMesh, MemberStatus, MeshMember } from '@muster/protocol/wire/cluster-mesh.ts'
 import { describeRole, memberName, STATUSES } from './member-words.ts'
 
 /** How many members are in which status. */

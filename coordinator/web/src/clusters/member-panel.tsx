@@ -1,5 +1,5 @@
 import { Drawer, Group, Stack } from '@mantine/core'
-import type { ClusterMesh, MeshMember } from '@muster/contexts/wire/cluster-mesh.ts'
+import type { ClusterMesh, MeshMember } from '@muster/protocol/wire/cluster-mesh.ts'
 import { MemberFacts } from './member-facts.tsx'
 import { memberName } from './member-words.ts'
 import { RevokeMember } from './revoke-member.tsx'

@@ -1,6 +1,6 @@
 import { Text, UnstyledButton } from '@mantine/core'
-import { shortPeer } from '@muster/contexts/cluster/slots.ts'
-import type { MeshMember } from '@muster/contexts/wire/cluster-mesh.ts'
+import { shortPeer } from '@muster/clusters/definition/slots.ts'
+import type { MeshMember } from '@muster/protocol/wire/cluster-mesh.ts'
 import { IconArrowDown, IconArrowsSort, IconArrowUp } from '@tabler/icons-react'
 import { AgeText } from '../shell/age-text.tsx'
 import { type Column, RowTable } from '../shell/row-table.tsx'

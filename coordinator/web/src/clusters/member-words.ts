@@ -1,5 +1,5 @@
-import { machineName } from '@muster/contexts/cluster/slots.ts'
-import type { MemberRole, MemberStatus, MeshConnection, MeshMember } from '@muster/contexts/wire/cluster-mesh.ts'
+import { machineName } from '@muster/clusters/definition/slots.ts'
+import type { MemberRole, MemberStatus, MeshConnection, MeshMember } from '@muster/protocol/wire/cluster-mesh.ts'
 
 /** Statuses in the order of concern: what needs eyes comes last in a healthy cluster, first in filters of a sick one. */
 export const STATUSES: readonly MemberStatus[] = ['alive', 'suspect', 'gone', 'left']

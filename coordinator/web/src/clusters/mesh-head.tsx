@@ -1,5 +1,5 @@
 import { Alert, Group, Text } from '@mantine/core'
-import type { ClusterMesh } from '@muster/contexts/wire/cluster-mesh.ts'
+import type { ClusterMesh } from '@muster/protocol/wire/cluster-mesh.ts'
 import { IconClockPause } from '@tabler/icons-react'
 import type { Staleness } from './freshness.ts'
 import { countStatuses } from './member-list.ts'

@@ -1,5 +1,5 @@
 import type { ReadyContext } from '@muster/contexts/context/ready-context.ts'
-import type { NewCluster } from '@muster/contexts/wire/clusters.ts'
+import type { NewCluster } from '@muster/protocol/wire/clusters.ts'
 
 /** Ready contexts that a definition names and the account lacks; those of other names are the owner's own affair. */
 export function missingReady(

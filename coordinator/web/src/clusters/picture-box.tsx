@@ -1,6 +1,6 @@
 import { Group, Text, UnstyledButton, VisuallyHidden } from '@mantine/core'
-import { countWords } from '@muster/contexts/count-words.ts'
-import type { MeshMember } from '@muster/contexts/wire/cluster-mesh.ts'
+import { countWords } from '@muster/protocol/format/count.ts'
+import type { MeshMember } from '@muster/protocol/wire/cluster-mesh.ts'
 import { IconChevronDown, IconChevronRight, IconCloud, IconHourglass, IconTopologyStar3 } from '@tabler/icons-react'
 import { Handle, type NodeProps, Position } from '@xyflow/react'
 import type { ComponentProps } from 'react'

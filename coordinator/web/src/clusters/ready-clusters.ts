@@ -1,8 +1,8 @@
-import { type ReadyCluster, readReadyCluster } from '@muster/contexts/cluster/ready-cluster.ts'
-import { compareStrings } from '@muster/contexts/compare-strings.ts'
+import { type ReadyCluster, readReadyCluster } from '@muster/clusters/definition/ready-cluster.ts'
+import { compareStrings } from '@muster/protocol/compare-strings.ts'
 
-/** The files of `contexts/clusters`, by path. */
-const TEXTS = import.meta.glob<string>('../../../../contexts/clusters/*.yaml', {
+/** The files of `clusters/library`, by path. */
+const TEXTS = import.meta.glob<string>('../../../../clusters/library/*.yaml', {
   query: '?raw',
   import: 'default',
   eager: true,

@@ -1,4 +1,4 @@
-import type { NewCluster } from '@muster/contexts/wire/clusters.ts'
+import type { NewCluster } from '@muster/protocol/wire/clusters.ts'
 import { useQuery } from '@tanstack/react-query'
 import { useCreateContext } from '../api/context-mutations.ts'
 import { contextsQuery } from '../api/queries.ts'

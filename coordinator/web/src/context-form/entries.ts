@@ -1,7 +1,7 @@
 import { entriesOf, setEntry } from '@muster/contexts/editing/edit-entry.ts'
 import { hashPassword } from '@muster/contexts/plugins/cernvm/hash-password.ts'
 import { readPassword } from '@muster/contexts/plugins/cernvm/users.ts'
-import { Secret } from '@muster/contexts/secret.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 
 /** Lists that are shown as tables. */
 export type TableType = 'users' | 'ssh-keys' | 'environment' | 'repositories'

@@ -1,6 +1,6 @@
 import { ActionIcon, Input, PasswordInput, Table, TextInput } from '@mantine/core'
 import { setEntry } from '@muster/contexts/editing/edit-entry.ts'
-import type { KeySchema } from '@muster/contexts/plugins/schema.ts'
+import type { KeySchema } from '@muster/contexts/sections/schema.ts'
 import { IconTrash } from '@tabler/icons-react'
 import { useState } from 'react'
 import { browserRandom } from '../api/browser-random.ts'

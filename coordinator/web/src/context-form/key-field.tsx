@@ -1,5 +1,5 @@
 import { Group, NativeSelect, PasswordInput, Text, TextInput } from '@mantine/core'
-import type { KeySchema } from '@muster/contexts/plugins/schema.ts'
+import type { KeySchema } from '@muster/contexts/sections/schema.ts'
 import { type Pace, useTyped } from './use-typed.ts'
 
 interface KeyFieldProps {

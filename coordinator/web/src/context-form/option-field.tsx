@@ -1,7 +1,7 @@
 import { optionOf, setOption } from '@muster/contexts/editing/edit-option.ts'
 import { selectPlugin } from '@muster/contexts/editing/select-plugin.ts'
 import type { AnyContextPlugin } from '@muster/contexts/plugins/plugin.ts'
-import type { KeySchema } from '@muster/contexts/plugins/schema.ts'
+import type { KeySchema } from '@muster/contexts/sections/schema.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
 import type { Diagnostic } from '@muster/contexts/userdata/diagnostic.ts'
 import type { Option } from '@muster/contexts/userdata/ini.ts'

@@ -1,5 +1,5 @@
 import type { AnyContextPlugin } from '@muster/contexts/plugins/plugin.ts'
-import type { KeySchema, Purpose } from '@muster/contexts/plugins/schema.ts'
+import type { KeySchema, Purpose } from '@muster/contexts/sections/schema.ts'
 
 /** One chapter of the form. */
 export interface Chapter {

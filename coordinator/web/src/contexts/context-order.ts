@@ -1,5 +1,5 @@
-import type { Context } from '@muster/contexts/wire/contexts.ts'
-import type { Machine } from '@muster/contexts/wire/machines.ts'
+import type { Context } from '@muster/protocol/wire/contexts.ts'
+import type { Machine } from '@muster/protocol/wire/machines.ts'
 
 /** Contexts for a new machine: those that a machine got last come first, then the others by name. */
 export function byLastUse(contexts: readonly Context[], machines: readonly Machine[]): readonly Context[] {

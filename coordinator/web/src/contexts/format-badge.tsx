@@ -1,5 +1,5 @@
 import { Badge } from '@mantine/core'
-import type { ContextFormat } from '@muster/contexts/wire/contexts.ts'
+import type { ContextFormat } from '@muster/protocol/wire/contexts.ts'
 import { IconLock } from '@tabler/icons-react'
 
 /** Marks a sealed version; a plain one has no mark. */

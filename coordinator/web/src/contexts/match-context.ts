@@ -1,4 +1,4 @@
-import type { Context } from '@muster/contexts/wire/contexts.ts'
+import type { Context } from '@muster/protocol/wire/contexts.ts'
 
 /** Whether a context has each word of a search in its name, description or owner. */
 export function matchesContext(context: Context, search: string): boolean {

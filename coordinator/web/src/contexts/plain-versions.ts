@@ -1,4 +1,4 @@
-import type { ContextVersionInfo } from '@muster/contexts/wire/contexts.ts'
+import type { ContextVersionInfo } from '@muster/protocol/wire/contexts.ts'
 
 /** Versions that the coordinator can read, oldest first. */
 export function plainVersions(versions: readonly ContextVersionInfo[]): readonly number[] {

@@ -1,7 +1,7 @@
 import { Badge, Code, Group, Stack, Text } from '@mantine/core'
 import { comparePlans, type PlanDifference as Difference } from '@muster/contexts/plan/compare-plans.ts'
-import { describeResource } from '@muster/contexts/plan/describe.ts'
-import { addressOf } from '@muster/contexts/plan/resource.ts'
+import { describeResource } from '@muster/contexts/resources/describe.ts'
+import { addressOf } from '@muster/contexts/resources/resource.ts'
 import { useMemo } from 'react'
 import { analyzeContext } from '../editor/analyze-context.ts'
 

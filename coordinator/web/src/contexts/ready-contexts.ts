@@ -1,5 +1,5 @@
-import { compareStrings } from '@muster/contexts/compare-strings.ts'
 import { type ReadyContext, readReadyContext } from '@muster/contexts/context/ready-context.ts'
+import { compareStrings } from '@muster/protocol/compare-strings.ts'
 
 /** The files of `contexts/library`, by path. */
 const TEXTS = import.meta.glob<string>('../../../../contexts/library/*.context', {

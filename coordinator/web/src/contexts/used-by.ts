@@ -1,7 +1,7 @@
 import { readContextName } from '@muster/contexts/context/find-context.ts'
-import { countWords } from '@muster/contexts/count-words.ts'
-import type { Cluster } from '@muster/contexts/wire/clusters.ts'
-import { type Context, machinesWith } from '@muster/contexts/wire/contexts.ts'
+import { countWords } from '@muster/protocol/format/count.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters.ts'
+import { type Context, machinesWith } from '@muster/protocol/wire/contexts.ts'
 
 /**
  * What has a context, in words: paired machines, and clusters whose services start with it. How many machines those have changes

@@ -1,6 +1,6 @@
 import { Anchor, Button, Group, Paper, Stack, Text } from '@mantine/core'
-import { countWords } from '@muster/contexts/count-words.ts'
-import type { ContextVersionInfo } from '@muster/contexts/wire/contexts.ts'
+import { countWords } from '@muster/protocol/format/count.ts'
+import type { ContextVersionInfo } from '@muster/protocol/wire/contexts.ts'
 import { Link } from '@tanstack/react-router'
 import { AgeText } from '../shell/age-text.tsx'
 import { FormatBadge } from './format-badge.tsx'

@@ -1,5 +1,5 @@
 import { Checkbox, Group } from '@mantine/core'
-import { referenceOf } from '@muster/contexts/wire/sharing.ts'
+import { referenceOf } from '@muster/protocol/wire/sharing.ts'
 import { useQuery } from '@tanstack/react-query'
 import { cloudsQuery } from '../api/cloud-queries.ts'
 

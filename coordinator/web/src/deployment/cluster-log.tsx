@@ -1,6 +1,6 @@
 import { Button, Code, Group, Paper, Stack, Switch, Text, Title } from '@mantine/core'
-import { inOrderOfTime } from '@muster/contexts/cluster/log-order.ts'
-import type { ClusterLogEntry } from '@muster/contexts/wire/deployments.ts'
+import { inOrderOfTime } from '@muster/clusters/status/log-order.ts'
+import type { ClusterLogEntry } from '@muster/protocol/wire/deployments.ts'
 import { IconAlertTriangle, IconPoint } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import { useState } from 'react'

@@ -1,7 +1,7 @@
-import type { DeploymentProgress } from '@muster/contexts/cluster/deployment-progress.ts'
-import { isOneMachine } from '@muster/contexts/cluster/one-machine.ts'
-import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
-import type { Deployment } from '@muster/contexts/wire/deployments.ts'
+import { isOneMachine } from '@muster/clusters/failover/one-machine.ts'
+import type { DeploymentProgress } from '@muster/clusters/status/deployment-progress.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import type { Deployment } from '@muster/protocol/wire/deployments.ts'
 
 /**
  * `silent` what is known of some machines is old · `ready` · `drained` the same, but for machines that take no work ·

@@ -1,6 +1,6 @@
 import { Group, Paper, Stack, Text } from '@mantine/core'
-import { countWords } from '@muster/contexts/count-words.ts'
-import type { DeployedCloud, Deployment } from '@muster/contexts/wire/deployments.ts'
+import { countWords } from '@muster/protocol/format/count.ts'
+import type { DeployedCloud, Deployment } from '@muster/protocol/wire/deployments.ts'
 import { IconCheck, IconHourglass, IconMinus, IconWifiOff } from '@tabler/icons-react'
 import { AgeText } from '../shell/age-text.tsx'
 import { type EndingState, endingStateOf } from './left-machines.ts'

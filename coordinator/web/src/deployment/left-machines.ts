@@ -1,4 +1,4 @@
-import type { CloudEnding, DeployedCloud } from '@muster/contexts/wire/deployments.ts'
+import type { CloudEnding, DeployedCloud } from '@muster/protocol/wire/deployments.ts'
 
 /** How far a cloud is with ending the machines of a cluster. `silent` its agent does not answer, so that nobody knows */
 export type EndingState = CloudEnding | 'silent'

@@ -1,5 +1,5 @@
 import { Button, Code, Group, Stack, Text } from '@mantine/core'
-import { readConsole } from '@muster/contexts/cluster/read-console.ts'
+import { readConsole } from '@muster/clusters/operations/read-console.ts'
 import { IconRefresh } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import { useEffect, useRef } from 'react'

@@ -1,4 +1,4 @@
-import type { MachinePhase, MachineReport } from '@muster/contexts/wire/deployments.ts'
+import type { MachinePhase, MachineReport } from '@muster/protocol/wire/deployments.ts'
 
 const PHASES: Readonly<Record<MachinePhase, string>> = {
   wanted: 'Waits to be started',

@@ -1,5 +1,5 @@
-import type { CountWish } from '@muster/contexts/cluster/machine-targets.ts'
-import type { Cluster } from '@muster/contexts/wire/clusters.ts'
+import type { CountWish } from '@muster/clusters/planning/machine-targets.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters.ts'
 import { lazy, Suspense } from 'react'
 import { Loading } from '../shell/loading.tsx'
 import { QueryView } from '../shell/query-view.tsx'

@@ -1,5 +1,5 @@
 import { Group, Stack, Text } from '@mantine/core'
-import type { DeploymentStep, StepKind } from '@muster/contexts/cluster/deployment-steps.ts'
+import type { DeploymentStep, StepKind } from '@muster/clusters/planning/deployment-steps.ts'
 import { IconEqual, IconMinus, IconPlus, IconRefresh, IconReplace } from '@tabler/icons-react'
 import { describeStep } from './step-words.ts'
 

@@ -1,4 +1,4 @@
-import type { DeploymentStep, StepKind } from '@muster/contexts/cluster/deployment-steps.ts'
+import type { DeploymentStep, StepKind } from '@muster/clusters/planning/deployment-steps.ts'
 
 const WORDS: Readonly<Record<StepKind, string>> = {
   add: 'new',

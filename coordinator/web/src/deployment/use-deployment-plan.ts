@@ -1,9 +1,15 @@
-import { type DeploymentDraft, draftDeployment, keepsContents } from '@muster/contexts/cluster/deploy-cluster.ts'
-import { changesNothing } from '@muster/contexts/cluster/deployment-steps.ts'
-import type { CountWish } from '@muster/contexts/cluster/machine-targets.ts'
-import { openParcel, type ParcelContents, packParcel } from '@muster/contexts/cluster/parcel.ts'
-import type { Cluster } from '@muster/contexts/wire/clusters.ts'
-import type { ContextVersion } from '@muster/contexts/wire/contexts.ts'
+import {
+  type DeploymentDraft,
+  draftDeployment,
+  findDeployment,
+  keepsContents,
+} from '@muster/clusters/deploy/deploy-cluster.ts'
+import { deployedDefinition } from '@muster/clusters/deploy/deployed-definition.ts'
+import { openParcel, type ParcelContents, packParcel } from '@muster/clusters/deploy/parcel.ts'
+import { changesNothing } from '@muster/clusters/planning/deployment-steps.ts'
+import type { CountWish } from '@muster/clusters/planning/machine-targets.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters.ts'
+import type { ContextVersion } from '@muster/protocol/wire/contexts.ts'
 import { useQuery } from '@tanstack/react-query'
 import { useState } from 'react'
 import { Value } from 'typebox/value'
@@ -20,10 +26,16 @@ export interface PlanWish {
 }
 
 /** Plans a deployment, and plans anew when something changes at a cloud meanwhile. */
-export function useDraft({ name, definition }: Cluster, { on, counts }: PlanWish) {
+export function useDraft(cluster: Cluster, { on, counts }: PlanWish) {
+  const { id, name, definition } = cluster
   return useQuery({
     queryKey: ['clouds', 'draft', name, definition, on, counts],
-    queryFn: ({ signal }) => draftDeployment(api, { name, definition, on, counts }, { signal, now: Date.now() }),
+    queryFn: async ({ signal }) => {
+      // Scaling starts from the deployed version, not from one that was only saved.
+      const deployment = counts.length === 0 ? undefined : await findDeployment(api, id, { signal })
+      const base = (await deployedDefinition(api, cluster, deployment, { signal })) ?? definition
+      return await draftDeployment(api, { name, definition: base, on, counts }, { signal, now: Date.now() })
+    },
     staleTime: Number.POSITIVE_INFINITY,
     gcTime: 0,
     retry: false,

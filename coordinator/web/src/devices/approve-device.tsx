@@ -1,5 +1,5 @@
 import { Button, Group, Stack } from '@mantine/core'
-import type { DeviceKind } from '@muster/contexts/wire/accounts.ts'
+import type { DeviceKind } from '@muster/protocol/wire/accounts.ts'
 import { useQuery } from '@tanstack/react-query'
 import { useApproveDevice } from '../api/account-mutations.ts'
 import { identitiesQuery } from '../api/queries.ts'

@@ -1,8 +1,8 @@
-import { countWords } from '@muster/contexts/count-words.ts'
 import type { Plan } from '@muster/contexts/plan/plan.ts'
 import { planContext } from '@muster/contexts/plan/plan-context.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
 import type { Diagnostic } from '@muster/contexts/userdata/diagnostic.ts'
+import { countWords } from '@muster/protocol/format/count.ts'
 import { SAMPLE_FACTS } from '../plan/sample-facts.ts'
 
 /** What the same code as the agent's and the command line's makes of a text. */

@@ -1,6 +1,6 @@
 import type { Completion, CompletionContext, CompletionResult } from '@codemirror/autocomplete'
 import type { AnyContextPlugin } from '@muster/contexts/plugins/plugin.ts'
-import type { KeySchema } from '@muster/contexts/plugins/schema.ts'
+import type { KeySchema } from '@muster/contexts/sections/schema.ts'
 import { PARAMETERS_SECTION } from '@muster/contexts/userdata/known-sections.ts'
 import { completeDeclaration, completeReference } from './parameter-help.ts'
 import { sectionAt } from './section-at.ts'

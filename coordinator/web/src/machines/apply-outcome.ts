@@ -1,8 +1,8 @@
-import { countWords } from '@muster/contexts/count-words.ts'
-import { hasSucceeded } from '@muster/contexts/wire/apply-success.ts'
-import { interruptedApply, interruptedWords } from '@muster/contexts/wire/interrupted-apply.ts'
-import type { ApplySummary } from '@muster/contexts/wire/machines.ts'
-import { waitsForValues } from '@muster/contexts/wire/unfilled-apply.ts'
+import { countWords } from '@muster/protocol/format/count.ts'
+import { hasSucceeded } from '@muster/protocol/wire/apply-success.ts'
+import { interruptedApply, interruptedWords } from '@muster/protocol/wire/interrupted-apply.ts'
+import type { ApplySummary } from '@muster/protocol/wire/machines.ts'
+import { waitsForValues } from '@muster/protocol/wire/unfilled-apply.ts'
 
 /** How an apply ended, for people. */
 export interface OutcomeWords {

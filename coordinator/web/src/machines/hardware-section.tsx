@@ -1,6 +1,6 @@
 import { Button, Stack, Text } from '@mantine/core'
-import { hardwareFacts } from '@muster/contexts/hardware-words.ts'
-import type { Hardware } from '@muster/contexts/wire/order-messages.ts'
+import { hardwareFacts } from '@muster/protocol/format/hardware.ts'
+import type { Hardware } from '@muster/protocol/wire/order-messages.ts'
 import { IconCpu } from '@tabler/icons-react'
 import { FactList } from '../shell/fact-list.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'

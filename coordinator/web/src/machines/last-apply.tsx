@@ -1,6 +1,6 @@
 import { Alert, Stack, Text } from '@mantine/core'
-import { interruptedApply } from '@muster/contexts/wire/interrupted-apply.ts'
-import type { ApplySummary } from '@muster/contexts/wire/machines.ts'
+import { interruptedApply } from '@muster/protocol/wire/interrupted-apply.ts'
+import type { ApplySummary } from '@muster/protocol/wire/machines.ts'
 import { IconAlertTriangle, IconCheck } from '@tabler/icons-react'
 import { AgeText } from '../shell/age-text.tsx'
 import { FactList } from '../shell/fact-list.tsx'

@@ -1,4 +1,4 @@
-import type { Machine } from '@muster/contexts/wire/machines.ts'
+import type { Machine } from '@muster/protocol/wire/machines.ts'
 import { AgeText } from '../shell/age-text.tsx'
 import { FactList } from '../shell/fact-list.tsx'
 import { MachineContext } from './machine-context.tsx'

@@ -1,6 +1,6 @@
-import { machineName } from '@muster/contexts/cluster/slots.ts'
-import type { ClusterMachine, ClusterMachines } from '@muster/contexts/wire/cluster-machines.ts'
-import type { Machine } from '@muster/contexts/wire/machines.ts'
+import { machineName } from '@muster/clusters/definition/slots.ts'
+import type { ClusterMachine, ClusterMachines } from '@muster/protocol/wire/cluster-machines.ts'
+import type { Machine } from '@muster/protocol/wire/machines.ts'
 
 /** Whether a machine has each word of a search in its name, host, address or context. */
 export function matchesMachine(machine: Machine, search: string): boolean {

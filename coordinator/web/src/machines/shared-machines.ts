@@ -1,5 +1,5 @@
-import { admitGuests, letInBy, takeMachineOver } from '@muster/contexts/orders/guests.ts'
-import { OrderError } from '@muster/contexts/orders/order-error.ts'
+import { admitGuests, letInBy, takeMachineOver } from '@muster/protocol/orders/guests.ts'
+import { OrderError } from '@muster/protocol/orders/order-error.ts'
 import { api } from '../api/api.ts'
 import type { Owner } from '../orders/owner-query.ts'
 import type { SharedKind } from '../sharing/shared-kind.ts'

@@ -1,6 +1,6 @@
-import { canSpeakWith } from '@muster/contexts/orders/followers.ts'
-import type { OwnedMachine } from '@muster/contexts/orders/owned-machine.ts'
-import type { Machine } from '@muster/contexts/wire/machines.ts'
+import { canSpeakWith } from '@muster/protocol/orders/followers.ts'
+import type { OwnedMachine } from '@muster/protocol/orders/owned-machine.ts'
+import type { Machine } from '@muster/protocol/wire/machines.ts'
 import { queryOptions, useMutation, useQuery, useQueryClient } from '@tanstack/react-query'
 import { type Owner, speakWith } from '../orders/owner-query.ts'
 

@@ -1,6 +1,6 @@
 import { Button, Stack, Title } from '@mantine/core'
-import type { MarketEntry } from '@muster/contexts/wire/market.ts'
-import { referenceOf } from '@muster/contexts/wire/sharing.ts'
+import type { MarketEntry } from '@muster/protocol/wire/market.ts'
+import { referenceOf } from '@muster/protocol/wire/sharing.ts'
 import { IconFileText, IconPlugConnected } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'

@@ -1,5 +1,5 @@
 import { Alert, Text } from '@mantine/core'
-import type { MarketEntry } from '@muster/contexts/wire/market.ts'
+import type { MarketEntry } from '@muster/protocol/wire/market.ts'
 import { IconLink } from '@tabler/icons-react'
 import { linkedValues } from './linked-values.ts'
 

@@ -1,5 +1,5 @@
 import { readLinkedValues, usableValues } from '@muster/contexts/market/entry-link.ts'
-import type { ParameterRecord } from '@muster/contexts/wire/parameters.ts'
+import type { ParameterRecord } from '@muster/protocol/wire/parameters.ts'
 import { followedLink } from './linked-address.ts'
 
 /** Values that a link has brought for this context and that it can take; they only fill in fields. */

@@ -1,5 +1,5 @@
-import { readOwnEntry } from '@muster/contexts/market/find-entry.ts'
-import type { Publication } from '@muster/contexts/wire/market.ts'
+import { readOwnEntry } from '@muster/contexts/context/find-entry.ts'
+import type { Publication } from '@muster/protocol/wire/market.ts'
 import { infiniteQueryOptions, queryOptions, useMutation, useQueryClient } from '@tanstack/react-query'
 import { api } from '../api/api.ts'
 

@@ -1,6 +1,6 @@
 import { Alert, Text } from '@mantine/core'
 import { WITHDRAWN_WORDS } from '@muster/contexts/market/notice-words.ts'
-import type { EntryNotice } from '@muster/contexts/wire/entry-notices.ts'
+import type { EntryNotice } from '@muster/protocol/wire/entry-notices.ts'
 import { IconAlertTriangle } from '@tabler/icons-react'
 import { DeprecationNote } from './deprecation-note.tsx'
 

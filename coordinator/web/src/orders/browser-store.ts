@@ -1,5 +1,5 @@
-import { parseJson } from '@muster/contexts/json.ts'
-import { ClientRecord, type ClientStore } from '@muster/contexts/orders/client.ts'
+import { parseJson } from '@muster/protocol/encoding/json.ts'
+import { ClientRecord, type ClientStore } from '@muster/protocol/orders/client.ts'
 import { Value } from 'typebox/value'
 
 /**

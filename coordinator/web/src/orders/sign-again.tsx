@@ -1,6 +1,6 @@
 import { Alert, Button, Checkbox, Group, Stack, Text } from '@mantine/core'
-import { describeDoubt } from '@muster/contexts/orders/describe-doubt.ts'
-import type { ListDoubt } from '@muster/contexts/orders/seen-lists.ts'
+import { describeDoubt } from '@muster/protocol/orders/describe-doubt.ts'
+import type { ListDoubt } from '@muster/protocol/orders/seen-lists.ts'
 import { IconKey } from '@tabler/icons-react'
 import { useState } from 'react'
 import { ProblemAlert } from '../shell/problem-alert.tsx'

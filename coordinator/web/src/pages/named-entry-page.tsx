@@ -1,4 +1,4 @@
-import { findEntry } from '@muster/contexts/market/find-entry.ts'
+import { findEntry } from '@muster/contexts/context/find-entry.ts'
 import { useQuery } from '@tanstack/react-query'
 import { Navigate, useParams } from '@tanstack/react-router'
 import { api } from '../api/api.ts'

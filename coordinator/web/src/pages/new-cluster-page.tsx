@@ -1,6 +1,6 @@
 import { Button, FileButton, Group, Text } from '@mantine/core'
-import { decodeClusterFile, MAX_DEFINITION_CHARS } from '@muster/contexts/cluster/definition-file.ts'
-import { type ImportNote, isOldCluster } from '@muster/contexts/cluster/import-cluster.ts'
+import { decodeClusterFile, MAX_DEFINITION_CHARS } from '@muster/clusters/definition/definition-file.ts'
+import { type ImportNote, isOldCluster } from '@muster/clusters/definition/import-cluster.ts'
 import { IconUpload } from '@tabler/icons-react'
 import { useNavigate } from '@tanstack/react-router'
 import { useEffect, useMemo, useState } from 'react'

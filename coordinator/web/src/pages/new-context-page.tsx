@@ -1,5 +1,5 @@
 import { Button, Paper, SimpleGrid, Text, TextInput } from '@mantine/core'
-import { ApiError } from '@muster/contexts/api/api-error.ts'
+import { ApiError } from '@muster/protocol/api/api-error.ts'
 import { useNavigate } from '@tanstack/react-router'
 import { useEffect, useRef, useState } from 'react'
 import { useCreateContext } from '../api/context-mutations.ts'

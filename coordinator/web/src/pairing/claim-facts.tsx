@@ -1,4 +1,4 @@
-import type { Claim } from '@muster/contexts/wire/pairings.ts'
+import type { Claim } from '@muster/protocol/wire/pairings.ts'
 import { AgeText } from '../shell/age-text.tsx'
 import { FactList } from '../shell/fact-list.tsx'
 

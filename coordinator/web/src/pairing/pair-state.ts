@@ -1,4 +1,4 @@
-import type { Claim } from '@muster/contexts/wire/pairings.ts'
+import type { Claim } from '@muster/protocol/wire/pairings.ts'
 
 /**
  * Where a pairing stands, as the page shows it: `pin` → `claiming` → `machine` (is it yours?) → `connecting` → `paired`,

@@ -1,4 +1,4 @@
-import { PIN_ALPHABET, PIN_HALF_LENGTH, pinLetters } from '@muster/contexts/pairing/pin.ts'
+import { PIN_ALPHABET, PIN_HALF_LENGTH, pinLetters } from '@muster/protocol/pairing/pin.ts'
 
 /** Letters in a PIN. */
 const PIN_LETTERS = 2 * PIN_HALF_LENGTH

@@ -1,5 +1,5 @@
-import { type ClaimedMachine, claimMachine } from '@muster/contexts/pairing/claimant.ts'
-import { parsePin } from '@muster/contexts/pairing/pin.ts'
+import { type ClaimedMachine, claimMachine } from '@muster/protocol/pairing/claimant.ts'
+import { parsePin } from '@muster/protocol/pairing/pin.ts'
 import { useEffect, useMemo, useReducer, useRef } from 'react'
 import { api } from '../api/api.ts'
 import { browserClock } from '../api/browser-clock.ts'

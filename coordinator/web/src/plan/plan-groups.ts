@@ -1,5 +1,11 @@
-import { describeResource } from '@muster/contexts/plan/describe.ts'
-import { addressOf, type Resource, type ResourceKind, UNDO_BY_KIND, type Undo } from '@muster/contexts/plan/resource.ts'
+import { describeResource } from '@muster/contexts/resources/describe.ts'
+import {
+  addressOf,
+  type Resource,
+  type ResourceKind,
+  UNDO_BY_KIND,
+  type Undo,
+} from '@muster/contexts/resources/resource.ts'
 import { writeCommand } from './program-texts.ts'
 
 /** One line of a plan. */

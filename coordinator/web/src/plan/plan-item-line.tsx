@@ -1,6 +1,6 @@
 import { Badge, Code, Collapse, Group, UnstyledButton } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
-import type { Undo } from '@muster/contexts/plan/resource.ts'
+import type { Undo } from '@muster/contexts/resources/resource.ts'
 import type { PlanItem } from './plan-groups.ts'
 
 const UNDO_LOOK: Readonly<Record<Undo, { readonly text: string; readonly color: string } | undefined>> = {

@@ -1,6 +1,6 @@
 import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { planContext } from '@muster/contexts/plan/plan-context.ts'
-import { addressOf, type CommandResource } from '@muster/contexts/plan/resource.ts'
+import { addressOf, type CommandResource } from '@muster/contexts/resources/resource.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
 import { SAMPLE_FACTS } from './sample-facts.ts'
 

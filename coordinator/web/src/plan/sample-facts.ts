@@ -1,4 +1,4 @@
-import type { InstanceFacts } from '@muster/contexts/plan/facts.ts'
+import type { InstanceFacts } from '@muster/contexts/resources/facts.ts'
 
 /** Machine for which the editor previews a plan: a small VM; the real machine makes its own plan when it is paired. */
 export const SAMPLE_FACTS: InstanceFacts = {

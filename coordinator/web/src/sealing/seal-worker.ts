@@ -1,6 +1,6 @@
 import { openText, sealText } from '@muster/contexts/context/seal.ts'
-import { CodedError } from '@muster/contexts/fault.ts'
-import { Secret } from '@muster/contexts/secret.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import type { SealAnswer, SealFault, SealRequest } from './seal-messages.ts'
 
 // Sealing costs about two seconds of pure computing by design: here, beside the page, it freezes nothing.

@@ -1,4 +1,4 @@
-import { CodedError } from '@muster/contexts/fault.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import type { SealAnswer, SealRequest } from './seal-messages.ts'
 import workerUrl from './seal-worker.ts?worker&url'
 

@@ -1,5 +1,5 @@
 import { Alert, Button, Group, Stack, Text, TextInput } from '@mantine/core'
-import { decodeLink, type NewcomerLink } from '@muster/contexts/orders/link.ts'
+import { decodeLink, type NewcomerLink } from '@muster/protocol/orders/link.ts'
 import { IconShieldExclamation } from '@tabler/icons-react'
 import { useState } from 'react'
 import { explainError } from '../api/explain-error.ts'

@@ -1,4 +1,4 @@
-import type { Scope } from '@muster/contexts/wire/accounts.ts'
+import type { Scope } from '@muster/protocol/wire/accounts.ts'
 
 /** What each scope allows, for people. */
 export const SCOPE_WORDS: Readonly<Record<Scope, string>> = {

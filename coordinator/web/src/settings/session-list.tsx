@@ -1,6 +1,6 @@
 import { Badge, Button, Group, Paper, Stack, Text } from '@mantine/core'
-import { browserName } from '@muster/contexts/browser-name.ts'
-import type { SessionInfo } from '@muster/contexts/wire/accounts.ts'
+import { browserName } from '@muster/protocol/format/browser-name.ts'
+import type { SessionInfo } from '@muster/protocol/wire/accounts.ts'
 import { useEndSession } from '../api/account-mutations.ts'
 import { AgeText } from '../shell/age-text.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'

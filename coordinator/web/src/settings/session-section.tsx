@@ -1,5 +1,5 @@
 import { Button, Group, Paper, Stack, Text, Title } from '@mantine/core'
-import type { IdentityList } from '@muster/contexts/wire/providers.ts'
+import type { IdentityList } from '@muster/protocol/wire/providers.ts'
 import { useQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'
 import { identitiesQuery, sessionsQuery } from '../api/queries.ts'

@@ -1,5 +1,5 @@
 import { Badge, Button, Group, Paper, Stack, Text } from '@mantine/core'
-import type { ApiToken } from '@muster/contexts/wire/accounts.ts'
+import type { ApiToken } from '@muster/protocol/wire/accounts.ts'
 import { useRevokeToken } from '../api/account-mutations.ts'
 import { AgeText } from '../shell/age-text.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'

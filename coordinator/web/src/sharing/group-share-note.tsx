@@ -1,5 +1,5 @@
 import { Anchor, Text } from '@mantine/core'
-import { isProvenGroup } from '@muster/contexts/wire/sharing.ts'
+import { isProvenGroup } from '@muster/protocol/wire/sharing.ts'
 import { Link } from '@tanstack/react-router'
 
 /** Why somebody cannot give back what is shared with a group, and how to leave that. @param through - its name */

@@ -1,4 +1,4 @@
-import type { Right } from '@muster/contexts/wire/sharing.ts'
+import type { Right } from '@muster/protocol/wire/sharing.ts'
 
 /** What somebody may do with a thing, as a choice. */
 export const RIGHT_CHOICES: readonly { readonly value: Right; readonly label: string }[] = [

@@ -1,5 +1,5 @@
 import { Button, Group, Paper, Stack, Text } from '@mantine/core'
-import type { Share } from '@muster/contexts/wire/sharing.ts'
+import type { Share } from '@muster/protocol/wire/sharing.ts'
 import { AgeText } from '../shell/age-text.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { rightWord } from './right-words.ts'

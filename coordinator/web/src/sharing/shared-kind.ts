@@ -1,5 +1,5 @@
-import type { SharesApi } from '@muster/contexts/api/shares-api.ts'
-import type { Right } from '@muster/contexts/wire/sharing.ts'
+import type { SharesApi } from '@muster/protocol/api/shares-api.ts'
+import type { Right } from '@muster/protocol/wire/sharing.ts'
 import type { QuerySubject } from '../api/affected-queries.ts'
 
 /** One kind of things that can be shared: how the pages ask about it, and what is asked again after a change. */

@@ -1,5 +1,5 @@
 import { Group, Paper, SegmentedControl, Stack, Table, Text, Title } from '@mantine/core'
-import { costOverview, hoursWords, moneyWords, type NamedCosts } from '@muster/contexts/cluster/cost-words.ts'
+import { costOverview, hoursWords, moneyWords, type NamedCosts } from '@muster/clusters/costs/cost-words.ts'
 import { useQuery } from '@tanstack/react-query'
 import { useState } from 'react'
 import { clusterCostsQuery } from '../api/deployment-queries.ts'

@@ -1,5 +1,5 @@
 import { Text, UnstyledButton } from '@mantine/core'
-import type { Decision } from '@muster/contexts/cluster/usage-series.ts'
+import type { Decision } from '@muster/clusters/costs/usage-series.ts'
 import { IconCaretDownFilled } from '@tabler/icons-react'
 import { useState } from 'react'
 import { placeOf } from './step-chart.tsx'

@@ -1,8 +1,8 @@
 import { Paper, Stack, Text, Title } from '@mantine/core'
-import { explainCluster, type ServiceExplanation } from '@muster/contexts/cluster/explain-cluster.ts'
-import { countWords } from '@muster/contexts/count-words.ts'
-import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
-import type { Deployment } from '@muster/contexts/wire/deployments.ts'
+import { explainCluster, type ServiceExplanation } from '@muster/clusters/status/explain-cluster.ts'
+import { countWords } from '@muster/protocol/format/count.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import type { Deployment } from '@muster/protocol/wire/deployments.ts'
 
 interface ExplainMachinesProps {
   readonly definition: ClusterDefinition

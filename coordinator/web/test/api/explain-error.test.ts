@@ -1,5 +1,5 @@
-import { ApiError } from '@muster/contexts/api/api-error.ts'
-import { ContextError, PairingError } from '@muster/contexts/fault.ts'
+import { ApiError } from '@muster/protocol/api/api-error.ts'
+import { ContextError, PairingError } from '@muster/protocol/errors/coded-error.ts'
 import { describe, expect, test } from 'vitest'
 import { explainError, pauseSeconds } from '../../src/api/explain-error.ts'
 

@@ -1,5 +1,5 @@
-import type { Context } from '@muster/contexts/wire/contexts.ts'
-import type { MarketEntry } from '@muster/contexts/wire/market.ts'
+import type { Context } from '@muster/protocol/wire/contexts.ts'
+import type { MarketEntry } from '@muster/protocol/wire/market.ts'
 import { expect, test } from 'vitest'
 import { contextGroups, narrowGroups } from '../../src/applying/context-options.ts'
 

@@ -1,4 +1,4 @@
-import type { MeshMember } from '@muster/contexts/wire/cluster-mesh.ts'
+import type { MeshMember } from '@muster/protocol/wire/cluster-mesh.ts'
 import { describe, expect, test } from 'vitest'
 import { layOutMesh, PILE_ABOVE, type PictureWish } from '../../src/clusters/layout.ts'
 import type { Box, Picture } from '../../src/clusters/picture.ts'

@@ -1,5 +1,5 @@
-import { decodeClusterFile } from '@muster/contexts/cluster/definition-file.ts'
-import { definitionIn } from '@muster/contexts/cluster/ready-cluster.ts'
+import { decodeClusterFile } from '@muster/clusters/definition/definition-file.ts'
+import { definitionIn } from '@muster/clusters/definition/ready-cluster.ts'
 import { describe, expect, test } from 'vitest'
 import { missingReady } from '../../src/clusters/missing-contexts.ts'
 import { READY_CLUSTERS } from '../../src/clusters/ready-clusters.ts'

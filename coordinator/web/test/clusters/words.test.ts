@@ -1,4 +1,4 @@
-import { shortPeer } from '@muster/contexts/cluster/slots.ts'
+import { shortPeer } from '@muster/clusters/definition/slots.ts'
 import { expect, test } from 'vitest'
 import { decodeClusterSearch } from '../../src/clusters/cluster-search.ts'
 import { findStaleness, STALE_AFTER_MS } from '../../src/clusters/freshness.ts'

@@ -1,5 +1,5 @@
-import type { Context } from '@muster/contexts/wire/contexts.ts'
-import type { Machine } from '@muster/contexts/wire/machines.ts'
+import type { Context } from '@muster/protocol/wire/contexts.ts'
+import type { Machine } from '@muster/protocol/wire/machines.ts'
 import { expect, test } from 'vitest'
 import { byLastUse } from '../../src/contexts/context-order.ts'
 

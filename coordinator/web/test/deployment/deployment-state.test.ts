@@ -1,5 +1,5 @@
-import { deploymentProgress } from '@muster/contexts/cluster/deployment-progress.ts'
-import type { DeployedCloud, Deployment, MachineReport } from '@muster/contexts/wire/deployments.ts'
+import { deploymentProgress } from '@muster/clusters/status/deployment-progress.ts'
+import type { DeployedCloud, Deployment, MachineReport } from '@muster/protocol/wire/deployments.ts'
 import { expect, test } from 'vitest'
 import { stateOfDeployment } from '../../src/deployment/deployment-state.ts'
 

@@ -1,4 +1,4 @@
-import type { DeploymentStep, StepKind } from '@muster/contexts/cluster/deployment-steps.ts'
+import type { DeploymentStep, StepKind } from '@muster/clusters/planning/deployment-steps.ts'
 import { expect, test } from 'vitest'
 import { endingStateOf } from '../../src/deployment/left-machines.ts'
 import { describeAction, describeStep } from '../../src/deployment/step-words.ts'

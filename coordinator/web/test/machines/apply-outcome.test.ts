@@ -1,4 +1,4 @@
-import type { ApplySummary } from '@muster/contexts/wire/machines.ts'
+import type { ApplySummary } from '@muster/protocol/wire/machines.ts'
 import { expect, test } from 'vitest'
 import { describeOutcome } from '../../src/machines/apply-outcome.ts'
 

@@ -1,5 +1,5 @@
-import type { Resource } from '@muster/contexts/plan/resource.ts'
-import { Secret } from '@muster/contexts/secret.ts'
+import type { Resource } from '@muster/contexts/resources/resource.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { describe, expect, test } from 'vitest'
 import { groupPlan } from '../../src/plan/plan-groups.ts'
 

@@ -1,4 +1,4 @@
-import { compareStrings } from '@muster/contexts/compare-strings.ts'
+import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import { hashFraction } from '../../hash-fraction.ts'
 import type { PeerId } from '../../trust/membership.ts'
 import type { Candidate, DialingState, RememberedPeer } from './dialing-state.ts'

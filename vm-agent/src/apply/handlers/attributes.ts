@@ -1,4 +1,4 @@
-import type { Ownership } from '@muster/contexts/plan/resource.ts'
+import type { Ownership } from '@muster/contexts/resources/resource.ts'
 import { findAccount, findGroupId, readAccountFiles } from '../accounts/account-files.ts'
 import { ApplyError } from '../apply-error.ts'
 import type { DirectoryEntry, FileEntry, Owner } from '../entry.ts'

@@ -1,4 +1,4 @@
-import { addressOf } from '@muster/contexts/plan/resource.ts'
+import { addressOf } from '@muster/contexts/resources/resource.ts'
 import { type ProgramResult, runProgram } from '@muster/runtime/process/run-program.ts'
 import { environmentFor, type ProgramAccount, ROOT_ACCOUNT } from '@muster/runtime/process/system-environment.ts'
 import { findAccount, readAccountFiles } from '../accounts/account-files.ts'

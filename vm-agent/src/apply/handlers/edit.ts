@@ -1,5 +1,5 @@
-import type { TextEdit } from '@muster/contexts/plan/text-edit.ts'
-import { applyTextEdits } from '@muster/contexts/plan/text-edit-apply.ts'
+import type { TextEdit } from '@muster/contexts/resources/text-edit.ts'
+import { applyTextEdits } from '@muster/contexts/resources/text-edit-apply.ts'
 import { ApplyError } from '../apply-error.ts'
 import { givenOwner, missingParents, resolveOn } from '../machine.ts'
 import { withoutEarlierLines } from '../memory/remember-change.ts'

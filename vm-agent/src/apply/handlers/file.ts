@@ -1,4 +1,4 @@
-import { Secret } from '@muster/contexts/secret.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { ApplyError } from '../apply-error.ts'
 import { type Entry, type FileContent, type FileEntry, parentOf } from '../entry.ts'
 import { type Machine, missingParents, resolveOn } from '../machine.ts'

@@ -1,5 +1,5 @@
-import type { ChangeAction } from '@muster/contexts/plan/change.ts'
-import type { Resource, ResourceKind, Undo } from '@muster/contexts/plan/resource.ts'
+import type { ChangeAction } from '@muster/contexts/resources/change.ts'
+import type { Resource, ResourceKind, Undo } from '@muster/contexts/resources/resource.ts'
 import type { Machine } from '../machine.ts'
 import type { WarningCode } from '../warning-codes.ts'
 

@@ -1,4 +1,4 @@
-import type { Resource } from '@muster/contexts/plan/resource.ts'
+import type { Resource } from '@muster/contexts/resources/resource.ts'
 import type { Machine } from '../machine.ts'
 import { commandHandler } from './command.ts'
 import { directoryHandler } from './directory.ts'

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { addressOf } from '@muster/contexts/plan/resource.ts'
+import { addressOf } from '@muster/contexts/resources/resource.ts'
 import { type ProgramResult, runProgram } from '@muster/runtime/process/run-program.ts'
 import { environmentFor, ROOT_ACCOUNT } from '@muster/runtime/process/system-environment.ts'
 import { ApplyError, fileFault, throwIfStopped } from '../apply-error.ts'

@@ -1,6 +1,6 @@
-import { JOIN_FILE } from '@muster/contexts/cluster/join-section.ts'
+import { JOIN_FILE } from '@muster/contexts/join/join-section.ts'
 import type { Plan } from '@muster/contexts/plan/plan.ts'
-import { addressOf } from '@muster/contexts/plan/resource.ts'
+import { addressOf } from '@muster/contexts/resources/resource.ts'
 import type { Finding, HandlerWarning } from '../handlers/handler.ts'
 import type { Machine } from '../machine.ts'
 import type { EffectTrace, MadeResource, Trace } from './machine-memory.ts'

@@ -1,6 +1,6 @@
-import { decodeJson } from '@muster/contexts/json.ts'
-import { type ResourceKind, UNDO_BY_KIND } from '@muster/contexts/plan/resource.ts'
-import { ContextReference } from '@muster/contexts/wire/machines.ts'
+import { type ResourceKind, UNDO_BY_KIND } from '@muster/contexts/resources/resource.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { ContextReference } from '@muster/protocol/wire/machines.ts'
 import { type Static, Type } from 'typebox'
 
 /** File of the memory below a state directory. */

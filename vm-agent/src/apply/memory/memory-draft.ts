@@ -1,6 +1,6 @@
 import { createHmac } from 'node:crypto'
-import type { MarkLine } from '@muster/contexts/plan/text-change.ts'
-import type { ContextReference } from '@muster/contexts/wire/machines.ts'
+import type { MarkLine } from '@muster/contexts/resources/text-change.ts'
+import type { ContextReference } from '@muster/protocol/wire/machines.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import type { KeptContents } from './kept-contents.ts'
 import type { AccountTrace, MachineMemory, MadeResource } from './machine-memory.ts'

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import type { ContextReference } from '@muster/contexts/wire/machines.ts'
+import type { ContextReference } from '@muster/protocol/wire/machines.ts'
 import type { ApplyDeps } from '../apply-report.ts'
 import type { Journal } from '../journal.ts'
 import { type RunLedger, readLedger } from '../run-ledger.ts'

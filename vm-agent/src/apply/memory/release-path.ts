@@ -1,4 +1,4 @@
-import { takeOut } from '@muster/contexts/plan/text-change.ts'
+import { takeOut } from '@muster/contexts/resources/text-change.ts'
 import type { Entry, Mutation } from '../entry.ts'
 import { givenOwner, type Machine } from '../machine.ts'
 import type { EntryTrace, LinesTrace, MadeResource } from './machine-memory.ts'

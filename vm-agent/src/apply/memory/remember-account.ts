@@ -1,4 +1,4 @@
-import type { Resource } from '@muster/contexts/plan/resource.ts'
+import type { Resource } from '@muster/contexts/resources/resource.ts'
 import { passwordHashOf } from '../accounts/account-edits.ts'
 import { type AccountFiles, findAccount, findGroupId, readAccountFiles } from '../accounts/account-files.ts'
 import { entryOf } from '../accounts/account-lines.ts'

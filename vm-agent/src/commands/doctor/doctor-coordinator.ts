@@ -1,5 +1,5 @@
-import type { FetchAnswer } from '@muster/contexts/api/requester.ts'
-import { printable } from '@muster/contexts/userdata/printable.ts'
+import type { FetchAnswer } from '@muster/protocol/api/requester.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { createFetch } from '@muster/runtime/http/create-fetch.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'

@@ -1,6 +1,6 @@
 import { lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'
-import { CodedError } from '@muster/contexts/fault.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
 import { ZONE } from '../../cluster/dns/dns-zone.ts'

@@ -1,5 +1,5 @@
 import { hashPassword } from '@muster/contexts/plugins/cernvm/hash-password.ts'
-import { Secret } from '@muster/contexts/secret.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { isHashOf } from '@muster/vm-agent/apply/accounts/password-hash.ts'
 import { expect, test } from 'vitest'
 

@@ -1,4 +1,4 @@
-import { Secret } from '@muster/contexts/secret.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { describe, expect, test } from 'vitest'
 import {

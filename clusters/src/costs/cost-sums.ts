@@ -1,0 +1,35 @@
+import { compareStrings } from '@muster/protocol/compare-strings.ts'
+import type { Price } from '@muster/protocol/wire/clouds.ts'
+import type { DayCosts, ServiceCosts } from '@muster/protocol/wire/costs.ts'
+
+/** Machine time and money of anything. */
+export type CostSum = Omit<ServiceCosts, 'service'>
+
+/** Adds times and money, each currency by itself. */
+export function sumCosts(parts: readonly CostSum[]): CostSum {
+  const total = (key: 'seconds' | 'idleSeconds' | 'unpricedSeconds') => parts.reduce((sum, part) => sum + part[key], 0)
+  return {
+    seconds: total('seconds'),
+    idleSeconds: total('idleSeconds'),
+    unpricedSeconds: total('unpricedSeconds'),
+    money: sumMoney(parts.flatMap(({ money }) => money)),
+  }
+}
+
+/** Adds the same days and services; the oldest day comes first. */
+export function sumDays(parts: readonly DayCosts[]): readonly DayCosts[] {
+  const days = Map.groupBy(parts, ({ day }) => day)
+  return Array.from(days, ([day, same]) => {
+    const services = Map.groupBy(
+      same.flatMap((one) => one.services),
+      ({ service }) => service,
+    )
+    return { day, services: Array.from(services, ([service, all]) => ({ service, ...sumCosts(all) })) }
+  }).toSorted((one, other) => compareStrings(one.day, other.day))
+}
+
+function sumMoney(prices: readonly Price[]): Price[] {
+  const sums = new Map<string, number>()
+  for (const { currency, amount } of prices) sums.set(currency, (sums.get(currency) ?? 0) + amount)
+  return Array.from(sums, ([currency, amount]) => ({ amount, currency }))
+}

@@ -1,0 +1,81 @@
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import type { DeployedMachines } from '@muster/protocol/wire/deployments.ts'
+import type { RunningCluster } from './plan-deployment.ts'
+
+/**
+ * What happens to machines of one service in one cloud: `add` new ones are made · `keep` they stay as they are ·
+ * `replace` others take their place, since flavor or image changes · `context` they stay, and get another context ·
+ * `remove` they finish their work and are deleted
+ */
+export type StepKind = 'add' | 'keep' | 'replace' | 'context' | 'remove'
+
+/** One line of what a deployment changes. */
+export interface DeploymentStep {
+  readonly kind: StepKind
+  readonly service: string
+  readonly cloud: string
+  readonly count: number
+  /** What changes, such as `small → large`. */
+  readonly change: string | undefined
+}
+
+/** A deployment that is to be made. */
+interface NextCluster {
+  readonly definition: ClusterDefinition
+  readonly machines: readonly DeployedMachines[]
+}
+
+/** Difference between the machines of a cluster and those of its next deployment, in the order of the next definition. */
+export function deploymentSteps(before: RunningCluster | undefined, after: NextCluster): readonly DeploymentStep[] {
+  const old = before?.machines ?? []
+  const gone = old.filter((one) => !after.machines.some((other) => isSamePlace(one, other)))
+  return [
+    ...after.machines.flatMap((next) =>
+      stepsAt(
+        old.find((one) => isSamePlace(one, next)),
+        next,
+        contextChange(before?.definition, after.definition, next.service),
+      ),
+    ),
+    ...gone.flatMap((one) => stepsAt(one, { ...one, count: 0 }, undefined)),
+  ]
+}
+
+/** Whether a deployment leaves every machine as it is. */
+export function changesNothing(steps: readonly DeploymentStep[]): boolean {
+  return steps.every(({ kind }) => kind === 'keep')
+}
+
+function stepsAt(
+  old: DeployedMachines | undefined,
+  next: DeployedMachines,
+  newContext: string | undefined,
+): readonly DeploymentStep[] {
+  const present = old?.count ?? 0
+  const both = Math.min(present, next.count)
+  const replaced = old === undefined ? undefined : machineChange(old, next)
+  const stays = newContext === undefined ? 'keep' : 'context'
+  const steps: readonly (readonly [StepKind, number, string | undefined])[] = [
+    replaced === undefined ? [stays, both, newContext] : ['replace', both, replaced],
+    ['add', next.count - both, undefined],
+    ['remove', present - both, undefined],
+  ]
+  const { service, cloud } = next
+  return steps.flatMap(([kind, count, change]) => (count > 0 ? [{ kind, service, cloud, count, change }] : []))
+}
+
+function machineChange(old: DeployedMachines, next: DeployedMachines): string | undefined {
+  const changes = (['flavor', 'image'] as const).filter((key) => old[key] !== next[key])
+  return changes.length === 0 ? undefined : changes.map((key) => `${key} ${old[key]} → ${next[key]}`).join(', ')
+}
+
+function contextChange(before: ClusterDefinition | undefined, after: ClusterDefinition, name: string) {
+  const contextIn = (definition: ClusterDefinition | undefined) =>
+    definition?.services.find((service) => service.name === name)?.context
+  const [old, next] = [contextIn(before), contextIn(after)]
+  return old === next ? undefined : `${old ?? 'none'} → ${next ?? 'none'}`
+}
+
+function isSamePlace(one: DeployedMachines, other: DeployedMachines): boolean {
+  return one.service === other.service && one.cloud === other.cloud
+}

@@ -1,0 +1,237 @@
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import type { ScaleAnswer, ScaleState } from '@muster/protocol/wire/scaling.ts'
+import { describe, expect, test } from 'vitest'
+import {
+  decideMachines,
+  NO_SCALING_MEMORY,
+  type QueueWorker,
+  type ScalingMemory,
+} from '../../src/autoscaler/decide-machines.ts'
+import type { WaitingJobs } from '../../src/autoscaler/queue-report.ts'
+import { NO_MACHINES } from '../../src/autoscaler/sight.ts'
+
+/** Its workers have 6800 and 54,400 MiB for jobs. */
+const DEFINITION: ClusterDefinition = {
+  services: [
+    {
+      name: 'large',
+      kind: 'scalable',
+      max: 60,
+      flavor: { cpus: 4, memoryMiB: 64_000 },
+      parameters: { features: 'fast,ssd' },
+    },
+    { name: 'small', kind: 'scalable', max: 50, moveForPrice: true, flavor: { cpus: 4, memoryMiB: 8000 } },
+  ],
+  clouds: [{ name: 'a', weight: 100 }, { name: 'b' }, { name: 'c', weight: 0 }],
+}
+
+interface Scene {
+  readonly workers?: readonly QueueWorker[]
+  /** By `SERVICE CLOUD`, besides the workers. */
+  readonly states?: Readonly<Record<string, Partial<ScaleState>>>
+  readonly answers?: Readonly<Record<string, Partial<ScaleAnswer>>>
+  readonly memory?: ScalingMemory
+  readonly now?: number
+}
+
+function decide(waiting: readonly WaitingJobs[], scene: Scene = {}) {
+  const { workers = [], states = {}, answers = {}, memory = NO_SCALING_MEMORY, now = 0 } = scene
+  const stateOf = (service: string, cloud: string) => {
+    const live = workers.filter((one) => one.service === service && one.cloud === cloud).length
+    const state = { service, ...NO_MACHINES, live, ...states[`${service} ${cloud}`] }
+    return { ...state, allowed: state.live + state.coming }
+  }
+  const heard = DEFINITION.clouds.map(({ name }) => {
+    const services = DEFINITION.services.map((service) => stateOf(service.name, name))
+    return [name, { at: now, answer: { number: 0, isReady: true, machines: 0, services, ...answers[name] } }] as const
+  })
+  const reading = { readAt: now, waiting, workers, unlisted: [] }
+  const sight = { now, startedAt: 0, definition: DEFINITION, reading, clouds: new Map(heard) }
+  const decision = decideMachines(sight, memory)
+  const counts = [...decision.targets].flatMap(([cloud, targets]) =>
+    targets.flatMap(({ service, count }) => (count === 0 ? [] : [[`${service} ${cloud}`, count]])),
+  )
+  return { ...decision, counts: Object.fromEntries(counts), why: decision.targets.get('a')?.[1]?.why }
+}
+
+const jobs = (count: number, more: Partial<WaitingJobs> = {}): WaitingJobs => ({ slots: 1, jobs: count, ...more })
+const worker = (more: Partial<QueueWorker> = {}): QueueWorker => {
+  return { service: 'small', cloud: 'a', slot: 0, slots: 4, usedSlots: 0, ...more }
+}
+
+describe('memory', () => {
+  test.each([
+    [100, { 'small a': 3 }],
+    [2000, { 'small a': 4 }],
+    [4000, { 'small a': 12 }],
+    [7000, { 'large a': 3 }],
+    [20_000, { 'large a': 6 }],
+  ])('12 jobs of %i MiB bring the smallest workers that run them, as many as they fill', (memoryMiB, counts) => {
+    expect(decide([jobs(12, { memoryMiB })]).counts).toEqual(counts)
+  })
+
+  test('jobs that need more than any worker has start none, and their owner is told', () => {
+    const { counts, why } = decide([jobs(2, { memoryMiB: 60_000 })])
+    expect(counts).toEqual({})
+    expect(why?.[1]).toMatch(/^too large for every worker: 2 jobs \(up to 60000 MiB of memory; .* has 54400 MiB/)
+  })
+
+  test('free slots of a worker whose memory is taken are no room for them', () => {
+    const workers = [worker({ usedSlots: 1, memoryMiB: 7000, usedMemoryMiB: 4000 })]
+    expect(decide([jobs(3, { memoryMiB: 1000 })], { workers }).counts).toEqual({ 'small a': 1 })
+    const full = [0, 1].map((slot) => worker({ slot, usedSlots: 1, memoryMiB: 7000, usedMemoryMiB: 4000 }))
+    expect(decide([jobs(1, { memoryMiB: 4000 })], { workers: full }).counts).toEqual({ 'small a': 3 })
+  })
+
+  test('the flavor that a cloud has chosen counts, and the job gets its machine there', () => {
+    const states = { 'large b': { memoryMiB: 128_000 }, 'small b': { memoryMiB: 16_000 } }
+    expect(decide([jobs(1, { memoryMiB: 60_000 })], { states }).counts).toEqual({ 'large b': 1 })
+    // It would wait while that one cloud is full.
+    expect(decide([jobs(1, { memoryMiB: 10_000 })], { states }).counts).toEqual({ 'large a': 1 })
+  })
+
+  test('a worker with less than was expected is not started again for the job, until the flavor changes', () => {
+    const waiting = [jobs(1, { memoryMiB: 6000 })]
+    const workers = [worker({ memoryMiB: 5000 })]
+    const seen = decide(waiting, { workers })
+    expect(seen.counts).toEqual({ 'small a': 1, 'large a': 1 })
+    expect(decide(waiting, { memory: seen.memory }).counts).toEqual({ 'large a': 1 })
+    // The worker of the former flavor is still there for a while, and says nothing about the next ones.
+    const states = { 'small a': { memoryMiB: 16_000 } }
+    const changed = decide(waiting, { workers, states, memory: seen.memory })
+    const later = decide(waiting, { workers, states, memory: changed.memory })
+    expect(decide(waiting, { states, memory: later.memory }).counts).toEqual({ 'small a': 1 })
+  })
+})
+
+test('what a broken worker has shown counts for an hour after it', () => {
+  const waiting = [jobs(1, { memoryMiB: 6000 })]
+  const left = decide([], { memory: decide([], { workers: [worker({ memoryMiB: 1 })] }).memory })
+  const countsAt = (now: number) => decide(waiting, { memory: left.memory, now }).counts
+  expect([countsAt(3_599_000), countsAt(3_600_000)]).toEqual([{ 'large a': 1 }, { 'small a': 1 }])
+})
+
+describe('jobs for several machines', () => {
+  test('get that many workers, however little they need of each, and share them', () => {
+    expect(decide([jobs(1, { machines: 4 })]).counts).toEqual({ 'small a': 4 })
+    expect(decide([jobs(4, { machines: 4 })]).counts).toEqual({ 'small a': 4 })
+    expect(decide([jobs(6, { machines: 4 })]).counts).toEqual({ 'small a': 6 })
+    expect(decide([jobs(1, { machines: 4 })], { workers: [worker()] }).counts).toEqual({ 'small a': 4 })
+  })
+
+  test('start none when no service may have that many, and their owner is told', () => {
+    const { counts, why } = decide([jobs(2, { machines: 61 })])
+    expect(counts).toEqual({})
+    expect(why?.[1]).toMatch(/^more machines at once than a service may have: 2 jobs \(up to 61\)/)
+  })
+
+  /** Only the cloud `a` has room. */
+  const only = (a: Partial<ScaleState>) => {
+    const none = { most: 0 }
+    return { 'small a': a, 'large a': none, 'small b': none, 'large b': none, 'small c': none, 'large c': none }
+  }
+  const five = [jobs(1, { machines: 5 })]
+
+  test('start none while the quota is too small, unlike other jobs, and their owner is told', () => {
+    const { counts, why } = decide([...five, jobs(1, { memoryMiB: 1 })], { states: only({ most: 4 }) })
+    expect(counts).toEqual({ 'small a': 1 })
+    expect(why?.[1]).toMatch(/^more machines at once than the clouds have room for now: 1 job \(up to 5; .* for 4\)/)
+    expect(decide(five, { states: only({ most: 5 }) }).counts).toEqual({ 'small a': 5 })
+    expect(decide(five, { states: only({ most: 5, drained: 1 }) }).counts).toEqual({ 'small a': 1 })
+    const two = { ...only({ most: 4 }), 'small b': { most: 1 } }
+    expect(decide(five, { states: two, answers: { a: { room: 4 } } }).counts).toEqual({ 'small a': 4, 'small b': 1 })
+  })
+
+  test('are not tried again after a refusal until there may be more room', () => {
+    const workers = [0, 1, 2].map((slot) => worker({ slot }))
+    const refused = decide(five, { workers, states: only({ most: 9, fullWith: 3, refusal: 'quota: no more' }) })
+    expect(refused.counts).toEqual({ 'small a': 3 })
+    expect(refused.why?.[1]).toContain('there is room for 3')
+    const later = (now: number, most: number, more: Scene = {}) =>
+      decide(five, { now, states: only({ most }), memory: refused.memory, ...more }).counts
+    expect(later(180_000, 9, { workers })).toEqual({ 'small a': 5 })
+    const dipped = decide(five, { states: only({ most: 7, fullWith: 3 }), memory: refused.memory })
+    expect(later(600_000, 9, { memory: dipped.memory })).toEqual({})
+    expect(later(3_599_000, 9)).toEqual({})
+    expect([later(3_600_000, 9), later(600_000, 10)]).toEqual([{ 'small a': 5 }, { 'small a': 5 }])
+  })
+
+  test.each([five, [jobs(1, { machines: 5, needs: [['a'], ['b']] })]])('open a cloud for a single machine', (job) => {
+    const phase = { state: 'closed', since: 0, failures: 0, why: '' } as const
+    const workers = [0, 1, 2, 3].map((slot) => worker({ slot }))
+    const scene = { workers, answers: { a: { room: 0 }, b: { phase }, c: { room: 0 } } }
+    let last = decide([job], scene)
+    for (const now of [60_000, 120_000]) last = decide([job], { ...scene, now, memory: last.memory })
+    expect(last.phases.get('b')?.state).toBe('opening')
+  })
+})
+
+describe('features', () => {
+  const inB = (count: number) => jobs(count, { needs: [['b']] })
+
+  test('choose the service and the cloud', () => {
+    expect(decide([jobs(4, { needs: [['ssd']] })]).counts).toEqual({ 'large a': 1 })
+    expect(decide([jobs(4, { needs: [['fast', 'c'], ['gpu']] })]).counts).toEqual({ 'large c': 1 })
+    const { counts, why } = decide([inB(8), jobs(4)])
+    expect(counts).toEqual({ 'small a': 1, 'small b': 2 })
+    expect(why).toEqual(['jobs that run in b only wait for 8 slots; other jobs wait for 4 slots; no slot is free'])
+  })
+
+  test('only what is free or on its way in their cloud helps such jobs, and counts once', () => {
+    const elsewhere = { workers: [worker()], states: { 'small c': { coming: 1 } } }
+    expect(decide([inB(4)], elsewhere).counts).toEqual({ 'small a': 1, 'small b': 1, 'small c': 1 })
+    const there = { workers: [worker({ cloud: 'b' })], states: { 'small b': { coming: 2 } } }
+    expect(decide([inB(6), jobs(4)], there).counts).toEqual({ 'small b': 3 })
+    expect(decide([inB(12), jobs(4)], there).counts).toEqual({ 'small a': 1, 'small b': 3 })
+  })
+
+  test('no machines come elsewhere while their cloud is full', () => {
+    const { counts, why } = decide([inB(8)], { answers: { b: { room: 0 } } })
+    expect(counts).toEqual({})
+    expect(why).toEqual(['jobs that run in b only wait for 8 slots', 'b: there is no room left'])
+  })
+
+  test('the limits hold for all jobs together', () => {
+    expect(decide([inB(80), jobs(1000)]).counts).toEqual({ 'small a': 12, 'small b': 20 })
+    const states = { 'small b': { coming: 20 }, 'small a': { coming: 25 } }
+    expect(decide([inB(92), jobs(1000)], { states }).counts).toEqual({ 'small a': 27, 'small b': 23 })
+  })
+
+  test('a worker does not leave their cloud for price while they wait', () => {
+    const priced = (price: number) => ({ price, currency: 'EUR' })
+    const states = { 'small a': priced(1), 'small b': { ...priced(5), aged: [0] } }
+    const scene = { workers: [worker({ cloud: 'b', usedSlots: 4 })], states }
+    expect(decide([], scene).why?.[0]).toContain('to move for price')
+    expect(decide([inB(4)], scene).why?.[0]).not.toContain('to move for price')
+  })
+
+  test('a closed cloud is opened for one job that asks for it, and no other one', () => {
+    const phase = { state: 'closed', since: 0, failures: 0, why: '' } as const
+    const answers = { b: { phase }, c: { phase } }
+    const waiting = [jobs(1, { needs: [['c']] })]
+    let last = decide(waiting, { answers })
+    for (const now of [60_000, 120_000]) last = decide(waiting, { answers, now, memory: last.memory })
+    expect(last.counts).toEqual({})
+    expect(Array.from(last.phases, ([cloud, { state }]) => `${cloud} ${state}`)).toEqual(['b closed', 'c opening'])
+  })
+
+  test('one that nobody has starts nothing and is told, until a worker has shown it', () => {
+    const waiting = [jobs(8, { needs: [['gpu']] })]
+    const { counts, why } = decide(waiting)
+    expect(counts).toEqual({})
+    expect(why?.[1]).toContain('no worker has what they ask for: 8 jobs (such as gpu)')
+    const { memory } = decide([], { workers: [worker({ features: ['a', 'gpu'] })] })
+    expect(decide(waiting, { memory }).counts).toEqual({ 'small a': 2 })
+  })
+
+  test('one that a single host has starts no more workers, also when that one is the last', () => {
+    const odd = worker({ usedSlots: 4, features: ['a', 'avx512'] })
+    const { memory } = decide([], { workers: [odd, worker({ slot: 1, features: ['a'] })] })
+    expect(decide([jobs(8, { needs: [['avx512']] })], { workers: [odd], memory }).counts).toEqual({ 'small a': 1 })
+  })
+
+  test('one that the workers turn out to lack starts no more of them', () => {
+    const { memory } = decide([], { workers: [worker({ service: 'large', cloud: 'b', features: ['b'] })] })
+    expect(decide([jobs(1, { needs: [['b', 'fast']] })], { memory }).counts).toEqual({})
+  })
+})

@@ -1,0 +1,36 @@
+import type { ClusterCloud, ClusterService } from '@muster/protocol/wire/clusters.ts'
+import { expect, test } from 'vitest'
+import { findClusterProblems } from '../../src/definition/problems.ts'
+
+const HEAD: ClusterService = { name: 'head', kind: 'singleton', demand: { source: 'slurm' } }
+const OTHERS: ClusterService[] = [
+  { name: 'squid', kind: 'per-cloud' },
+  { name: 'worker', kind: 'scalable', max: 4 },
+]
+
+const problemsOf = (services: ClusterService[], clouds: ClusterCloud[]) =>
+  findClusterProblems({ services, clouds }).map(({ path, message }) => `${path.join('.')}: ${message}`)
+
+test('clouds may keep all workers that a service may have', () => {
+  expect(
+    problemsOf(
+      [HEAD, ...OTHERS],
+      [
+        { name: 'a', min: 3, max: 4 },
+        { name: 'b', min: 1 },
+      ],
+    ),
+  ).toEqual([])
+})
+
+test('a min that can never be kept is refused at its place', () => {
+  expect(problemsOf(OTHERS, [{ name: 'a' }, { name: 'b', min: 1 }])).toEqual([
+    'clouds.1.min: Only workers that follow a queue have a "min" in a cloud',
+  ])
+  expect(problemsOf([HEAD, ...OTHERS], [{ name: 'a', min: 3, max: 3 }])).toEqual([
+    'clouds.0.min: This cloud would have 4 machines, and may have at most 3',
+  ])
+  expect(problemsOf([HEAD, ...OTHERS], [{ name: 'a', min: 5 }])).toEqual([
+    'clouds.0.min: The clouds want 5 workers together, and "worker" may have at most 4',
+  ])
+})

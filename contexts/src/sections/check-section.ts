@@ -1,0 +1,116 @@
+import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
+import type { Diagnostic } from '../userdata/diagnostic.ts'
+import type { Option, Section } from '../userdata/ini.ts'
+import { createProblemList, type ProblemList } from '../userdata/problem.ts'
+import { didYouMean } from '../userdata/suggest.ts'
+import {
+  findOption,
+  type ListType,
+  listTypeOf,
+  MAX_ENTRIES,
+  parseBoolean,
+  parseInteger,
+  splitEntries,
+} from './option-values.ts'
+import type { KeySchema, PluginSchema } from './schema.ts'
+import { readSshPublicKey } from './ssh-public-key.ts'
+
+/** Longest value that a message repeats. */
+const MAX_QUOTED = 60
+
+/**
+ * Problems that a schema alone can find: unknown keys, missing ones, keys without effect, values that are not of their
+ * type, control characters, endless lists. An empty value is always fine: it means "nothing".
+ */
+export function checkSection(section: Section, schema: PluginSchema): readonly Diagnostic[] {
+  const problems = createProblemList()
+  const names = new Map<string, KeySchema>()
+  for (const key of schema.keys) for (const name of [key.key, ...(key.aliases ?? [])]) names.set(name, key)
+  for (const option of section.options.values()) {
+    const key = names.get(option.key)
+    if (key !== undefined) checkOption(option, key, problems)
+    else {
+      const message = `[${section.name}] has no key "${shorten(option.key, MAX_QUOTED)}"`
+      problems.add('unknown-key', option.keySpan, message, () => didYouMean(option.key, names.keys()))
+    }
+  }
+  for (const key of schema.keys) if (key.isRequired === true) checkPresence(section, key, problems)
+  return problems.all()
+}
+
+function checkPresence(section: Section, key: KeySchema, problems: ProblemList): void {
+  const option = findOption(section, key)
+  if (option !== undefined && option.value !== '') return
+  const span = option?.keySpan ?? section.span
+  problems.add('key-missing', span, `[${section.name}] needs a value for "${key.key}"`, () => exampleOf(key))
+}
+
+function exampleOf(key: KeySchema): string | undefined {
+  return key.example === undefined ? undefined : `For example: ${key.key}=${key.example}`
+}
+
+function checkOption(option: Option, key: KeySchema, problems: ProblemList): void {
+  if (key.ignored !== undefined) {
+    const code = key.instead === undefined ? 'key-without-effect' : 'key-ended'
+    problems.add(code, option.keySpan, `"${option.key}" has no effect: ${key.ignored}`, key.instead)
+    return
+  }
+  if (option.value === '') return
+  const listType = listTypeOf(key)
+  if (listType !== undefined) {
+    checkList(option, listType, problems)
+    return
+  }
+  const value = key.isSecret === true ? 'The value' : `"${printable(shorten(option.value, MAX_QUOTED))}"`
+  const expected = CONTROL.test(option.value) ? NO_CONTROL : expectation(option.value, key)
+  if (expected === undefined) return
+  const hint = key.type === 'choice' ? didYouMean(option.value, key.choices ?? []) : undefined
+  problems.add('invalid-value', option.valueSpan, `${value} is not ${expected}`, hint ?? exampleOf(key))
+}
+
+/** Control characters; a tab is a blank like others. */
+const CONTROL = /(?!\t)\p{Cc}/u
+const NO_CONTROL = 'text without control characters'
+
+/** Each entry by itself, so that one of them does not stand for all. */
+function checkList(option: Option, type: ListType, problems: ProblemList): void {
+  const entries = splitEntries(option, type)
+  const tooMany = entries.find(({ index }) => index >= MAX_ENTRIES)
+  if (tooMany !== undefined) {
+    const rest = { start: tooMany.span.start, end: option.valueSpan.end }
+    problems.add('invalid-value', rest, `A list has at most ${MAX_ENTRIES} entries, this one has more`)
+  }
+  if (type !== 'environment' && type !== 'icons' && entries.length > option.value.split(',').length) {
+    problems.add('list-blanks', option.valueSpan, 'Entries are separated by blanks, which count as commas')
+  }
+  for (const { text, span } of entries) {
+    if (CONTROL.test(text)) problems.add('invalid-value', span, `The entry is not ${NO_CONTROL}`)
+  }
+}
+
+/** The expected form of a single value; undefined when the value has it. */
+function expectation(value: string, key: KeySchema): string | undefined {
+  switch (key.type) {
+    case 'boolean':
+      return parseBoolean(value) === undefined ? 'on or off' : undefined
+    case 'integer':
+      return expectedInteger(value, key)
+    case 'choice':
+      return key.choices?.includes(value) === true ? undefined : `one of ${key.choices?.join(', ') ?? ''}`
+    case 'ssh-key':
+      return readSshPublicKey(value) === undefined ? 'an OpenSSH public key' : undefined
+    default:
+      return undefined
+  }
+}
+
+function expectedInteger(value: string, key: KeySchema): string | undefined {
+  const { minimum = Number.MIN_SAFE_INTEGER, maximum = Number.MAX_SAFE_INTEGER } = key
+  const number = parseInteger(value)
+  if (number !== undefined && number >= minimum && number <= maximum) return undefined
+  if (key.minimum === undefined)
+    return key.maximum === undefined ? 'a whole number' : `a whole number of at most ${maximum}`
+  return key.maximum === undefined
+    ? `a whole number of at least ${minimum}`
+    : `a whole number from ${minimum} to ${maximum}`
+}

@@ -1,0 +1,38 @@
+import { ed25519 } from '@noble/curves/ed25519.js'
+import { generateX25519Identity, identityToRecipient } from 'age-encryption'
+import { decodeBase64url, encodeBase64url } from '../encoding/bytes.ts'
+import type { RandomBytes } from '../ports.ts'
+import { Secret } from '../secret.ts'
+import type { PartyKeys } from '../wire/keyring.ts'
+import type { Signer } from './statement.ts'
+
+/** Secret keys as they are stored: by a page in its browser, by the command line in a file of mode 0600. */
+export interface StoredParty {
+  /** Ed25519 seed, 32 bytes, base64url. */
+  readonly signing: string
+  /** `AGE-SECRET-KEY-…` */
+  readonly sealing: string
+}
+
+/** One end of orders: it signs what it says, and opens what is sealed to it. */
+export interface Party {
+  readonly keys: PartyKeys
+  readonly signer: Signer
+  readonly identity: Secret
+}
+
+/** Draws new keys. */
+export async function drawParty(random: RandomBytes): Promise<StoredParty> {
+  return { signing: encodeBase64url(random.bytes(32)), sealing: await generateX25519Identity() }
+}
+
+/** The party of stored keys. @throws {Error} when they are damaged */
+export async function openParty(stored: StoredParty): Promise<Party> {
+  const seed = decodeBase64url(stored.signing)
+  const publicKey = encodeBase64url(ed25519.getPublicKey(seed))
+  return {
+    keys: { signing: publicKey, sealing: await identityToRecipient(stored.sealing) },
+    signer: { publicKey, sign: (message) => ed25519.sign(message, seed) },
+    identity: new Secret(stored.sealing),
+  }
+}

@@ -1,0 +1,60 @@
+import { describe, expect, test } from 'vitest'
+import { decodeBase64url } from '../../src/encoding/bytes.ts'
+import { knowsClient, signKeyring, takeKeyrings, withClient, withoutClient } from '../../src/orders/keyring.ts'
+import type { Party } from '../../src/orders/party.ts'
+import { type Keyring, MAX_CLIENTS } from '../../src/wire/keyring.ts'
+import { ACCOUNT, clientOf, newParty } from './parties.ts'
+
+async function cast() {
+  const [alice, bob, eve] = await Promise.all([newParty(1), newParty(2), newParty(3)])
+  const first: Keyring = { accountId: ACCOUNT, version: 1, clients: [clientOf(alice, 'alice')] }
+  return { alice, bob, eve, first }
+}
+
+function signed(keyring: Keyring, by: Party): Uint8Array {
+  return decodeBase64url(signKeyring(keyring, by.signer))
+}
+
+describe('a keyring', () => {
+  test('grows by the word of a known client, through several versions at once', async () => {
+    const { alice, bob, eve, first } = await cast()
+    const second = withClient(first, clientOf(bob, 'bob'))
+    const third = withClient(second, clientOf(eve, 'eve'))
+    expect(takeKeyrings(first, [signed(second, alice), signed(third, bob)])).toEqual(third)
+  })
+
+  test('does not change by the word of anybody else', async () => {
+    const { eve, first } = await cast()
+    const taken = withClient(first, clientOf(eve, 'eve'))
+    expect(takeKeyrings(first, [signed(taken, eve)])).toEqual(first)
+  })
+
+  test('never goes back: a removed client cannot be brought back by an old version', async () => {
+    const { alice, bob, first } = await cast()
+    const second = withClient(first, clientOf(bob, 'bob'))
+    const third = withoutClient(second, bob.keys.signing)
+    const known = takeKeyrings(first, [signed(second, alice), signed(third, alice), signed(second, alice)])
+    expect(known).toEqual(third)
+    expect(knowsClient(known, bob.keys.signing)).toBe(false)
+    expect(takeKeyrings(known, [signed({ ...second, version: 9 }, bob)])).toEqual(third)
+  })
+
+  test('of another account says nothing', async () => {
+    const { alice, bob, first } = await cast()
+    const other = { ...withClient(first, clientOf(bob, 'bob')), accountId: ACCOUNT.replace('01', '02') }
+    expect(takeKeyrings(first, [signed(other, alice)])).toEqual(first)
+  })
+
+  test('passes over what is no keyring', async () => {
+    const { alice, first } = await cast()
+    expect(takeKeyrings(first, [new Uint8Array(), new Uint8Array(500), signed(first, alice)])).toEqual(first)
+  })
+
+  test('is bounded', async () => {
+    const { alice, bob, first } = await cast()
+    const clients = Array.from({ length: MAX_CLIENTS }, () => clientOf(alice, 'one of many'))
+    expect(() =>
+      withClient({ ...first, clients: clients.map((c, i) => ({ ...c, signing: `${i}` })) }, clientOf(bob, 'b')),
+    ).toThrow(expect.objectContaining({ code: 'too-large' }))
+  })
+})

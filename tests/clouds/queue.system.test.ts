@@ -1,0 +1,99 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { QueueReport } from '@muster/clusters/autoscaler/queue-report.ts'
+import { expect, test } from 'vitest'
+import { until } from '../until.ts'
+import type { CloudHere } from './cloud-agent.ts'
+import { startTwoClouds } from './two-clouds.ts'
+
+const definitionOf = (queue: string) => `apiVersion: muster/v1
+kind: Cluster
+metadata: { name: farm }
+services:
+  - { name: squid, type: fixed, placement: perCloud }
+  - { name: head, type: fixed, dependsOn: [squid], demand: { source: command, command: [/bin/cat, ${queue}] } }
+  - { name: worker, type: scalable, max: 3, slotsPerVm: 2, idleSeconds: 10, dependsOn: [head, squid] }
+clouds:
+  - { agent: north, weight: 2, max: 3 }
+  - { agent: south, openAfterSeconds: 10, closeAfterSeconds: 10 }
+`
+const LONG = { timeoutMs: 180_000 }
+
+test('jobs bring workers, first where the head is, then in a cloud that is opened for them and closed again, while there is no coordinator', async () => {
+  await using stack = new AsyncDisposableStack()
+  const { coordinator, cli, muster, ...clouds } = await startTwoClouds(stack)
+
+  const queue = join(cli.folder, 'queue.json')
+  const tell = (report: QueueReport) => writeFileSync(queue, JSON.stringify(report))
+  tell({ waiting: [], machines: [] })
+  await muster('cluster', 'deploy', cli.file('farm.yaml', definitionOf(queue)), '--yes')
+  expect(await Promise.all([joinedIn(clouds.north), joinedIn(clouds.south)])).toEqual([['head-0', 'squid-0'], []])
+  await coordinator.kill()
+
+  tell({ waiting: [{ slots: 1, jobs: 5 }], machines: [] })
+  const workers = await until(
+    'three workers, of which one fits beside the head',
+    async () => {
+      const [north, south] = [await workersIn(clouds.north), await workersIn(clouds.south)]
+      return north.length === 1 && south.length === 2 ? { north, south } : undefined
+    },
+    LONG,
+  )
+  const idle = Object.entries(workers).flatMap(([cloud, names]) => names.map((name) => `${name}@${cloud}`))
+  tell({ waiting: [], machines: idle.map((name) => ({ name, slots: 2, usedSlots: 0 })) })
+  await until(
+    'no worker, and nothing at all in the second cloud',
+    () => (clouds.north.roots().length === 2 && clouds.south.roots().length === 0) || undefined,
+    LONG,
+  )
+
+  await coordinator.start()
+  const events = await until(
+    'the reasons in the log of the cluster',
+    async () => {
+      const log = await muster('cluster', 'events', 'farm')
+      return log.includes('closed south') ? log : undefined
+    },
+    LONG,
+  )
+  const order = [
+    /opened south: 2 machines found no room in north for \d+ s/,
+    /squid-0@?\S* .*joined/,
+    /the queue needs 2 of worker here instead of 0/,
+    /closed south: it had no workers for 10 s/,
+  ]
+  const south = events.slice(events.search(order[0] ?? ''))
+  const found = order.map((pattern) => south.search(pattern))
+  expect(found, events).toEqual(found.filter((place) => place >= 0).toSorted((one, other) => one - other))
+  const shown = await muster('cluster', 'show', 'farm')
+  expect(shown).toContain('For its queue, worker gets 0 machines:\n  no jobs wait')
+  expect(shown).toContain('south: the cluster does not use this cloud now: it had no workers')
+
+  const move = async (...words: readonly string[]) =>
+    JSON.parse(await muster('cluster', 'move', 'farm', '--json', ...words))
+  expect(await move('--from', 'north', '--to', 'south')).toMatchObject({ leaving: ['north'], destination: 'south' })
+  tell({ waiting: [{ slots: 1, jobs: 1 }], machines: [] })
+  const isOpened = async () =>
+    /opened south: its owner has moved the workers there/.test(await muster('cluster', 'events', 'farm'))
+  await until('the cloud that workers were moved to', async () => (await isOpened()) || undefined, LONG)
+  const explained = () => muster('cluster', 'explain', 'farm')
+  expect(await explained()).toContain('You have moved the workers to south')
+  await move('--from', 'south', '--to', 'north', '--via')
+  const isTurned = async () => (await explained()).includes('You have moved the workers to north') || undefined
+  await until('the coordinator to hear of a move without it', isTurned, LONG)
+  await move('--to', 'south')
+  expect(await explained()).not.toContain('You have moved')
+  await muster('cluster', 'delete', 'farm', '--yes')
+}, 600_000)
+
+/** Names of machines that have joined. */
+async function joinedIn(cloud: CloudHere): Promise<readonly string[]> {
+  const { machines } = JSON.parse((await cloud.command('instances', '--json')).stdout) as {
+    readonly machines: readonly { readonly machine: string; readonly phase: string }[]
+  }
+  return machines.flatMap(({ machine, phase }) => (phase === 'joined' ? [machine] : [])).sort()
+}
+
+async function workersIn(cloud: CloudHere): Promise<readonly string[]> {
+  return (await joinedIn(cloud)).filter((machine) => machine.startsWith('worker-'))
+}

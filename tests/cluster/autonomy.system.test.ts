@@ -1,0 +1,212 @@
+import { STATE_FOLDER } from '@muster/contexts/plugins/slurm-config.ts'
+import type { Deployment } from '@muster/protocol/wire/deployments.ts'
+import { systemClock } from '@muster/runtime/time/clock.ts'
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { until } from '../until.ts'
+import { type BatchCluster, startBatchCluster } from './batch-cluster.ts'
+import { readBed } from './bed.ts'
+import { queueDefinition } from './definition.ts'
+import { type JobLog, type JobRun, startJobLog } from './job-runs.ts'
+import { type ClusterMachine, instancesOf, lxc, setRoom } from './machines.ts'
+
+/*
+ * A cluster that nobody looks after. Its coordinator is killed before the first job comes; workers are killed and
+ * frozen, a cloud is full, then closed, and the head is lost. What the clouds themselves list decides whether something
+ * is left over.
+ */
+
+const JOBS = 40
+const JOB_STATE = `${STATE_FOLDER}/job_state`
+/** Those that end while there is no head. */
+const ENDED_ALONE = 6
+/** The head, its cache and four workers: with more, the first cloud is full. */
+const ROOM_IN_A = 6
+/** All workers but one, the cache, and the head. */
+const ROOM_IN_B = 9
+/** Slurm writes down what has changed in its queue within 5 seconds: a copy may lack as much. */
+const WRITTEN_AFTER_MS = 6000
+/** What both clouds have for other tests. */
+const USUAL_ROOM = 8
+/** Of the events, those with the great decisions. */
+const TOLD = [
+  /the queue needs \d+ of worker here instead of 0: jobs wait for \d+ slots/,
+  /opened cloud-b: \d+ machines found no room in cloud-a/,
+  /head goes to cloud-b, as it does not start here: the owner of this cloud allows/,
+  /head-0 +has the folders of the machine before it/,
+  /workers leave cloud-a/,
+  /closed cloud-a: its owner has moved the workers elsewhere/,
+]
+/** Far more than a quiet machine needs: a slow one is no failure. */
+const LONG = { timeoutMs: 900_000, everyMs: 2000 }
+
+let batch: BatchCluster
+let jobs: JobLog
+/** Machines that were killed or frozen on purpose. */
+const lost = new Set<string>()
+/** When the head was back, with its queue. */
+let headBackAt = 0
+
+beforeAll(async () => {
+  const bed = readBed()
+  await setRoom(bed, 'cloud-a', ROOM_IN_A)
+  await setRoom(bed, 'cloud-b', ROOM_IN_B)
+  batch = await startBatchCluster((line) => process.stdout.write(`${line}\n`))
+  jobs = await startJobLog(bed.control.address)
+  await batch.publish('spring')
+})
+afterAll(async () => {
+  await jobs?.[Symbol.asyncDispose]()
+  await batch?.[Symbol.asyncDispose]()
+  for (const cloud of ['cloud-a', 'cloud-b']) await setRoom(readBed(), cloud, USUAL_ROOM)
+})
+
+beforeEach(({ onTestFailed }) => {
+  onTestFailed(async () => {
+    for (const words of ['events', 'explain', 'show']) {
+      process.stdout.write(`${await batch.muster('cluster', words, 'batch', '--via').catch(String)}\n`)
+    }
+    process.stdout.write(
+      `${await batch.onHead('sinfo --Node --long; squeue --all; scontrol show jobs').catch(String)}\n`,
+    )
+  })
+})
+
+test('without jobs there is a head, and no worker', async () => {
+  await batch.muster('cluster', 'deploy', batch.file('batch.yaml', queueDefinition()), '--yes')
+  expect((await batch.machines()).map(placeOf).toSorted()).toEqual(['cache in cloud-a', 'head in cloud-a'])
+  await batch.coordinator.kill()
+})
+
+test('jobs bring workers, and more of them in a second cloud once the first one is full', async () => {
+  await batch.onHead(`sbatch --array=1-${JOBS} --output=/dev/null <<'JOB'\n${jobs.script}JOB`)
+  const workers = await until(
+    'workers in both clouds',
+    async () => {
+      const joined = await joinedWorkers()
+      return joined.filter(({ cloud }) => cloud === 'cloud-b').length >= 4 ? joined : undefined
+    },
+    LONG,
+  )
+  expect(workers.filter(({ cloud }) => cloud === 'cloud-a')).toHaveLength(ROOM_IN_A - 2)
+})
+
+test('workers that are killed or frozen are replaced', async () => {
+  const workers = await joinedWorkers()
+  for (const cloud of ['cloud-a', 'cloud-b']) {
+    const [first, second, third] = workers.filter((worker) => worker.cloud === cloud)
+    await Promise.all([strike('stop', first), strike('stop', second), strike('pause', third)])
+  }
+  const isNew = (machine: ClusterMachine) => !workers.some(({ instance }) => instance === machine.instance)
+  await until('others in their place', async () => (await joinedWorkers()).filter(isNew).length >= 3 || undefined, LONG)
+})
+
+/** Slurm may write down many seconds late which jobs it has started; while workers are missing, later still. */
+async function isCopied(): Promise<boolean> {
+  const begunAt = Math.max(...jobs.runs().map((run) => run.begunAt))
+  const writtenAt = 1000 * Number(await batch.onHead(`stat --format=%.3Y ${JOB_STATE}`))
+  return begunAt < writtenAt && writtenAt < batch.lastCopyAt()
+}
+
+test('a head that is lost while its cloud is closed comes back in the other one, with its queue', async () => {
+  const [head] = await batch.machines('head')
+  const busy = (await batch.onHead('squeue --noheader --states=RUNNING --format=%N')).split('\n')
+  const worker = (await joinedWorkers()).find(
+    ({ cloud, instance = '' }) => cloud === 'cloud-b' && busy.includes(instance) && !isLost(instance),
+  )
+  await until('a copy of the queue with all jobs that run', async () => (await isCopied()) || undefined, LONG)
+  await batch.close('cloud-a')
+  await Promise.all([strike('delete', head), strike('delete', worker)])
+  jobs.letEnd(ENDED_ALONE)
+  const running = async () => (await batch.onHead('squeue --noheader --states=RUNNING').catch(() => '')) !== ''
+  await until('its queue', async () => (await running()) || undefined, LONG)
+  headBackAt = systemClock.now()
+  expect((await batch.machines('head')).map(placeOf)).toEqual(['head in cloud-b'])
+})
+
+test('its queue waits for no worker that was lost before it came', async () => {
+  const hasLostNodes = async () => (await batch.onHead('sinfo --noheader --Node --format=%N')).split('\n').some(isLost)
+  await until('the queue to forget lost workers', async () => !(await hasLostNodes()) || undefined, LONG)
+})
+
+test('workers leave a cloud once their jobs have ended', async () => {
+  const inA = async () => (await batch.machines('worker')).filter(({ cloud }) => cloud === 'cloud-a')
+  const busy = (await batch.onHead('squeue --noheader --states=RUNNING --format=%N')).split('\n')
+  expect((await inA()).filter(({ instance = '' }) => busy.includes(instance)).length).toBeGreaterThan(0)
+  await batch.muster('cluster', 'move', 'batch', '--from', 'cloud-a', '--no-wait', '--yes', '--via')
+  await until('the first of them to take no further job', async () => (await inA()).some(isLeaving) || undefined, LONG)
+  jobs.letEnd(JOBS)
+  await until('the last of them to go', async () => (await inA()).length === 0 || undefined, LONG)
+})
+
+test('every job runs to its end, and once, but for those on lost machines and those of which the head has not heard', async () => {
+  await until('the last job', async () => ((await batch.onHead('squeue --noheader')) === '' ? true : undefined), LONG)
+  const runs = Map.groupBy(jobs.runs(), ({ job }) => job)
+  const ended = [...runs].filter(([, all]) => all.some(({ endedAt }) => endedAt !== undefined)).map(([job]) => job)
+  expect(ended.toSorted((one, other) => one - other)).toEqual(Array.from({ length: JOBS }, (_, index) => index + 1))
+  const events = await batch.ask('cluster', 'events', 'batch', '--via')
+  const copiedAt = Date.parse(/folders of the machine before it, as they were at (\S+?Z)/.exec(events)?.[1] ?? '')
+  const isMissed = (at = 0) => at >= copiedAt - WRITTEN_AFTER_MS && at <= headBackAt
+  const isExcused = ({ machine, begunAt, endedAt }: JobRun) =>
+    lost.has(machine) || isMissed(begunAt) || isMissed(endedAt)
+  const twice = [...runs.values()].filter((all) => all.filter((run) => !isExcused(run)).length > 1)
+  expect(twice).toEqual([])
+})
+
+test('then the workers go, and with them what the first cloud had for them', async () => {
+  const left = await until(
+    'the clouds to list the head and its cache alone',
+    async () => {
+      const listed = await instancesOf(readBed())
+      return listed.length === 2 ? listed : undefined
+    },
+    LONG,
+  )
+  const machines = await batch.machines()
+  expect(machines.map(({ instance }) => instance).toSorted()).toEqual(left.toSorted())
+  expect(machines.map(placeOf).toSorted()).toEqual(['cache in cloud-b', 'head in cloud-b'])
+})
+
+test('the coordinator tells all of it when it is back', async () => {
+  await batch.coordinator.start()
+  // Each agent tells what has happened in its cloud.
+  const missing = async () => {
+    const log = await batch.ask('cluster', 'events', 'batch')
+    return TOLD.filter((pattern) => !pattern.test(log))
+  }
+  await until('all reasons in its log', async () => (await missing()).length === 0 || undefined, LONG)
+  const isHead = ({ service, count }: Deployment['machines'][number]) => service === 'head' && count > 0
+  const shown = async () =>
+    (JSON.parse(await batch.ask('cluster', 'show', 'batch', '--json')) as { deployment: Deployment }).deployment
+  await until(
+    'the new place of the head',
+    async () => (await shown()).machines.find(isHead)?.cloud === 'cloud-b' || undefined,
+    LONG,
+  )
+  await batch.muster('cluster', 'delete', 'batch', '--yes')
+  expect(await instancesOf(readBed())).toEqual([])
+})
+
+function placeOf({ service, cloud }: ClusterMachine): string {
+  return `${service} in ${cloud}`
+}
+
+async function joinedWorkers(): Promise<readonly ClusterMachine[]> {
+  return (await batch.machines('worker')).filter(({ phase }) => phase === 'joined')
+}
+
+function isLost(node: string): boolean {
+  return lost.has(node)
+}
+
+function isLeaving({ phase }: ClusterMachine): boolean {
+  return phase === 'draining' || phase === 'deleting'
+}
+
+/** Does something to a machine of which neither it nor its agent is told. */
+async function strike(deed: 'stop' | 'pause' | 'delete', machine: ClusterMachine | undefined): Promise<void> {
+  if (machine?.instance === undefined) throw new Error('there is no such machine')
+  lost.add(machine.instance)
+  const force = deed === 'pause' ? [] : ['--force']
+  const { code, stderr } = await lxc(readBed(), [deed, machine.instance, '--project', machine.cloud, ...force])
+  if (code !== 0) throw new Error(`cannot ${deed} ${machine.instance}: ${stderr}`)
+}

@@ -1,0 +1,19 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { openAccount } from '../../demo/seed.ts'
+import { startCoordinatorHere } from '../cli/coordinator-here.ts'
+
+test('the account of npm start, opened again, replaces the agent of a cloud, which its token may not', async () => {
+  const coordinator = await startCoordinatorHere()
+  onTestFinished(() => coordinator.stop())
+  const folder = mkdtempSync(join(tmpdir(), 'muster-world-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const { cloud } = await (await openAccount(coordinator.url, folder, folder)).api.clouds.create({ name: 'meadow' })
+  const again = await openAccount(coordinator.url, folder, folder)
+  await expect(again.api.clouds.renewToken(cloud.id)).rejects.toMatchObject({ code: 'scope-missing' })
+  expect(await again.inSession(({ clouds }) => clouds.renewToken(cloud.id))).toMatchObject({
+    cloud: { name: 'meadow' },
+  })
+})

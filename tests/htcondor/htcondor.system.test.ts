@@ -1,0 +1,288 @@
+import { spawnSync } from 'node:child_process'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import type { QueueReport } from '@muster/clusters/autoscaler/queue-report.ts'
+import { createBell } from '@muster/runtime/async/bell.ts'
+import { runServices } from '@muster/runtime/lifecycle/service.ts'
+import { silentLog } from '@muster/runtime/logging/log.ts'
+import { systemClock } from '@muster/runtime/time/clock.ts'
+import { createCondorJobs } from '@muster/vm-agent/assignment/htcondor-jobs.ts'
+import { condorEnded, decodeCondorEnded } from '@muster/vm-agent/demand/ended-jobs.ts'
+import { createForgetWorkers } from '@muster/vm-agent/demand/forget-workers.ts'
+import { CONDOR_JOBS, CONDOR_MACHINES } from '@muster/vm-agent/demand/htcondor-pool.ts'
+import { decodeCondorQueue, FIRST_CONDOR_LOOK } from '@muster/vm-agent/demand/htcondor-queue.ts'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { createLab, type Lab } from '../rig/lab.ts'
+import { copyTree, type TreeCopy } from '../trees/debian-tree.ts'
+import { WITH_HTCONDOR } from '../trees/recipe.ts'
+import { until } from '../until.ts'
+import {
+  type CondorMachine,
+  type CondorMachineParts,
+  condorMissing,
+  QUEUE_FOLDER,
+  startCondorMachine,
+} from './condor-machine.ts'
+
+const SECRET = '0f'.repeat(32)
+const EVERY = { everyMs: 500 }
+/** In the order in which they are started in each cloud. */
+const HOSTS = {
+  boss: '10.77.1.10',
+  near: '10.77.1.11',
+  far: '10.77.2.10',
+  lost: '10.77.2.11',
+  chief: '10.77.2.12',
+  stranger: '10.77.2.13',
+} as const
+const SMALL = 'transfer_executable = false\nrequest_memory = 10\nrequest_disk = 1\n'
+/** A job that runs until it is removed, and needs no account. */
+const JOB = `executable = /bin/sleep\narguments = 3600\n${SMALL}`
+/** One that ends well when it is released. */
+const jobUntil = (name: string) =>
+  `executable = /bin/sh\narguments = "-c 'while [ ! -e /srv/${name} ]; do sleep 0.1; done'"\n${SMALL}`
+
+/** The real HTCondor, with what the ready contexts write for it. */
+describe.skipIf(condorMissing() !== undefined)('an HTCondor pool of the ready contexts, in two clouds', () => {
+  let lab: Lab
+  let tree: TreeCopy
+  let folder: string
+  let head: CondorMachine
+  let near: CondorMachine
+  let far: CondorMachine
+  let headAddress: string = HOSTS.boss
+  let memory = FIRST_CONDOR_LOOK
+  const machines: CondorMachine[] = []
+
+  /** A machine in a cloud, as if its agent had applied the context. */
+  const start = (cloud: string, name: keyof typeof HOSTS, context: CondorMachineParts['context'], secret = SECRET) => {
+    const host = lab.addHost(cloud, name)
+    expect(host.address).toBe(HOSTS[name])
+    const hosts = ['127.0.0.1 localhost', ...Object.entries(HOSTS).map(([one, address]) => `${address} ${one}`), '']
+    const parts = { context, values: valuesIn(cloud, secret), hosts: hosts.join('\n') }
+    const machine = startCondorMachine(host, { tree: tree.root, folder }, parts)
+    machines.push(machine)
+    return machine
+  }
+  const valuesIn = (cloud: string, secret = SECRET) => ({
+    'cluster.secret.condor': secret,
+    'service.head.address': headAddress,
+    'self.cloud': cloud,
+  })
+  const release = (name: string) => writeFileSync(join(tree.root, 'srv', name), '')
+  /** Waits until exactly these jobs of `jobUntil` run. */
+  const untilRunning = (...names: readonly string[]) =>
+    until(
+      `the jobs that run to be: ${names.join(', ')}`,
+      async () => {
+        const jobs = await head.output([
+          'condor_q',
+          '-allusers',
+          '-constraint',
+          'JobStatus == 2',
+          '-autoformat',
+          'Arguments',
+        ])
+        const running = jobs === undefined ? [] : Array.from(jobs.matchAll(/\/srv\/(\w+)/g), ([, name]) => name)
+        return (jobs !== undefined && running.sort().join() === names.join()) || undefined
+      },
+      EVERY,
+    )
+  const removeJobs = async () => {
+    await head.output(['condor_rm', '-all'])
+    await until(
+      'no job to be left',
+      async () => (await head.output(['condor_q', '-allusers', '-af', 'ClusterId'])) === '' || undefined,
+      EVERY,
+    )
+  }
+  /** Ended jobs, the latest first, with exit codes. The last number grows with each start, and when a new head takes a job over. */
+  const history = () => head.output(['condor_history', '-autoformat', 'ClusterId', 'ExitCode', 'NumShadowStarts'])
+  /** @returns undefined while the queue does not answer */
+  const read = async (): Promise<QueueReport | undefined> => {
+    const texts = { jobs: await head.output(CONDOR_JOBS), machines: await head.output(CONDOR_MACHINES) }
+    if (texts.machines === undefined || texts.jobs === undefined) return undefined
+    const look = decodeCondorQueue({ machines: texts.machines, jobs: texts.jobs }, memory, systemClock.now())
+    memory = look.memory
+    return look.report
+  }
+  const untilReport = (what: string, isRight: (report: QueueReport) => boolean) =>
+    until(
+      what,
+      async () => {
+        const report = await read()
+        return report !== undefined && isRight(report) ? report : undefined
+      },
+      EVERY,
+    )
+  const usedOf = ({ machines: all }: QueueReport, name: string) => all.find((one) => one.name === name)?.usedSlots
+
+  beforeAll(async () => {
+    folder = mkdtempSync(join(tmpdir(), 'muster-condor-'))
+    tree = await copyTree(WITH_HTCONDOR)
+    lab = createLab([{ name: 'north' }, { name: 'south' }])
+    head = start('north', 'boss', 'condor-head')
+    await untilReport('the queue', () => true)
+  })
+  afterAll(async () => {
+    await Promise.all(machines.map(({ program }) => program.stop('SIGKILL')))
+    await lab?.remove()
+    tree?.remove()
+    rmSync(folder, { recursive: true, force: true })
+  })
+
+  test('an empty pool sees its first job, and the worker that comes for it runs it', async () => {
+    expect(await read()).toEqual({ waiting: [], machines: [], unfit: 0 })
+    await head.submit(`${jobUntil('first')}queue 1`)
+    expect(await read()).toEqual({ waiting: [{ slots: 1, jobs: 1, memoryMiB: 10 }], machines: [], unfit: 0 })
+    near = start('north', 'near', 'condor-worker')
+    const report = await untilReport('the job to run', ({ waiting }) => waiting.length === 0)
+    expect(report.machines).toMatchObject([{ name: 'near', address: '10.77.1.11', usedSlots: 1 }])
+    const { memoryMiB = 0, usedMemoryMiB = 0 } = report.machines[0] ?? {}
+    expect(usedMemoryMiB).toBeGreaterThanOrEqual(10)
+    expect(memoryMiB).toBeGreaterThan(usedMemoryMiB)
+  })
+
+  test('a worker that drains finishes its job, gets no other one, and is taken back', async () => {
+    let isDraining = false
+    const changed = createBell()
+    const shared = { clock: systemClock, log: silentLog }
+    const jobs = createCondorJobs({
+      ...shared,
+      isRunning: async (program) => (await near.output(['pgrep', '-x', program])) !== undefined,
+      run: (argv) => near.output(argv),
+      isDraining: () => isDraining,
+      changed,
+    })
+    const stop = new AbortController()
+    const ended = runServices([jobs.service], { ...shared, signal: stop.signal, stopTimeoutMs: 10_000 })
+    const drain = (wanted: boolean) => {
+      isDraining = wanted
+      changed.ring()
+    }
+    drain(true)
+    await until(
+      'its last job',
+      async () => (await head.output(['condor_status', '-af', 'Activity']))?.includes('Retiring') || undefined,
+      EVERY,
+    )
+    await head.submit(`${JOB}queue 1`)
+    expect(jobs.isLeft()).toBe(true)
+    expect(await head.output(['condor_q', '-allusers', '-af', 'ClusterId', 'JobStatus'])).toBe('1 2\n2 1\n')
+    release('first')
+    await until('the end of its work', () => !jobs.isLeft() || undefined)
+    expect(await history()).toBe('1 0 1\n')
+    // Its queue tries once more to give the next job to the machine that has just finished one.
+    await untilReport('the next job to wait', ({ waiting }) => waiting[0]?.jobs === 1)
+    drain(false)
+    await untilReport('the next job to run', (report) => usedOf(report, 'near') === 1)
+    stop.abort()
+    await ended
+  })
+
+  test('jobs that more workers would not help are not counted', async () => {
+    far = start('south', 'far', 'condor-worker')
+    await head.submit(`${JOB}hold = true\nqueue 1`)
+    await head.submit(`${JOB}deferral_time = 2000000000\nqueue 1`)
+    await head.submit(`${JOB}requirements = Cloud == "west"\nqueue 3`)
+    const report = await untilReport('the jobs that nobody runs', ({ unfit }) => unfit === 3)
+    expect(report.waiting).toEqual([])
+    expect(usedOf(report, 'far')).toBe(0)
+    await head.submit(`${JOB}requirements = Cloud == "south"\nqueue 1`)
+    await untilReport('a job in the other cloud', (next) => usedOf(next, 'far') === 1)
+  })
+
+  test('jobs that fail at once are told with their machine', async () => {
+    await head.submit(`executable = /bin/false\n${SMALL}queue 1`)
+    const look = async () => {
+      const jobs = [...decodeCondorEnded((await head.output(condorEnded(systemClock.now()))) ?? '').values()]
+      return jobs.some(({ failed }) => failed > 0) ? jobs : undefined
+    }
+    const jobs = await until('the end of the job', look, EVERY)
+    expect(jobs.reduce((sum, { ended }) => sum + ended, 0)).toBe(2)
+    expect(jobs.reduce((sum, { failed }) => sum + failed, 0)).toBe(1)
+    await removeJobs()
+  })
+
+  test('jobs that depend on others are counted when their turn has come', async () => {
+    const graph = 'JOB one one.sub\nJOB two two.sub\nPARENT one CHILD two\n'
+    const [one, two] = [`${jobUntil('one')}queue 1`, `${JOB}request_cpus = 64\nqueue 2`]
+    await head.submitGraph({ 'graph.dag': graph, 'one.sub': one, 'two.sub': two })
+    await untilRunning('one')
+    expect((await read())?.waiting).toEqual([])
+    release('one')
+    const next = await untilReport('the next ones', ({ waiting }) => waiting.length > 0)
+    expect(next.waiting).toEqual([{ slots: 64, jobs: 2, memoryMiB: 10 }])
+    await removeJobs()
+  })
+
+  test('the job of a worker whose machine is gone runs on another one, and the queue forgets the worker', async () => {
+    const lost = start('south', 'lost', 'condor-worker')
+    await head.submit(`${jobUntil('never')}requirements = Machine == "lost"\nqueue 1`)
+    await untilRunning('never')
+    await lost.program.stop('SIGKILL')
+    // As if it had run for long, and could run anywhere.
+    for (const change of ['ShadowBday 1', 'Requirements true']) {
+      await head.output(['condor_qedit', '-constraint', 'JobStatus == 2', ...change.split(' ')])
+    }
+    const forget = createForgetWorkers(async (argv, _signal, { input } = {}) => {
+      const text = await head.output(argv, input)
+      if (text === undefined) throw new Error(`${argv.join(' ')} has failed`)
+      return text
+    })
+    await forget({ source: 'htcondor' }, new Set([HOSTS.lost]), new AbortController().signal)
+    const host = async () => (await head.output(['condor_q', '-allusers', '-autoformat', 'RemoteHost']))?.trim()
+    await until('its job to run elsewhere', async () => /@(near|far)$/.test((await host()) ?? '') || undefined, EVERY)
+    expect((await read())?.machines.map(({ name }) => name).sort()).toEqual(['far', 'near'])
+    await removeJobs()
+  })
+
+  test('jobs end well when their head moves to another address, also those that end while there is none', async () => {
+    for (const name of ['early', 'late']) await head.submit(`${jobUntil(name)}queue 1`)
+    await head.submit(`${JOB}hold = true\nqueue 3`)
+    await untilRunning('early', 'late')
+    await head.program.stop('SIGKILL')
+    release('early')
+
+    const [before, after] = ['boss', 'chief'].map((name) => join(folder, name, QUEUE_FOLDER))
+    mkdirSync(dirname(after ?? ''), { recursive: true })
+    spawnSync('cp', ['--archive', before ?? '', after ?? ''])
+    headAddress = HOSTS.chief
+    head = start('south', 'chief', 'condor-head')
+    await near.apply(valuesIn('north'))
+    await far.apply(valuesIn('south'))
+    await untilRunning('late')
+    release('late')
+    await untilRunning()
+    expect((await history())?.trim().split('\n')).toEqual([
+      expect.stringMatching(/^\d+ 0 2$/),
+      expect.stringMatching(/^\d+ 0 2$/),
+    ])
+    expect(await head.output(['condor_q', '-allusers', '-hold', '-autoformat', 'ProcId'])).toBe('0\n1\n2\n')
+    await untilReport('both workers', ({ machines: all }) => all.length === 2)
+    await removeJobs()
+  })
+
+  test('a job for two machines at once runs on both', async () => {
+    await head.submit(`universe = parallel\nmachine_count = 2\n${JOB}queue 1`)
+    expect((await read())?.waiting).toEqual([{ slots: 1, jobs: 2, memoryMiB: 10 }])
+    const report = await untilReport('the job', ({ waiting }) => waiting.length === 0)
+    // The scheduler of such jobs may claim more slots than they need.
+    for (const name of ['far', 'near']) expect(usedOf(report, name), name).toBeGreaterThan(0)
+    const hosts = await head.output(['condor_q', '-allusers', '-autoformat', 'RemoteHosts'])
+    expect(hosts?.match(/near|far/g)?.sort()).toEqual(['far', 'near'])
+    await removeJobs()
+  })
+
+  test('a machine with another secret does not get in', async () => {
+    const stranger = start('south', 'stranger', 'condor-worker', 'f0'.repeat(32))
+    const log = '/var/log/condor/StartLog'
+    await until(
+      'its refusal',
+      async () => (await stranger.output(['grep', '-i', 'authenticat.*fail', log])) ?? undefined,
+      EVERY,
+    )
+    expect((await read())?.machines.map(({ name }) => name)).not.toContain('stranger')
+  })
+})

@@ -1,0 +1,325 @@
+import { spawnSync } from 'node:child_process'
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { workerShapes } from '@muster/clusters/autoscaler/worker-shapes.ts'
+import { STATE_FOLDER } from '@muster/contexts/plugins/slurm-config.ts'
+import type { ClusterDefinition, FlavorWish } from '@muster/protocol/wire/clusters.ts'
+import { createBell } from '@muster/runtime/async/bell.ts'
+import { runServices } from '@muster/runtime/lifecycle/service.ts'
+import { silentLog } from '@muster/runtime/logging/log.ts'
+import { systemClock } from '@muster/runtime/time/clock.ts'
+import { createSlurmJobs } from '@muster/vm-agent/assignment/slurm-jobs.ts'
+import { decodeSlurmEnded, SLURM_ENDED } from '@muster/vm-agent/demand/ended-jobs.ts'
+import { createForgetWorkers } from '@muster/vm-agent/demand/forget-workers.ts'
+import type { RunQueueProgram } from '@muster/vm-agent/demand/queue-program.ts'
+import { createQueueReader } from '@muster/vm-agent/demand/read-queue.ts'
+import { createPlaceholderKeeper } from '@muster/vm-agent/demand/slurm-placeholders.ts'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { createLab, type Lab } from '../rig/lab.ts'
+import { until } from '../until.ts'
+import { type SlurmMachine, type SlurmMachineParts, slurmMissing, startSlurmMachine } from './slurm-machine.ts'
+
+const HEAD = { context: 'slurm-head', cpus: 1, memoryMiB: 1000 } as const
+const LARGE = { cpus: 8, memoryMiB: 32_000 }
+const SECRET = '0f'.repeat(32)
+
+/** The real services, with what the ready contexts write for them. */
+describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready contexts, in two clouds', () => {
+  let lab: Lab
+  let folder: string
+  let head: SlurmMachine
+  let near: SlurmMachine
+  let far: SlurmMachine
+  const machines: SlurmMachine[] = []
+  let headAddress = '10.77.1.10'
+  const addresses = new Map<string, string>()
+
+  const valuesIn = (cloud: string, secret = SECRET) => ({
+    'cluster.secret.munge': secret,
+    'service.head.address': headAddress,
+    'self.cloud': cloud,
+  })
+  /** A machine in a cloud, as if its agent had applied the context. */
+  const start = (cloud: string, name: string, parts: Omit<SlurmMachineParts, 'values'>, secret = SECRET) => {
+    const host = lab.addHost(cloud, name)
+    addresses.set(name, host.address)
+    const machine = startSlurmMachine(host, folder, { ...parts, values: valuesIn(cloud, secret) })
+    machines.push(machine)
+    return machine
+  }
+  const nodes = async () => {
+    const lines = (await head.run(`sinfo -h -N -o '%N %t %c %m %f'`)).trim().split('\n')
+    return lines.filter((line) => line !== '').sort()
+  }
+  const run = async (argv: readonly string[]) => {
+    const text = await head.output(argv)
+    if (text === undefined) throw new Error(`${argv.join(' ')} has failed`)
+    return text
+  }
+  const { signal } = new AbortController()
+  const runInHead: RunQueueProgram = (argv, _signal, { environment = {} } = {}) =>
+    run(['env', ...Object.entries(environment).map((variable) => variable.join('=')), ...argv])
+  const readQueue = createQueueReader(systemClock, runInHead)
+  const read = () => readQueue({ source: 'slurm' }, signal)
+  const submit = (options: string) => head.run(`sbatch -D / -o /dev/null ${options} --wrap 'sleep 600'`)
+  const keeper = createPlaceholderKeeper({ clock: systemClock, log: silentLog, run })
+  /** As the head does it for a definition whose large workers have this flavor. */
+  const keepPlaceholders = (large: FlavorWish) => {
+    const definition: ClusterDefinition = {
+      services: [
+        { name: 'small', kind: 'scalable', max: 20, flavor: { cpus: 2, memoryMiB: 4000 } },
+        { name: 'large', kind: 'scalable', max: 3, flavor: large, parameters: { features: 'fast' } },
+      ],
+      clouds: [{ name: 'north' }, { name: 'south' }, { name: 'west' }],
+    }
+    return keeper(workerShapes({ definition, clouds: new Map() }, new Map()), signal)
+  }
+  const placeholders = async () => (await head.run('scontrol --future show nodes')).match(/State=FUTURE/g)?.length
+
+  beforeAll(() => {
+    folder = mkdtempSync(join(tmpdir(), 'muster-slurm-'))
+    lab = createLab([{ name: 'north' }, { name: 'south' }])
+    head = start('north', 'boss', HEAD)
+  })
+  afterAll(async () => {
+    await Promise.all(machines.map(({ program }) => program.stop('SIGKILL')))
+    await lab?.remove()
+    rmSync(folder, { recursive: true, force: true })
+  })
+
+  // All further tests run beside these placeholders.
+  test('accepts a job for a cloud before there is any worker, and counts no placeholder as a machine', async () => {
+    await until('the head', () => head.output(['sinfo']))
+    expect(await submit('--constraint=south')).toContain('Invalid feature specification')
+    await keepPlaceholders(LARGE)
+    expect(await submit('--constraint=south')).toContain('Submitted')
+    const waiting = [{ slots: 1, jobs: 1, memoryMiB: 100, needs: [['south']] }]
+    expect(await read()).toEqual({ waiting, machines: [], unfit: 0, awaited: [] })
+    expect(await nodes()).toEqual([])
+    await head.run('scancel --user=root')
+  })
+
+  test('takes in workers that nobody has listed, with what they have, and runs a job on both', async () => {
+    near = start('north', 'near', { context: 'slurm-worker', cpus: 2, memoryMiB: 4000 })
+    far = start('south', 'far', { context: 'slurm-worker', cpus: 1, memoryMiB: 2000 })
+    await until(
+      'both workers',
+      async () => (await nodes()).filter((line) => line.includes(' idle ')).length === 2 || undefined,
+    )
+    expect(await nodes()).toEqual(['far idle 1 1800 south', 'near idle 2 3600 north'])
+    const said = await head.run('srun --nodes=2 hostname')
+    expect(said.trim().split('\n').sort()).toEqual(['far', 'near'])
+    expect(await head.run('srun --constraint=south hostname')).toBe('far\n')
+  })
+
+  test('says which jobs have failed at once, and where', async () => {
+    await head.run('srun --nodelist=far false')
+    expect(decodeSlurmEnded((await head.output(SLURM_ENDED)) ?? '').get('far')).toMatchObject({ failed: 1 })
+  })
+
+  test('drains a worker: its job runs to the end, the next one goes elsewhere, and then it is resumed', async () => {
+    let isDraining = false
+    const changed = createBell()
+    const shared = { clock: systemClock, log: silentLog }
+    const jobs = createSlurmJobs({
+      ...shared,
+      nodeName: async () => 'near',
+      run: (argv) => near.output(argv),
+      isDraining: () => isDraining,
+      changed,
+    })
+    const stop = new AbortController()
+    const ended = runServices([jobs.service], { ...shared, signal: stop.signal, stopTimeoutMs: 10_000 })
+    const drain = (wanted: boolean) => {
+      isDraining = wanted
+      changed.ring()
+    }
+    const untilNear = (state: string) =>
+      until(
+        `near to be ${state}`,
+        async () => (await nodes()).some((line) => line.startsWith(`near ${state} `)) || undefined,
+      )
+    const release = join(folder, 'release')
+    await head.run(`sbatch --nodelist=near -D / -o /dev/null --wrap 'while [ ! -e ${release} ]; do sleep 0.1; done'`)
+    await untilNear('mix')
+    drain(true)
+    await untilNear('drng')
+    expect(jobs.isLeft()).toBe(true)
+    expect(await head.run('srun hostname')).toBe('far\n')
+    writeFileSync(release, '')
+    await until('the end of its work', () => !jobs.isLeft() || undefined)
+    expect(await head.run('squeue --noheader')).toBe('')
+    await untilNear('drain')
+    drain(false)
+    await untilNear('idle')
+    stop.abort()
+    await ended
+  })
+
+  test('drains a worker also when it came back smaller, which makes it invalid', async () => {
+    const host = lab.addHost('south', 'resized')
+    const begin = (cpus: number) => {
+      const values = valuesIn('south')
+      const machine = startSlurmMachine(host, folder, { context: 'slurm-worker', cpus, memoryMiB: 2000, values })
+      machines.push(machine)
+      return machine
+    }
+    const untilState = (state: string) =>
+      until(`resized to be ${state}`, async () => (await nodes()).join().includes(`resized ${state} `) || undefined)
+    const before = begin(2)
+    await untilState('idle')
+    await before.program.stop('SIGKILL')
+    const after = begin(1)
+    await untilState('inval')
+    const shared = { clock: systemClock, log: silentLog, changed: createBell(), isDraining: () => true }
+    const jobs = createSlurmJobs({ ...shared, nodeName: async () => 'resized', run: (argv) => after.output(argv) })
+    const stop = new AbortController()
+    const ended = runServices([jobs.service], { ...shared, signal: stop.signal, stopTimeoutMs: 10_000 })
+    await until('the end of its work', () => !jobs.isLeft() || undefined)
+    stop.abort()
+    await ended
+    await after.program.stop('SIGKILL')
+    await head.run('scontrol update NodeName=resized State=DOWN Reason=gone; scontrol delete NodeName=resized')
+  })
+
+  test('tells its queue: jobs that more workers would help, and the workers by their addresses', async () => {
+    expect(await read()).toMatchObject({ waiting: [], machines: [{ name: 'far' }, { name: 'near' }] })
+    await submit('--hold')
+    await submit('--begin=now+1hour')
+    await submit('--exclusive --nodes=2')
+    await submit('--array=1-500%7 --cpus-per-task=2')
+    await until('the first job to run, and reasons for the others', async () => {
+      const report = await read()
+      const isRunning = report.machines.every(({ usedSlots }) => usedSlots > 0)
+      // A new job waits for no reason until the head has looked at it.
+      return (isRunning && report.waiting.length === 1) || undefined
+    })
+    // Uneven shares are known at the second look.
+    const { waiting, machines } = await read()
+    expect(waiting).toEqual([{ slots: 2, jobs: 7, memoryMiB: 200 }])
+    expect(machines.toSorted((one, other) => one.slots - other.slots)).toMatchObject([
+      {
+        name: 'far',
+        address: addresses.get('far'),
+        slots: 1,
+        usedSlots: 1,
+        memoryMiB: 1800,
+        usedMemoryMiB: 100,
+        features: ['south'],
+      },
+      {
+        name: 'near',
+        address: addresses.get('near'),
+        slots: 2,
+        usedSlots: 2,
+        memoryMiB: 3600,
+        usedMemoryMiB: 200,
+        features: ['north'],
+      },
+    ])
+    await head.run('scancel --user=root')
+  })
+
+  test('lets jobs wait for workers that may come, without holding up others, and refuses the rest', async () => {
+    for (const options of ['--mem=20G', '--constraint=west']) {
+      expect(await submit(options), options).toContain('Submitted')
+    }
+    for (const options of ['--mem=40G', '-c9', '--constraint=east']) {
+      expect(await submit(options), options).toContain('submission failed')
+    }
+    expect(await head.run('srun --quiet --constraint=north hostname')).toBe('near\n')
+    expect(await submit('-N3 -c8 --mem-per-cpu=1G --constraint=fast,west')).toContain('Submitted')
+    expect((await read()).waiting).toEqual([
+      { slots: 1, jobs: 1, memoryMiB: 20_480 },
+      { slots: 1, jobs: 1, memoryMiB: 100, needs: [['west']] },
+      { slots: 8, machines: 3, jobs: 1, memoryMiB: 8192, needs: [['fast', 'west']] },
+    ])
+    await head.run('scancel --user=root')
+  })
+
+  test('follows a changed flavor: a job that fits no more is told, and runs when its worker has come', async () => {
+    const job = '--constraint=fast --mem=1500'
+    await submit(job)
+    await keepPlaceholders({ cpus: 8, memoryMiB: 1000 })
+    expect(await placeholders()).toBe(3 * (20 + 3))
+    expect(await submit(job)).toContain('submission failed')
+    await until('the job to be held', async () => (await read()).unfit === 1 || undefined)
+    await keepPlaceholders(LARGE)
+    expect(await read()).toMatchObject({ waiting: [{ memoryMiB: 1500 }], unfit: 0 })
+    // Its context takes the name of the cloud as a feature.
+    const parts = { context: 'slurm-worker', cpus: 1, memoryMiB: 2000, values: valuesIn('fast') } as const
+    const big = startSlurmMachine(lab.addHost('north', 'big'), folder, parts)
+    machines.push(big)
+    const jobs = () => head.run(`squeue --noheader --format='%t %N'`)
+    await until('the job', async () => (await jobs()) === 'R big\n' || undefined)
+    await head.run('scancel --user=root')
+    await until('its end', async () => (await jobs()) === '' || undefined)
+    await big.program.stop('SIGKILL')
+    await head.run('scontrol update NodeName=big State=DOWN Reason=gone; scontrol delete NodeName=big')
+  })
+
+  test('queues the job of a worker whose machine is gone again at once, and forgets the worker', async () => {
+    const lost = start('south', 'lost', { context: 'slurm-worker', cpus: 2, memoryMiB: 2000 })
+    await until('the worker', async () => (await nodes()).some((line) => line.startsWith('lost idle')) || undefined)
+    await head.run(`sbatch --nodelist=lost -D / -o /dev/null --wrap 'sleep 600'`)
+    const jobs = () => head.run(`squeue --noheader --format='%t %N'`)
+    await until('its job', async () => (await jobs()) === 'R lost\n' || undefined)
+    await lost.program.stop('SIGKILL')
+    const forget = createForgetWorkers(run)
+    await forget({ source: 'slurm' }, new Set([addresses.get('lost') ?? '']), signal)
+    expect((await nodes()).join()).not.toContain('lost')
+    expect(await jobs()).toBe('PD \n')
+    await head.run('scancel --user=root')
+  })
+
+  test('jobs end well when their head moves to another address, also those that end while there is none', async () => {
+    const names = ['early', 'late']
+    for (const name of names) {
+      const wait = `touch ${join(folder, name)}.begun; while [ ! -e ${join(folder, name)} ]; do sleep 0.1; done`
+      await head.run(`sbatch -D / -o /dev/null --job-name=${name} --wrap '${wait}'`)
+    }
+    const running = async () => (await head.run('squeue --noheader --states=RUNNING --format=%j')).trim().split('\n')
+    // The head says RUNNING before the worker has confirmed it; a job whose head goes in between starts once more.
+    await until('both jobs', () => names.every((name) => existsSync(`${join(folder, name)}.begun`)) || undefined)
+    // The workers get the next job, and can say so only when that head is gone.
+    const signalWorkers = (signal: 'STOP' | 'CONT') =>
+      Promise.all([near, far].map((worker) => worker.run(`kill -${signal} $(pgrep --exact slurmd)`)))
+    await signalWorkers('STOP')
+    await head.run(`sbatch -D / -o /dev/null --job-name=unconfirmed --wrap true`)
+    await until('the third job', async () => (await running()).includes('unconfirmed') || undefined)
+    await head.program.stop()
+    writeFileSync(join(folder, 'early'), '')
+
+    const moved = lab.addHost('south', 'chief')
+    const [before, after] = ['boss', 'chief'].map((name) => join(folder, name, STATE_FOLDER))
+    mkdirSync(dirname(after ?? ''), { recursive: true })
+    spawnSync('cp', ['--archive', before ?? '', after ?? ''])
+    headAddress = moved.address
+    const values = valuesIn('south')
+    head = startSlurmMachine(moved, folder, { ...HEAD, values })
+    machines.push(head)
+    for (const worker of [near, far]) worker.apply(values)
+    await signalWorkers('CONT')
+    // Slurm tries to tell of the end of a job every 15 seconds.
+    await until('the end of the first job', async () => (await running()).join() === 'late' || undefined)
+    // It is queued again, and not held until somebody releases it.
+    const pending = await head.run(`squeue --noheader --states=PENDING --format='%j %r'`)
+    expect(pending).toMatch(/^unconfirmed (None|BeginTime)\n$/)
+    await head.run('scancel --name=unconfirmed')
+    writeFileSync(join(folder, 'late'), '')
+    await until('the end of the other one', async () => (await running()).join() === '' || undefined)
+    const jobs = (await head.run('scontrol --oneliner show jobs'))
+      .split('\n')
+      .filter((line) => / JobName=(early|late) /.test(line))
+    expect(jobs).toHaveLength(2)
+    for (const job of jobs) expect(job).toMatch(/ JobState=COMPLETED .* Restarts=0 /)
+    expect(await placeholders()).toBe(3 * (20 + 3))
+  })
+
+  test('lets no machine in that has another secret', async () => {
+    start('south', 'stranger', { context: 'slurm-worker', cpus: 1, memoryMiB: 2000 }, 'f0'.repeat(32))
+    await until('its refusal', () => /invalid credential/i.test(head.program.stderr()) || undefined)
+    expect((await nodes()).join()).not.toContain('stranger')
+  })
+})
