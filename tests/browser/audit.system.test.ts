@@ -65,7 +65,7 @@ describe.runIf(hasChromium())('in both color schemes', () => {
   test('the pages of a signed-in person keep nobody out', async () => {
     const { page } = opened
     await page.goto('/signin')
-    await page.getByLabel('Name', { exact: true }).fill(person.login)
+    await page.getByLabel('Username', { exact: true }).fill(person.login)
     await page.getByLabel('Password', { exact: true }).fill(person.password)
     await page.getByRole('button', { name: 'Sign in' }).click()
     await page.waitForURL((url) => !url.pathname.startsWith('/signin'))
@@ -74,10 +74,10 @@ describe.runIf(hasChromium())('in both color schemes', () => {
       ['/contexts', 'atlas'],
       [`/contexts/${contextId}`, 'setupATLAS'],
       [`/contexts/${contextId}?tab=versions`, 'Edit from here'],
-      [`/contexts/${contextId}?tab=sharing`, 'It is shared with nobody'],
+      [`/contexts/${contextId}?tab=sharing`, 'Not shared with anyone'],
       [`/contexts/${contextId}/edit`, 'What this does'],
       ['/contexts/new', 'What this does'],
-      ['/pair', 'Find the machine'],
+      ['/pair', 'Find machine'],
       ['/machines', 'Machines'],
       ['/groups', 'No groups yet'],
       ['/settings', 'this browser'],
@@ -96,7 +96,7 @@ describe.runIf(hasChromium())('in both color schemes', () => {
     expect(await runMuster('muster-coordinator', role)).toMatchObject({ code: 0 })
     await expectOpen([
       [`/groups/${own.id}`, 'Invite people'],
-      [`/groups/join#${token}`, 'invites you to the group'],
+      [`/groups/join#${token}`, 'invited you to the group'],
       ['/administration', 'Accounts'],
     ])
     await appointByKeyboard(opened.page, 'host')
@@ -110,11 +110,11 @@ describe.runIf(hasChromium())('in both color schemes', () => {
 
 /** On the page of operators: finds somebody, gives him the role and takes it back, and looks for failed machines. */
 async function appointByKeyboard(page: Page, login: string): Promise<void> {
-  await typeInto(page, page.getByRole('textbox', { name: 'Part of the sign-in name' }), login)
+  await typeInto(page, page.getByRole('textbox', { name: 'Filter by username' }), login)
   await pressOn(page, page.getByRole('button', { name: `Make operator: ${login}` }))
-  await pressOn(page, page.getByRole('button', { name: `End the role of ${login}` }))
+  await pressOn(page, page.getByRole('button', { name: `Remove role: ${login}` }))
   await page.getByRole('button', { name: `Make operator: ${login}` }).waitFor()
   await tabTo(page, page.getByRole('switch', { name: 'Failed applies only' }))
   await page.keyboard.press('Space')
-  await page.getByText('No apply has failed.').waitFor()
+  await page.getByText('No failed applies.').waitFor()
 }

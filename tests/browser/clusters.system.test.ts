@@ -56,7 +56,7 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
 
   /** The box of a member in the picture. */
   const box = (text: RegExp) =>
-    page.getByRole('region', { name: 'Map of the cluster' }).getByRole('button').filter({ hasText: text })
+    page.getByRole('region', { name: 'Cluster map' }).getByRole('button').filter({ hasText: text })
 
   test('without clusters the page tells how to get one', async () => {
     await page.getByRole('link', { name: 'Clusters' }).click()
@@ -78,8 +78,8 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
   test('a cluster of CernVM Online becomes a definition', async () => {
     const text = page.getByRole('textbox', { name: 'Definition' })
     await text.fill('[amiconfig]\nplugins=cernvm elastiq-setup\n[elastiq-setup]\nquota_max_vms=7\nec2_key_name=mine\n')
-    await page.getByRole('button', { name: 'Make a definition of it' }).click()
-    await page.getByText('Line 4, quota_max_vms: is now').waitFor()
+    await page.getByRole('button', { name: 'Convert to a definition' }).click()
+    await page.getByText('Line 4, quota_max_vms: converted to').waitFor()
     expect(await text.inputValue()).toContain('max: 7')
     await page.getByText('No problems found').waitFor()
     expect(await findBarriers(page)).toEqual([])
@@ -100,10 +100,10 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
     const dialog = page.getByRole('dialog')
     await dialog.getByLabel('Cloud').selectOption('torino')
     expect(await namelessControls(page)).toEqual([])
-    await dialog.getByRole('button', { name: 'Make a token' }).click()
+    await dialog.getByRole('button', { name: 'Create token' }).click()
     section = (await dialog.getByLabel('Section').textContent()) ?? ''
     expect(section).toMatch(/^\[muster\]\n[\s\S]*token = /)
-    await dialog.getByText('Nobody has used it yet').waitFor()
+    await dialog.getByText('Not used yet').waitFor()
     expect(await findBarriers(page)).toEqual([])
   })
 
@@ -121,7 +121,7 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
   })
 
   test('the map fits its frame again when the window gets another width', async () => {
-    const frame = page.getByRole('region', { name: 'Map of the cluster' })
+    const frame = page.getByRole('region', { name: 'Cluster map' })
     const isInside = async () => {
       const [outer, inner] = [await frame.boundingBox(), await box(/^squid-0/).boundingBox()]
       return outer !== null && inner !== null && inner.x >= outer.x && inner.x + inner.width <= outer.x + outer.width
@@ -173,7 +173,7 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
 
   test('in both color schemes, wide and narrow, no part of the page keeps anybody out', async () => {
     const looks = [
-      [`${path}?tab=picture`, 'Lines are the coordinator'],
+      [`${path}?tab=picture`, 'Lines show the coordinator'],
       [`${path}?tab=members`, 'squid'],
       [`${path}?tab=services`, 'squid'],
       [`${path}?tab=definition`, 'squid'],
@@ -201,7 +201,7 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
     await page.clock.install()
     await page.route('**/api/**', (route) => route.abort())
     await page.clock.fastForward(60_000)
-    await page.getByText('Nothing was heard from the coordinator').waitFor()
+    await page.getByText('No response from the coordinator').waitFor()
     await page.locator('.mesh-frame[data-stale]').waitFor()
     await page.unroute('**/api/**')
     await page.clock.resume()
@@ -222,7 +222,7 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
     await page.getByRole('button', { name: 'Delete this cluster' }).click()
     const dialog = page.getByRole('dialog')
     await dialog.getByRole('textbox').fill('lab')
-    await dialog.getByRole('button', { name: 'Delete for good' }).click()
+    await dialog.getByRole('button', { name: 'Delete permanently' }).click()
     await page.getByText('No clusters yet').waitFor()
   })
 })

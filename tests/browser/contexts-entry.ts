@@ -5,11 +5,11 @@ import { printDocument } from '@muster/contexts/userdata/print.ts'
 import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
 import { createClaimantChannel, createMachineChannel } from '@muster/protocol/pairing/channel.ts'
 import {
-  answerClaimant,
   checkClaimant,
   confirmMachine,
   finishClaimant,
   type HandshakeOptions,
+  respondToClaimant,
   startClaimant,
 } from '@muster/protocol/pairing/handshake.ts'
 import { parsePin } from '@muster/protocol/pairing/pin.ts'
@@ -62,7 +62,7 @@ export function pair(typedPin: string, seed: number): string {
     random: seededBytes(seed),
   }
   const first = startClaimant(options)
-  const second = answerClaimant(options, first.send)
+  const second = respondToClaimant(options, first.send)
   const third = confirmMachine(first.next, second.send)
   const fourth = checkClaimant(second.next, third.send)
   const claimantKeys = finishClaimant(third.next, fourth.send)

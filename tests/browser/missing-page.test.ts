@@ -34,7 +34,7 @@ describe.runIf(hasChromium())('without the coordinator', () => {
     await signUpInPage(page, 'bob', 'unrelated words here')
     await context.setOffline(true)
     await page.getByRole('link', { name: 'Settings' }).click()
-    await page.getByText('This page is not loaded yet.').waitFor()
+    await page.getByText('This page is still loading.').waitFor()
     expect(await page.getByRole('navigation', { name: 'Main' }).isVisible()).toBe(true)
     await context.unroute('**/assets/settings-page*')
     await context.setOffline(false)

@@ -93,7 +93,7 @@ describe.runIf(hasChromium())('somebody who begins with nothing', () => {
     const old = JSON.stringify({ values: { name: 'school' }, abstract: { html_body: html } })
     const file = { name: 'school.json', mimeType: 'application/json', buffer: Buffer.from(old) }
     await page.locator('input[type=file]').setInputFiles(file)
-    await page.getByText('This was an abstract context of CernVM Online').waitFor()
+    await page.getByText('Imported a CernVM Online abstract context').waitFor()
     const editor = page.getByRole('textbox', { name: 'Context text' })
     await editor.getByText('organisations={{parameter.').waitFor()
   })
@@ -102,7 +102,7 @@ describe.runIf(hasChromium())('somebody who begins with nothing', () => {
     await page.goto('/clusters/new')
     expect(await findBarriers(page)).toEqual([])
     await page.getByRole('button', { name: /^slurm-lhc/ }).click()
-    await page.getByText('are added to yours with the cluster: ').waitFor()
+    await page.getByText('will be added to your account: ').waitFor()
     await page.getByRole('button', { name: 'Create cluster “slurm-lhc”' }).click()
     await page.getByRole('heading', { level: 1, name: 'slurm-lhc' }).waitFor()
     const names = [...(await stored()).keys()].toSorted()

@@ -39,7 +39,7 @@ describe.runIf(hasChromium() && canBuildTrees())('"Update all", with three real 
       await chooseContext(page, 'lab')
       await page.getByRole('button', { name: 'Preview changes' }).click()
       await page.getByRole('button', { name: 'Apply', exact: true }).click()
-      const path = await page.getByRole('link', { name: 'See the machine' }).getAttribute('href')
+      const path = await page.getByRole('link', { name: 'View machine' }).getAttribute('href')
       roots.set(path?.split('/').at(-1) ?? '', root)
     }
   })
@@ -66,7 +66,7 @@ describe.runIf(hasChromium() && canBuildTrees())('"Update all", with three real 
   }
 
   const machinesWith = (user: string) => [...roots].flatMap(([id, root]) => (readAccount(root, user) ? [id] : []))
-  const LEFT = ['Left as it was', 'Left as it was']
+  const LEFT = ['Skipped', 'Skipped']
 
   test('leaves the others alone when a script fails on the first machine', async () => {
     const { ends, ordered } = await updateAll(`#!/bin/sh\nexit 3\n${contextFor('second')}`)

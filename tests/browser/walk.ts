@@ -22,7 +22,7 @@ export async function chooseContext(page: Page, name: string): Promise<void> {
 /** Fills the form of a new account and waits for the first page behind it. */
 export async function signUpInPage(page: Page, login: string, password: string): Promise<void> {
   await page.goto('/signup')
-  await page.getByLabel('Name', { exact: true }).fill(login)
+  await page.getByLabel('Username', { exact: true }).fill(login)
   await page.getByLabel('Password', { exact: true }).fill(password)
   await page.getByRole('button', { name: 'Create account' }).click()
   await page.waitForURL((url) => !url.pathname.startsWith('/signup'))
@@ -30,7 +30,7 @@ export async function signUpInPage(page: Page, login: string, password: string):
 
 export async function signInOnPage(page: Page, login: string, password: string): Promise<void> {
   await page.goto('/signin')
-  await page.getByLabel('Name', { exact: true }).fill(login)
+  await page.getByLabel('Username', { exact: true }).fill(login)
   await page.getByLabel('Password', { exact: true }).fill(password)
   await page.getByRole('button', { name: 'Sign in', exact: true }).click()
   await page.waitForURL((url) => !url.pathname.startsWith('/signin'))
@@ -47,7 +47,7 @@ export async function passProvider(page: Page, login: string): Promise<void> {
 /** Types the PIN of a machine on the page for it, and says that it is the right one. */
 export async function pairInPage(page: Page, pin: string): Promise<void> {
   await page.getByLabel('PIN').fill(pin)
-  await page.getByRole('button', { name: 'Find the machine' }).click()
+  await page.getByRole('button', { name: 'Find machine' }).click()
   await page.getByRole('button', { name: 'Yes, this is my machine' }).click()
   await page.getByRole('region', { name: 'Choose a context' }).waitFor()
 }

@@ -60,7 +60,7 @@ describe.runIf(hasChromium() && canBuildTrees())('from one person’s context to
   }
 
   async function applyPlan(page: Page): Promise<void> {
-    await page.getByRole('region', { name: 'Plan of the machine' }).waitFor()
+    await page.getByRole('region', { name: 'Machine plan' }).waitFor()
     await page.getByRole('button', { name: 'Apply', exact: true }).click()
     await page.getByRole('region', { name: 'Result' }).getByRole('heading', { name: 'Applied', exact: true }).waitFor()
   }
@@ -76,7 +76,7 @@ describe.runIf(hasChromium() && canBuildTrees())('from one person’s context to
     await alice.getByRole('button', { name: 'Save version 1' }).click()
     await alice.getByRole('tab', { name: 'Market' }).click()
     await alice.getByText(/a secret \(worker-password\)/).waitFor()
-    await alice.getByRole('button', { name: 'Make them parameters' }).click()
+    await alice.getByRole('button', { name: 'Replace with parameters' }).click()
     await alice.getByLabel('License').fill('MIT')
     await alice.getByRole('button', { name: 'Publish version 2' }).click()
     await alice.getByText('Version 2 is in the market').waitFor()
@@ -87,7 +87,7 @@ describe.runIf(hasChromium() && canBuildTrees())('from one person’s context to
     await bob.getByRole('searchbox', { name: 'Search the market' }).fill('atlas worker')
     await bob.getByRole('link', { name: 'alice/atlas' }).click()
     await bob.getByRole('cell', { name: 'worker-password' }).waitFor()
-    await bob.getByRole('link', { name: 'Pair a machine with it' }).click()
+    await bob.getByRole('link', { name: 'Use on a new machine' }).click()
     await pairInPage(bob, await machine.pin())
     await bob.getByRole('button', { name: 'Preview changes' }).click()
     await bob.getByLabel(/^worker-password/).fill(PASSWORD_OF_BOB)
@@ -114,7 +114,7 @@ describe.runIf(hasChromium() && canBuildTrees())('from one person’s context to
     await bob.getByRole('region', { name: 'New since version 2' }).getByText(/SITE=/).waitFor()
     await bob.getByRole('button', { name: 'Apply to my machine…' }).click()
     await bob.getByRole('dialog').getByRole('link').click()
-    const form = bob.getByRole('region', { name: 'Fill in the context' })
+    const form = bob.getByRole('region', { name: 'Context parameters' })
     await form.getByLabel(/^site/).fill('north')
     expect(await form.getByLabel(/^worker-password/).isVisible()).toBe(false)
     await form.getByRole('button', { name: 'Preview changes' }).click()

@@ -57,7 +57,7 @@ function readPage(docs: string, source: string): Page {
 function listOfDocuments(root: string): string {
   const readme = readFileSync(join(root, 'README.md'), 'utf8')
   const start = readme.indexOf('\n## Documentation\n')
-  if (start === -1) throw new Error('README.md has no part "Documentation", which is the first page of the help')
+  if (start === -1) throw new Error('README.md has no "Documentation" section, which is used as the help index')
   const end = readme.indexOf('\n## ', start + 1)
   const list = readme.slice(start, end === -1 ? undefined : end).replace('## Documentation', '# Help')
   return renderMarkdown(list, (address) => toPage(address.replace(/^docs\//, ''))).html
@@ -92,7 +92,7 @@ function frame(title: string, html: string, pages: readonly Page[], current: str
 <body>
 <header><a href="/"><img src="/favicon.svg" alt="" width="28" height="28"><b>Muster</b></a><a href="/help/">Help</a></header>
 <main id="main">${html}</main>
-<nav aria-label="Documents">${sections.join('')}<h2>For programs</h2><ul>${link('/docs', 'API, to try out', false)}</ul></nav>
+<nav aria-label="Documents">${sections.join('')}<h2>For developers</h2><ul>${link('/docs', 'API explorer', false)}</ul></nav>
 </body>
 </html>
 `

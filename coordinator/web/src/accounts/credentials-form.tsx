@@ -20,7 +20,7 @@ export function CredentialsForm({ action, isNew, isPending, error, onSubmit }: C
   const problems = isNew
     ? { login: loginProblem(name), password: passwordProblem(password) }
     : {
-        login: name === '' ? 'Enter your name.' : undefined,
+        login: name === '' ? 'Enter your username.' : undefined,
         password: password === '' ? 'Enter your password.' : undefined,
       }
 
@@ -35,9 +35,9 @@ export function CredentialsForm({ action, isNew, isPending, error, onSubmit }: C
       <Stack>
         {error !== null && error !== undefined && <ProblemAlert error={error} />}
         <TextInput
-          label="Name"
+          label="Username"
           description={
-            isNew ? 'Lower-case letters, digits, dots, dashes and underscores, starting with a letter.' : undefined
+            isNew ? 'Lowercase letters, digits, dots, dashes and underscores, starting with a letter.' : undefined
           }
           name="login"
           autoComplete="username"
@@ -51,14 +51,14 @@ export function CredentialsForm({ action, isNew, isPending, error, onSubmit }: C
         <PasswordInput
           label="Password"
           description={
-            isNew ? 'At least 10 characters. A few unrelated words are good and easy to remember.' : undefined
+            isNew ? 'At least 10 characters. A few unrelated words are strong and easy to remember.' : undefined
           }
           name="password"
           autoComplete={isNew ? 'new-password' : 'current-password'}
           value={password}
           error={isChecked ? problems.password : undefined}
           onChange={(event) => setPassword(event.currentTarget.value)}
-          visibilityToggleButtonProps={{ 'aria-label': 'Show the password' }}
+          visibilityToggleButtonProps={{ 'aria-label': 'Show password' }}
         />
         <Button type="submit" loading={isPending} fullWidth>
           {action}

@@ -1,14 +1,14 @@
 /** What is wrong with a wished sign-in name, or nothing. The coordinator decides; this only tells earlier. */
 export function loginProblem(login: string): string | undefined {
-  if (login.length < 2 || login.length > 40) return 'A name has 2 to 40 characters.'
-  if (!/^[a-z]/.test(login)) return 'A name starts with a letter.'
-  if (!/^[a-z0-9._-]+$/.test(login)) return 'Use only lower-case letters, digits, dots, dashes and underscores.'
+  if (login.length < 2 || login.length > 40) return 'Username must be 2 to 40 characters long.'
+  if (!/^[a-z]/.test(login)) return 'Username must start with a letter.'
+  if (!/^[a-z0-9._-]+$/.test(login)) return 'Use only lowercase letters, digits, dots, dashes and underscores.'
   return undefined
 }
 
 /** What is wrong with a wished password, or nothing. */
 export function passwordProblem(password: string): string | undefined {
   if (password.length < 10) return 'Use at least 10 characters.'
-  if (password.length > 200) return 'A password has at most 200 characters.'
+  if (password.length > 200) return 'Password must be at most 200 characters long.'
   return undefined
 }

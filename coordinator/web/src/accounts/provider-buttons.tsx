@@ -27,7 +27,7 @@ export function ProviderButtons({ next }: { readonly next: string }) {
           Sign in with {title}
         </Button>
       ))}
-      <Divider label="or with a password" />
+      <Divider label="or use a password" />
     </Stack>
   )
 }

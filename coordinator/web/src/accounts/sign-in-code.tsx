@@ -30,14 +30,14 @@ export function SignInCode({ onSignedIn }: { readonly onSignedIn: () => void }) 
           </Text>
           <List type="ordered" size="sm" spacing="xs">
             <List.Item>
-              In a browser where you are signed in, open <Code>{verificationUri}</Code>, also found under Settings.
+              In a browser where you are signed in, open <Code>{verificationUri}</Code> (also linked from Settings).
             </List.Item>
-            <List.Item>Type this code there, and approve.</List.Item>
+            <List.Item>Enter this code and approve the request.</List.Item>
           </List>
           <Group gap="xs" justify="center" role="status">
             <Loader size="xs" />
             <Text size="sm" c="dimmed">
-              Waiting for your approval
+              Waiting for approval
             </Text>
           </Group>
         </Stack>

@@ -30,8 +30,8 @@ export function AccountSection({ ownLogin }: { readonly ownLogin: string }) {
           Accounts
         </Title>
         <TextInput
-          aria-label="Part of the sign-in name"
-          placeholder="Sign-in name"
+          aria-label="Filter by username"
+          placeholder="Username"
           leftSection={<IconSearch size={16} />}
           value={login}
           onChange={(event) => setLogin(event.currentTarget.value)}
@@ -39,7 +39,7 @@ export function AccountSection({ ownLogin }: { readonly ownLogin: string }) {
       </Group>
       <LastOperatorNote login={ownLogin} />
       {change.error !== null && <ProblemAlert error={change.error} />}
-      <PagedTable label="Accounts" pages={accounts} columns={columns} none="No such account." />
+      <PagedTable label="Accounts" pages={accounts} columns={columns} none="No matching accounts." />
     </Stack>
   )
 }
@@ -52,19 +52,19 @@ function LastOperatorNote({ login }: { readonly login: string }) {
   if (self?.operator !== 'kept') return null
   return (
     <Alert color="yellow" variant="light" title="You are the last operator">
-      Your identity provider no longer names you one. You stay one until there is another: make somebody else an
-      operator.
+      Your identity provider no longer lists you as an operator. You keep the role until there is another operator, so
+      assign it to someone else.
     </Alert>
   )
 }
 
 const FACTS: readonly Column<AdministeredAccount>[] = [
-  { label: 'Name', isPlain: true, cell: ({ login }) => <b className="breakable">{login}</b> },
-  { label: 'Signs in by', cell: ({ signsInBy }) => signsInBy.join(', ') },
+  { label: 'Username', isPlain: true, cell: ({ login }) => <b className="breakable">{login}</b> },
+  { label: 'Sign-in methods', cell: ({ signsInBy }) => signsInBy.join(', ') },
   { label: 'Contexts', cell: ({ contexts }) => contexts },
   { label: 'Machines', cell: ({ machines }) => machines },
   { label: 'Clusters', cell: ({ clusters }) => clusters },
-  { label: 'Stored', cell: ({ usedBytes }) => `${(usedBytes / 1e6).toFixed(1)} MB` },
+  { label: 'Storage', cell: ({ usedBytes }) => `${(usedBytes / 1e6).toFixed(1)} MB` },
   {
     label: 'Last seen',
     cell: ({ lastSeenAt }) =>
@@ -90,11 +90,11 @@ function Role({ account: { login, operator }, change }: RoleProps) {
         <Button
           size="compact-xs"
           variant="default"
-          aria-label={isOperator ? `End the role of ${login}` : `Make operator: ${login}`}
+          aria-label={isOperator ? `Remove role: ${login}` : `Make operator: ${login}`}
           loading={change.isPending && change.variables.login === login}
           onClick={() => change.mutate({ login, isOperator: !isOperator })}
         >
-          {isOperator ? 'End' : 'Make operator'}
+          {isOperator ? 'Remove role' : 'Make operator'}
         </Button>
       )}
     </Group>

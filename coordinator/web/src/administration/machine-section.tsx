@@ -11,7 +11,7 @@ import { PagedTable } from './paged-table.tsx'
 const COLUMNS: readonly Column<AdministeredMachine>[] = [
   { label: 'Machine', cell: ({ id }) => <Code className="breakable">{id}</Code> },
   { label: 'Owner', cell: ({ owner }) => owner },
-  { label: 'State', cell: ({ isOnline, state }) => (isOnline ? state : 'silent') },
+  { label: 'State', cell: ({ isOnline, state }) => (isOnline ? state : 'offline') },
   {
     label: 'Last apply',
     cell: ({ lastApply }) => (lastApply === undefined ? 'none' : describeOutcome(lastApply).title),
@@ -41,7 +41,7 @@ export function MachineSection() {
         label="Machines"
         pages={machines}
         columns={COLUMNS}
-        none={hasFailed ? 'No apply has failed.' : 'No machine is paired yet.'}
+        none={hasFailed ? 'No failed applies.' : 'No paired machines yet.'}
       />
     </Stack>
   )

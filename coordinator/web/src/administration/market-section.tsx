@@ -10,9 +10,9 @@ import { moderatedPages } from './administration-queries.ts'
 import { PagedTable } from './paged-table.tsx'
 
 const COLUMNS: readonly Column<ModeratedEntry>[] = [
-  { label: 'Entry', isPlain: true, cell: (entry) => <Entry entry={entry} /> },
+  { label: 'Listing', isPlain: true, cell: (entry) => <Entry entry={entry} /> },
   { label: 'Reports', cell: ({ reports }) => <Reports reports={reports} /> },
-  { label: 'Decide', cell: (entry) => <Decision entry={entry} /> },
+  { label: 'Actions', cell: (entry) => <Decision entry={entry} /> },
 ]
 
 /** Entries of the market that people have reported, or that are hidden. */
@@ -21,9 +21,9 @@ export function MarketSection() {
   return (
     <Stack component="section" aria-labelledby="reported-entries">
       <Title order={2} id="reported-entries">
-        Reported in the market
+        Reported listings
       </Title>
-      <PagedTable label="Reported entries" pages={entries} columns={COLUMNS} none="Nothing was reported or hidden." />
+      <PagedTable label="Reported listings" pages={entries} columns={COLUMNS} none="No reported or hidden listings." />
     </Stack>
   )
 }
@@ -58,12 +58,12 @@ function Decision({ entry: { id, isHidden, reports } }: { readonly entry: Modera
       <Group gap="xs">
         {!isHidden && (
           <Button size="xs" variant="default" disabled={decide.isPending} onClick={() => decide.mutate(true)}>
-            Hide it
+            Hide
           </Button>
         )}
         {(isHidden || reports.length > 0) && (
           <Button size="xs" variant="default" disabled={decide.isPending} onClick={() => decide.mutate(false)}>
-            {isHidden ? 'Show it again' : 'It is all right'}
+            {isHidden ? 'Unhide' : 'Dismiss reports'}
           </Button>
         )}
       </Group>

@@ -8,8 +8,8 @@ import { providersQuery } from './administration-queries.ts'
 
 const COLUMNS: readonly Column<AdministeredProvider>[] = [
   { label: 'Name', isPlain: true, cell: ({ title }) => <b>{title}</b> },
-  { label: 'Address', cell: ({ issuer }) => <span className="breakable">{issuer}</span> },
-  { label: 'People', cell: ({ people }) => people },
+  { label: 'Issuer', cell: ({ issuer }) => <span className="breakable">{issuer}</span> },
+  { label: 'Users', cell: ({ people }) => people },
   { label: 'State', cell: (provider) => <State provider={provider} /> },
 ]
 
@@ -25,8 +25,8 @@ export function ProviderSection() {
         {(all) =>
           all.length === 0 ? (
             <Text c="dimmed">
-              None: everybody signs in with a password.{' '}
-              <HelpLink document="guides/sign-on" about="signing in as at work" />
+              None configured. All users sign in with a password.{' '}
+              <HelpLink document="guides/sign-on" about="single sign-on" />
             </Text>
           ) : (
             <RowTable
@@ -44,7 +44,7 @@ export function ProviderSection() {
 }
 
 function State({ provider: { problems } }: { readonly provider: AdministeredProvider }) {
-  if (problems.length === 0) return <>works</>
+  if (problems.length === 0) return <>healthy</>
   return (
     <Stack gap="xs">
       {problems.map(({ detail, fix }) => (

@@ -40,7 +40,7 @@ export function useRemoveCloud(id: string) {
     mutationFn: () => api.clouds.remove(id),
     onSuccess: () => {
       client.removeQueries({ queryKey: ['clouds', 'one', id] })
-      client.removeQueries({ queryKey: ['clouds', 'offer', id] })
+      client.removeQueries({ queryKey: ['clouds', 'catalog', id] })
       return client.invalidateQueries({ queryKey: ['clouds', 'list'] })
     },
   })
@@ -59,7 +59,7 @@ export function useGiveCloudBack(id: string) {
 export function useDeclineCloudOffer(id: string) {
   const client = useQueryClient()
   return useMutation({
-    mutationFn: () => api.clouds.declineOffer(id),
+    mutationFn: () => api.clouds.declineTransfer(id),
     onSuccess: () => client.invalidateQueries({ queryKey: ['clouds'] }),
   })
 }

@@ -1,6 +1,6 @@
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
-import type { StoredOffer } from '@muster/protocol/wire/cloud-agents.ts'
+import type { StoredCatalog } from '@muster/protocol/wire/cloud-agents.ts'
 import { queryOptions } from '@tanstack/react-query'
 import { api } from './api.ts'
 
@@ -26,12 +26,12 @@ export function cloudQuery(id: string) {
 /** What can be had in a cloud; null before its agent has said so. */
 export function offerQuery(id: string) {
   return queryOptions({
-    queryKey: ['clouds', 'offer', id],
-    queryFn: async ({ signal }): Promise<StoredOffer | null> => {
+    queryKey: ['clouds', 'catalog', id],
+    queryFn: async ({ signal }): Promise<StoredCatalog | null> => {
       try {
-        return await api.clouds.offer(id, { signal })
+        return await api.clouds.catalog(id, { signal })
       } catch (error) {
-        if (error instanceof ApiError && error.code === 'no-offer') return null
+        if (error instanceof ApiError && error.code === 'no-catalog') return null
         throw error
       }
     },

@@ -5,7 +5,7 @@ import { api } from './api.ts'
 import { clusterQuery } from './queries.ts'
 
 /** A cluster to make. */
-interface ClusterWish {
+interface DeploymentInput {
   readonly cluster: NewCluster
   /** From which definition it is copied: `OWNER/NAME@VERSION`. */
   readonly origin?: string | undefined
@@ -15,7 +15,7 @@ interface ClusterWish {
 export function useCreateCluster() {
   const client = useQueryClient()
   return useMutation({
-    mutationFn: async ({ cluster, origin }: ClusterWish) => {
+    mutationFn: async ({ cluster, origin }: DeploymentInput) => {
       const created = await api.clusters.create(cluster)
       await noteFileOrigin(api, created.value.id, origin, {})
       return created

@@ -1,8 +1,8 @@
 import { type DeploymentDraft, startDeployment } from '@muster/clusters/deploy/deploy-cluster.ts'
-import type { ParcelContents } from '@muster/clusters/deploy/parcel.ts'
+import type { BundleContents } from '@muster/clusters/deploy/parcel.ts'
 import { reviseDeployment } from '@muster/clusters/deploy/revise-deployment.ts'
 import { drainMachines } from '@muster/clusters/operations/drain-machines.ts'
-import { courseAfter } from '@muster/clusters/operations/move-workers.ts'
+import { planMigration } from '@muster/clusters/operations/move-workers.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
 import { useMutation, useQueryClient } from '@tanstack/react-query'
 import type { Owner } from '../orders/owner-query.ts'
@@ -13,7 +13,7 @@ import { deploymentQuery } from './deployment-queries.ts'
 interface AgreedDeployment {
   readonly draft: DeploymentDraft
   /** Undefined: contexts and secrets stay as they were sealed last. */
-  readonly contents: ParcelContents | undefined
+  readonly contents: BundleContents | undefined
   readonly owner: Owner
 }
 
@@ -72,7 +72,7 @@ export function useLeaveCloud(clusterId: string, definition: ClusterDefinition, 
         clusterId,
         ({ leaving = [] }) =>
           isLeaving
-            ? courseAfter(definition, leaving, { from: cloud, to: undefined })
+            ? planMigration(definition, leaving, { from: cloud, to: undefined })
             : { leaving: leaving.filter((name) => name !== cloud) },
         {},
       ),

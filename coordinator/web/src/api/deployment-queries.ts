@@ -1,5 +1,6 @@
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
+import { DAY_MS } from '@muster/protocol/time/units.ts'
 import type { ClusterLogEntry, Deployment } from '@muster/protocol/wire/deployments.ts'
 import { queryOptions } from '@tanstack/react-query'
 import { api } from './api.ts'
@@ -46,8 +47,6 @@ export function clusterLogQuery(clusterId: string) {
     },
   })
 }
-
-const DAY_MS = 86_400_000
 
 /** Machine time and money of the last days, by cloud. Agents tell it every ten minutes. */
 export function clusterCostsQuery(clusterId: string, days: number) {

@@ -16,7 +16,7 @@ import { useApplying } from './use-applying.ts'
 interface ApplyFlowProps {
   readonly owner: Owner
   readonly machine: Machine
-  readonly wanted: WantedContext
+  readonly desired: WantedContext
   /** Told what is proposed, so that the address of the page can lead back to it. */
   readonly onProposed: (wanted: WantedContext) => void
 }
@@ -32,7 +32,7 @@ const POSITION: Readonly<Record<ApplyState['step'], number>> = {
 }
 
 /** From the choice of a context to a machine that has it. */
-export function ApplyFlow({ owner, machine, wanted, onProposed }: ApplyFlowProps) {
+export function ApplyFlow({ owner, machine, desired: wanted, onProposed }: ApplyFlowProps) {
   const [state, actions] = useApplying(owner, machine)
   const filling = fillingOf(state)
   return (
@@ -50,7 +50,7 @@ export function ApplyFlow({ owner, machine, wanted, onProposed }: ApplyFlowProps
       )}
       {(state.step === 'context' || state.step === 'planning') && filling === undefined && (
         <ContextChoiceForm
-          wanted={wanted}
+          desired={wanted}
           present={machine.status.context?.id}
           refusal={state.step === 'context' ? state.refusal : undefined}
           isPending={state.step === 'planning'}
@@ -97,17 +97,17 @@ function Stopped({ machine, error, onRestart }: StoppedProps) {
       <Stack>
         <ProblemAlert error={error} />
         <Text size="sm">
-          If the machine had begun to apply, it finishes or takes its changes back by itself. Its own page says how that
-          ended.
+          If the apply had already started, the machine completes it or rolls it back automatically. Check the machine’s
+          page for the result.
         </Text>
         <ActionBar>
           <Button
             variant="default"
             renderRoot={(props) => <Link to="/machines/$id" params={{ id: machine.id }} {...props} />}
           >
-            See the machine
+            View machine
           </Button>
-          <Button onClick={onRestart}>Start again</Button>
+          <Button onClick={onRestart}>Start over</Button>
         </ActionBar>
       </Stack>
     </Paper>

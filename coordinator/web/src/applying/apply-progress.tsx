@@ -35,7 +35,7 @@ export function ApplyProgress({ state }: { readonly state: Extract<ApplyState, {
           <div ref={end} />
         </Box>
         <Text size="sm" c="dimmed">
-          You can close this page. The machine carries on, and its own page shows the result.
+          You can close this page. The apply continues, and the result appears on the machine’s page.
         </Text>
       </Stack>
     </Paper>

@@ -1,5 +1,5 @@
 import { Alert, Button, Code, Group, Paper, Spoiler, Stack, Text, Title } from '@mantine/core'
-import { countWords } from '@muster/protocol/format/count.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
 import type { Machine } from '@muster/protocol/wire/machines.ts'
 import { IconAlertTriangle, IconCheck } from '@tabler/icons-react'
 import { Link } from '@tanstack/react-router'
@@ -35,11 +35,11 @@ export function ApplyResult({ machine, state }: ApplyResultProps) {
           <Text size="sm">
             {hasFailed
               ? `${choice.name}, version ${choice.version}, on ${machine.name}: ${words.text}`
-              : `${machine.name} has ${choice.name}, version ${choice.version}. ${words.text}`}
+              : `${machine.name} now uses ${choice.name}, version ${choice.version}. ${words.text}`}
           </Text>
           <Text size="sm">
-            {countWords(result.summary.changes, 'change')} in {(result.summary.durationMs / 1000).toFixed(1)} s,{' '}
-            {countWords(result.summary.warnings, 'warning')}, {result.summary.notDone} not applied.
+            {formatCount(result.summary.changes, 'change')} in {(result.summary.durationMs / 1000).toFixed(1)} s,{' '}
+            {formatCount(result.summary.warnings, 'warning')}, {result.summary.notDone} not applied.
           </Text>
         </Alert>
         <MilestoneList
@@ -77,7 +77,7 @@ export function ApplyResult({ machine, state }: ApplyResultProps) {
             Pair another machine
           </Button>
           <Button renderRoot={(props) => <Link to="/machines/$id" params={{ id: machine.id }} {...props} />}>
-            See the machine
+            View machine
           </Button>
         </Group>
       </Stack>

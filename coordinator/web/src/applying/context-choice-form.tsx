@@ -24,7 +24,7 @@ export interface WantedContext {
 }
 
 interface ContextChoiceFormProps {
-  readonly wanted: WantedContext
+  readonly desired: WantedContext
   /** Context that the machine has now, by id. */
   readonly present: string | undefined
   readonly refusal: Refused | undefined
@@ -38,11 +38,11 @@ export function ContextChoiceForm(props: ContextChoiceFormProps) {
   return (
     <Paper withBorder p={{ base: 'md', sm: 'xl' }} component="section" aria-label="Choose a context">
       <Stack>
-        <StepTitle>What should this machine become?</StepTitle>
+        <StepTitle>Which context should this machine use?</StepTitle>
         <Text size="sm" c="dimmed">
-          A context describes how a machine is set up. Take one of yours or of the market, or{' '}
+          A context describes how a machine is set up. Choose one of your own or one from the market, or{' '}
           <Anchor renderRoot={(link) => <Link to="/contexts/new" target="_blank" {...link} />}>write one</Anchor> in
-          another tab; it appears here when it is saved. <HelpLink document="reference/contexts" about="contexts" />
+          another tab. It appears here once saved. <HelpLink document="reference/contexts" about="contexts" />
         </Text>
         {props.refusal !== undefined && (
           <Alert
@@ -68,7 +68,7 @@ export function ContextChoiceForm(props: ContextChoiceFormProps) {
 
 function Choice({
   contexts,
-  wanted,
+  desired: wanted,
   present,
   refusal,
   isPending,
@@ -103,7 +103,7 @@ function Choice({
       <Group grow align="flex-start" preventGrowOverflow={false}>
         <Select
           label="Context"
-          placeholder="Choose one, or type to search"
+          placeholder="Select or search"
           data={groups}
           filter={({ search: typed }) => narrowGroups(groups, typed)}
           onSearchChange={setSearch}
@@ -115,7 +115,7 @@ function Choice({
             setWish(undefined)
           }}
           searchable
-          nothingFoundMessage="No context matches."
+          nothingFoundMessage="No matching contexts."
           renderOption={({ option }) => <Option label={option.label} about={aboutOf(option.value)} />}
           flex="2 1 220px"
         />

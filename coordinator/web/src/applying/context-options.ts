@@ -47,7 +47,7 @@ export function contextGroups({ contexts, machines, entries, chosen, present }: 
 
 /** A context as the choice names it. @param present - id of the one that the machine has */
 export function labelOf(one: Context | MarketEntry, present: string | undefined): string {
-  return one.id === present ? `${referenceOf(one)} (it has this one)` : referenceOf(one)
+  return one.id === present ? `${referenceOf(one)} (current)` : referenceOf(one)
 }
 
 /** Narrows the choices to a name. The market has searched already, in summaries and tags too. */

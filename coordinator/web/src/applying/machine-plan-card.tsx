@@ -1,5 +1,5 @@
 import { Button, Code, Group, Paper, Stack, Text } from '@mantine/core'
-import { countWords } from '@muster/protocol/format/count.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
 import type { ParameterState } from '@muster/protocol/wire/parameters.ts'
 import { MachinePlanView } from '../plan/machine-plan-view.tsx'
 import { ActionBar } from '../shell/action-bar.tsx'
@@ -21,16 +21,16 @@ export function MachinePlanCard({ machine, state, onApprove, onChange, onBack }:
   const { choice, plan } = state
   const hasChanges = plan.changes.length > 0
   return (
-    <Paper withBorder p={{ base: 'md', sm: 'xl' }} component="section" aria-label="Plan of the machine">
+    <Paper withBorder p={{ base: 'md', sm: 'xl' }} component="section" aria-label="Machine plan">
       <Stack>
         <Stack gap={4}>
           <StepTitle>
             {hasChanges
-              ? `${countWords(plan.total ?? plan.changes.length, 'change')} on ${machine}`
+              ? `${formatCount(plan.total ?? plan.changes.length, 'change')} on ${machine}`
               : 'Nothing to change'}
           </StepTitle>
           <Text size="sm" c="dimmed">
-            {choice.name}, version {choice.version}. The machine made this plan itself; passwords are masked.
+            {choice.name}, version {choice.version}. This plan was computed on the machine. Passwords are masked.
           </Text>
         </Stack>
         <FilledIn states={plan.parameters ?? []} onChange={onChange} />
@@ -48,7 +48,7 @@ export function MachinePlanCard({ machine, state, onApprove, onChange, onBack }:
 
 const SOURCE: Readonly<Record<ParameterState['source'], string>> = {
   given: '',
-  kept: ' (as before)',
+  kept: ' (unchanged)',
   default: ' (default)',
   missing: '',
 }

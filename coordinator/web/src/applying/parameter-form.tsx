@@ -46,7 +46,7 @@ export function ParameterForm({ state, onFilledIn, onBack }: ParameterFormProps)
   const hasValue = (one: Parameter) => one.isRequired !== true || ['kept', 'given'].includes(stateOf(one)?.source ?? '')
   const problemOf = (one: Parameter) => {
     const value = values[one.key] ?? ''
-    if (value === '' && !hasValue(one)) return 'A value is needed.'
+    if (value === '' && !hasValue(one)) return 'A value is required.'
     const found = unusable.find((tried) => tried.name === one.key && tried.value === value)
     return valueProblem(one, value)?.message ?? found?.reason
   }
@@ -77,12 +77,12 @@ export function ParameterForm({ state, onFilledIn, onBack }: ParameterFormProps)
     />
   )
   return (
-    <Paper withBorder p={{ base: 'md', sm: 'xl' }} component="section" aria-label="Fill in the context">
+    <Paper withBorder p={{ base: 'md', sm: 'xl' }} component="section" aria-label="Context parameters">
       <Stack ref={form}>
         <Stack gap={4}>
-          <StepTitle>Fill in {choice.name}</StepTitle>
+          <StepTitle>Set parameters for {choice.name}</StepTitle>
           <Text size="sm" c="dimmed">
-            The values go to the machine alone, which keeps them for later versions. The coordinator cannot read them.
+            Values are sent only to the machine, which stores them for later versions. The coordinator cannot read them.
           </Text>
         </Stack>
         {refusal !== undefined && (
@@ -94,7 +94,7 @@ export function ParameterForm({ state, onFilledIn, onBack }: ParameterFormProps)
         {known.length > 0 && (
           <Accordion variant="contained" defaultValue={asked.length === 0 ? 'known' : null}>
             <Accordion.Item value="known">
-              <Accordion.Control>Values that the machine has</Accordion.Control>
+              <Accordion.Control>Values stored on the machine</Accordion.Control>
               <Accordion.Panel>{fieldsOf(known)}</Accordion.Panel>
             </Accordion.Item>
           </Accordion>
@@ -139,7 +139,7 @@ function Fields({ parameters, problemOf, valueFor, isKept, onChange }: FieldsPro
         ) : (
           <KeyField
             key={one.key}
-            schema={isHidden ? { ...one, example: 'as before' } : one}
+            schema={isHidden ? { ...one, example: 'unchanged' } : one}
             value={valueFor(one)}
             pace="letter"
             {...shared}

@@ -23,13 +23,13 @@ export function useApplying(owner: Owner, machine: Machine): readonly [ApplyStat
   const [state, dispatch] = useReducer(nextApplyState, { step: 'context' })
   const ticket = useRef('')
   const life = useRef<AbortController>(null)
-  useEffect(() => () => life.current?.abort(new DOMException('The page was left', 'AbortError')), [])
+  useEffect(() => () => life.current?.abort(new DOMException('The page was closed', 'AbortError')), [])
 
   const actions = useMemo<ApplyActions>(() => {
     /** Runs one step; its error is told unless the page has gone on meanwhile. */
     const run = (step: (owned: OwnedMachine) => Promise<void>) => {
       const current = new AbortController()
-      life.current?.abort(new DOMException('Another step begins', 'AbortError'))
+      life.current?.abort(new DOMException('Superseded by another step', 'AbortError'))
       life.current = current
       const speak = async () => step(speakWith(owner, machine, current.signal))
       speak().catch((error: unknown) => {
@@ -60,7 +60,7 @@ export function useApplying(owner: Owner, machine: Machine): readonly [ApplyStat
         })
       },
       restart() {
-        life.current?.abort(new DOMException('Another context is chosen', 'AbortError'))
+        life.current?.abort(new DOMException('Another context was chosen', 'AbortError'))
         dispatch({ type: 'restarted' })
       },
     }

@@ -1,7 +1,7 @@
 import { Alert, SegmentedControl, Select, Stack, Text } from '@mantine/core'
 import { USER_DATA_FORMATS, type UserDataFormat } from '@muster/contexts/bootstrap/user-data.ts'
 import { DEFAULT_CHANNEL } from '@muster/protocol/wire/release-manifest.ts'
-import type { OfferedRelease, ReleaseList } from '@muster/protocol/wire/releases.ts'
+import type { AvailableRelease, ReleaseList } from '@muster/protocol/wire/releases.ts'
 import { useQuery } from '@tanstack/react-query'
 import { useState } from 'react'
 import { metaQuery, releasesQuery } from '../api/queries.ts'
@@ -56,7 +56,7 @@ function NoRelease({ list }: { readonly list: ReleaseList }) {
 }
 
 interface BootFormProps extends BootPanelProps {
-  readonly releases: readonly OfferedRelease[]
+  readonly releases: readonly AvailableRelease[]
   readonly coordinatorUrl: string
 }
 
@@ -69,7 +69,7 @@ function BootForm({ releases, coordinatorUrl, context }: BootFormProps) {
   return (
     <Stack gap="sm">
       <SegmentedControl
-        aria-label="Written for"
+        aria-label="Format"
         value={format}
         onChange={(value) => setFormat(USER_DATA_FORMATS.find((one) => one === value) ?? 'cloud-config')}
         data={USER_DATA_FORMATS.map((value) => ({ value, label: FORMAT_WORDS[value] }))}
@@ -86,14 +86,15 @@ function BootForm({ releases, coordinatorUrl, context }: BootFormProps) {
         />
       )}
       {isLocalAddress(coordinatorUrl) && (
-        <Alert color="yellow" variant="light" title={`${coordinatorUrl} is this computer only`}>
-          Other machines cannot reach it. The operator can set another address with <code>public-url</code>.
+        <Alert color="yellow" variant="light" title={`${coordinatorUrl} is only reachable from this computer`}>
+          Other machines cannot connect to it. The operator can set a different address with <code>public-url</code>.
         </Alert>
       )}
       {context !== undefined && (
         <Alert color="yellow" variant="light" title="Everyone on the machine can read this">
-          User-data contains the context in plain text, passwords and keys included. Users of the machine and
-          administrators of the cloud can read it. If it has secrets, boot without it and pair the machine.
+          User-data contains the context in plain text, including passwords and keys. The machine’s users and the
+          cloud’s administrators can read it. If the context contains secrets, boot without it and pair the machine
+          instead.
         </Alert>
       )}
       {context === undefined ? (

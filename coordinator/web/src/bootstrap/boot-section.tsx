@@ -10,7 +10,7 @@ export function BootSection() {
         <Accordion.Control icon={<IconCloudUpload size={20} />}>
           <Text fw={600}>Boot a stock image</Text>
           <Text size="sm" c="dimmed">
-            User-data with which a plain Debian, Ubuntu or EL image installs the agent and shows a PIN.
+            Get user-data that installs the agent on a stock Debian, Ubuntu or EL image and shows a PIN.
           </Text>
         </Accordion.Control>
         <Accordion.Panel>

@@ -30,7 +30,7 @@ export function FilledContext({ text, children }: FilledContextProps) {
   const problems = filled.diagnostics.filter((one) => isError(one) && one.code !== 'parameter-missing' && !isTold)
   return (
     <>
-      <Stack gap="sm" component="section" aria-label="Fill in the context" maw={560}>
+      <Stack gap="sm" component="section" aria-label="Context parameters" maw={560}>
         {parameters.map((one) => (
           <KeyField
             key={one.key}
@@ -46,7 +46,7 @@ export function FilledContext({ text, children }: FilledContextProps) {
         ))}
       </Stack>
       {filled.text !== undefined && children(filled.text)}
-      {isAsked && <Text size="sm">The user-data appears here when the context is filled in.</Text>}
+      {isAsked && <Text size="sm">The user-data appears here once all required parameters are set.</Text>}
       {problems.map(({ message }) => (
         <Text key={message} size="sm" c="red" role="alert">
           {message}.

@@ -6,14 +6,14 @@ import {
   requireFit,
   type UserDataFormat,
 } from '@muster/contexts/bootstrap/user-data.ts'
-import type { OfferedRelease } from '@muster/protocol/wire/releases.ts'
+import type { AvailableRelease } from '@muster/protocol/wire/releases.ts'
 import { IconDownload } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import { useMemo } from 'react'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 
 interface UserDataViewProps {
-  readonly release: OfferedRelease
+  readonly release: AvailableRelease
   readonly coordinatorUrl: string
   readonly format: UserDataFormat
   readonly context?: string
@@ -26,30 +26,30 @@ export function UserDataView(props: UserDataViewProps) {
     () => tryRender({ release, coordinatorUrl, format, ...(context === undefined ? {} : { context }) }),
     [release, coordinatorUrl, format, context],
   )
-  if ('error' in made) return <ProblemAlert error={made.error} title="No user-data can be made of this" />
+  if ('error' in made) return <ProblemAlert error={made.error} title="Could not generate user-data" />
   // With a context it is a message of several parts, which only cloud-init takes apart.
   const isRunnable = format === 'script' && context === undefined
   const isTooLarge = made.sizeBytes > MAX_USER_DATA_BYTES
   return (
     <Stack gap="sm">
       <Text size="sm">
-        Give this to the cloud as <b>user-data</b> of a new machine
-        {isRunnable ? ', or run it as root on one' : ', of any image with cloud-init'}. On its first boot it
+        Pass this as <b>user-data</b> when you create a machine
+        {isRunnable ? ', or run it as root on an existing one' : ' from any image with cloud-init'}. On first boot, it:
       </Text>
       <List size="sm" spacing={4}>
         <List.Item>
-          fetches muster-agent {release.version} (channel {release.channel}) from {coordinatorUrl} and compares its
+          downloads muster-agent {release.version} (channel {release.channel}) from {coordinatorUrl} and verifies its
           SHA-256,
         </List.Item>
-        <List.Item>installs it, and tries again, over reboots too, until that is done,</List.Item>
+        <List.Item>installs it, retrying until it succeeds, even across reboots,</List.Item>
         <List.Item>
           {context === undefined
-            ? 'then shows a PIN on its console, with which you pair it here.'
-            : 'then applies the context, and shows a PIN on its console.'}
+            ? 'shows a PIN on the console, which you use to pair the machine.'
+            : 'applies the context and shows a PIN on the console.'}
         </List.Item>
       </List>
       <Text size="sm" c={isTooLarge ? 'red' : 'dimmed'}>
-        {made.sizeBytes} bytes of the {MAX_USER_DATA_BYTES} that clouds take.
+        {made.sizeBytes} of {MAX_USER_DATA_BYTES} bytes allowed for user-data.
       </Text>
       {isTooLarge ? (
         <Packed text={made.text} />
@@ -98,8 +98,8 @@ function Packed({ text }: { readonly text: string }) {
   return (
     <Stack gap="xs">
       <Text size="sm">
-        It fits when it is compressed ({packed.data.length} bytes). cloud-init undoes that; some web forms of clouds
-        take text only, then use their command line.
+        It fits when compressed ({packed.data.length} bytes). cloud-init decompresses it automatically. If your cloud’s
+        web console only accepts text, use its CLI instead.
       </Text>
       <Group>
         <Button

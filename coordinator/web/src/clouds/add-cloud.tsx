@@ -24,7 +24,7 @@ export function AddCloud() {
       <Dialog
         isOpen={isOpen}
         onClose={close}
-        title={add.data === undefined ? 'Add a cloud' : `Start the agent of ${add.data.cloud.name}`}
+        title={add.data === undefined ? 'Add a cloud' : `Start the agent for ${add.data.cloud.name}`}
         size="xl"
       >
         {add.data === undefined ? (
@@ -57,7 +57,7 @@ function NameForm({ isPending, error, onSubmit, onCancel }: NameFormProps) {
         {error !== null && <ProblemAlert error={error} />}
         <TextInput
           label="Name"
-          description="Definitions of clusters use it, for example cern or my-laptop. It cannot be changed."
+          description="Used in cluster definitions, for example cern or my-laptop. It cannot be changed later."
           value={name}
           error={name === '' ? undefined : problem}
           onChange={(event) => setName(event.currentTarget.value.trim())}
@@ -66,8 +66,8 @@ function NameForm({ isPending, error, onSubmit, onCancel }: NameFormProps) {
           data-autofocus
         />
         <Text size="sm" c="dimmed">
-          Next you get a token for the agent. It is told there which cloud it is, and gets the credentials; they are
-          never sent here.
+          Next, you get an enrollment token for the agent. You configure the provider and credentials on the agent’s
+          host. Credentials are never sent to the coordinator.
         </Text>
         <Group justify="flex-end">
           <Button variant="default" onClick={onCancel}>

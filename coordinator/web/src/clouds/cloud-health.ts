@@ -1,7 +1,7 @@
 import type { Cloud } from '@muster/protocol/wire/cloud-agents.ts'
 
 /**
- * `ready` machines can be started there · `trouble` its agent answers, and something is in its way · `off` its owner has
+ * `ready` machines can be started there · `problem` its agent answers, and something is in its way · `off` its owner has
  * switched it off · `silent` its agent does not answer · `no-agent` none has enrolled
  */
 export type CloudHealth = 'ready' | 'trouble' | 'off' | 'silent' | 'no-agent'
@@ -11,5 +11,5 @@ export function healthOf({ isEnabled, isEnrolled, isOnline, report }: Omit<Cloud
   if (!isEnrolled) return 'no-agent'
   if (!isOnline) return 'silent'
   if (!isEnabled) return 'off'
-  return report !== undefined && report.trouble.length > 0 ? 'trouble' : 'ready'
+  return report !== undefined && report.problems.length > 0 ? 'trouble' : 'ready'
 }

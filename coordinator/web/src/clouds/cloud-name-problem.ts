@@ -4,8 +4,8 @@ import { Value } from 'typebox/value'
 /** What is wrong with a wished name of a cloud, which definitions of clusters name; undefined when it is fine. */
 export function cloudNameProblem(name: string): string | undefined {
   if (name === '') return 'Enter a name.'
-  if (name.length > 63) return 'A name has at most 63 characters.'
+  if (name.length > 63) return 'Name must be at most 63 characters long.'
   return Value.Check(ClusterLabel, name)
     ? undefined
-    : 'Use lower-case letters, digits and dashes, with no dash at either end.'
+    : 'Use lowercase letters, digits and dashes. Do not start or end with a dash.'
 }

@@ -5,9 +5,9 @@ import { type CloudHealth, healthOf } from './cloud-health.ts'
 
 const LOOKS: Readonly<Record<CloudHealth, Look>> = {
   ready: { words: 'Ready', color: 'teal', icon: IconCheck },
-  trouble: { words: 'In trouble', color: 'orange', icon: IconAlertTriangle },
-  off: { words: 'Switched off', color: 'gray', icon: IconPower },
-  silent: { words: 'Silent', color: 'yellow', icon: IconWifiOff },
+  problem: { words: 'Degraded', color: 'orange', icon: IconAlertTriangle },
+  off: { words: 'Disabled', color: 'gray', icon: IconPower },
+  silent: { words: 'Offline', color: 'yellow', icon: IconWifiOff },
   'no-agent': { words: 'No agent yet', color: 'blue', icon: IconHourglass },
 }
 

@@ -13,8 +13,11 @@ interface CloudSwitchProps {
 export function CloudSwitch({ cloud, isCompact = false }: CloudSwitchProps) {
   const change = useSwitchCloud(cloud.id)
   const words = isCompact
-    ? { 'aria-label': `Start machines in ${cloud.name}` }
-    : { label: 'Start machines here', description: 'Switched off, nothing new starts. Machines that run go on.' }
+    ? { 'aria-label': `Launch machines in ${cloud.name}` }
+    : {
+        label: 'Launch machines here',
+        description: 'Turn off to stop new launches. Running machines are not affected.',
+      }
   return (
     <Stack gap="xs">
       <Switch

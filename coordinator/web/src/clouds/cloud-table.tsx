@@ -1,6 +1,6 @@
 import { Text } from '@mantine/core'
-import { roomIn } from '@muster/clusters/planning/cloud-share.ts'
-import { describeRoom } from '@muster/clusters/planning/offer-words.ts'
+import { quotaIn } from '@muster/clusters/planning/cloud-share.ts'
+import { formatQuota } from '@muster/clusters/planning/offer-words.ts'
 import type { Cloud } from '@muster/protocol/wire/cloud-agents.ts'
 import { referenceOf } from '@muster/protocol/wire/sharing.ts'
 import { useQuery } from '@tanstack/react-query'
@@ -19,7 +19,7 @@ const COLUMNS: readonly Column<Cloud>[] = [
     cell: (cloud) => <span data-stale={!cloud.isOnline || undefined}>{cloud.report?.machines ?? '–'}</span>,
   },
   {
-    label: 'Room left',
+    label: 'Remaining quota',
     cell: (cloud) => (
       <span data-stale={!cloud.isOnline || undefined}>
         <RoomText cloud={cloud} />
@@ -27,7 +27,7 @@ const COLUMNS: readonly Column<Cloud>[] = [
     ),
   },
   { label: 'Last seen', cell: ({ seenAt }) => (seenAt === undefined ? 'never' : <AgeText at={seenAt} />) },
-  { label: 'On', cell: (cloud) => cloud.owner === undefined && <CloudSwitch cloud={cloud} isCompact /> },
+  { label: 'Enabled', cell: (cloud) => cloud.owner === undefined && <CloudSwitch cloud={cloud} isCompact /> },
 ]
 
 /** Clouds and how much room they have. */
@@ -37,7 +37,7 @@ export function CloudTable({ clouds }: { readonly clouds: readonly Cloud[] }) {
 
 function CloudName({ cloud }: { readonly cloud: Cloud }) {
   const { driver, account } = cloud.report ?? {}
-  const offered = cloud.offer === undefined ? undefined : 'offered to you'
+  const offered = cloud.transferVersion === undefined ? undefined : 'transfer pending'
   return (
     <div>
       <Link to="/clouds/$id" params={{ id: cloud.id }} className="row-link breakable">
@@ -52,5 +52,5 @@ function CloudName({ cloud }: { readonly cloud: Cloud }) {
 
 function RoomText({ cloud }: { readonly cloud: Cloud }) {
   const offer = useQuery({ ...offerQuery(cloud.id), enabled: cloud.report !== undefined })
-  return offer.data ? describeRoom(roomIn(cloud, offer.data.offer.room)) : 'not known yet'
+  return offer.data ? formatQuota(quotaIn(cloud, offer.data.catalog.quota)) : 'unknown'
 }

@@ -23,17 +23,17 @@ export function EnrollmentView({ enrollment, onClose }: EnrollmentViewProps) {
     <ShownOnce
       secret={token}
       label="Token"
-      advice={`It lets one agent serve ${cloud.name}, until ${describeTime(expiresAt)}.`}
+      advice={`It enrolls one agent for ${cloud.name} and is valid until ${describeTime(expiresAt)}.`}
       onClose={onClose}
     >
       <Text size="sm">
-        On a host that reaches the cloud, run this. It asks for the token.{' '}
-        <HelpLink document="guides/deploying" about="agents of clouds" />
+        Run this on a host that can reach the cloud, and paste the token when prompted.{' '}
+        <HelpLink document="guides/deploying" about="cloud agents" />
       </Text>
       <Command text={`muster-cloud-agent enroll --coordinator ${url}`} />
       {isLocalAddress(url) && (
-        <Alert color="yellow" variant="light" title={`${url} is this computer only`}>
-          An agent on another host needs the address that the operator sets with <code>public-url</code>.
+        <Alert color="yellow" variant="light" title={`${url} is only reachable from this computer`}>
+          To use an agent on another host, the operator must set <code>public-url</code>.
         </Alert>
       )}
       <Arrival cloudId={cloud.id} />
@@ -50,7 +50,7 @@ function Command({ text }: { readonly text: string }) {
       <CopyButton value={text}>
         {({ copied, copy }) => (
           <UnstyledButton className="text-button" onClick={copy} style={{ alignSelf: 'flex-end' }}>
-            {copied ? 'Copied' : 'Copy the command'}
+            {copied ? 'Copied' : 'Copy command'}
           </UnstyledButton>
         )}
       </CopyButton>
@@ -63,10 +63,10 @@ function Arrival({ cloudId }: { readonly cloudId: string }) {
   const { data: cloud } = useQuery(cloudQuery(cloudId))
   const isHere = cloud?.isOnline === true && cloud.report !== undefined
   const words = isHere
-    ? `The agent is here and serves ${cloud.name}.`
+    ? `The agent for ${cloud.name} is connected.`
     : cloud?.isEnrolled === true
       ? 'The agent has enrolled. Start it now: muster-cloud-agent run'
-      : 'Waiting for the agent. This page notices when it enrolls.'
+      : 'Waiting for the agent. This page updates when it enrolls.'
   return (
     <Group gap={8} role="status" wrap="nowrap">
       {isHere ? (

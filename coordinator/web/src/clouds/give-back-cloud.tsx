@@ -26,7 +26,7 @@ export function GiveBackCloud({ cloud }: { readonly cloud: Cloud }) {
       <Button size="xs" variant="default" onClick={open}>
         Remove from my list…
       </Button>
-      <Dialog isOpen={isOpen} onClose={dialog.close} title={`Use ${referenceOf(cloud)} no more?`}>
+      <Dialog isOpen={isOpen} onClose={dialog.close} title={`Stop using ${referenceOf(cloud)}?`}>
         {clusters.length > 0 ? (
           <StillThere clusters={clusters} onClose={dialog.close} />
         ) : (
@@ -42,7 +42,7 @@ function StillThere({ clusters, onClose }: { readonly clusters: readonly string[
   const { data = [] } = useQuery(clustersQuery)
   return (
     <Stack>
-      <Text size="sm">These clusters of yours may still have machines there:</Text>
+      <Text size="sm">These clusters may still have machines in this cloud:</Text>
       <List size="sm">
         {clusters.map((name) => (
           <List.Item key={name}>
@@ -50,7 +50,7 @@ function StillThere({ clusters, onClose }: { readonly clusters: readonly string[
           </List.Item>
         ))}
       </List>
-      <Text size="sm">Deploy them without this cloud, or delete them. Then you can remove it here.</Text>
+      <Text size="sm">Redeploy them without this cloud or delete them, then remove the cloud.</Text>
       <Group justify="flex-end">
         <Button variant="default" onClick={onClose}>
           Close
@@ -80,8 +80,8 @@ function Confirmation({ cloud, onClose }: { readonly cloud: Cloud; readonly onCl
     <Stack>
       {giveBack.error !== null && <ProblemAlert error={giveBack.error} />}
       <Text size="sm">
-        None of your clusters has machines there. Afterwards, none of them can start any. {cloud.owner} sees that you
-        have removed it, and can share it with you again.
+        None of your clusters has machines in this cloud. After you remove it, they can no longer launch machines there.{' '}
+        {cloud.owner} will see that you removed it and can share it with you again.
       </Text>
       <Group justify="flex-end">
         <Button variant="default" onClick={onClose}>

@@ -28,9 +28,9 @@ export function HandOverCloud({ cloudId, users: { heir, declined } = NOBODY }: H
   return (
     <Group>
       <Button variant="default" size="xs" onClick={dialog.open}>
-        Hand it over…
+        Transfer ownership…
       </Button>
-      <Dialog isOpen={isOpen} onClose={dialog.close} title="Hand this cloud over">
+      <Dialog isOpen={isOpen} onClose={dialog.close} title="Transfer this cloud">
         <OfferForm cloudId={cloudId} onClose={dialog.close} />
       </Dialog>
     </Group>
@@ -54,16 +54,16 @@ function Offered({ cloudId, login, hasDeclined }: OfferedProps) {
         <Text size="sm" className="breakable">
           {hasDeclined ? (
             <>
-              <b>{login}</b> has declined to take it over. It stays yours.
+              <b>{login}</b> declined the transfer. You are still the owner.
             </>
           ) : (
             <>
-              You offer it to <b>{login}</b>, who can take it over now.
+              Waiting for <b>{login}</b> to accept the transfer.
             </>
           )}
         </Text>
         <Button size="xs" variant="default" loading={takeBack.isPending} onClick={() => takeBack.mutate()}>
-          Take the offer back
+          Cancel transfer
         </Button>
       </Group>
     </Stack>
@@ -83,12 +83,11 @@ function OfferForm({ cloudId, onClose }: { readonly cloudId: string; readonly on
       <Stack>
         {offer.error !== null && <ProblemAlert error={offer.error} />}
         <Text size="sm">
-          Nothing changes until the other one takes it over. Then you have nothing of it any more, and neither have
-          those whom you let in here; whoever stands in the file of the agent stays. Delete your own clusters there
-          before.
+          Nothing changes until the new owner accepts. You then lose access, as does everyone you shared the cloud with
+          here. Users listed in the agent’s config file keep their access. Delete your own clusters in this cloud first.
         </Text>
         <TextInput
-          label="Sign-in name"
+          label="Username"
           value={name}
           onChange={(event) => setName(event.currentTarget.value)}
           autoComplete="off"
@@ -97,14 +96,14 @@ function OfferForm({ cloudId, onClose }: { readonly cloudId: string; readonly on
           data-autofocus
         />
         <Text size="sm" c="dimmed">
-          The agent and the credentials stay on their host: tell the new owner where that is.
+          The agent and its credentials stay on their current host. Let the new owner know where it is.
         </Text>
         <Group justify="flex-end">
           <Button variant="default" onClick={onClose}>
             Cancel
           </Button>
           <Button type="submit" loading={offer.isPending} disabled={login === ''}>
-            Offer it
+            Request transfer
           </Button>
         </Group>
       </Stack>
@@ -113,22 +112,27 @@ function OfferForm({ cloudId, onClose }: { readonly cloudId: string; readonly on
 }
 
 /** For the one to whom a cloud is offered; nothing for all others. */
-export function CloudOffer({ cloud }: { readonly cloud: Cloud }) {
+export function CloudCatalog({ cloud }: { readonly cloud: Cloud }) {
   const takeOver = useTakeOverCloud(cloud.id)
   const decline = useDeclineCloudOffer(cloud.id)
   const navigate = useNavigate()
-  if (cloud.offer === undefined) return null
+  if (cloud.transferVersion === undefined) return null
   // Whoever may use it stays here.
   const leave = () => (guestsOf(cloud, undefined).length === 0 ? navigate({ to: '/clouds' }) : undefined)
   return (
-    <Alert color="blue" variant="light" icon={<IconUsers />} title={`${cloud.owner} offers you to take this over`}>
+    <Alert
+      color="blue"
+      variant="light"
+      icon={<IconUsers />}
+      title={`${cloud.owner} wants to transfer this cloud to you`}
+    >
       <Stack gap="xs">
         {takeOver.error !== null && <ProblemAlert error={takeOver.error} />}
         {decline.error !== null && <ProblemAlert error={decline.error} />}
         <Group justify="space-between">
           <Text size="sm" flex="1 1 260px">
-            Then its agent takes the word of your browsers and command lines alone, and its machines are at your cost.
-            Ask for access to its host, too.
+            If you accept, the agent trusts only your browsers and CLIs, and you pay for its machines. Request access to
+            the agent’s host as well.
           </Text>
           <Group gap="xs">
             <Button
@@ -140,7 +144,7 @@ export function CloudOffer({ cloud }: { readonly cloud: Cloud }) {
               Decline
             </Button>
             <Button size="xs" loading={takeOver.isPending} onClick={() => takeOver.mutate()}>
-              Take it over
+              Accept transfer
             </Button>
           </Group>
         </Group>

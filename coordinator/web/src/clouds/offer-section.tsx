@@ -1,6 +1,6 @@
 import { Badge, Button, Group, Paper, Stack, Table, Text, TextInput, Title } from '@mantine/core'
-import { describePrice, describeSize } from '@muster/clusters/planning/offer-words.ts'
-import type { CloudOffer, OfferedFlavor, OfferedImage } from '@muster/protocol/wire/clouds.ts'
+import { formatPrice, formatSize } from '@muster/clusters/planning/offer-words.ts'
+import type { CatalogFlavor, CatalogImage, CloudCatalog } from '@muster/protocol/wire/clouds.ts'
 import { IconSearch } from '@tabler/icons-react'
 import { type ReactNode, useState } from 'react'
 import { NoMatch } from '../shell/no-match.tsx'
@@ -9,14 +9,14 @@ import { NoMatch } from '../shell/no-match.tsx'
 const SHOWN = 20
 
 /** Flavors and images that a cloud offers. */
-export function OfferSection({ offer }: { readonly offer: CloudOffer }) {
+export function OfferSection({ catalog }: { readonly catalog: CloudCatalog }) {
   return (
     <>
-      <OfferList title="Flavors" columns={['Name', 'Size', 'Price per hour']} items={offer.flavors}>
+      <OfferList title="Flavors" columns={['Name', 'Size', 'Price per hour']} items={catalog.flavors}>
         {(flavor) => <FlavorCells flavor={flavor} />}
       </OfferList>
-      <OfferList title="Images" columns={['Name']} items={offer.images}>
-        {(image) => <ImageCells image={image} isDefault={image.id === offer.defaultImage} />}
+      <OfferList title="Images" columns={['Name']} items={catalog.images}>
+        {(image) => <ImageCells image={image} isDefault={image.id === catalog.defaultImage} />}
       </OfferList>
     </>
   )
@@ -60,7 +60,7 @@ function OfferList<Item extends Offered>({ title, columns, items, children }: Of
             />
           )}
         </Group>
-        {items.length === 0 && <Text size="sm">The cloud offers none, so no machine can start there.</Text>}
+        {items.length === 0 && <Text size="sm">None available, so no machines can launch in this cloud.</Text>}
         {items.length > 0 && found.length === 0 && <NoMatch search={search} />}
         {found.length > 0 && (
           <Table verticalSpacing={6} aria-label={title}>
@@ -90,17 +90,17 @@ function OfferList<Item extends Offered>({ title, columns, items, children }: Of
   )
 }
 
-function FlavorCells({ flavor }: { readonly flavor: OfferedFlavor }) {
+function FlavorCells({ flavor }: { readonly flavor: CatalogFlavor }) {
   return (
     <>
       <NameCell item={flavor} />
-      <Table.Td>{describeSize(flavor)}</Table.Td>
-      <Table.Td>{flavor.price === undefined ? 'not known' : describePrice(flavor.price)}</Table.Td>
+      <Table.Td>{formatSize(flavor)}</Table.Td>
+      <Table.Td>{flavor.price === undefined ? 'unknown' : formatPrice(flavor.price)}</Table.Td>
     </>
   )
 }
 
-function ImageCells({ image, isDefault }: { readonly image: OfferedImage; readonly isDefault: boolean }) {
+function ImageCells({ image, isDefault }: { readonly image: CatalogImage; readonly isDefault: boolean }) {
   return (
     <NameCell item={image}>
       {isDefault && (

@@ -28,8 +28,8 @@ export function RemoveCloud({ cloud }: { readonly cloud: Cloud }) {
           onConfirm={() => leaveAfter(remove, undefined, () => navigate({ to: '/clouds' }))}
         >
           <Text size="sm">
-            Its agent is shut out, and no cluster can use the cloud any more. This is refused while a cluster may still
-            have machines there. Nothing changes at the provider.
+            The agent’s access is revoked and clusters can no longer use this cloud. You cannot remove a cloud while a
+            cluster may still have machines in it. Nothing changes at the provider.
           </Text>
         </TypedConfirmation>
       </Dialog>

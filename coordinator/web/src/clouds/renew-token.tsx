@@ -30,8 +30,8 @@ export function RenewToken({ cloud }: { readonly cloud: Cloud }) {
             {renew.error !== null && <ProblemAlert error={renew.error} />}
             <Text size="sm">
               {cloud.isEnrolled
-                ? 'The agent that serves this cloud now is shut out at once. Its machines go on. Another agent has other keys: deploy the clusters of this cloud again afterwards.'
-                : 'The token that was shown before is no longer good.'}
+                ? 'The current agent’s access is revoked immediately. Its machines keep running. A new agent has different keys, so redeploy this cloud’s clusters afterward.'
+                : 'The previous token will stop working.'}
             </Text>
             <Group justify="flex-end">
               <Button variant="default" onClick={close}>
@@ -42,7 +42,7 @@ export function RenewToken({ cloud }: { readonly cloud: Cloud }) {
                 loading={renew.isPending}
                 onClick={() => renew.mutate()}
               >
-                {cloud.isEnrolled ? 'Shut the agent out and make a token' : 'Make a token'}
+                {cloud.isEnrolled ? 'Revoke agent and create token' : 'Create token'}
               </Button>
             </Group>
           </Stack>

@@ -1,6 +1,6 @@
 import { Autocomplete, Button, Group, NumberInput, SimpleGrid, Stack, Text, TextInput } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
-import { readBudget } from '@muster/clusters/costs/read-budget.ts'
+import { parseBudget } from '@muster/clusters/costs/read-budget.ts'
 import type { CloudGuest } from '@muster/clusters/planning/cloud-guests.ts'
 import { referenceOf } from '@muster/protocol/wire/sharing.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
@@ -22,7 +22,7 @@ interface ShareCloudProps {
 export function ShareCloud({ cloudId, guests, guest }: ShareCloudProps) {
   const [isOpen, dialog] = useDisclosure(false)
   const again = { label: 'Share again with', button: 'Share again…' }
-  const words = guest?.hasDeclined ? again : { label: 'Change the limits of', button: 'Change…' }
+  const words = guest?.hasDeclined ? again : { label: 'Edit limits for', button: 'Edit…' }
   return (
     <>
       <Button variant="default" size="xs" onClick={dialog.open} aria-label={guest && `${words.label} ${guest.account}`}>
@@ -31,7 +31,7 @@ export function ShareCloud({ cloudId, guests, guest }: ShareCloudProps) {
       <Dialog
         isOpen={isOpen}
         onClose={dialog.close}
-        title={guest === undefined ? 'Let others use this cloud' : `What ${guest.account} may use`}
+        title={guest === undefined ? 'Share this cloud' : `Limits for ${guest.account}`}
       >
         <LimitForm cloudId={cloudId} guests={guests} {...(guest && { guest })} onClose={dialog.close} />
       </Dialog>
@@ -51,7 +51,7 @@ function LimitForm({ cloudId, guests, guest, onClose }: ShareCloudProps & { read
   const share = useShareCloud(cloudId)
   const account = name.trim()
   const isInFile = guests.some((one) => one.account === account && one.state === 'in-file')
-  const budget = readBudget(money.trim())
+  const budget = parseBudget(money.trim())
   const isMoneyWrong = money.trim() !== '' && budget === undefined
   const submit = (event: FormEvent) => {
     event.preventDefault()
@@ -72,22 +72,24 @@ function LimitForm({ cloudId, guests, guest, onClose }: ShareCloudProps & { read
           <AccountField
             value={name}
             onChange={setName}
-            error={isInFile ? `The file of the agent names ${account}, and alone can change that.` : undefined}
+            error={
+              isInFile ? `${account} is listed in the agent’s config file and can only be changed there.` : undefined
+            }
           />
         )}
         <Text size="sm" c="dimmed">
-          At most, for all their clusters here together. Leave a field empty for no limit.
+          Limits apply to the total across all their clusters in this cloud. Leave a field empty for no limit.
         </Text>
         <SimpleGrid cols={{ base: 1, xs: 2 }}>
           <NumberInput label="Machines" value={machines} onChange={setMachines} min={0} allowDecimal={false} />
           <NumberInput label="CPUs" value={cpus} onChange={setCpus} min={0} allowDecimal={false} />
-          <NumberInput label="Memory, GiB" value={memory} onChange={setMemory} min={0} decimalScale={3} />
+          <NumberInput label="Memory (GiB)" value={memory} onChange={setMemory} min={0} decimalScale={3} />
           <TextInput
-            label="Money a month"
+            label="Monthly budget"
             placeholder="200 EUR"
             value={money}
             onChange={(event) => setMoney(event.currentTarget.value)}
-            error={isMoneyWrong ? 'Write an amount and its currency, such as 200 EUR.' : undefined}
+            error={isMoneyWrong ? 'Enter an amount and a currency, such as 200 EUR.' : undefined}
           />
         </SimpleGrid>
         <Group justify="flex-end">
@@ -113,8 +115,8 @@ function AccountField({ value, onChange, error }: AccountFieldProps) {
   const { data: groups = { items: [], proven: [] } } = useQuery(groupsQuery)
   return (
     <Autocomplete
-      label="Sign-in name, or a group"
-      description="The members of a group share its limits."
+      label="Username or group"
+      description="Group members share the group’s limits."
       data={[...groups.items.map(referenceOf), ...groups.proven]}
       limit={20}
       value={value}

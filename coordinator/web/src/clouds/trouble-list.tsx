@@ -1,10 +1,10 @@
 import { Alert, Stack, Text } from '@mantine/core'
-import type { CloudTrouble } from '@muster/protocol/wire/cloud-agents.ts'
+import type { CloudProblem } from '@muster/protocol/wire/cloud-agents.ts'
 import { IconAlertTriangle } from '@tabler/icons-react'
 import { AgeText } from '../shell/age-text.tsx'
 
 /** What keeps an agent from its work, in the words of the cloud, each with what to do. */
-export function TroubleList({ trouble }: { readonly trouble: readonly CloudTrouble[] }) {
+export function TroubleList({ problem: trouble }: { readonly problem: readonly CloudProblem[] }) {
   return trouble.map(({ code, message, hint, since }) => (
     <Alert
       key={`${code} ${message}`}

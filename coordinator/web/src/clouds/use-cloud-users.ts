@@ -1,9 +1,9 @@
 import {
-  offerCloud,
+  cancelCloudTransfer,
+  proposeCloudTransfer,
   readCloudUsers,
   renewCloudUsers,
   shareCloud,
-  takeOfferBack,
   takeOverCloud,
   unshareCloud,
 } from '@muster/protocol/orders/cloud-users.ts'
@@ -43,12 +43,12 @@ export function useRenewUsers(cloudId: string) {
 
 /** Offers a cloud to somebody by sign-in name. */
 export function useOfferCloud(cloudId: string) {
-  return useSigned(({ client }, login: string) => offerCloud(client, cloudId, login))
+  return useSigned(({ client }, login: string) => proposeCloudTransfer(client, cloudId, login))
 }
 
 /** Takes such an offer back. */
 export function useTakeOfferBack(cloudId: string) {
-  return useSigned<void, void>(({ client }) => takeOfferBack(client, cloudId))
+  return useSigned<void, void>(({ client }) => cancelCloudTransfer(client, cloudId))
 }
 
 /** Takes a cloud over that somebody offers. */
@@ -68,5 +68,5 @@ function useSigned<Wish, Answer>(change: (owner: Owner, wish: Wish) => Promise<A
 
 function known(owner: Owner | undefined): Owner {
   if (owner !== undefined) return owner
-  throw new OrderError('unknown-client', 'The keys of this browser are not there yet', { hint: 'Try again.' })
+  throw new OrderError('unknown-client', 'This browser’s keys have not loaded yet', { hint: 'Try again.' })
 }

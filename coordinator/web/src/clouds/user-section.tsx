@@ -1,6 +1,6 @@
 import { Button, Code, Group, Paper, Stack, Text, Title } from '@mantine/core'
 import { type CloudGuest, type GuestState, guestsOf } from '@muster/clusters/planning/cloud-guests.ts'
-import { describeAllowance, describePrice, describeRoom } from '@muster/clusters/planning/offer-words.ts'
+import { formatAllowance, formatPrice, formatQuota } from '@muster/clusters/planning/offer-words.ts'
 import type { Cloud } from '@muster/protocol/wire/cloud-agents.ts'
 import { SignAgain } from '../orders/sign-again.tsx'
 import { GroupShareNote } from '../sharing/group-share-note.tsx'
@@ -14,7 +14,7 @@ import { useCloudUsers, useRenewUsers, useUnshareCloud } from './use-cloud-users
 
 /** Who may use a cloud, how much, and what they use now. One of them sees only the own line. */
 export function UserSection({ cloud }: { readonly cloud: Cloud }) {
-  const title = cloud.owner === undefined ? 'Who may use it' : 'What you may use'
+  const title = cloud.owner === undefined ? 'Access' : 'Your limits'
   // Somebody to whom it is only offered.
   if (cloud.owner !== undefined && guestsOf(cloud, undefined).length === 0) return null
   return (
@@ -37,10 +37,10 @@ export function UserSection({ cloud }: { readonly cloud: Cloud }) {
 
 /** Why somebody cannot use the cloud as the line says, or why it cannot be changed here. */
 const NOTES: Readonly<Partial<Record<GuestState, string>>> = {
-  'in-file': 'named in the file of the agent',
-  waiting: 'the agent has not heard of it yet',
-  ending: 'ends as soon as the agent hears of it',
-  void: 'has to be signed again',
+  'in-file': 'set in the agent’s config file',
+  waiting: 'waiting for the agent to sync',
+  ending: 'will be revoked when the agent syncs',
+  void: 'must be signed again',
 }
 
 const COLUMNS: readonly Column<CloudGuest>[] = [
@@ -52,7 +52,7 @@ const COLUMNS: readonly Column<CloudGuest>[] = [
         <Text size="sm" className="breakable">
           {account}
         </Text>
-        {hasDeclined && <Text size="xs">does not want to use it</Text>}
+        {hasDeclined && <Text size="xs">declined access</Text>}
         {NOTES[state] !== undefined && (
           <Text size="xs" c="dimmed">
             {NOTES[state]}
@@ -61,14 +61,14 @@ const COLUMNS: readonly Column<CloudGuest>[] = [
       </div>
     ),
   },
-  { label: 'At most', cell: ({ allowance }) => describeAllowance(allowance) },
-  { label: 'Used now', cell: ({ use }) => useWords(use) },
-  { label: 'Spent this month', cell: ({ use }) => use?.spent.map(describePrice).join(' and ') || 'no known costs' },
+  { label: 'Limits', cell: ({ allowance }) => formatAllowance(allowance) },
+  { label: 'Current usage', cell: ({ use }) => useWords(use) },
+  { label: 'Spent this month', cell: ({ use }) => use?.spent.map(formatPrice).join(' and ') || 'no known costs' },
 ]
 
 function useWords(use: CloudGuest['use']): string {
-  if (use === undefined || use.machines === 0) return 'nothing'
-  return describeRoom({ instances: use.machines, cpus: use.cpus, memoryMiB: use.memoryMiB })
+  if (use === undefined || use.machines === 0) return 'none'
+  return formatQuota({ instances: use.machines, cpus: use.cpus, memoryMiB: use.memoryMiB })
 }
 
 interface GuestTableProps {
@@ -101,7 +101,7 @@ function OwnUsers({ cloud, title }: { readonly cloud: Cloud; readonly title: str
   const isOpen = report === undefined || report.access !== undefined
   const canChange = isOpen && list.data?.doubt === undefined
   const change: Column<CloudGuest> = {
-    label: 'Change',
+    label: 'Actions',
     isPlain: true,
     cell: (guest) =>
       (guest.state === 'open' || guest.state === 'waiting') && (
@@ -127,13 +127,14 @@ function OwnUsers({ cloud, title }: { readonly cloud: Cloud; readonly title: str
         {canChange && <ShareCloud cloudId={id} guests={guests} />}
       </Group>
       <Text size="sm" c="dimmed">
-        {guests.length === 0 ? 'Only you. ' : 'You, and these accounts and groups. '}
+        {guests.length === 0 ? 'Only you have access. ' : 'You and these users and groups have access. '}
         {isOpen ? (
-          'Nobody sees the clusters of the others.'
+          'Users cannot see each other’s clusters.'
         ) : (
           <>
-            The agent takes nobody from here: its file says <Code>remote_users = off</Code>, or it is older. Name them
-            in that file. <HelpLink document="reference/cloud-agent" about="who may use a cloud" />
+            You cannot add users here because the agent’s config file sets <Code>remote_users = off</Code>, or the agent
+            is out of date. Add them in that file instead.{' '}
+            <HelpLink document="reference/cloud-agent" about="cloud access" />
           </>
         )}
       </Text>
@@ -141,9 +142,9 @@ function OwnUsers({ cloud, title }: { readonly cloud: Cloud; readonly title: str
       {unshare.error !== null && <ProblemAlert error={unshare.error} />}
       {list.data?.doubt !== undefined && (
         <SignAgain
-          what="The list"
+          what="The access list"
           doubt={list.data.doubt}
-          follower="agent of this cloud"
+          follower="cloud agent"
           names={list.data.void.map(({ account }) => account)}
           isPending={renew.isPending}
           error={renew.error}

@@ -26,7 +26,7 @@ export function AuthorizeForm({ definition, isPending, error, onSubmit, onCancel
     <form onSubmit={submit}>
       <Stack>
         <Text size="sm">
-          The machine gets a token that works once. Treat it like a password: whoever uses it first takes this place in
+          The machine gets a single-use token. Treat it like a password: the first machine to use it takes this slot in
           the cluster.
         </Text>
         {error !== null && <ProblemAlert error={error} />}
@@ -47,7 +47,7 @@ export function AuthorizeForm({ definition, isPending, error, onSubmit, onCancel
         </SimpleGrid>
         <NumberInput
           label="Slot"
-          description="Leave it empty for the lowest free one. If you name a slot that is taken, the new machine replaces the one that has it."
+          description="Leave empty to use the lowest free slot. If the slot is in use, the new machine replaces the current one."
           value={slot}
           onChange={setSlot}
           min={0}
@@ -61,7 +61,7 @@ export function AuthorizeForm({ definition, isPending, error, onSubmit, onCancel
             Cancel
           </Button>
           <Button type="submit" loading={isPending}>
-            Make a token
+            Create token
           </Button>
         </Group>
       </Stack>

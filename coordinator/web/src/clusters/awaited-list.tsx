@@ -9,7 +9,7 @@ export function AwaitedList({ awaited }: Pick<ClusterMesh, 'awaited'>) {
     <Stack gap="xs" component="section" aria-label="Waiting to join">
       <Title order={2}>Waiting to join</Title>
       <Text size="sm" c="dimmed">
-        These machines have a token and have not joined yet.
+        These machines have a token but have not joined yet.
       </Text>
       <List size="sm">
         {awaited.map(({ service, cloud, slot, generation, expiresAt }) => (

@@ -13,7 +13,7 @@ export function ClusterNotices({ cluster }: { readonly cluster: Pick<Cluster, 'o
   const { data: notices = [] } = useQuery(contextNoticesQuery(copyDefinition(cluster)))
   if (notices.length === 0) return null
   return (
-    <Alert color="yellow" variant="light" icon={<IconAlertTriangle />} title="It uses outdated contexts">
+    <Alert color="yellow" variant="light" icon={<IconAlertTriangle />} title="This cluster uses outdated contexts">
       {notices.map((notice) => (
         <Text key={notice.context} size="sm" className="breakable">
           {contextNoticeWords([notice]).join(' ')}{' '}

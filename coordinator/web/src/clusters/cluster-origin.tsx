@@ -31,7 +31,7 @@ export function ClusterOrigin({ clusterId }: { readonly clusterId: string }) {
       }
       action={
         <Button size="xs" aria-expanded={isOpen} onClick={news.toggle}>
-          {isOpen ? 'Hide what is new' : 'See what is new'}
+          {isOpen ? 'Hide changes' : 'View changes'}
         </Button>
       }
     >

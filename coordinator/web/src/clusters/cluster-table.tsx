@@ -24,7 +24,7 @@ export function ClusterTable({ clusters }: { readonly clusters: readonly Cluster
       isPlain: true,
       cell: (cluster) => <MemberCounts id={cluster.id} isCounted={counted.has(cluster)} />,
     },
-    { label: 'Changed', cell: (cluster) => <AgeText at={cluster.updatedAt} /> },
+    { label: 'Updated', cell: (cluster) => <AgeText at={cluster.updatedAt} /> },
   ]
   return <RowTable label="Clusters" columns={columns} rows={clusters} keyOf={({ id }) => id} />
 }
@@ -46,7 +46,7 @@ export function ClusterName({ cluster }: { readonly cluster: Cluster }) {
 function MemberCounts({ id, isCounted }: { readonly id: string; readonly isCounted: boolean }) {
   const mesh = useQuery({ ...meshQuery(id), enabled: isCounted, refetchInterval: COUNT_EVERY_MS, retry: false })
   if (mesh.data === undefined || mesh.data.phase !== 'member') {
-    const words = !isCounted ? 'see its page' : mesh.isPending ? '…' : 'not known now'
+    const words = !isCounted ? 'see cluster page' : mesh.isPending ? '…' : 'unavailable'
     return (
       <Text size="sm" c="dimmed">
         {words}

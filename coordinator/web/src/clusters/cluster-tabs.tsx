@@ -1,5 +1,5 @@
 import { Stack, Tabs } from '@mantine/core'
-import type { CountWish } from '@muster/clusters/planning/machine-targets.ts'
+import type { CountOverride } from '@muster/clusters/planning/machine-targets.ts'
 import type { ClusterMesh } from '@muster/protocol/wire/cluster-mesh.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters.ts'
 import type { UseQueryResult } from '@tanstack/react-query'
@@ -42,7 +42,7 @@ export function ClusterTabs({ cluster, etag, mesh }: ClusterTabsProps) {
     void navigate({ search: { tab: next === 'picture' ? undefined : next }, replace: true })
   }
   /** What is being planned: other numbers of machines than now, if any. */
-  const [planned, setPlanned] = useState<readonly CountWish[]>()
+  const [planned, setPlanned] = useState<readonly CountOverride[]>()
   const plan = () => {
     setPlanned([])
     show('machines')

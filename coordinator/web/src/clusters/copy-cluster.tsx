@@ -17,9 +17,9 @@ export function CopyCluster({ cluster }: { readonly cluster: Cluster }) {
   return (
     <>
       <Button leftSection={<IconCopy size={16} />} onClick={dialog.open}>
-        Make my own…
+        Create a copy…
       </Button>
-      <Dialog isOpen={isOpen} onClose={dialog.close} title="Make a cluster of your own">
+      <Dialog isOpen={isOpen} onClose={dialog.close} title="Copy this cluster">
         <CopyForm cluster={cluster} onCancel={dialog.close} />
       </Dialog>
     </>
@@ -43,8 +43,8 @@ function CopyForm({ cluster, onCancel }: { readonly cluster: Cluster; readonly o
     <form onSubmit={submit}>
       <Stack>
         <Text size="sm">
-          It has the same services, and the contexts of {cluster.owner}. Nothing starts yet: you choose your clouds when
-          you deploy it.
+          The copy has the same services and uses {cluster.owner}’s contexts. No machines launch yet. You choose your
+          clouds when you deploy it.
         </Text>
         {create.error !== null && <ProblemAlert error={create.error} />}
         <TextInput

@@ -4,9 +4,9 @@ import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
 import { useMemo } from 'react'
 
 const LOOK: Readonly<Record<DefinitionDifference['change'], { readonly word: string; readonly color: string }>> = {
-  added: { word: 'new', color: 'green' },
-  changed: { word: 'different', color: 'blue' },
-  removed: { word: 'gone', color: 'red' },
+  added: { word: 'added', color: 'green' },
+  changed: { word: 'changed', color: 'blue' },
+  removed: { word: 'removed', color: 'red' },
 }
 
 interface DefinitionDifferencesProps {
@@ -17,9 +17,9 @@ interface DefinitionDifferencesProps {
 /** What clusters of two definitions have differently: services, machines, contexts, clouds. */
 export function DefinitionDifferences({ before, after }: DefinitionDifferencesProps) {
   const differences = useMemo(() => compareDefinitions(before, after), [before, after])
-  if (differences.length === 0) return <Text size="sm">Clusters of both are the same.</Text>
+  if (differences.length === 0) return <Text size="sm">Both versions define the same cluster.</Text>
   return (
-    <Stack gap="sm" component="ul" m={0} p={0} style={{ listStyle: 'none' }} aria-label="What they have differently">
+    <Stack gap="sm" component="ul" m={0} p={0} style={{ listStyle: 'none' }} aria-label="Differences">
       {differences.map(({ change, subject, details }) => (
         <li key={subject}>
           <Group gap="xs">

@@ -34,7 +34,7 @@ export function DefinitionEditor({ text, onChange, diagnostics }: DefinitionEdit
         autoCapitalize="off"
         styles={{ input: { fontFamily: 'var(--mantine-font-family-monospace)', fontSize: 'var(--muster-mono-size)' } }}
       />
-      <Paper withBorder p="md" component="section" aria-label="Problems of the definition">
+      <Paper withBorder p="md" component="section" aria-label="Validation results">
         <ProblemList diagnostics={diagnostics} onGoTo={goTo} />
       </Paper>
     </Stack>

@@ -19,8 +19,8 @@ export function DefinitionView({ cluster, etag }: { readonly cluster: Cluster; r
     <Stack gap="lg">
       <Group justify="space-between">
         <Text size="sm" c="dimmed" component="div">
-          Version {cluster.version}, published <AgeText at={cluster.updatedAt} />. The coordinator signs it and sends it
-          to all members.
+          Version {cluster.version}, saved <AgeText at={cluster.updatedAt} />. The coordinator signs it and sends it to
+          all members.
         </Text>
         {includesRight(cluster.right, 'edit') && (
           <Button variant="default" leftSection={<IconPencil size={16} />} onClick={editing.open}>
@@ -71,7 +71,7 @@ export function DefinitionParts({ definition: { services, clouds }, isOwn }: Def
             </Title>
             <FactList
               facts={[
-                { label: 'Admits', value: isOwn ? admittersOf(cloud.agents ?? []) : undefined },
+                { label: 'Admitted by', value: isOwn ? admittersOf(cloud.agents ?? []) : undefined },
                 ...cloudFacts(cloud),
               ]}
             />

@@ -1,6 +1,6 @@
 import { Alert, Button, Group, Stack, Text } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
-import { countWords } from '@muster/protocol/format/count.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters.ts'
 import type { Deployment } from '@muster/protocol/wire/deployments.ts'
 import { IconTrash } from '@tabler/icons-react'
@@ -29,8 +29,8 @@ export function DeleteCluster({ cluster, etag }: DeleteClusterProps) {
     <Stack gap="xs" align="flex-start">
       <Text size="sm">
         {isDeployed
-          ? 'The machines that clouds have started are ended first, then the cluster is deleted.'
-          : 'The coordinator leaves the cluster, and no machine can join any more. Running machines are not stopped.'}
+          ? 'Terminates all machines launched in your clouds, then deletes the cluster.'
+          : 'The coordinator leaves the cluster, and no new machines can join. Running machines are not stopped.'}
       </Text>
       <Button
         color="red"
@@ -71,12 +71,14 @@ function Deletion({ cluster, etag, deployment, onClose }: DeletionProps) {
     return (
       <Stack>
         <Text size="sm" role="status">
-          {isDeployed ? 'Its machines are being ended. Then it is deleted.' : 'Nothing is left. It is being deleted.'}
+          {isDeployed
+            ? 'Terminating machines. The cluster will be deleted afterward.'
+            : 'All machines are terminated. Deleting the cluster.'}
         </Text>
         {isDeployed && <EndingClouds clusterId={cluster.id} deployment={deployment} />}
         {removal.error !== null && <ProblemAlert error={removal.error} onRetry={erase} />}
         <Alert color="blue" variant="light">
-          You need not wait here. The clouds go on by themselves, and the cluster can be deleted afterwards.
+          You can close this dialog. Termination continues in the background, and you can delete the cluster afterward.
         </Alert>
         <Group justify="flex-end">
           <Button variant="default" onClick={onClose}>
@@ -95,7 +97,7 @@ function Deletion({ cluster, etag, deployment, onClose }: DeletionProps) {
   return (
     <TypedConfirmation
       name={cluster.name}
-      action={count === 0 ? 'Delete for good' : `End ${countWords(count, 'machine')} and delete`}
+      action={count === 0 ? 'Delete permanently' : `Terminate ${formatCount(count, 'machine')} and delete`}
       isPending={end.isPending || removal.isPending}
       error={end.error ?? removal.error}
       onCancel={onClose}
@@ -103,8 +105,8 @@ function Deletion({ cluster, etag, deployment, onClose }: DeletionProps) {
     >
       <Text size="sm">
         {isDeployed
-          ? 'All machines that clouds have started for it are ended, with what is on them. Machines that you have added yourself stay as they are.'
-          : 'The definition is deleted. Members keep working together until their certificates expire, within a day. The machines themselves stay as they are.'}
+          ? 'All machines launched for this cluster are terminated and their data is lost. Machines you added manually are not affected.'
+          : 'The definition is deleted. Members keep working together until their certificates expire, within a day. The machines themselves are not affected.'}
       </Text>
     </TypedConfirmation>
   )

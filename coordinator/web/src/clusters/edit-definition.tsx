@@ -63,7 +63,7 @@ export function EditDefinition({ cluster, etag, onDone }: EditDefinitionProps) {
             {define.error !== null && <ProblemAlert error={define.error} />}
             {isRenamed && (
               <Text size="sm" c="red" role="alert">
-                A cluster keeps its name: {cluster.name}.
+                A cluster cannot be renamed. Keep the name {cluster.name}.
               </Text>
             )}
           </>
@@ -73,7 +73,7 @@ export function EditDefinition({ cluster, etag, onDone }: EditDefinitionProps) {
           Cancel
         </Button>
         <Button loading={define.isPending} disabled={!canSave} onClick={save}>
-          Publish version {cluster.version + 1}
+          Save version {cluster.version + 1}
         </Button>
       </ActionBar>
     </Stack>

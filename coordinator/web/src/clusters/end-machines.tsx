@@ -1,6 +1,6 @@
 import { Button, Stack, Text } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
-import { countWords } from '@muster/protocol/format/count.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters.ts'
 import { useEndDeployment } from '../api/end-deployment.ts'
 import { useDeployment } from '../deployment/use-deployment.ts'
@@ -14,16 +14,14 @@ export function EndMachines({ cluster }: { readonly cluster: Cluster }) {
   const end = useEndDeployment(cluster.id)
   if (deployment?.state !== 'running') return null
   const count = deployment.clouds.reduce((sum, { machines }) => sum + machines.length, 0)
-  const action = count === 0 ? 'End the deployment' : `End ${countWords(count, 'machine')}`
+  const action = count === 0 ? 'Stop deployment' : `Terminate ${formatCount(count, 'machine')}`
   return (
     <Stack gap="xs" align="flex-start">
-      <Text size="sm">
-        You can end all its machines and keep the definition, to deploy it again or to hand it over.
-      </Text>
+      <Text size="sm">Terminate all machines but keep the definition, so you can redeploy or transfer it later.</Text>
       <Button color="red" variant="light" onClick={dialog.open}>
         {action}
       </Button>
-      <Dialog isOpen={isOpen} onClose={dialog.close} title="End all machines?">
+      <Dialog isOpen={isOpen} onClose={dialog.close} title="Terminate all machines?">
         <TypedConfirmation
           name={cluster.name}
           action={action}
@@ -33,7 +31,7 @@ export function EndMachines({ cluster }: { readonly cluster: Cluster }) {
           onConfirm={() => end.mutate([], { onSuccess: dialog.close })}
         >
           <Text size="sm">
-            All machines that clouds have started for it are ended, with what is on them. The definition stays.
+            All machines launched for this cluster are terminated and their data is lost. The definition is kept.
           </Text>
         </TypedConfirmation>
       </Dialog>

@@ -13,19 +13,21 @@ export interface Staleness {
 const PHASES: Readonly<Record<Exclude<ClusterMesh['phase'], 'member'>, Staleness>> = {
   joining: {
     title: 'The coordinator is joining this cluster',
-    detail: 'What it knows comes from before, or from nobody yet. This takes a few seconds after it starts.',
+    detail: 'This data may be out of date or incomplete. Joining takes a few seconds after the coordinator starts.',
   },
   lapsed: {
-    title: 'The membership of the coordinator has ended',
-    detail: 'It hears nothing of this cluster until it has a new certificate. The members may well be fine.',
+    title: 'The coordinator’s membership has expired',
+    detail:
+      'It receives no updates from this cluster until it has a new certificate. The members may still be healthy.',
   },
   refused: {
-    title: 'The coordinator was refused by this cluster',
-    detail: 'It hears nothing more of it. Its log says who refused it and why. The members may well be fine.',
+    title: 'This cluster rejected the coordinator',
+    detail:
+      'It no longer receives updates. Its log shows which member rejected it and why. The members may still be healthy.',
   },
   left: {
     title: 'The coordinator has left this cluster',
-    detail: 'It hears nothing more of it. The members may well be fine.',
+    detail: 'It no longer receives updates. The members may still be healthy.',
   },
 }
 
@@ -38,8 +40,8 @@ export function findStaleness(phase: ClusterMesh['phase'], receivedAt: number, n
   const ageMs = now - receivedAt
   if (ageMs > STALE_AFTER_MS) {
     return {
-      title: `Nothing was heard from the coordinator for ${shortSpan(ageMs)}`,
-      detail: 'What you see is how it was then. The page keeps asking.',
+      title: `No response from the coordinator for ${shortSpan(ageMs)}`,
+      detail: 'Showing the last known state. Retrying automatically.',
     }
   }
   return phase === 'member' ? undefined : PHASES[phase]

@@ -29,14 +29,14 @@ export function ImportOldCluster({ text, onImport }: ImportOldClusterProps) {
     onImport(imported.definition, imported.notes)
   }
   return (
-    <Alert variant="light" title="This is a cluster of CernVM Online">
+    <Alert variant="light" title="This is a CernVM Online cluster">
       <Stack gap="xs" align="flex-start">
         <Text size="sm">
-          Its head and workers become two of your contexts, readable for this coordinator. You see the definition before
-          anything starts.
+          Its head and worker settings are saved as two unsealed contexts in your account. You can review the definition
+          before anything launches.
         </Text>
         <Button size="xs" loading={create.isPending} onClick={() => void convert().catch(() => undefined)}>
-          Make a definition of it
+          Convert to a definition
         </Button>
         {refusal !== undefined && (
           <Text c="red" size="sm" role="alert">
@@ -52,11 +52,11 @@ export function ImportOldCluster({ text, onImport }: ImportOldClusterProps) {
 /** What was taken over from an old cluster, and what was not. */
 export function ImportNotes({ notes }: { readonly notes: readonly ImportNote[] }) {
   return (
-    <Alert variant="light" title="Made from a cluster of CernVM Online">
+    <Alert variant="light" title="Imported from a CernVM Online cluster">
       <List size="sm">
         {notes.map(({ line, key, isTaken, text }) => (
           <List.Item key={line}>
-            Line {line}, {key}: {isTaken ? 'is now' : 'left out:'} {text}
+            Line {line}, {key}: {isTaken ? 'converted to' : 'skipped:'} {text}
           </List.Item>
         ))}
       </List>

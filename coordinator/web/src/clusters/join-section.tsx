@@ -32,16 +32,16 @@ export function JoinSection({ machine, mesh, onClose }: JoinSectionProps) {
     <ShownOnce
       secret={section}
       label="Section"
-      advice={`It lets one machine become ${machineName(machine)} in ${cloud}.`}
+      advice={`It lets one machine join as ${machineName(machine)} in ${cloud}.`}
       actions={downloadButton}
       onClose={onClose}
     >
-      <Text size="sm">Give it to the machine in one of these ways:</Text>
+      <Text size="sm">Pass it to the machine in one of these ways:</Text>
       <List size="sm" spacing={4}>
-        <List.Item>In its user-data or its context: the section as it is, beside the others.</List.Item>
+        <List.Item>Add the section unchanged to the machine’s user-data or context.</List.Item>
         <List.Item>
-          As the file <Code>/etc/muster/join.conf</Code>, readable for root alone (<Code>chmod 0600</Code>). The agent
-          sees it within seconds.
+          Save it as <Code>/etc/muster/join.conf</Code>, readable only by root (<Code>chmod 0600</Code>). The agent
+          picks it up within seconds.
         </List.Item>
       </List>
       <Arrival machine={machine} mesh={mesh} />
@@ -68,8 +68,8 @@ function Arrival({ machine, mesh }: Pick<JoinSectionProps, 'machine' | 'mesh'>) 
       <Icon size={16} aria-hidden />
       <Text size="sm" role="timer">
         {isOver
-          ? 'The token has expired: close this and make another one.'
-          : `Nobody has used it yet; it expires in ${shortSpan(leftMs)}.`}
+          ? 'The token has expired. Close this dialog and create a new one.'
+          : `Not used yet. Expires in ${shortSpan(leftMs)}.`}
       </Text>
     </Group>
   )

@@ -21,17 +21,18 @@ export function MemberFacts({ member, mesh, receivedAt }: MemberFactsProps) {
     { label: 'Role', value: describeRole(member.role) },
     { label: 'Service', value: member.isSelf ? undefined : member.service },
     { label: 'Cloud', value: member.cloud },
-    { label: 'Place', value: member.isSelf ? undefined : `slot ${member.slot}, generation ${member.generation}` },
+    { label: 'Position', value: member.isSelf ? undefined : `slot ${member.slot}, generation ${member.generation}` },
     { label: 'Address', value: member.address },
-    { label: 'Offers', value: offersOf(member, mesh) },
-    { label: 'Program', value: member.program },
+    { label: 'Provides', value: offersOf(member, mesh) },
+    { label: 'Software', value: member.program },
     {
       label: 'Last seen',
-      value: member.heardAgoMs === undefined ? 'not known' : <AgeText at={timeOfAge(member.heardAgoMs, receivedAt)} />,
+      value:
+        member.lastSeenAgoMs === undefined ? 'unknown' : <AgeText at={timeOfAge(member.lastSeenAgoMs, receivedAt)} />,
     },
     { label: 'Connection', value: describeConnection(member) },
     {
-      label: 'Other end',
+      label: 'Remote address',
       value: connection === undefined ? undefined : `${connection.address} (${connection.direction})`,
     },
     { label: 'Connected', value: connection === undefined ? undefined : <AgeText at={connection.openedAt} /> },
@@ -39,10 +40,10 @@ export function MemberFacts({ member, mesh, receivedAt }: MemberFactsProps) {
       label: 'Certificate',
       value:
         member.certificateExpiresAt === undefined
-          ? 'not seen here'
-          : `until ${describeTime(member.certificateExpiresAt)}`,
+          ? 'unknown'
+          : `valid until ${describeTime(member.certificateExpiresAt)}`,
     },
-    { label: 'PeerId', value: <code>{member.peer}</code> },
+    { label: 'Peer ID', value: <code>{member.peer}</code> },
   ]
   return (
     <Stack gap="sm">
@@ -55,7 +56,7 @@ export function MemberFacts({ member, mesh, receivedAt }: MemberFactsProps) {
 }
 
 function offersOf({ peer }: MeshMember, { services }: ClusterMesh): string | undefined {
-  const offers = services.flatMap(({ name, answers }) =>
+  const offers = services.flatMap(({ name, endpoints: answers }) =>
     answers
       .filter(({ owner }) => owner === peer)
       .map(({ ports, health }) => `${name} ${ports.map(({ port }) => port).join(', ')} (${health})`),

@@ -1,5 +1,5 @@
 import { Button, Chip, Group, Stack, Text, TextInput } from '@mantine/core'
-import { countWords } from '@muster/protocol/format/count.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
 import type { ClusterMesh } from '@muster/protocol/wire/cluster-mesh.ts'
 import { IconSearch } from '@tabler/icons-react'
 import { useState } from 'react'
@@ -35,7 +35,7 @@ export function MemberListView({ mesh, receivedAt, onOpen }: MemberListViewProps
         <TextInput
           type="search"
           aria-label="Search members"
-          placeholder="Search by service, cloud, address, PeerId"
+          placeholder="Search by service, cloud, address or peer ID"
           leftSection={<IconSearch size={16} />}
           flex="1 1 260px"
           maw={420}
@@ -43,7 +43,7 @@ export function MemberListView({ mesh, receivedAt, onOpen }: MemberListViewProps
           onChange={(event) => setSearch(event.currentTarget.value)}
         />
         <Chip.Group multiple value={statuses} onChange={setStatuses}>
-          <Group gap="xs" role="group" aria-label="Show only">
+          <Group gap="xs" role="group" aria-label="Filter by status">
             {STATUSES.map((status) => (
               <Chip key={status} value={status} size="xs" variant="outline">
                 {status} ({counts[status]})
@@ -54,8 +54,8 @@ export function MemberListView({ mesh, receivedAt, onOpen }: MemberListViewProps
       </Group>
       <Text size="sm" c="dimmed" role="status">
         {found.length === mesh.members.length
-          ? countWords(found.length, 'member')
-          : `${found.length} of ${countWords(mesh.members.length, 'member')}`}
+          ? formatCount(found.length, 'member')
+          : `${found.length} of ${formatCount(mesh.members.length, 'member')}`}
       </Text>
       {found.length === 0 ? (
         <NoMatch search={search === '' ? statuses.join(', ') : search} />

@@ -65,7 +65,7 @@ const COMPARISONS: Readonly<Record<MemberOrder, (a: MeshMember, b: MeshMember) =
   name: (a, b) => Number(b.isSelf) - Number(a.isSelf) || compareStrings(a.service, b.service) || a.slot - b.slot,
   cloud: (a, b) => compareStrings(a.cloud, b.cloud),
   status: (a, b) => STATUSES.indexOf(a.status) - STATUSES.indexOf(b.status),
-  heard: (a, b) => compareMaybe(a.heardAgoMs, b.heardAgoMs),
+  heard: (a, b) => compareMaybe(a.lastSeenAgoMs, b.lastSeenAgoMs),
   rtt: (a, b) => compareMaybe(a.connection?.rttMs, b.connection?.rttMs),
 }
 

@@ -99,6 +99,6 @@ function MemberName({ member, onOpen }: { readonly member: MeshMember; readonly 
 
 function Heard({ member, receivedAt }: { readonly member: MeshMember; readonly receivedAt: number }) {
   if (member.isSelf) return '–'
-  if (member.heardAgoMs === undefined) return 'not known'
-  return <AgeText at={timeOfAge(member.heardAgoMs, receivedAt)} />
+  if (member.lastSeenAgoMs === undefined) return 'unknown'
+  return <AgeText at={timeOfAge(member.lastSeenAgoMs, receivedAt)} />
 }

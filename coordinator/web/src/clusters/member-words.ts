@@ -8,7 +8,7 @@ const ROLE_WORDS: Readonly<Record<MemberRole, string>> = {
   coordinator: 'coordinator',
   'cloud-agent': 'cloud agent',
   fixed: 'fixed service',
-  'demand-owner': 'fixed service, states the demand',
+  'demand-owner': 'fixed service, reports demand',
   worker: 'worker',
 }
 
@@ -42,12 +42,12 @@ export function roundTrip(rttMs: number): string {
 
 /** How the coordinator is connected with a member. */
 export function describeConnection(member: Pick<MeshMember, 'isSelf' | 'connection'>): string {
-  if (member.isSelf) return 'itself'
-  return member.connection === undefined ? 'none, seen by others' : describeWay(member.connection)
+  if (member.isSelf) return 'self'
+  return member.connection === undefined ? 'indirect (seen by other members)' : describeWay(member.connection)
 }
 
 function describeWay({ isRelayed, rttMs }: MeshConnection): string {
-  const way = isRelayed ? 'through a relay' : 'direct'
+  const way = isRelayed ? 'relayed' : 'direct'
   return rttMs === undefined ? way : `${way}, ${roundTrip(rttMs)}`
 }
 

@@ -48,10 +48,10 @@ export function MeshPicture(props: MeshPictureProps) {
         )}
       </div>
       <Text size="sm" c="dimmed">
-        Lines are the coordinator’s connections{hasOthers ? ' and those that members report' : ''}; dashed lines go
-        through a relay. Connections between other members are not shown. Each box has the time since its member was
-        last seen, and the round trip. Use the arrow keys to move between boxes and Enter to open one. The Members tab
-        shows the same as a table.
+        Lines show the coordinator’s connections{hasOthers ? ' and those reported by members' : ''}. Dashed lines are
+        relayed. Connections between other members are not shown. Each box shows when the member was last seen and its
+        round-trip time. Use the arrow keys to move between boxes and Enter to open one. The Members tab shows the same
+        data as a table.
       </Text>
     </Stack>
   )
@@ -73,7 +73,7 @@ function Canvas({ mesh, definition, chosen, onOpen, width }: MeshPictureProps & 
   const { actions, frame } = useKeyboard(picture, { chosenId: chosen, onOpen, onToggle: toggle })
   const height = Math.min(HEIGHT.most, Math.max(HEIGHT.least, picture.height * view.zoom + 2 * MARGIN))
   return (
-    <section ref={frame} style={{ height }} aria-label="Map of the cluster">
+    <section ref={frame} style={{ height }} aria-label="Cluster map">
       <PictureActionsContext value={actions}>
         <ReactFlow
           nodes={nodes}

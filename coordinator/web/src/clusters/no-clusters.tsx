@@ -9,7 +9,7 @@ export function NoClusters() {
       <EmptyState
         icon={<IconTopologyStar3 />}
         title="No clusters yet"
-        description="In a cluster machines find each other and their services by themselves, in one cloud or in several. It begins with a file that names its services and clouds."
+        description="A cluster is a set of machines that discover each other and their services automatically, in one or more clouds. Start with a definition file that lists its services and clouds."
       >
         <EmptyState.Actions>
           <Button renderRoot={(props) => <Link to="/clusters/new" {...props} />}>New cluster</Button>

@@ -18,6 +18,6 @@ export const PictureActionsContext = createContext<PictureActions | undefined>(u
 /** The actions of the picture around. */
 export function usePictureActions(): PictureActions {
   const actions = useContext(PictureActionsContext)
-  if (actions === undefined) throw new Error('a box is drawn outside of a picture')
+  if (actions === undefined) throw new Error('a map box was rendered outside the cluster map')
   return actions
 }

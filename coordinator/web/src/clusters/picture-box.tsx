@@ -1,5 +1,5 @@
 import { Group, Text, UnstyledButton, VisuallyHidden } from '@mantine/core'
-import { countWords } from '@muster/protocol/format/count.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
 import type { MeshMember } from '@muster/protocol/wire/cluster-mesh.ts'
 import { IconChevronDown, IconChevronRight, IconCloud, IconHourglass, IconTopologyStar3 } from '@tabler/icons-react'
 import { Handle, type NodeProps, Position } from '@xyflow/react'
@@ -90,7 +90,7 @@ function Pile({ box }: { readonly box: Kind<'group'> }) {
       <Group gap={4} wrap="nowrap">
         <Icon size={16} aria-hidden />
         <Text size="sm" fw={600} truncate>
-          {countWords(total, 'member')} of {service}
+          {formatCount(total, 'member')} of {service}
           {waiting}
         </Text>
         <VisuallyHidden> in {cloud}</VisuallyHidden>
@@ -142,10 +142,10 @@ function MemberBox({ box: { id, member, formerHolders } }: { readonly box: Kind<
 }
 
 /** Status, time since it was heard, round trip. */
-function stateLine({ status, isSelf, heardAgoMs, connection }: MeshMember): string {
+function stateLine({ status, isSelf, lastSeenAgoMs, connection }: MeshMember): string {
   const { words } = STATUS_LOOKS[status]
-  if (isSelf) return `${words}, this view`
-  const heard = heardAgoMs === undefined ? [] : [shortSpan(heardAgoMs)]
+  if (isSelf) return `${words}, this server`
+  const heard = lastSeenAgoMs === undefined ? [] : [shortSpan(lastSeenAgoMs)]
   const rtt = connection?.rttMs === undefined ? '' : roundTrip(connection.rttMs)
   const way = connection?.isRelayed === true ? 'relay' : rtt
   return [words, ...heard, way].filter((part) => part !== '').join(' · ')

@@ -34,7 +34,7 @@ export function RevokeMember({ clusterId, member, onRevoked }: RevokeMemberProps
         >
           <Text size="sm">
             The cluster will reject {name} in {member.cloud} permanently and stop using its services. The machine itself
-            keeps running. Another machine can take its place.
+            keeps running. Another machine can take its slot.
           </Text>
         </TypedConfirmation>
       </Dialog>

@@ -1,6 +1,6 @@
 import { Paper, Stack, Text, Title } from '@mantine/core'
 import { shortPeer } from '@muster/clusters/definition/slots.ts'
-import type { ClusterMesh, MeshAnswer } from '@muster/protocol/wire/cluster-mesh.ts'
+import type { ClusterMesh, MeshEndpoint } from '@muster/protocol/wire/cluster-mesh.ts'
 import type { ClusterDefinition, ServiceKind } from '@muster/protocol/wire/clusters.ts'
 import { IconCheck, IconQuestionMark, IconX } from '@tabler/icons-react'
 import { AgeText } from '../shell/age-text.tsx'
@@ -11,13 +11,13 @@ import { memberName, timeOfAge } from './member-words.ts'
 
 const KIND_WORDS: Readonly<Record<ServiceKind, string>> = {
   singleton: 'Shared by all clouds',
-  'per-cloud': 'Separate in each cloud',
-  scalable: 'As many workers as needed',
+  'per-cloud': 'One per cloud',
+  scalable: 'Scalable workers',
 }
 
-const HEALTH_LOOKS: Readonly<Record<MeshAnswer['health'], Look>> = {
-  passing: { words: 'Works', color: 'teal', icon: IconCheck },
-  failing: { words: 'Fails', color: 'red', icon: IconX },
+const HEALTH_LOOKS: Readonly<Record<MeshEndpoint['health'], Look>> = {
+  passing: { words: 'Healthy', color: 'teal', icon: IconCheck },
+  failing: { words: 'Unhealthy', color: 'red', icon: IconX },
   unknown: { words: 'Not checked', color: 'gray', icon: IconQuestionMark },
 }
 
@@ -34,10 +34,10 @@ export function ServiceList({ definition, mesh, receivedAt }: ServiceListProps) 
   return (
     <Stack gap="md">
       <Text size="sm" c="dimmed">
-        Best first, as seen by the coordinator. Other members may see another order: each prefers its own cloud, then
-        the fastest connection.
+        Sorted by the coordinator’s preference. Other members may use a different order: each prefers its own cloud,
+        then the fastest connection.
       </Text>
-      {mesh.services.map(({ name, kind, answers }) => (
+      {mesh.services.map(({ name, kind, endpoints: answers }) => (
         <Paper key={name} component="section" withBorder p="md" aria-label={name}>
           <Stack gap="xs">
             <Title order={2}>{name}</Title>
@@ -47,9 +47,9 @@ export function ServiceList({ definition, mesh, receivedAt }: ServiceListProps) 
               </Text>
             )}
             {answers.length === 0 ? (
-              <Text size="sm">{hasPorts(name) ? 'Not running anywhere.' : 'Offers no ports.'}</Text>
+              <Text size="sm">{hasPorts(name) ? 'Not running anywhere.' : 'Exposes no ports.'}</Text>
             ) : (
-              <Answers name={name} answers={answers} mesh={mesh} receivedAt={receivedAt} />
+              <Answers name={name} endpoints={answers} mesh={mesh} receivedAt={receivedAt} />
             )}
           </Stack>
         </Paper>
@@ -60,14 +60,14 @@ export function ServiceList({ definition, mesh, receivedAt }: ServiceListProps) 
 
 interface AnswersProps {
   readonly name: string
-  readonly answers: readonly MeshAnswer[]
+  readonly endpoints: readonly MeshEndpoint[]
   readonly mesh: ClusterMesh
   readonly receivedAt: number
 }
 
-function Answers({ name, answers, mesh, receivedAt }: AnswersProps) {
+function Answers({ name, endpoints: answers, mesh, receivedAt }: AnswersProps) {
   const names = new Map(mesh.members.map((member) => [member.peer, memberName(member)]))
-  const columns: readonly Column<MeshAnswer>[] = [
+  const columns: readonly Column<MeshEndpoint>[] = [
     { label: 'Member', isPlain: true, cell: ({ owner }) => names.get(owner) ?? shortPeer(owner) },
     { label: 'Cloud', cell: ({ cloud }) => cloud },
     { label: 'Address and ports', cell: (answer) => <span className="breakable">{placeOf(answer)}</span> },
@@ -76,7 +76,7 @@ function Answers({ name, answers, mesh, receivedAt }: AnswersProps) {
   ]
   return (
     <RowTable
-      label={`Where ${name} runs`}
+      label={`Endpoints of ${name}`}
       columns={columns}
       rows={answers}
       keyOf={({ owner }) => owner}
@@ -86,12 +86,12 @@ function Answers({ name, answers, mesh, receivedAt }: AnswersProps) {
   )
 }
 
-function placeOf({ address, ports }: MeshAnswer): string {
+function placeOf({ address, ports }: MeshEndpoint): string {
   return `${address} ${ports.map(({ name, port }) => `${name} ${port}`).join(', ')}`
 }
 
 /** Who is not alive is said to be so in place of what it said about itself. */
-function Health({ answer }: { readonly answer: MeshAnswer }) {
+function Health({ answer }: { readonly answer: MeshEndpoint }) {
   if (answer.status !== 'alive') return <MemberStatusBadge status={answer.status} />
   return <StateBadge look={HEALTH_LOOKS[answer.health]} />
 }

@@ -9,7 +9,7 @@ import { ClusterName } from './cluster-table.tsx'
 const COLUMNS: readonly Column<Cluster>[] = [
   { label: 'Name', isPlain: true, cell: (cluster) => <ClusterName cluster={cluster} /> },
   ...SHARED_COLUMNS,
-  { label: 'Changed', cell: ({ updatedAt }) => <AgeText at={updatedAt} /> },
+  { label: 'Updated', cell: ({ updatedAt }) => <AgeText at={updatedAt} /> },
 ]
 
 /** Definitions of others that the account may read. */

@@ -6,11 +6,11 @@ export const SHARED_CLUSTERS: SharedKind = {
   api: api.clusters.shares,
   subject: 'clusters',
   rights: {
-    read: 'They see services and clouds of the definition; machines, members and costs stay yours alone.',
-    use: 'They see the definition, and make clusters of their own from it. Share the contexts that it names, too.',
-    edit: 'They use the definition, and publish new versions of it, which a running cluster follows.',
-    own: 'They use the definition. When no machines run, they can take it over with all its versions, and you have nothing of it any more.',
+    read: 'They can view the definition’s services and clouds. Machines, members and costs stay private.',
+    use: 'They can view the definition and create their own clusters from it. Share the contexts it references as well.',
+    edit: 'They can use the definition and save new versions, which a running cluster picks up.',
+    own: 'They can use the definition, and accept ownership of all its versions once no machines are running. You then lose access.',
   },
-  offer: 'Then the definition is yours, with all its versions. Machines and costs stay with whoever had them.',
+  offer: 'If you accept, you own the definition and all its versions. Machines and costs stay with the previous owner.',
   isMovedByTakeOver: true,
 }

@@ -18,7 +18,7 @@ export const TABLES: Readonly<Record<TableType, TableForm>> = {
   users: {
     columns: [
       { name: 'Name', placeholder: 'alice' },
-      { name: 'Group', placeholder: 'of the same name' },
+      { name: 'Group', placeholder: 'same as name' },
       { name: 'Password', placeholder: 'none', isPassword: true },
     ],
     separator: ':',
@@ -89,5 +89,5 @@ export function writtenPassword(typed: string, random: Uint8Array): string {
 /** What a password cell says about a password that it does not show. */
 export function passwordWords(written: string): string | undefined {
   if (written === '') return undefined
-  return readPassword(written).form === 'hash' ? 'set, as a hash' : 'set, readable'
+  return readPassword(written).form === 'hash' ? 'set (hashed)' : 'set (plain text)'
 }

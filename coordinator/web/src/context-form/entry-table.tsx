@@ -16,7 +16,7 @@ interface EntryTableProps {
   readonly onChange: (value: string | undefined) => void
 }
 
-const UNFIT = 'A field holds neither commas nor the sign that separates the fields.'
+const UNFIT = 'A field cannot contain commas or the field separator.'
 
 /** Whether entries of this type are shown as a table. */
 export function hasTable(type: KeySchema['type']): type is TableType {

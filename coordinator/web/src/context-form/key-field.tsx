@@ -65,7 +65,7 @@ function TextField({ schema, value, shared, onChange, pace }: TextFieldProps) {
       {schema.type === 'list' && (
         <Group gap={4} mt={4}>
           <Text size="xs" c="dimmed">
-            Separate several by commas.
+            Separate multiple values with commas.
           </Text>
         </Group>
       )}

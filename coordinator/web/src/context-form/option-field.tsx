@@ -18,8 +18,7 @@ interface OptionFieldProps {
 }
 
 /** Why the text was not changed. */
-export const UNFIT =
-  'This cannot be written here: leave out line ends, and ";" behind a blank. Or write it in the text.'
+export const UNFIT = 'This value cannot contain line breaks or a ";" after a space. Remove them, or use the text view.'
 
 /** Field for one key of a section, which reads and writes the text. */
 export function OptionField({ text, plugin, schema, diagnostics, onChange }: OptionFieldProps) {

@@ -10,12 +10,12 @@ export interface Chapter {
 
 /** Chapters of the form, in their order. */
 export const CHAPTERS: readonly Chapter[] = [
-  { purpose: 'people', title: 'People', question: 'Who works on it?' },
-  { purpose: 'software', title: 'Software', question: 'Which software do they need?' },
-  { purpose: 'desktop', title: 'Desktop', question: 'Does it have a graphical desktop?' },
-  { purpose: 'services', title: 'Services', question: 'What runs on it?' },
-  { purpose: 'network', title: 'Network', question: 'How is it reached, and how does it reach others?' },
-  { purpose: 'boot', title: 'Boot', question: 'How does it start?' },
+  { purpose: 'people', title: 'Users', question: 'Accounts and SSH keys' },
+  { purpose: 'software', title: 'Software', question: 'Repositories and environment' },
+  { purpose: 'desktop', title: 'Desktop', question: 'Graphical session' },
+  { purpose: 'services', title: 'Services', question: 'Daemons and batch systems' },
+  { purpose: 'network', title: 'Network', question: 'Inbound and outbound connections' },
+  { purpose: 'boot', title: 'Boot', question: 'Boot loader settings' },
 ]
 
 /** Settings of one plugin in a chapter. */

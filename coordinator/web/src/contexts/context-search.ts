@@ -1,3 +1,5 @@
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+
 const TABS = ['text', 'plan', 'versions', 'compare', 'boot', 'sharing', 'market', 'details'] as const
 
 /** Tab of the page of a context. */
@@ -17,9 +19,7 @@ export function decodeContextSearch(search: Readonly<Record<string, unknown>>): 
   const from = decodeVersion(search['from'])
   const tab = TABS.find((candidate) => candidate === search['tab'])
   return {
-    ...(version === undefined ? {} : { version }),
-    ...(from === undefined ? {} : { from }),
-    ...(tab === undefined ? {} : { tab }),
+    ...withoutUndefined({ version, from, tab }),
   }
 }
 

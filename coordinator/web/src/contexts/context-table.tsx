@@ -12,7 +12,7 @@ const COLUMNS: readonly Column<Context>[] = [
   { label: 'Name', isPlain: true, cell: (context) => <ContextName context={context} /> },
   { label: 'Latest version', isPlain: true, cell: (context) => <LatestVersion context={context} /> },
   { label: 'Used by', cell: (context) => <UsedBy context={context} /> },
-  { label: 'Changed', cell: (context) => <AgeText at={context.updatedAt} /> },
+  { label: 'Updated', cell: (context) => <AgeText at={context.updatedAt} /> },
 ]
 
 /** Contexts with their latest versions. */

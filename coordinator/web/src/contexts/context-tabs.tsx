@@ -41,7 +41,7 @@ export function ContextTabs({ context, etag, versions }: ContextTabsProps) {
   const head = (
     <Text size="sm" c="dimmed" component="div">
       Version {info.version}
-      {info.version === context.latest.version ? ', the latest' : `, not the latest (${context.latest.version})`}, saved{' '}
+      {info.version === context.latest.version ? ' (latest)' : ` (latest is ${context.latest.version})`}, saved{' '}
       <AgeText at={info.createdAt} /> <FormatBadge format={info.format} />
       {info.note !== '' && <span> “{info.note}”</span>}
     </Text>
@@ -59,7 +59,7 @@ export function ContextTabs({ context, etag, versions }: ContextTabsProps) {
     >
       <Tabs.List mb="md" className="one-row">
         <Tabs.Tab value="text">Text</Tabs.Tab>
-        <Tabs.Tab value="plan">What it does</Tabs.Tab>
+        <Tabs.Tab value="plan">Preview</Tabs.Tab>
         <Tabs.Tab value="versions">Versions ({versions.length})</Tabs.Tab>
         <Tabs.Tab value="compare" disabled={versions.length < 2}>
           Compare
@@ -115,8 +115,8 @@ export function ContextTabs({ context, etag, versions }: ContextTabsProps) {
           <ShareSection kind={SHARED_CONTEXTS} thing={context}>
             {context.latest.format === 'age' && (
               <Text size="sm">
-                This context is sealed, and stays so. Whoever shall use it needs its passphrase: tell it to them
-                yourself, by another way than this page.
+                This context stays sealed when shared. Anyone who uses it needs the passphrase, so send it to them
+                separately.
               </Text>
             )}
           </ShareSection>

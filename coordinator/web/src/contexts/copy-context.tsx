@@ -48,7 +48,7 @@ function CopyForm({ context, onCancel }: { readonly context: Context; readonly o
     <form onSubmit={submit}>
       <Stack>
         <Text size="sm">
-          The copy is yours, and later versions of the original do not change it.
+          You own the copy. Later versions of the original do not affect it.
           {latest.format === 'age' && ' It stays sealed with the same passphrase.'}
         </Text>
         {text.error !== null && <ProblemAlert error={text.error} />}

@@ -25,7 +25,7 @@ export function DeleteContext({ context, etag, machineCount }: DeleteContextProp
       <Text size="sm">
         {machineCount === 0
           ? 'Deletes the context with all its versions. This cannot be undone.'
-          : `It cannot be deleted while machines use it (${machineCount}). Give them another context or forget them first.`}
+          : `This context is in use by machines (${machineCount}). Apply a different context to them or forget them before you delete it.`}
       </Text>
       <Button
         color="red"
@@ -39,14 +39,14 @@ export function DeleteContext({ context, etag, machineCount }: DeleteContextProp
       <Dialog isOpen={isOpen} onClose={dialog.close} title="Delete this context?">
         <TypedConfirmation
           name={context.name}
-          action="Delete for good"
+          action="Delete permanently"
           isPending={remove.isPending}
           error={remove.error}
           onCancel={dialog.close}
           onConfirm={() => leaveAfter(remove, etag, () => navigate({ to: '/contexts' }))}
         >
           <Text size="sm">
-            All versions and notes are lost. Machines that were set up with it before stay as they are.
+            All versions and notes are deleted. Machines previously set up with this context are not affected.
           </Text>
         </TypedConfirmation>
       </Dialog>

@@ -8,11 +8,11 @@ export function NoContexts() {
     <EmptyState
       icon={<IconFileText />}
       title="No contexts yet"
-      description="A context is a text that describes how a machine should be set up: users, software repositories, settings and scripts. The market has ready ones. Or paste one you have, or write your own."
+      description="A context is a text file that describes how a machine should be set up: users, software repositories, settings and scripts. Pick one from the market, paste an existing one, or write your own."
       py="xl"
     >
       <EmptyState.Actions>
-        <Button renderRoot={(props) => <Link to="/market" {...props} />}>Open the market</Button>
+        <Button renderRoot={(props) => <Link to="/market" {...props} />}>Browse the market</Button>
         <Button variant="default" renderRoot={(props) => <Link to="/contexts/new" {...props} />}>
           Write a context
         </Button>

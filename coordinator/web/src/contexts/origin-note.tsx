@@ -37,7 +37,7 @@ export function OriginNote({ contextId }: { readonly contextId: string }) {
             />
           )}
         >
-          See what is new
+          View changes
         </Button>
       }
     />

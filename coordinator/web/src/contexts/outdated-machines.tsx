@@ -1,6 +1,6 @@
 import { Alert, Button, Group, Stack, Text } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
-import { countWords } from '@muster/protocol/format/count.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
 import type { Context } from '@muster/protocol/wire/contexts.ts'
 import { IconArrowUp } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
@@ -26,7 +26,7 @@ export function OutdatedMachines({ context }: { readonly context: Context }) {
       icon={<IconArrowUp />}
       title={
         only === undefined
-          ? `${countWords(outdated.length, 'machine')} have an older version`
+          ? `${formatCount(outdated.length, 'machine')} have an older version`
           : `1 machine has version ${only.status.context?.version}`
       }
     >
@@ -57,7 +57,7 @@ export function OutdatedMachines({ context }: { readonly context: Context }) {
               />
             )}
           >
-            Preview the update
+            Preview update
           </Button>
         )}
       </Group>

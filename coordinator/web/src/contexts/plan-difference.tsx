@@ -6,9 +6,9 @@ import { useMemo } from 'react'
 import { analyzeContext } from '../editor/analyze-context.ts'
 
 const LOOK: Readonly<Record<Difference['change'], { readonly word: string; readonly color: string }>> = {
-  added: { word: 'new', color: 'green' },
-  changed: { word: 'different', color: 'blue' },
-  removed: { word: 'gone', color: 'red' },
+  added: { word: 'added', color: 'green' },
+  changed: { word: 'changed', color: 'blue' },
+  removed: { word: 'removed', color: 'red' },
 }
 
 interface PlanDifferenceProps {
@@ -22,9 +22,9 @@ export function PlanDifference({ before, after }: PlanDifferenceProps) {
     const [first, second] = [before, after].map((text) => analyzeContext(text).plan?.resources ?? [])
     return comparePlans(first ?? [], second ?? [])
   }, [before, after])
-  if (differences.length === 0) return <Text size="sm">Both do the same on a machine.</Text>
+  if (differences.length === 0) return <Text size="sm">Both versions have the same effect on a machine.</Text>
   return (
-    <Stack gap={6} component="ul" m={0} p={0} style={{ listStyle: 'none' }} aria-label="What they do differently">
+    <Stack gap={6} component="ul" m={0} p={0} style={{ listStyle: 'none' }} aria-label="Differences">
       {differences.map(({ change, resource }) => (
         <Group key={`${change} ${addressOf(resource)}`} gap="xs" component="li">
           <Badge size="sm" variant="light" tt="none" color={LOOK[change].color}>

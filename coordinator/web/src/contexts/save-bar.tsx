@@ -27,7 +27,7 @@ export function SaveBar({ version, note, wasSealed, error, ...props }: SaveBarPr
           {error !== null && <ProblemAlert error={error} />}
           {wasSealed && (
             <Text size="sm">
-              The last version is sealed. If you save this one unsealed, the coordinator can read it.
+              The latest version is sealed. If you save this one unsealed, the coordinator can read it.
             </Text>
           )}
         </>

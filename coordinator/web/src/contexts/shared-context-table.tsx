@@ -11,7 +11,7 @@ const COLUMNS: readonly Column<Context>[] = [
   { label: 'Name', isPlain: true, cell: (context) => <ContextName context={context} /> },
   ...SHARED_COLUMNS,
   { label: 'Latest version', isPlain: true, cell: (context) => <LatestVersion context={context} /> },
-  { label: 'Changed', cell: (context) => <AgeText at={context.updatedAt} /> },
+  { label: 'Updated', cell: (context) => <AgeText at={context.updatedAt} /> },
 ]
 
 /** Contexts of others that the account may read. */

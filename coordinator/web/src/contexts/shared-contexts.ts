@@ -6,11 +6,11 @@ export const SHARED_CONTEXTS: SharedKind = {
   api: api.contexts.shares,
   subject: 'contexts',
   offer:
-    'Then it is yours and counts as your storage. People with whom it is shared keep it; you see and change that afterwards.',
+    'If you accept, you own the context and it counts toward your storage. Existing shares are kept, and you can change them afterward.',
   rights: {
-    read: 'They see text, plan and versions. Whoever can read a text can copy it.',
-    use: 'They see it, apply it to their own machines, and deploy it in clusters.',
-    edit: 'They use it, and save new versions, which count as your storage.',
-    own: 'They can do all of this now. You lose the context as soon as they take it over; others with whom it is shared keep it.',
+    read: 'They can view the text, preview and versions. Anyone who can view a context can also copy it.',
+    use: 'They can view it, apply it to their own machines, and deploy it in clusters.',
+    edit: 'They can use it and save new versions, which count toward your storage.',
+    own: 'They get full access now. You lose access once they accept the transfer. Other shares are kept.',
   },
 }

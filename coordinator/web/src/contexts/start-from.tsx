@@ -7,7 +7,7 @@ import { useState } from 'react'
 import { Choices } from '../shell/choices.tsx'
 import { READY_CONTEXTS } from './ready-contexts.ts'
 
-const ABSTRACT = 'This was an abstract context of CernVM Online. The fields of its form are parameters now.'
+const ABSTRACT = 'Imported a CernVM Online abstract context. Its form fields are now parameters.'
 
 interface StartFromProps {
   /** @param notes - what has become of a text in an old format */
@@ -33,7 +33,7 @@ export function StartFrom({ onText, onReady }: StartFromProps) {
     }
   }
   return (
-    <Paper withBorder p="md" component="section" aria-label="Begin with">
+    <Paper withBorder p="md" component="section" aria-label="Starting points">
       <Stack gap="xs">
         <Group gap="xs">
           <Text size="sm" fw={600}>
@@ -47,7 +47,7 @@ export function StartFrom({ onText, onReady }: StartFromProps) {
             )}
           </FileButton>
           <Text size="sm" fw={600}>
-            or one of these:
+            or a template:
           </Text>
         </Group>
         <Choices choices={READY_CONTEXTS} onChoose={onReady} />

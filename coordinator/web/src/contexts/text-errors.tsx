@@ -10,8 +10,8 @@ export function TextErrors({ text }: { readonly text: string }) {
   return (
     <Alert color="red" variant="light" title={summarizeProblems(diagnostics)}>
       {plan === undefined
-        ? 'A machine refuses this version. Edit it to see where the errors are.'
-        : 'A machine leaves out what has an error, and does the rest. Edit the text to see where the errors are.'}
+        ? 'Machines will reject this version. Open the editor to see the errors.'
+        : 'Machines skip the parts with errors and apply the rest. Open the editor to see the errors.'}
     </Alert>
   )
 }

@@ -10,7 +10,7 @@ export function TextPlan({ text }: { readonly text: string }) {
   return (
     <Stack>
       <Text size="sm" c="dimmed">
-        Preview for an example machine. The real one shows its own plan before anything changes.
+        Preview for an example machine. A real machine shows its own plan before anything changes.
       </Text>
       <TextErrors text={text} />
       <ContextPlanView plan={plan} />

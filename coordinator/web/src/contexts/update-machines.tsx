@@ -28,7 +28,7 @@ export function UpdateMachines({ context, machines, isOpen, onClose }: UpdateMac
   const { version } = context.latest
   return (
     <Dialog isOpen={isOpen} onClose={onClose} title={`Update to version ${version}`}>
-      <QueryView query={owner} what="keys of this browser">
+      <QueryView query={owner} what="browser keys">
         {(self) => (
           <VersionText contextId={context.id} version={version}>
             {(text) => <RollOut owner={self} context={context} text={text} machines={machines} onClose={onClose} />}
@@ -65,7 +65,7 @@ function RollOut({ owner, context, text, machines: outdated, onClose }: RollOutP
   return (
     <Stack>
       <Text size="sm">
-        {first?.name} is updated first. If that succeeds, the others follow; if not, they are left as they are.
+        {first?.name} is updated first. If that succeeds, the others follow. Otherwise, they are skipped.
       </Text>
       <Stack gap={6} component="ul" p={0} m={0} style={{ listStyle: 'none' }} aria-label="Machines">
         {machines.map((machine) => (
@@ -95,7 +95,7 @@ function RollOut({ owner, context, text, machines: outdated, onClose }: RollOutP
 }
 
 function MachineEnd({ rolled, isPending }: { rolled: RolledMachine | undefined; isPending: boolean }) {
-  if (rolled === undefined) return isPending ? <Loader size={16} aria-label="under way" /> : null
+  if (rolled === undefined) return isPending ? <Loader size={16} aria-label="in progress" /> : null
   if (rolled.isDone) {
     const words = describeOutcome(rolled.result.summary)
     return (
@@ -106,7 +106,7 @@ function MachineEnd({ rolled, isPending }: { rolled: RolledMachine | undefined; 
   }
   return (
     <Text size="sm" c="dimmed">
-      {rolled.error === undefined ? 'Left as it was' : explainError(rolled.error).detail}
+      {rolled.error === undefined ? 'Skipped' : explainError(rolled.error).detail}
     </Text>
   )
 }

@@ -1,5 +1,5 @@
 import { readContextName } from '@muster/contexts/context/find-context.ts'
-import { countWords } from '@muster/protocol/format/count.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters.ts'
 import { type Context, machinesWith } from '@muster/protocol/wire/contexts.ts'
 
@@ -17,9 +17,9 @@ export function usedByWords(
   const names = clusters
     .filter(({ definition }) => definition.services.some((service) => isOf(context, service.context)))
     .map(({ name }) => name)
-  const inClusters = names.length === 1 ? `cluster ${names[0]}` : countWords(names.length, 'cluster')
+  const inClusters = names.length === 1 ? `cluster ${names[0]}` : formatCount(names.length, 'cluster')
   return [
-    ...(machines === 0 ? [] : [countWords(machines, 'machine')]),
+    ...(machines === 0 ? [] : [formatCount(machines, 'machine')]),
     ...(names.length === 0 ? [] : [inClusters]),
   ].join(', ')
 }

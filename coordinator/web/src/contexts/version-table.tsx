@@ -1,5 +1,5 @@
 import { Anchor, Button, Group, Paper, Stack, Text } from '@mantine/core'
-import { countWords } from '@muster/protocol/format/count.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
 import type { ContextVersionInfo } from '@muster/protocol/wire/contexts.ts'
 import { Link } from '@tanstack/react-router'
 import { AgeText } from '../shell/age-text.tsx'
@@ -38,7 +38,7 @@ export function VersionTable({ contextId, versions, shown, canEdit }: VersionTab
                 <FormatBadge format={version.format} />
                 {version.version === shown && (
                   <Text size="xs" c="dimmed">
-                    shown
+                    viewing
                   </Text>
                 )}
               </Group>
@@ -48,7 +48,7 @@ export function VersionTable({ contextId, versions, shown, canEdit }: VersionTab
                 </Text>
               )}
               <Text size="xs" c="dimmed" component="div">
-                <AgeText at={version.createdAt} /> · {describeSize(version.sizeBytes)} ·{' '}
+                <AgeText at={version.createdAt} /> · {formatSize(version.sizeBytes)} ·{' '}
                 {describeUse(version.machineCount)}
               </Text>
             </Stack>
@@ -95,10 +95,10 @@ export function VersionTable({ contextId, versions, shown, canEdit }: VersionTab
   )
 }
 
-function describeSize(bytes: number): string {
+function formatSize(bytes: number): string {
   return bytes < 1024 ? `${bytes} bytes` : `${(bytes / 1024).toFixed(1)} KiB`
 }
 
 function describeUse(machines: number): string {
-  return machines === 0 ? 'on no machine' : `on ${countWords(machines, 'machine')}`
+  return machines === 0 ? 'not in use' : `on ${formatCount(machines, 'machine')}`
 }

@@ -12,22 +12,22 @@ export function NextSteps({ hasContexts, hasMachines }: NextStepsProps) {
   const steps = [
     {
       title: hasContexts ? 'You have contexts to choose from' : 'Choose a context',
-      text: 'A text that describes how a machine should be set up: users, software, settings. The market has ready ones, such as desktops of the experiments. Or paste one you have, or write your own.',
+      text: 'A context describes how a machine should be set up: users, software, settings. Pick one from the market, such as an experiment’s desktop, paste an existing one, or write your own.',
       isDone: hasContexts,
       actions: [
-        { to: '/market', label: 'Open the market' },
+        { to: '/market', label: 'Browse the market' },
         { to: '/contexts/new', label: 'Write a context' },
       ],
     },
     {
       title: 'Boot a machine',
-      text: 'Start a VM on any cloud, hypervisor or laptop, from an image that has the Muster agent. Its console shows a PIN. A stock Debian, Ubuntu or EL image will do, too: it installs the agent itself.',
+      text: 'Start a VM on any cloud, hypervisor or laptop, from an image that has the Muster agent. Its console shows a PIN. A stock Debian, Ubuntu or EL image also works, using user-data that installs the agent.',
       isDone: hasMachines,
       actions: [{ to: '/machines', label: 'Boot a stock image' }],
     },
     {
       title: 'Pair it',
-      text: 'Type the PIN here, choose a context, check what will change, and apply it. The machine does the rest.',
+      text: 'Enter the PIN, choose a context, review the changes, and apply them. The machine does the rest.',
       isDone: hasMachines,
       actions: [{ to: '/pair', label: 'Pair a machine' }],
     },

@@ -1,5 +1,5 @@
 import { Alert, Anchor, Group, Paper, Stack, Text, Title } from '@mantine/core'
-import { phaseWords } from '@muster/clusters/autoscaler/cloud-phase.ts'
+import { formatPhase } from '@muster/clusters/autoscaler/cloud-phase.ts'
 import type { ClusterService } from '@muster/protocol/wire/clusters.ts'
 import type { DeployedCloud, DrainedMachines } from '@muster/protocol/wire/deployments.ts'
 import { IconAlertTriangle } from '@tabler/icons-react'
@@ -34,7 +34,7 @@ export function CloudMachines({
   changedAt,
   children,
 }: CloudMachinesProps) {
-  const { name, cloudId, isOnline, seenAt, machines, phase, trouble, ending } = cloud
+  const { name, cloudId, isOnline, seenAt, machines, phase, problem: trouble, ending } = cloud
   return (
     <Paper component="section" withBorder p="md" aria-label={`Machines in ${name}`}>
       <Stack gap="sm">
@@ -49,7 +49,7 @@ export function CloudMachines({
             )}
           </Title>
           <Text size="sm" c="dimmed" component="div">
-            {isOnline ? 'Agent last seen ' : 'Agent silent, last seen '}
+            {isOnline ? 'Agent last seen ' : 'Agent offline, last seen '}
             {seenAt === undefined ? 'never' : <AgeText at={seenAt} />}
           </Text>
         </Group>
@@ -61,21 +61,19 @@ export function CloudMachines({
         {children}
         {phase !== undefined && (
           <Text size="sm" className="breakable">
-            The cluster {phaseWords(phase)}.
+            The cluster {formatPhase(phase)}.
           </Text>
         )}
         {ending !== undefined && (
           <Text size="sm">
             {ending === 'written-off'
-              ? 'Written off: delete at the provider what still runs of these.'
-              : 'The cluster leaves this cloud.'}
+              ? 'Abandoned. Delete any of these machines that are still running at the provider.'
+              : 'The cluster is leaving this cloud.'}
           </Text>
         )}
         {!isAware && (
           <Text size="sm" role="status">
-            {isOnline
-              ? 'Its agent is being told of the last change.'
-              : 'Its agent has not heard of the last change yet.'}
+            {isOnline ? 'Sending the latest change to the agent.' : 'The agent has not received the latest change yet.'}
           </Text>
         )}
         <div data-stale={!isOnline || undefined}>

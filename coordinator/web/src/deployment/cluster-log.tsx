@@ -1,5 +1,5 @@
 import { Button, Code, Group, Paper, Stack, Switch, Text, Title } from '@mantine/core'
-import { inOrderOfTime } from '@muster/clusters/status/log-order.ts'
+import { sortByTime } from '@muster/clusters/status/log-order.ts'
 import type { ClusterLogEntry } from '@muster/protocol/wire/deployments.ts'
 import { IconAlertTriangle, IconPoint } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
@@ -22,22 +22,22 @@ export function ClusterLog({ clusterId }: { readonly clusterId: string }) {
         <Group justify="space-between">
           <Title order={2}>Events</Title>
           <Switch
-            label="Only trouble"
+            label="Problems only"
             checked={isTroubleOnly}
             onChange={(event) => setTroubleOnly(event.currentTarget.checked)}
           />
         </Group>
         <QueryView query={log} what="events">
           {(all) => {
-            const found = inOrderOfTime(all.filter(({ isTrouble }) => isTrouble || !isTroubleOnly)).toReversed()
+            const found = sortByTime(all.filter(({ isProblem }) => isProblem || !isTroubleOnly)).toReversed()
             if (found.length === 0) {
               return (
                 <Text size="sm" c="dimmed">
-                  {isTroubleOnly ? 'No trouble so far.' : 'Nothing has happened yet.'}
+                  {isTroubleOnly ? 'No problems so far.' : 'No events yet.'}
                 </Text>
               )
             }
-            const lastTrouble = found.find(({ isTrouble }) => isTrouble)
+            const lastTrouble = found.find(({ isProblem }) => isProblem)
             return (
               <>
                 <Stack gap="xs" component="ol" p={0} m={0} style={{ listStyle: 'none' }} aria-label="Events">
@@ -73,11 +73,11 @@ interface LogEntryProps {
 }
 
 function LogEntry({ entry, isOpen }: LogEntryProps) {
-  const { at, cloud, machine, text, details, isTrouble } = entry
+  const { at, cloud, machine, text, details, isProblem } = entry
   return (
     <Group gap={8} wrap="nowrap" align="flex-start">
-      {isTrouble ? (
-        <IconAlertTriangle size={16} color="var(--mantine-color-orange-text)" aria-label="Trouble" style={ICON} />
+      {isProblem ? (
+        <IconAlertTriangle size={16} color="var(--mantine-color-orange-text)" aria-label="Problem" style={ICON} />
       ) : (
         <IconPoint size={16} color="var(--mantine-color-dimmed)" aria-hidden style={ICON} />
       )}

@@ -1,7 +1,7 @@
 import { Alert, Button, Paper, Stack, Text } from '@mantine/core'
 import type { DeploymentDraft } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { DeployError } from '@muster/clusters/planning/deploy-error.ts'
-import type { CountWish } from '@muster/clusters/planning/machine-targets.ts'
+import type { CountOverride } from '@muster/clusters/planning/machine-targets.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters.ts'
 import { useState } from 'react'
 import { useStartDeployment } from '../api/deployment-mutations.ts'
@@ -19,7 +19,7 @@ import { isAsPlanned, useContents, useDraft } from './use-deployment-plan.ts'
 interface DeployPlanProps {
   readonly cluster: Cluster
   /** Other numbers of machines than now. */
-  readonly counts: readonly CountWish[]
+  readonly counts: readonly CountOverride[]
   /** It was started, or given up. */
   readonly onClose: () => void
 }
@@ -80,7 +80,7 @@ function Agreement({ draft, start, onAgain, onClose }: AgreementProps) {
       {isRunning && (
         <Paper withBorder p="md">
           {isSame ? (
-            <Text size="sm">Nothing would change: the cluster runs like this.</Text>
+            <Text size="sm">No changes. The cluster already matches this plan.</Text>
           ) : (
             <StepList steps={draft.steps} />
           )}
@@ -96,16 +96,15 @@ function Agreement({ draft, start, onAgain, onClose }: AgreementProps) {
           name={sealed.contextName}
         />
       )}
-      {contents.error !== null && <ProblemAlert error={contents.error} title="The contexts are not complete" />}
+      {contents.error !== null && <ProblemAlert error={contents.error} title="Could not prepare the contexts" />}
       {contents.error instanceof DeployError && contents.error.code === 'secrets-sealed' && (
-        <Alert color="yellow" variant="light" title="Or draw new secrets">
+        <Alert color="yellow" variant="light" title="Or generate new secrets">
           <Stack gap="xs" align="flex-start">
             <Text size="sm">
-              All passwords that the contexts take from the cluster become others, and its machines apply their contexts
-              anew.
+              All cluster secrets used by the contexts are replaced, and the machines reapply their contexts.
             </Text>
             <Button size="xs" variant="default" onClick={() => setNewSecrets(true)}>
-              Draw new secrets
+              Generate new secrets
             </Button>
           </Stack>
         </Alert>

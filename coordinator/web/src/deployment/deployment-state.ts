@@ -1,4 +1,4 @@
-import { isOneMachine } from '@muster/clusters/failover/one-machine.ts'
+import { isSingleInstance } from '@muster/clusters/failover/one-machine.ts'
 import type { DeploymentProgress } from '@muster/clusters/status/deployment-progress.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
 import type { Deployment } from '@muster/protocol/wire/deployments.ts'
@@ -26,7 +26,7 @@ export function stateOfDeployment(deployment: Deployment, progress: DeploymentPr
   if (progress.isDone) return progress.services.some(({ drained }) => drained > 0) ? 'drained' : 'ready'
   if (progress.isStuck) return 'failed'
   const { services } = progress
-  if (services.some((one) => one.starting > 0 || one.ready + one.drained + one.waiting < one.wanted)) return 'growing'
+  if (services.some((one) => one.starting > 0 || one.ready + one.drained + one.waiting < one.desired)) return 'growing'
   return services.some(({ waiting }) => waiting > 0) ? 'waiting' : 'shrinking'
 }
 
@@ -48,7 +48,7 @@ export function silentMachines(
   { machines, clouds }: Pick<Deployment, 'machines' | 'clouds'>,
 ): readonly SilentMachine[] {
   const silent = new Set(clouds.filter(({ isOnline }) => !isOnline).map(({ name }) => name))
-  return services.filter(isOneMachine).flatMap(({ name }) => {
+  return services.filter(isSingleInstance).flatMap(({ name }) => {
     const own = machines.filter(({ service }) => service === name)
     const mayRun = own.filter(({ count, leftIn, isLost }) => count > 0 || (leftIn !== undefined && isLost !== true))
     const unknown = mayRun.filter(({ cloud }) => silent.has(cloud))

@@ -4,15 +4,15 @@ import type { Look } from '../shell/state-badge.tsx'
 import type { DeploymentState } from './deployment-state.ts'
 
 const LOOKS: Readonly<Record<DeploymentState, Look>> = {
-  silent: { words: 'An agent is silent: its last report may be out of date', color: 'yellow', icon: IconWifiOff },
+  silent: { words: 'An agent is offline: its last report may be out of date', color: 'yellow', icon: IconWifiOff },
   ready: { words: 'All machines are ready', color: 'teal', icon: IconCheck },
-  drained: { words: 'Ready, but for drained machines', color: 'yellow', icon: IconTool },
-  failed: { words: 'Contexts have failed', color: 'red', icon: IconAlertTriangle },
-  growing: { words: 'Machines are on their way', color: 'blue', icon: IconHourglass },
-  waiting: { words: 'Machines wait to be started', color: 'yellow', icon: IconClockPause },
-  shrinking: { words: 'Machines are leaving', color: 'gray', icon: IconHourglass },
-  ending: { words: 'All machines are being ended', color: 'gray', icon: IconClockPause },
-  ended: { words: 'The cluster has ended', color: 'gray', icon: IconCheck },
+  drained: { words: 'Ready, with some machines drained', color: 'yellow', icon: IconTool },
+  failed: { words: 'Some contexts failed to apply', color: 'red', icon: IconAlertTriangle },
+  growing: { words: 'Machines are starting', color: 'blue', icon: IconHourglass },
+  waiting: { words: 'Machines are waiting to launch', color: 'yellow', icon: IconClockPause },
+  shrinking: { words: 'Scaling down', color: 'gray', icon: IconHourglass },
+  ending: { words: 'Terminating all machines', color: 'gray', icon: IconClockPause },
+  ended: { words: 'The cluster is stopped', color: 'gray', icon: IconCheck },
 }
 
 /** The state of a deployment in one line, which screen readers hear when it changes. */

@@ -1,6 +1,6 @@
 import { Alert, Button, Group, SimpleGrid, Stack } from '@mantine/core'
 import { isSelfScaling, queueOwner } from '@muster/clusters/autoscaler/scalable-services.ts'
-import type { CountWish } from '@muster/clusters/planning/machine-targets.ts'
+import type { CountOverride } from '@muster/clusters/planning/machine-targets.ts'
 import { deploymentProgress } from '@muster/clusters/status/deployment-progress.ts'
 import { neededMachines } from '@muster/clusters/status/needed-machines.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters.ts'
@@ -26,7 +26,7 @@ interface DeploymentViewProps {
   /** Epoch milliseconds. */
   readonly receivedAt: number
   /** Asks to see what a change would do: other numbers of machines, or none of them. */
-  readonly onPlan: (counts: readonly CountWish[]) => void
+  readonly onPlan: (counts: readonly CountOverride[]) => void
 }
 
 /** Machines of a deployed cluster, by service and by cloud, and what has happened to them. */
@@ -44,8 +44,14 @@ export function DeploymentView({ cluster, deployment, receivedAt, onPlan }: Depl
   return (
     <Stack gap="lg">
       {isStale && (
-        <Alert color="yellow" variant="light" icon={<IconClockPause />} title="This may be old" role="status">
-          Nothing was heard from the coordinator for {shortSpan(ageMs)}. The machines go on without it.
+        <Alert
+          color="yellow"
+          variant="light"
+          icon={<IconClockPause />}
+          title="This data may be out of date"
+          role="status"
+        >
+          No response from the coordinator for {shortSpan(ageMs)}. The machines keep running without it.
         </Alert>
       )}
       <Group justify="space-between">
@@ -66,9 +72,9 @@ export function DeploymentView({ cluster, deployment, receivedAt, onPlan }: Depl
                 <Link to="/clusters/$id" params={{ id: cluster.id }} search={{ tab: 'definition' }} {...props} />
               )}
             >
-              Delete the cluster
+              Delete cluster
             </Button>
-            <Button onClick={() => onPlan([])}>Deploy again</Button>
+            <Button onClick={() => onPlan([])}>Redeploy</Button>
           </Group>
         )}
       </Group>
@@ -76,8 +82,8 @@ export function DeploymentView({ cluster, deployment, receivedAt, onPlan }: Depl
       {isRunning && <SilentMachines clusterId={cluster.id} machines={silentMachines(cluster.definition, deployment)} />}
       {isRunning && deployment.definitionVersion < cluster.version && (
         <Alert color="blue" variant="light" title={`Version ${cluster.version} of the definition is not deployed yet`}>
-          The machines are as version {deployment.definitionVersion} says. “Plan a change” shows what the new one would
-          do.
+          The machines are running version {deployment.definitionVersion}. Select “Plan a change” to preview the new
+          version.
         </Alert>
       )}
       {!isRunning && <EndingClouds clusterId={cluster.id} deployment={deployment} />}
@@ -123,7 +129,7 @@ export function DeploymentView({ cluster, deployment, receivedAt, onPlan }: Depl
   )
 }
 
-function hasNews({ machines, phase, trouble }: DeployedCloud): boolean {
+function hasNews({ machines, phase, problem: trouble }: DeployedCloud): boolean {
   return machines.length > 0 || phase !== undefined || trouble !== undefined
 }
 

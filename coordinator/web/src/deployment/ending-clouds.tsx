@@ -1,5 +1,5 @@
 import { Group, Paper, Stack, Text } from '@mantine/core'
-import { countWords } from '@muster/protocol/format/count.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
 import type { DeployedCloud, Deployment } from '@muster/protocol/wire/deployments.ts'
 import { IconCheck, IconHourglass, IconMinus, IconWifiOff } from '@tabler/icons-react'
 import { AgeText } from '../shell/age-text.tsx'
@@ -23,7 +23,7 @@ export function EndingClouds({ clusterId, deployment }: EndingCloudsProps) {
   if (deployment.clouds.length === 0) return null
   return (
     <Paper withBorder p="md">
-      <Stack gap="sm" component="ul" p={0} m={0} style={{ listStyle: 'none' }} aria-label="What may still run">
+      <Stack gap="sm" component="ul" p={0} m={0} style={{ listStyle: 'none' }} aria-label="Remaining machines">
         {deployment.clouds.map((cloud) => {
           const state = endingStateOf(cloud)
           const { color, icon: Icon } = LOOKS[state]
@@ -51,16 +51,16 @@ export function EndingClouds({ clusterId, deployment }: EndingCloudsProps) {
 
 function Left({ cloud, state }: { readonly cloud: DeployedCloud; readonly state: EndingState }) {
   const { machines, seenAt } = cloud
-  const left = countWords(machines.length, 'machine')
-  if (state === 'gone') return 'nothing is left.'
-  if (state === 'written-off') return 'written off. Delete at the provider what still runs there.'
-  if (state === 'waiting') return machines.length === 0 ? 'the cloud is being asked.' : `${left} left.`
+  const left = formatCount(machines.length, 'machine')
+  if (state === 'gone') return 'all machines terminated.'
+  if (state === 'written-off') return 'abandoned. Delete any remaining machines at the provider.'
+  if (state === 'waiting') return machines.length === 0 ? 'waiting for the cloud to confirm.' : `${left} left.`
   return (
     <>
-      {machines.length === 0 ? 'machines' : left} may still run. Its agent is silent
+      {machines.length === 0 ? 'machines' : left} may still be running. The agent is offline
       {seenAt !== undefined && (
         <>
-          , heard last <AgeText at={seenAt} />
+          , last seen <AgeText at={seenAt} />
         </>
       )}
       .

@@ -22,9 +22,10 @@ export function LeaveCloud({ cluster: { id, definition }, deployment, cloud }: L
       {leave.error !== null && <ProblemAlert error={leave.error} />}
       <Group justify="space-between">
         <Text size="sm">
-          {isLeaving && 'Workers leave this cloud: others come for waiting jobs first, and each finishes its own. '}
-          {isLeaving && staying.length > 0 && `What the cluster has once stays: ${staying.join(', ')}.`}
-          {deployment.destination === cloud && 'Workers were moved to this cloud: new ones start here first.'}
+          {isLeaving &&
+            'Workers are leaving this cloud. Replacements launch first for pending jobs, and running jobs are allowed to finish. '}
+          {isLeaving && staying.length > 0 && `Singleton services stay: ${staying.join(', ')}.`}
+          {deployment.destination === cloud && 'Workers were moved to this cloud. New workers launch here first.'}
         </Text>
         {(isLeaving || canLeave) && (
           <Button variant="default" size="xs" loading={leave.isPending} onClick={() => leave.mutate(!isLeaving)}>

@@ -19,7 +19,7 @@ export function MachineConsole({ clusterId, machine }: MachineConsoleProps) {
   const lines = useQuery({
     queryKey: ['console', clusterId, machine],
     queryFn: ({ signal }) => {
-      if (owner === undefined) throw new Error('asked before this browser has its keys')
+      if (owner === undefined) throw new Error('console requested before the browser keys were loaded')
       return readConsole(owner.client, { clusterId, machine, now: Date.now(), signal })
     },
     enabled: owner !== undefined,
@@ -35,7 +35,7 @@ export function MachineConsole({ clusterId, machine }: MachineConsoleProps) {
           <Lines text={text} />
           <Group justify="space-between">
             <Text size="sm" c="dimmed" component="div">
-              Read <AgeText at={new Date(lines.dataUpdatedAt).toISOString()} />
+              Fetched <AgeText at={new Date(lines.dataUpdatedAt).toISOString()} />
             </Text>
             <Button
               size="xs"
@@ -44,7 +44,7 @@ export function MachineConsole({ clusterId, machine }: MachineConsoleProps) {
               loading={lines.isFetching}
               onClick={() => void lines.refetch()}
             >
-              Read again
+              Refresh
             </Button>
           </Group>
         </Stack>

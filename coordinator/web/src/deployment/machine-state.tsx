@@ -17,14 +17,14 @@ import { type Look, StateBadge } from '../shell/state-badge.tsx'
 /** How a state looks: never by color alone. In the order in which machines go through them. */
 export const MACHINE_LOOKS: Readonly<Record<ClusterMachineState, Look>> = {
   waiting: { words: 'waiting', color: 'yellow', icon: IconClockPause },
-  starting: { words: 'on the way', color: 'blue', icon: IconHourglass },
+  starting: { words: 'starting', color: 'blue', icon: IconHourglass },
   ready: { words: 'ready', color: 'teal', icon: IconCheck },
-  updating: { words: 'gets a new context', color: 'blue', icon: IconRefresh },
+  updating: { words: 'updating context', color: 'blue', icon: IconRefresh },
   failed: { words: 'context failed', color: 'red', icon: IconX },
   drained: { words: 'drained', color: 'yellow', icon: IconTool },
   leaving: { words: 'leaving', color: 'gray', icon: IconDoorExit },
   joined: { words: 'joined', color: 'teal', icon: IconLink },
-  silent: { words: 'silent', color: 'gray', icon: IconWifiOff },
+  silent: { words: 'unreachable', color: 'gray', icon: IconWifiOff },
 }
 
 /** In the order in which people want to know them. */

@@ -1,4 +1,4 @@
-import type { CountWish } from '@muster/clusters/planning/machine-targets.ts'
+import type { CountOverride } from '@muster/clusters/planning/machine-targets.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters.ts'
 import { lazy, Suspense } from 'react'
 import { Loading } from '../shell/loading.tsx'
@@ -13,8 +13,8 @@ const DeployPlan = lazy(async () => ({ default: (await import('./deploy-plan.tsx
 interface MachinesTabProps {
   readonly cluster: Cluster
   /** What is being planned: other numbers of machines than now, if any. */
-  readonly planned: readonly CountWish[] | undefined
-  readonly onPlan: (counts: readonly CountWish[] | undefined) => void
+  readonly planned: readonly CountOverride[] | undefined
+  readonly onPlan: (counts: readonly CountOverride[] | undefined) => void
 }
 
 /** Machines of a cluster that its clouds have started, and the way to change them. */

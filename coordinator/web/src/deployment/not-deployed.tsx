@@ -16,8 +16,8 @@ export function NotDeployed({ onPlan }: { readonly onPlan: () => void }) {
           title="This cluster has no machines yet"
           description={
             all.length === 0
-              ? 'Your clouds can start the machines of this cluster. You have none yet: add one first, which takes a few minutes.'
-              : 'Your clouds can start the machines of this cluster. You see first where they would run and what they cost.'
+              ? 'Add a cloud to launch machines for this cluster. It takes a few minutes.'
+              : 'Launch machines for this cluster in your clouds. You can review placement and cost first.'
           }
           py="xl"
         >
@@ -25,11 +25,11 @@ export function NotDeployed({ onPlan }: { readonly onPlan: () => void }) {
             {all.length === 0 ? (
               <Button renderRoot={(props) => <Link to="/clouds" {...props} />}>Add a cloud</Button>
             ) : (
-              <Button onClick={onPlan}>Plan the deployment</Button>
+              <Button onClick={onPlan}>Plan deployment</Button>
             )}
           </EmptyState.Actions>
           <Text size="sm" c="dimmed">
-            Machines that you start yourself join with “Add a machine”.
+            To join a machine that you start yourself, use “Add a machine”.
           </Text>
         </EmptyState>
       )}

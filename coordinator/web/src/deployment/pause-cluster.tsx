@@ -19,13 +19,13 @@ export function PauseCluster({ clusterId, isPaused }: PauseClusterProps) {
       loading={pause.isPending}
       onClick={() => pause.mutate(!isPaused)}
     >
-      {isPaused ? 'End the pause' : 'Pause'}
+      {isPaused ? 'Resume cluster' : 'Pause'}
     </Button>
   )
   if (!isPaused) return button
   return (
     <Alert color="yellow" variant="light" icon={<IconPlayerPause />} title="The cluster is paused" role="status">
-      <p>No machine is started. Those that run finish their jobs; workers without a job leave.</p>
+      <p>No new machines are launched. Running machines finish their jobs, and idle workers are removed.</p>
       {button}
     </Alert>
   )

@@ -1,9 +1,9 @@
 import { Alert, Badge, Group, Paper, SimpleGrid, Stack, Text, Title } from '@mantine/core'
 import { impossibleServices } from '@muster/clusters/planning/impossible-services.ts'
-import { describePrice, describeRoom, describeSize, describeSpot } from '@muster/clusters/planning/offer-words.ts'
+import { formatPrice, formatQuota, formatSize, formatSpot } from '@muster/clusters/planning/offer-words.ts'
 import type { DeploymentPlan, PlannedMachines } from '@muster/clusters/planning/plan-deployment.ts'
-import { countWords } from '@muster/protocol/format/count.ts'
-import { timeWords } from '@muster/protocol/format/time.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
+import { formatTime } from '@muster/protocol/format/time.ts'
 import { IconAlertTriangle } from '@tabler/icons-react'
 import { FactList } from '../shell/fact-list.tsx'
 
@@ -13,15 +13,9 @@ export function PlanView({ plan }: { readonly plan: DeploymentPlan }) {
   return (
     <Stack>
       {plan.missing.length > 0 && (
-        <Alert
-          color="red"
-          variant="light"
-          icon={<IconAlertTriangle />}
-          title="The clouds cannot give all machines"
-          role="alert"
-        >
-          Missing: {plan.missing.map(({ service, count }) => `${count} ${service}`).join(', ')}. Below it says why for
-          each cloud. Choose other clouds, or change the definition.
+        <Alert color="red" variant="light" icon={<IconAlertTriangle />} title="Not enough capacity" role="alert">
+          Missing: {plan.missing.map(({ service, count }) => `${count} ${service}`).join(', ')}. See the reason for each
+          cloud below. Choose other clouds or change the definition.
         </Alert>
       )}
       {impossibleServices(plan).map(({ service, reasons }) => (
@@ -30,9 +24,9 @@ export function PlanView({ plan }: { readonly plan: DeploymentPlan }) {
           color="yellow"
           variant="light"
           icon={<IconAlertTriangle />}
-          title={`None of these clouds has a machine for ${service}`}
+          title={`None of these clouds has a suitable machine for ${service}`}
         >
-          {reasons.join('; ')}. Ask for less in the definition, or choose other clouds.
+          {reasons.join('; ')}. Lower the requirements in the definition or choose other clouds.
         </Alert>
       ))}
       <SimpleGrid cols={{ base: 1, md: 2 }}>
@@ -44,8 +38,11 @@ export function PlanView({ plan }: { readonly plan: DeploymentPlan }) {
         facts={[
           { label: 'Price per hour', value: describeCost(plan) },
           ...(plan.budget === undefined ? [] : [{ label: 'Budget', value: plan.budget }]),
-          ...(plan.endsAt === undefined ? [] : [{ label: 'Ends', value: timeWords(plan.endsAt) }]),
-          ...plan.rooms.map(({ cloud, room }) => ({ label: `Left in ${cloud}`, value: describeRoom(room) })),
+          ...(plan.endsAt === undefined ? [] : [{ label: 'Ends', value: formatTime(plan.endsAt) }]),
+          ...plan.quotas.map(({ cloud, quota: room }) => ({
+            label: `Remaining quota in ${cloud}`,
+            value: formatQuota(room),
+          })),
         ]}
       />
     </Stack>
@@ -67,7 +64,7 @@ function ServicePlan({ service, places }: ServicePlanProps) {
             {service}
           </Title>
           <Badge variant="light" color={total === 0 ? 'gray' : 'petrol'} tt="none">
-            {countWords(total, 'machine')}
+            {formatCount(total, 'machine')}
           </Badge>
         </Group>
         {places.map((place) => (
@@ -83,14 +80,14 @@ function PlacePlan({ place }: { readonly place: PlannedMachines }) {
   if (count === 0 || flavor === undefined) {
     return (
       <Text size="sm" c="dimmed" className="breakable">
-        None in {cloud}: {reason ?? 'not needed there'}.
+        None in {cloud}: {reason ?? 'not needed'}.
       </Text>
     )
   }
-  const price = flavor.price === undefined ? 'price not known' : `${describePrice(flavor.price)} an hour each`
+  const price = flavor.price === undefined ? 'price unknown' : `${formatPrice(flavor.price)} per hour each`
   // Machines that run in a flavor that is no longer offered have a size that nobody tells.
-  const size = flavor.cpus === 0 ? [] : [describeSize(flavor)]
-  const spot = describeSpot(place)
+  const size = flavor.cpus === 0 ? [] : [formatSize(flavor)]
+  const spot = formatSpot(place)
   return (
     <div>
       <Text size="sm" fw={600} className="breakable">
@@ -106,14 +103,14 @@ function PlacePlan({ place }: { readonly place: PlannedMachines }) {
       )}
       <Text size="sm" c="dimmed" className="breakable">
         {image?.name}
-        {reason !== undefined && ` · no more there: ${reason}`}
+        {reason !== undefined && ` · limited: ${reason}`}
       </Text>
     </div>
   )
 }
 
 function describeCost({ prices, unpriced }: DeploymentPlan): string {
-  const known = prices.map(describePrice)
-  const unknown = unpriced === 0 ? [] : [`${countWords(unpriced, 'machine')} without a known price`]
-  return [...known, ...unknown].join(', and ') || 'nothing'
+  const known = prices.map(formatPrice)
+  const unknown = unpriced === 0 ? [] : [`${formatCount(unpriced, 'machine')} without a known price`]
+  return [...known, ...unknown].join(', and ') || 'no cost'
 }

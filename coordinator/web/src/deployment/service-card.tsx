@@ -40,7 +40,7 @@ export function ServiceCard({ name, service, places, silentClouds, queueOf, why,
           </Title>
           <Text size="sm">
             {sum('ready') > sum('wanted')
-              ? `${sum('ready')} ready, ${sum('wanted')} wanted`
+              ? `${sum('ready')} ready, ${sum('wanted')} desired`
               : `${sum('ready')} of ${sum('wanted')} ready`}
           </Text>
         </Group>
@@ -67,7 +67,7 @@ export function ServiceCard({ name, service, places, silentClouds, queueOf, why,
         )}
         {service?.kind === 'scalable' && isSelfScaling && (
           <Text size="sm" c="dimmed" component="div">
-            {isVacuum ? 'As many as find work' : `Follows the queue of ${queueOf}`}: {rangeOf(service)}
+            {isVacuum ? 'Scales with available work' : `Scales with the ${queueOf} queue`}: {rangeOf(service)}
             {why.map((reason) => (
               <div key={reason}>{reason}</div>
             ))}
@@ -86,7 +86,7 @@ function PlaceCounts({ place }: { readonly place: ServiceProgress }) {
   return (
     <Group gap="sm">
       <Text size="sm" className="breakable">
-        <b>{place.cloud}</b>: {place.wanted} wanted
+        <b>{place.cloud}</b>: {place.desired} desired
       </Text>
       <StateCounts counts={place} />
     </Group>

@@ -15,13 +15,13 @@ interface SilentMachinesProps {
 export function SilentMachines({ clusterId, machines }: SilentMachinesProps) {
   if (machines.length === 0) return null
   return (
-    <Alert color="yellow" variant="light" icon={<IconAlertTriangle />} title="Nobody can be asked" role="status">
+    <Alert color="yellow" variant="light" icon={<IconAlertTriangle />} title="Machine status unknown" role="status">
       <Stack gap="sm">
         {machines.map((machine) => (
           <Group key={`${machine.service} ${machine.cloud}`} justify="space-between" gap="sm">
             <Text size="sm" flex="1 1 220px" className="breakable">
-              The agent of {machine.cloud} is silent, and <b>{machine.service}</b> may still run there. It is not
-              started elsewhere, since two of them would do harm.
+              The agent for {machine.cloud} is offline, and <b>{machine.service}</b> may still be running there. It will
+              not fail over automatically, because running two at once is unsafe.
             </Text>
             <ReplaceMachine clusterId={clusterId} machine={machine} />
           </Group>
@@ -37,14 +37,8 @@ function ReplaceMachine({ clusterId, machine }: { readonly clusterId: string; re
   const replace = useReplaceMachine(clusterId)
   return (
     <>
-      <Button
-        size="xs"
-        variant="light"
-        color="red"
-        onClick={dialog.open}
-        aria-label={`It is gone for good: replace ${service}`}
-      >
-        It is gone for good…
+      <Button size="xs" variant="light" color="red" onClick={dialog.open} aria-label={`Force replace ${service}`}>
+        Force replace…
       </Button>
       <Dialog isOpen={isOpen} onClose={dialog.close} title={`Replace ${service}?`}>
         <TypedConfirmation
@@ -56,9 +50,9 @@ function ReplaceMachine({ clusterId, machine }: { readonly clusterId: string; re
           onConfirm={() => replace.mutate(service, { onSuccess: dialog.close })}
         >
           <Text size="sm">
-            Do this only if the machine in {cloud} will never run again: look at the provider, and delete it there. If
-            it still runs, the cluster has two queues, and jobs may run twice. The next one has the folders of the last
-            copy.
+            Continue only if the machine in {cloud} will never run again. Check at the provider and delete it there. If
+            it is still running, the cluster will have two queues and jobs may run twice. The replacement is restored
+            from the latest backup.
           </Text>
         </TypedConfirmation>
       </Dialog>

@@ -3,9 +3,9 @@ import type { DeploymentStep, StepKind } from '@muster/clusters/planning/deploym
 const WORDS: Readonly<Record<StepKind, string>> = {
   add: 'new',
   keep: 'no change',
-  replace: 'replaced by others',
-  context: 'another context, in place',
-  remove: 'deleted once the work there is done',
+  replace: 'replaced',
+  context: 'context updated in place',
+  remove: 'deleted after draining',
 }
 
 /** One change in words: `2 worker in cern: new`. */
@@ -21,8 +21,8 @@ export function describeAction(steps: readonly DeploymentStep[], isRunning: bool
   const [added, removed] = [count('add'), count('remove')]
   const isMore = count('replace') + count('context') > 0
   const machines = (number: number) => `${number} ${number === 1 ? 'machine' : 'machines'}`
-  if (isMore || (added > 0 && removed > 0)) return 'Change the cluster like this'
-  if (added > 0) return `Start ${machines(added)}`
-  if (removed > 0) return `End ${machines(removed)}`
-  return isRunning ? 'Apply the definition' : 'Deploy without machines'
+  if (isMore || (added > 0 && removed > 0)) return 'Apply changes'
+  if (added > 0) return `Launch ${machines(added)}`
+  if (removed > 0) return `Terminate ${machines(removed)}`
+  return isRunning ? 'Apply definition' : 'Deploy without machines'
 }

@@ -5,9 +5,9 @@ import {
   keepsContents,
 } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { deployedDefinition } from '@muster/clusters/deploy/deployed-definition.ts'
-import { openParcel, type ParcelContents, packParcel } from '@muster/clusters/deploy/parcel.ts'
+import { type BundleContents, openBundle, packBundle } from '@muster/clusters/deploy/parcel.ts'
 import { changesNothing } from '@muster/clusters/planning/deployment-steps.ts'
-import type { CountWish } from '@muster/clusters/planning/machine-targets.ts'
+import type { CountOverride } from '@muster/clusters/planning/machine-targets.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters.ts'
 import type { ContextVersion } from '@muster/protocol/wire/contexts.ts'
 import { useQuery } from '@tanstack/react-query'
@@ -22,7 +22,7 @@ import { textOnceOpened } from '../sealing/opened-texts.ts'
 export interface PlanWish {
   /** Clouds instead of those of the definition. */
   readonly on: readonly string[] | undefined
-  readonly counts: readonly CountWish[]
+  readonly counts: readonly CountOverride[]
 }
 
 /** Plans a deployment, and plans anew when something changes at a cloud meanwhile. */
@@ -51,7 +51,7 @@ export function isAsPlanned({ present, definition, deployment, steps }: Deployme
 /** What the agents get with a deployment, beside the plan. */
 export interface PackedContents {
   /** Undefined: what was sealed last stays. */
-  readonly contents: ParcelContents | undefined
+  readonly contents: BundleContents | undefined
 }
 
 /**
@@ -66,16 +66,17 @@ export function useContents(draft: DeploymentDraft | undefined, hasNewSecrets: b
   const query = useQuery({
     queryKey: ['deployment-contents', draft?.name, draft?.definition, draft?.deployment?.revision, hasNewSecrets],
     queryFn: async ({ signal }): Promise<PackedContents> => {
-      if (draft === undefined || owner === undefined) throw new Error('asked too early')
+      if (draft === undefined || owner === undefined)
+        throw new Error('contexts requested before the plan and the browser keys were loaded')
       const { definition, deployment } = draft
-      const last = hasNewSecrets ? undefined : deployment?.parcel
+      const last = hasNewSecrets ? undefined : deployment?.bundle
       if (last !== undefined && keepsContents(draft)) return { contents: undefined }
-      const previous = last === undefined ? undefined : await openParcel(owner.client.party.identity, last)
+      const previous = last === undefined ? undefined : await openBundle(owner.client.party.identity, last)
       const open = (version: ContextVersion) => {
         setSealed(version)
         return textOnceOpened(version.digest, signal)
       }
-      return { contents: await packParcel(api, { definition, previous, open, random: browserRandom, signal }) }
+      return { contents: await packBundle(api, { definition, previous, open, random: browserRandom, signal }) }
     },
     enabled: draft !== undefined && owner !== undefined,
     staleTime: Number.POSITIVE_INFINITY,

@@ -17,13 +17,13 @@ export function WriteOff({ clusterId, cloud: { name, machines } }: WriteOffProps
   const end = useEndDeployment(clusterId)
   return (
     <>
-      <Button size="xs" variant="light" color="red" onClick={dialog.open} aria-label={`Write off ${name}`}>
-        Write off…
+      <Button size="xs" variant="light" color="red" onClick={dialog.open} aria-label={`Abandon ${name}`}>
+        Abandon…
       </Button>
-      <Dialog isOpen={isOpen} onClose={dialog.close} title={`Write off what runs in ${name}?`}>
+      <Dialog isOpen={isOpen} onClose={dialog.close} title={`Abandon the machines in ${name}?`}>
         <TypedConfirmation
           name={name}
-          action="Write off"
+          action="Abandon"
           isPending={end.isPending}
           error={end.error}
           onCancel={dialog.close}
@@ -31,8 +31,8 @@ export function WriteOff({ clusterId, cloud: { name, machines } }: WriteOffProps
         >
           <Stack gap="xs">
             <Text size="sm">
-              Do this only if the agent of {name} never comes back. Its machines are not ended by it: delete them at the
-              provider yourself, or they go on costing money.
+              Continue only if the agent for {name} is permanently gone. This does not terminate its machines. Delete
+              them at the provider yourself, or you will keep paying for them.
             </Text>
             {machines.length > 0 && (
               <List size="sm" className="breakable">

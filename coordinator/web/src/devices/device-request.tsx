@@ -20,20 +20,20 @@ const KINDS: Readonly<Record<DeviceKind, string>> = { program: 'Program', browse
 const WARNINGS: Readonly<Record<DeviceKind, ReactNode>> = {
   program: (
     <>
-      Approve only when <b>you</b> just typed <code>muster login</code> and your terminal shows this very code. Whoever
-      has that terminal gets access to your account.
+      Approve only if <b>you</b> just ran <code>muster login</code> and your terminal shows this exact code. Anyone
+      using that terminal gets access to your account.
     </>
   ),
   browser: (
     <>
-      Approve only when <b>you</b> have that browser before you and it shows this very code. Whoever uses it gets access
-      to your account.
+      Approve only if <b>you</b> are using that browser and it shows this exact code. Anyone using it gets access to
+      your account.
     </>
   ),
   command: (
     <>
-      Approve only when <b>you</b> just typed this command and your terminal shows this very code. It can change how you
-      sign in, and delete your account.
+      Approve only if <b>you</b> just ran this command and your terminal shows this exact code. It can change how you
+      sign in and delete your account.
     </>
   ),
 }
@@ -48,7 +48,7 @@ export function DeviceRequest({ code, onApproved, onCancel }: DeviceRequestProps
           <FactList
             facts={[
               { label: KINDS[kind], value: <b>{clientName}</b> },
-              { label: 'Asked from', value: requestedFrom },
+              { label: 'Requested from', value: requestedFrom },
               { label: 'Code expires', value: describeTime(expiresAt) },
             ]}
           />

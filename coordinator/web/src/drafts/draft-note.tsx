@@ -8,7 +8,7 @@ export function DraftNote({ onDiscard }: { readonly onDiscard: () => void }) {
       <Group justify="space-between" gap="xs">
         <Text size="sm">Your unsaved changes were restored.</Text>
         <Button size="compact-sm" variant="default" onClick={onDiscard}>
-          Discard them
+          Discard
         </Button>
       </Group>
     </Alert>

@@ -2,7 +2,7 @@ import type { Plan } from '@muster/contexts/plan/plan.ts'
 import { planContext } from '@muster/contexts/plan/plan-context.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
 import type { Diagnostic } from '@muster/contexts/userdata/diagnostic.ts'
-import { countWords } from '@muster/protocol/format/count.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
 import { SAMPLE_FACTS } from '../plan/sample-facts.ts'
 
 /** What the same code as the agent's and the command line's makes of a text. */
@@ -27,9 +27,9 @@ export function summarizeProblems(diagnostics: readonly Diagnostic[]): string {
   const warnings = diagnostics.filter((diagnostic) => diagnostic.severity === 'warning').length
   const notes = diagnostics.length - errors - warnings
   const parts = [
-    errors > 0 ? countWords(errors, 'error') : '',
-    warnings > 0 ? countWords(warnings, 'warning') : '',
-    notes > 0 ? countWords(notes, 'note') : '',
+    errors > 0 ? formatCount(errors, 'error') : '',
+    warnings > 0 ? formatCount(warnings, 'warning') : '',
+    notes > 0 ? formatCount(notes, 'note') : '',
   ].filter((part) => part !== '')
   return parts.length === 0 ? 'No problems' : parts.join(', ')
 }

@@ -44,8 +44,8 @@ function sections(plugins: readonly AnyContextPlugin[]): Completion[] {
       info: plugin.schema.description,
     }))
   return [
-    { label: '[amiconfig]', detail: 'Choice of plugins', type: 'namespace' },
-    { label: `[${PARAMETERS_SECTION}]`, detail: 'Values that are filled in later', type: 'namespace' },
+    { label: '[amiconfig]', detail: 'Plugin selection', type: 'namespace' },
+    { label: `[${PARAMETERS_SECTION}]`, detail: 'Values set at apply time', type: 'namespace' },
     ...options,
   ]
 }

@@ -32,7 +32,7 @@ function explainLine(
   if (key === undefined) return undefined
   const text = [`${key.key} (${key.type})`, key.description]
   if (key.example !== undefined) text.push(`Example: ${key.key}=${key.example}`)
-  if (key.default !== undefined) text.push(`Without it: ${key.default}`)
+  if (key.default !== undefined) text.push(`Default: ${key.default}`)
   if (key.ignored !== undefined) text.push(`Has no effect: ${key.ignored}`)
   return text
 }

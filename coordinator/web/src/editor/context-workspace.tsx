@@ -43,7 +43,7 @@ export function ContextWorkspace({ text, onChange, handle }: ContextWorkspacePro
               { value: 'text', label: 'Text' },
               { value: 'form', label: 'Form' },
             ]}
-            aria-label="View of the context"
+            aria-label="Editor view"
             w={200}
           />
           <Box display={view === 'text' ? undefined : 'none'}>
@@ -60,7 +60,7 @@ export function ContextWorkspace({ text, onChange, handle }: ContextWorkspacePro
       </Grid.Col>
       <Grid.Col span={{ base: 12, lg: 4.5 }}>
         <Stack gap="md">
-          <Paper component="section" withBorder p="md" aria-label="Problems of the text">
+          <Paper component="section" withBorder p="md" aria-label="Validation results">
             <Title order={2} mb="xs">
               Problems{' '}
               <Badge size="sm" variant="light" tt="none" color={errors > 0 ? 'red' : 'gray'} role="status">
@@ -74,7 +74,7 @@ export function ContextWorkspace({ text, onChange, handle }: ContextWorkspacePro
           <Paper component="section" withBorder p="md" aria-label="What this does">
             <Title order={2}>What this does</Title>
             <Text size="sm" c="dimmed" mb="sm">
-              Preview for an example machine. The real one shows its own plan before anything changes.
+              Preview for an example machine. A real machine shows its own plan before anything changes.
             </Text>
             <ContextPlanView plan={plan} onLine={goTo} />
           </Paper>

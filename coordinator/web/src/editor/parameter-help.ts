@@ -27,13 +27,13 @@ export function completeReference(before: string, at: number, text: () => string
 
 /** Explains a line of that section; undefined when it is none. */
 export function explainDeclaration(line: string): readonly string[] | undefined {
-  if (line.startsWith('[')) return ['Parameters', 'Values that are filled in when the context is applied.']
+  if (line.startsWith('[')) return ['Parameters', 'Values that are set when the context is applied.']
   const [, name = '', attribute, value = ''] = /^([\w-]+)(?:\.(\w+))?\s*[=:]\s*(.*)$/.exec(line) ?? []
   const meaning =
     attribute === undefined
       ? PARAMETER_TYPES[value.trim().toLowerCase()]?.meaning
       : Object.entries(PARAMETER_ATTRIBUTES).find(([known]) => known === attribute.toLowerCase())?.[1]
-  return meaning === undefined ? undefined : [name, meaning, `Write {{parameter.${name}}} in a value.`]
+  return meaning === undefined ? undefined : [name, meaning, `Use {{parameter.${name}}} in a value.`]
 }
 
 const TYPES: readonly Completion[] = Object.entries(PARAMETER_TYPES).map(([label, { meaning }]) => ({

@@ -48,6 +48,6 @@ export function TextDifference({ before, after, labels }: TextDifferenceProps) {
     })
     return () => view.destroy()
   }, [before, after, first, second, isWide])
-  if (before === after) return <Text c="dimmed">The two texts are the same.</Text>
+  if (before === after) return <Text c="dimmed">No differences.</Text>
   return <div ref={box} className="code-box" />
 }

@@ -38,8 +38,8 @@ export function EndGroup({ group, login }: EndGroupProps) {
           {end.error !== null && <ProblemAlert error={end.error} />}
           <Text size="sm">
             {isOwner
-              ? 'Its members lose what is shared with the group at once. The things themselves stay with their owners.'
-              : 'You lose what is shared with the group at once. To come back you need a new invitation.'}
+              ? 'Members immediately lose access to everything shared with the group. Shared items stay with their owners.'
+              : 'You immediately lose access to everything shared with the group. To rejoin, you need a new invitation.'}
           </Text>
           <Row justify="flex-end">
             <Button variant="default" onClick={dialog.close}>

@@ -20,8 +20,8 @@ import { describeDay } from '../shell/time-text.ts'
 import { invitationsQuery, useGroupChange, useInvite } from './group-queries.ts'
 
 const LIVES = [
-  { value: '1', label: 'a day' },
-  { value: '7', label: 'a week' },
+  { value: '1', label: '1 day' },
+  { value: '7', label: '7 days' },
   { value: '30', label: '30 days' },
 ]
 
@@ -58,15 +58,15 @@ function InviteForm({ isPending, onInvite }: InviteFormProps) {
   return (
     <form onSubmit={submit}>
       <Row align="flex-end">
-        <NumberInput label="For how many people" value={uses} min={1} max={500} onChange={setUses} w={180} />
+        <NumberInput label="Maximum uses" value={uses} min={1} max={500} onChange={setUses} w={180} />
         <NativeSelect
-          label="It holds for"
+          label="Expires after"
           data={LIVES}
           value={days}
           onChange={(event) => setDays(event.currentTarget.value)}
         />
         <Button type="submit" leftSection={<IconLink size={16} />} loading={isPending} disabled={!isValid}>
-          Make a link
+          Create link
         </Button>
       </Row>
     </form>
@@ -77,14 +77,14 @@ function NewLink({ link }: { readonly link: string }) {
   return (
     <Alert color="blue" variant="light" icon={<IconLink />} title="Send this link to the people you want to invite">
       <Stack gap="xs" align="flex-start">
-        <Text size="sm">It is shown only now. Whoever has it can join.</Text>
+        <Text size="sm">The link is shown only once. Anyone who has it can join.</Text>
         <Code block className="breakable" style={{ whiteSpace: 'pre-wrap' }} aria-label="Invitation" tabIndex={0}>
           {link}
         </Code>
         <CopyButton value={link}>
           {({ copied, copy }) => (
             <Button size="xs" onClick={copy}>
-              {copied ? 'Copied' : 'Copy the link'}
+              {copied ? 'Copied' : 'Copy link'}
             </Button>
           )}
         </CopyButton>
@@ -98,12 +98,12 @@ function OpenInvitations({ groupId }: { readonly groupId: string }) {
   const revoke = useGroupChange((id: string) => api.groups.revokeInvitation(groupId, id))
   if (data.length === 0) return null
   return (
-    <Stack gap={4} component="ul" p={0} m={0} style={{ listStyle: 'none' }} aria-label="Links that hold">
+    <Stack gap={4} component="ul" p={0} m={0} style={{ listStyle: 'none' }} aria-label="Active links">
       {revoke.error !== null && <ProblemAlert error={revoke.error} />}
       {data.map(({ id, usesLeft, expiresAt }) => (
         <Row component="li" key={id} justify="space-between">
           <Text size="sm">
-            A link for {usesLeft === 1 ? 'one more person' : `${usesLeft} more people`}, until {describeDay(expiresAt)}
+            Link with {usesLeft === 1 ? '1 use' : `${usesLeft} uses`} left, expires {describeDay(expiresAt)}
           </Text>
           <Button
             size="compact-sm"
@@ -112,7 +112,7 @@ function OpenInvitations({ groupId }: { readonly groupId: string }) {
             loading={revoke.isPending && revoke.variables === id}
             onClick={() => revoke.mutate(id)}
           >
-            Take back
+            Revoke
           </Button>
         </Row>
       ))}

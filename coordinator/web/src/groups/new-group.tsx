@@ -38,16 +38,16 @@ function GroupForm({ onCancel }: { readonly onCancel: () => void }) {
         {create.error !== null && <ProblemAlert error={create.error} />}
         <TextInput
           label="Name"
-          description="Others see it with your name before it, such as alice/pool."
+          description="Shown to others with your username as a prefix, for example alice/pool."
           value={name}
-          error={name === '' || isValid ? undefined : 'Use lower-case letters, digits, dots, dashes and underscores.'}
+          error={name === '' || isValid ? undefined : 'Use lowercase letters, digits, dots, dashes and underscores.'}
           onChange={(event) => setName(event.currentTarget.value.trim())}
           autoComplete="off"
           autoCapitalize="none"
           data-autofocus
         />
         <Text size="sm" c="dimmed">
-          Next you make a link with which people join.
+          Next, you can create an invitation link.
         </Text>
         <Group justify="flex-end">
           <Button variant="default" onClick={onCancel}>

@@ -1,6 +1,6 @@
-import { countWords } from '@muster/protocol/format/count.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
 import { hasSucceeded } from '@muster/protocol/wire/apply-success.ts'
-import { interruptedApply, interruptedWords } from '@muster/protocol/wire/interrupted-apply.ts'
+import { formatInterruptedApply, interruptedApply } from '@muster/protocol/wire/interrupted-apply.ts'
 import type { ApplySummary } from '@muster/protocol/wire/machines.ts'
 import { waitsForValues } from '@muster/protocol/wire/unfilled-apply.ts'
 
@@ -15,27 +15,27 @@ const WORDS: Readonly<Record<ApplySummary['outcome'], OutcomeWords>> = {
   applied: { title: 'Applied', text: 'The machine matches its context.', color: 'teal' },
   unchanged: { title: 'Nothing to change', text: 'The machine already matched its context.', color: 'teal' },
   'rolled-back': {
-    title: 'Failed and taken back',
-    text: 'A step failed. What had been changed before was taken back; the machine is as it was.',
+    title: 'Failed and rolled back',
+    text: 'A step failed. All changes were rolled back, so the machine is unchanged.',
     color: 'red',
   },
   'rollback-failed': {
-    title: 'Failed, and not all could be taken back',
-    text: 'A step failed and some changes could not be taken back. Look at the machine before you use it.',
+    title: 'Failed, rollback incomplete',
+    text: 'A step failed and some changes could not be rolled back. Inspect the machine before you use it.',
     color: 'red',
   },
-  refused: { title: 'Refused', text: 'The machine did not accept the context. Nothing was changed.', color: 'red' },
-  undone: { title: 'Undone', text: 'The machine is as it was before the last apply.', color: 'teal' },
+  refused: { title: 'Rejected', text: 'The machine did not accept the context. Nothing was changed.', color: 'red' },
+  undone: { title: 'Undone', text: 'The machine was restored to its state before the last apply.', color: 'teal' },
   waiting: {
     title: 'Waiting for the cluster',
-    text: 'Other machines of the cluster are not there yet. The machine applies the context by itself when they are.',
+    text: 'Other machines in the cluster are not available yet. The context is applied automatically once they are.',
     color: 'yellow',
   },
 }
 
 const NOT_FILLED_IN: OutcomeWords = {
-  title: 'Waiting to be filled in',
-  text: 'The context asks for a value that this machine does not have. Apply it yourself to fill it in. Nothing was changed.',
+  title: 'Waiting for parameters',
+  text: 'The context requires a value that this machine does not have. Apply it manually to enter the value. Nothing was changed.',
   color: 'yellow',
 }
 
@@ -43,21 +43,21 @@ const NOT_FILLED_IN: OutcomeWords = {
 export function describeOutcome(summary: ApplySummary): OutcomeWords {
   const interrupted = interruptedApply(summary)
   if (interrupted !== undefined) {
-    const title = interrupted.isTakenBack ? 'Cut off and taken back' : 'Cut off, and not all could be taken back'
-    return { title, text: interruptedWords(interrupted), color: 'red' }
+    const title = interrupted.isTakenBack ? 'Interrupted and rolled back' : 'Interrupted, rollback incomplete'
+    return { title, text: formatInterruptedApply(interrupted), color: 'red' }
   }
   if (waitsForValues(summary)) return NOT_FILLED_IN
   const words = WORDS[summary.outcome]
   if (words.color !== 'teal' || hasSucceeded(summary)) return words
   const { failures = 0 } = summary
   if (failures > 0) {
-    const text = `${countWords(failures, 'step')} failed or timed out on this machine; the warnings say why.`
+    const text = `${formatCount(failures, 'step')} failed or timed out on this machine. See the warnings for details.`
     return { title: `${words.title}, with failures`, text, color: 'yellow' }
   }
   const steps = summary.notDone === 1 ? '1 step was' : `${summary.notDone} steps were`
   return {
-    title: `${words.title}, not complete`,
-    text: `${steps} not done on this machine; the report says why.`,
+    title: `${words.title}, incomplete`,
+    text: `${steps} not applied on this machine. See the report for details.`,
     color: 'yellow',
   }
 }

@@ -74,12 +74,12 @@ interface NewVersionProps {
 }
 
 const AVAILABLE = {
-  ...{ color: 'blue', icon: <IconArrowUp />, title: 'is available', button: 'Preview the update' },
+  ...{ color: 'blue', icon: <IconArrowUp />, title: 'is available', button: 'Preview update' },
   text: 'See what it would change on this machine before you apply it.',
 }
 const TO_FILL_IN = {
-  ...{ color: 'yellow', icon: <IconForms />, title: 'waits to be filled in', button: 'Fill it in' },
-  text: 'It asks for a value that this machine does not have. Until then, the machine stays as it is.',
+  ...{ color: 'yellow', icon: <IconForms />, title: 'needs parameter values', button: 'Enter values' },
+  text: 'It requires a value that this machine does not have. The machine stays unchanged until you enter it.',
 }
 
 function NewVersion({ machineId, contextId, version, isRefused }: NewVersionProps) {
@@ -113,7 +113,7 @@ function Follow({ talk, view }: { readonly talk: MachineTalk; readonly view: Vie
       {follow.error !== null && <ProblemAlert error={follow.error} />}
       <Switch
         label="Apply new versions automatically"
-        description="They are sent when you save them. Undoing an apply, or changing the context, turns this off."
+        description="New versions are sent when you save them. Undoing an apply or changing the context turns this off."
         checked={follow.isPending ? follow.variables.isFollowing : view.isFollowing}
         disabled={follow.isPending}
         onChange={(event) => follow.mutate({ ticket: view.ticket, isFollowing: event.currentTarget.checked })}

@@ -28,8 +28,8 @@ export function ForgetMachine({ machine }: { readonly machine: Machine }) {
           onConfirm={() => leaveAfter(forget, machine.id, () => navigate({ to: '/machines' }))}
         >
           <Text size="sm">
-            The machine stays as it is, but its reports are refused from now on and it leaves this list. To have it
-            back, pair it anew from its console.
+            The machine is removed from this list and its reports are rejected. Nothing on the machine changes. To add
+            it back, pair it again from its console.
           </Text>
         </TypedConfirmation>
       </Dialog>

@@ -1,6 +1,6 @@
 import { Alert, Button, Group, Stack, Text } from '@mantine/core'
 import { admitGuests, readGuests, renewGuests, type UserAccess } from '@muster/protocol/orders/guests.ts'
-import type { ListDoubt } from '@muster/protocol/orders/seen-lists.ts'
+import type { StaleReason } from '@muster/protocol/orders/seen-lists.ts'
 import type { Client } from '@muster/protocol/wire/keyring.ts'
 import type { Guest } from '@muster/protocol/wire/machine-access.ts'
 import { IconKey } from '@tabler/icons-react'
@@ -45,14 +45,14 @@ export function GuestKeys({ owner, machineId }: GuestKeysProps) {
         .filter(({ admitted }) => admitted.length > 0)
         .map(({ accountId, login, admitted }) => (
           <Text key={accountId} size="sm" className="breakable">
-            The machine obeys <b>{login}</b>: {clientWords(admitted)}.
+            The machine trusts <b>{login}</b>: {clientWords(admitted)}.
           </Text>
         ))}
       {users
         .filter(({ clients }) => clients.length === 0)
         .map(({ accountId, login }) => (
           <Text key={accountId} size="sm">
-            <b>{login}</b> has to open the page of this machine once. Then you can let that browser in here.
+            <b>{login}</b> must open this machine’s page once. You can then approve their browser here.
           </Text>
         ))}
     </>
@@ -70,7 +70,7 @@ function useAdmit({ owner, machineId }: GuestKeysProps) {
 }
 
 interface DoubtfulGuestsProps extends GuestKeysProps {
-  readonly doubt: ListDoubt
+  readonly doubt: StaleReason
   readonly guests: readonly Guest[]
 }
 
@@ -84,7 +84,7 @@ function DoubtfulGuests({ owner, machineId, doubt, guests }: DoubtfulGuestsProps
   })
   return (
     <SignAgain
-      what="The list of who may apply contexts"
+      what="The access list"
       doubt={doubt}
       follower="machine"
       names={guests.map(({ login }) => login)}
@@ -99,15 +99,15 @@ function DoubtfulGuests({ owner, machineId, doubt, guests }: DoubtfulGuestsProps
 function FormerGuests({ logins, ...props }: GuestKeysProps & { readonly logins: readonly string[] }) {
   const admit = useAdmit(props)
   return (
-    <Alert color="yellow" variant="light" icon={<IconKey />} title="The machine still has keys of others">
+    <Alert color="yellow" variant="light" icon={<IconKey />} title="The machine still trusts former users’ keys">
       <Stack gap="xs">
         {admit.error !== null && <ProblemAlert error={admit.error} />}
         <Group justify="space-between">
           <Text size="sm" flex="1 1 260px" className="breakable">
-            {logins.join(', ')} may not use it any more.
+            Access was revoked for {logins.join(', ')}.
           </Text>
           <Button size="xs" variant="default" loading={admit.isPending} onClick={() => admit.mutate(undefined)}>
-            Remove the keys
+            Remove keys
           </Button>
         </Group>
       </Stack>
@@ -125,14 +125,14 @@ function WaitingUser({ user, ...props }: UserProps) {
   const admit = useAdmit(props)
   const decline = useDeclineAccess(props.machineId)
   return (
-    <Alert color="blue" variant="light" icon={<IconKey />} title={`${login} waits to be let in`}>
+    <Alert color="blue" variant="light" icon={<IconKey />} title={`${login} is waiting for approval`}>
       <Stack gap="xs">
         {admit.error !== null && <ProblemAlert error={admit.error} />}
         {decline.error !== null && <ProblemAlert error={decline.error} />}
         <Group justify="space-between">
           <Text size="sm" flex="1 1 260px" className="breakable">
-            {groups.length > 0 && `In ${groups.join(', ')}, with `}
-            {clientWords(waiting)}. If you are not sure, ask {login}: the key stands in the settings there.
+            {groups.length > 0 && `Member of ${groups.join(', ')}, using `}
+            {clientWords(waiting)}. To verify, ask {login} for the key shown in their settings.
           </Text>
           <Group gap="xs">
             <Button
@@ -145,7 +145,7 @@ function WaitingUser({ user, ...props }: UserProps) {
               Decline
             </Button>
             <Button size="xs" loading={admit.isPending} onClick={() => admit.mutate(accountId)}>
-              Let {login} in
+              Approve {login}
             </Button>
           </Group>
         </Group>
@@ -162,10 +162,10 @@ function DeclinedUser({ user: { accountId, login }, ...props }: UserProps) {
       {admit.error !== null && <ProblemAlert error={admit.error} />}
       <Group justify="space-between">
         <Text size="sm" flex="1 1 260px" className="breakable" role="status">
-          You have declined <b>{login}</b>, who sees that and may ask again.
+          You declined <b>{login}</b>. They can see this and request access again.
         </Text>
         <Button size="xs" variant="default" loading={admit.isPending} onClick={() => admit.mutate(accountId)}>
-          Let {login} in
+          Approve {login}
         </Button>
       </Group>
     </Stack>

@@ -26,7 +26,7 @@ export function HardwareSection({ talk }: { readonly talk: MachineTalk }) {
       ) : (
         <FactList facts={factsOf(hardware)} />
       )}
-      {look.isSuccess && hardware === undefined && <Text size="sm">The machine could not tell.</Text>}
+      {look.isSuccess && hardware === undefined && <Text size="sm">The machine did not report its hardware.</Text>}
     </Stack>
   )
 }

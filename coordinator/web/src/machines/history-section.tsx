@@ -85,12 +85,12 @@ function EntryDetails({ entry }: { readonly entry: HistoryEntry }) {
 
 function ProgramOutput({ program }: { readonly program: ProgramEnd }) {
   const { address, exitCode, isTimedOut, durationMs, lastLines } = program
-  const end = isTimedOut ? 'timed out' : exitCode === undefined ? 'was stopped' : `ended with exit code ${exitCode}`
+  const end = isTimedOut ? 'timed out' : exitCode === undefined ? 'was stopped' : `exited with code ${exitCode}`
   return (
     <div>
       <Text size="sm" mb={4}>
         The <b>{programName(address)}</b> {end} after {(durationMs / 1000).toFixed(1)} s
-        {lastLines.length === 0 ? ' and printed nothing.' : '. Its last lines:'}
+        {lastLines.length === 0 ? ' and printed nothing.' : '. Last lines of output:'}
       </Text>
       {lastLines.length > 0 && (
         <Code block className="breakable" style={{ whiteSpace: 'pre-wrap' }}>

@@ -31,14 +31,14 @@ function factsOf(summary: ApplySummary) {
   if (interrupted !== undefined) {
     const { startedAt, takenBackAt, changesMade } = interrupted
     return [
-      { label: 'Begun', value: startedAt === undefined ? undefined : <AgeText at={startedAt} /> },
-      { label: interrupted.isTakenBack ? 'Taken back' : 'Next start', value: <AgeText at={takenBackAt} /> },
-      { label: 'Changed before the cut', value: changesMade },
+      { label: 'Started', value: startedAt === undefined ? undefined : <AgeText at={startedAt} /> },
+      { label: interrupted.isTakenBack ? 'Rolled back' : 'Restarted', value: <AgeText at={takenBackAt} /> },
+      { label: 'Changes made', value: changesMade },
     ]
   }
   return [
     { label: 'Finished', value: <AgeText at={summary.finishedAt} /> },
-    { label: 'Took', value: `${(summary.durationMs / 1000).toFixed(1)} s` },
+    { label: 'Duration', value: `${(summary.durationMs / 1000).toFixed(1)} s` },
     { label: 'Changes', value: summary.changes },
     { label: 'Warnings', value: summary.warnings },
     { label: 'Not applied', value: summary.notDone },

@@ -1,5 +1,5 @@
 import { Alert, Anchor, Button, Group, Stack, Text } from '@mantine/core'
-import { canSpeakWith } from '@muster/protocol/orders/followers.ts'
+import { canSendOrdersTo } from '@muster/protocol/orders/followers.ts'
 import type { Machine } from '@muster/protocol/wire/machines.ts'
 import { isProvenGroup } from '@muster/protocol/wire/sharing.ts'
 import { IconKey } from '@tabler/icons-react'
@@ -26,7 +26,7 @@ function AskOwner({ owner, machine, of }: AskOwnerProps) {
   const { accessRequest, through = '' } = machine
   const key = (
     <>
-      The key of this browser begins with <b>{owner.client.party.keys.signing.slice(0, 8)}</b>.
+      This browser’s key starts with <b>{owner.client.party.keys.signing.slice(0, 8)}</b>.
     </>
   )
   const isDeclined = accessRequest === 'declined'
@@ -35,7 +35,7 @@ function AskOwner({ owner, machine, of }: AskOwnerProps) {
       color="blue"
       variant="light"
       icon={<IconKey />}
-      title={isDeclined ? `${of} has not let you in` : `${of} has to let this browser in`}
+      title={isDeclined ? `${of} declined your request` : `${of} must approve this browser`}
     >
       {/* The owner does not see all members of a group that an identity provider names, so each one says that she wants to be let in. */}
       {isDeclined || accessRequest === 'waiting' || isProvenGroup(through) ? (
@@ -44,7 +44,7 @@ function AskOwner({ owner, machine, of }: AskOwnerProps) {
         </RequestAccess>
       ) : (
         <Text size="sm">
-          Ask {of} to open the page of this machine, where a button does that. {key}
+          Ask {of} to approve it on this machine’s page. {key}
         </Text>
       )}
     </Alert>
@@ -54,9 +54,9 @@ function AskOwner({ owner, machine, of }: AskOwnerProps) {
 function RequestAccess({ machine, of, children }: Omit<AskOwnerProps, 'owner'> & { readonly children: ReactNode }) {
   const ask = useRequestAccess(machine.id)
   const words = {
-    waiting: `${of} sees that you wait.`,
-    declined: `If you still need this machine, talk to ${of}, and ask again.`,
-    none: `You may apply contexts here as soon as ${of} lets you in.`,
+    waiting: `Your request was sent to ${of}.`,
+    declined: `If you still need this machine, contact ${of} and request access again.`,
+    none: `You can apply contexts once ${of} approves your request.`,
   }
   return (
     <Stack gap="xs">
@@ -67,7 +67,7 @@ function RequestAccess({ machine, of, children }: Omit<AskOwnerProps, 'owner'> &
         </Text>
         {machine.accessRequest !== 'waiting' && (
           <Button size="xs" loading={ask.isPending} onClick={() => ask.mutate()}>
-            {machine.accessRequest === 'declined' ? 'Ask again' : `Ask ${of}`}
+            {machine.accessRequest === 'declined' ? 'Request again' : 'Request access'}
           </Button>
         )}
       </Group>
@@ -77,18 +77,18 @@ function RequestAccess({ machine, of, children }: Omit<AskOwnerProps, 'owner'> &
 
 /** Shows its children when the machine obeys this browser; otherwise how to get there. */
 export function MachineAccess({ owner, machine, children }: MachineAccessProps) {
-  if (canSpeakWith(owner.client, machine)) return children
+  if (canSendOrdersTo(owner.client, machine)) return children
   if (machine.owner !== undefined) return <AskOwner owner={owner} machine={machine} of={machine.owner} />
   return (
-    <Alert color="blue" variant="light" icon={<IconKey />} title="This machine does not obey this browser yet">
+    <Alert color="blue" variant="light" icon={<IconKey />} title="This machine does not trust this browser yet">
       <Stack gap="xs">
         {machine.keys !== undefined && (
           <Text size="sm">
-            It was paired in another browser or command line. Let this browser in from there: the link is in the{' '}
+            It was paired from another browser or CLI. Authorize this browser from there, using the link in your{' '}
             <Anchor size="sm" renderRoot={(props) => <Link to="/settings" hash="clients" {...props} />}>
               settings
             </Anchor>
-            . All your machines obey it then.
+            . All your machines will then trust it.
           </Text>
         )}
         <ShowPin machine={machine} />

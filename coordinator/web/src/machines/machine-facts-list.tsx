@@ -9,7 +9,7 @@ export function MachineFactsList({ machine }: { readonly machine: Machine }) {
   return (
     <FactList
       facts={[
-        { label: 'Host name', value: status.hostname },
+        { label: 'Hostname', value: status.hostname },
         { label: 'Addresses', value: status.addresses.join(', ') },
         { label: 'Context', value: <MachineContext context={status.context} /> },
         { label: 'Last seen', value: <AgeText at={machine.lastSeenAt} /> },

@@ -18,7 +18,7 @@ const LOOKS: Readonly<Record<MachineState, Look>> = {
   failed: { words: 'Failed', color: 'red', icon: IconAlertTriangle },
 }
 
-const TO_FILL_IN: Look = { words: 'To be filled in', color: 'yellow', icon: IconForms }
+const TO_FILL_IN: Look = { words: 'Needs parameters', color: 'yellow', icon: IconForms }
 
 /** Whether a machine goes on only when its owner does something: its context failed, or asks for a value. */
 export function needsOwner({ status }: Machine): boolean {
@@ -49,7 +49,7 @@ export function MachineStateBadge({ machine }: { readonly machine: Machine }) {
       </Badge>
       {!machine.isOnline && (
         <Badge color="gray" variant="outline" leftSection={<IconWifiOff size={12} />} tt="none">
-          Silent
+          Offline
         </Badge>
       )}
     </Group>

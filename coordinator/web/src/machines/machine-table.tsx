@@ -44,7 +44,7 @@ export function MachineName({ machine }: { readonly machine: Machine }) {
       </Text>
       {machine.waiting !== undefined && (
         <Text size="xs" className="breakable">
-          {machine.waiting.join(', ')} {machine.waiting.length === 1 ? 'waits' : 'wait'} to be let in
+          {machine.waiting.join(', ')} {machine.waiting.length === 1 ? 'is' : 'are'} waiting for approval
         </Text>
       )}
     </div>

@@ -8,7 +8,7 @@ export function NoMachines() {
     <EmptyState
       icon={<IconCpu />}
       title="No machines yet"
-      description="Boot a VM that has the Muster agent: its console shows a PIN of eight letters. Type that PIN here and choose a context."
+      description="Boot a VM with the Muster agent. Its console shows an eight-letter PIN. Enter the PIN here and choose a context."
       py="xl"
     >
       <EmptyState.Actions>

@@ -5,9 +5,9 @@ import type { Owner } from '../orders/owner-query.ts'
 import type { SharedKind } from '../sharing/shared-kind.ts'
 
 const RIGHTS: SharedKind['rights'] = {
-  read: 'They see its state, addresses and the name of its context, and how applies ended. They change nothing.',
-  use: 'They also apply contexts to it, and so can do there all that root can. This browser signs their keys for the machine. Members of a group of your laboratory ask for that, and you let each of them in.',
-  own: 'They can apply contexts now. As soon as they take it over, it obeys them alone, and you have nothing of it any more.',
+  read: 'They can view its state, addresses, context name and apply results. They cannot make changes.',
+  use: 'They can also apply contexts, which is equivalent to root access. This browser signs their keys for the machine. Members of an identity provider group must request access, and you approve each one.',
+  own: 'They can apply contexts now. Once they accept the transfer, the machine trusts only them and you lose access.',
 }
 
 /**
@@ -24,7 +24,7 @@ export function sharedMachines(self: Owner | undefined, isOwn: boolean): SharedK
     subject: 'machines',
     usualRight: 'read',
     rights: RIGHTS,
-    offer: 'Then it obeys your browsers and command lines, and nobody else. What is applied there stays.',
+    offer: 'If you accept, the machine trusts only your browsers and CLIs. Its current configuration is kept.',
     api: {
       ...shares,
       async set(machineId, share, options) {
@@ -38,7 +38,7 @@ export function sharedMachines(self: Owner | undefined, isOwn: boolean): SharedK
       },
       async takeOver(machineId) {
         if (self === undefined) {
-          throw new OrderError('unknown-client', 'The keys of this browser are not there yet', { hint: 'Try again.' })
+          throw new OrderError('unknown-client', 'This browser’s keys have not loaded yet', { hint: 'Try again.' })
         }
         await takeMachineOver(self.client, machineId)
       },

@@ -27,16 +27,16 @@ function AskForPin({ machine }: { readonly machine: Machine }) {
   if (ask.isSuccess) {
     return (
       <Group gap="sm" role="status">
-        <Text size="sm">The console of the machine shows a PIN now.</Text>
+        <Text size="sm">The machine’s console now shows a PIN.</Text>
         <Button size="xs" renderRoot={(props) => <Link to="/pair" {...props} />}>
-          Type the PIN
+          Enter PIN
         </Button>
       </Group>
     )
   }
   return (
     <Stack gap="xs" align="flex-start">
-      <Text size="sm">To add this browser to this machine alone, type a PIN that its console shows.</Text>
+      <Text size="sm">To authorize this browser for this machine only, enter a PIN from its console.</Text>
       {ask.error !== null && <ProblemAlert error={ask.error} />}
       <Button
         size="xs"
@@ -54,19 +54,21 @@ function AskForPin({ machine }: { readonly machine: Machine }) {
 function RunCommand({ machine }: { readonly machine: Machine }) {
   return (
     <Text size="sm">
-      {reasonFor(machine)} Run <Code>muster-agent pair --add</Code> there as root, and type the PIN that its console
-      shows on{' '}
+      {reasonFor(machine)} Run <Code>muster-agent pair --add</Code> on the machine as root, then enter the PIN from its
+      console under{' '}
       <Anchor size="sm" renderRoot={(props) => <Link to="/pair" {...props} />}>
         Pair a machine
       </Anchor>
-      . You stay its owner, and nothing on it changes.
+      . You remain the owner, and nothing on the machine changes.
     </Text>
   )
 }
 
 function reasonFor({ keys, status: { pinRequests } }: Machine): string {
-  if (pinRequests?.isAccepted === true) return 'It is offline. When it is back, you can have it show a PIN from here.'
-  if (pinRequests !== undefined) return 'It has had a context, so without that browser only root there can let you in.'
-  const isOld = keys === undefined ? 'It was paired before machines took orders, and its' : 'Its'
-  return `${isOld} agent is too old to show a PIN from here.`
+  if (pinRequests?.isAccepted === true)
+    return 'The machine is offline. Once it is back online, you can request a PIN from here.'
+  if (pinRequests !== undefined)
+    return 'A context has already been applied, so without the original browser only root on the machine can authorize you.'
+  const isOld = keys === undefined ? 'It was paired before signed orders were supported, and its' : 'Its'
+  return `${isOld} agent is too old to support remote PIN requests.`
 }

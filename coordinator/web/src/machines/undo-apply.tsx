@@ -1,6 +1,6 @@
 import { Alert, Button, Checkbox, Code, Group, List, Stack, Text } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
-import { countWords } from '@muster/protocol/format/count.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
 import type { UndoView, View } from '@muster/protocol/wire/order-messages.ts'
 import { IconArrowBackUp, IconHistoryOff } from '@tabler/icons-react'
 import { useState } from 'react'
@@ -33,7 +33,7 @@ export function UndoApply({ talk, view, undo }: UndoApplyProps) {
         <Stack>
           {takeBack.error !== null && <ProblemAlert error={takeBack.error} />}
           <Text size="sm">
-            The machine goes back to how it was before, when {before}. {countWords(paths.length, 'file')} will be
+            The machine is restored to its previous state, when {before}. {formatCount(paths.length, 'file')} will be
             restored or removed.
           </Text>
           {irreversible.length > 0 && (
@@ -52,7 +52,7 @@ export function UndoApply({ talk, view, undo }: UndoApplyProps) {
                 {changedSince.join('\n')}
               </Code>
               <Checkbox
-                label="Restore these too; the changes are lost"
+                label="Restore these files too and discard their changes"
                 checked={isForced}
                 onChange={(event) => setForced(event.currentTarget.checked)}
               />

@@ -1,4 +1,4 @@
-import { canSpeakWith } from '@muster/protocol/orders/followers.ts'
+import { canSendOrdersTo } from '@muster/protocol/orders/followers.ts'
 import type { OwnedMachine } from '@muster/protocol/orders/owned-machine.ts'
 import type { Machine } from '@muster/protocol/wire/machines.ts'
 import { queryOptions, useMutation, useQuery, useQueryClient } from '@tanstack/react-query'
@@ -12,7 +12,7 @@ export interface MachineTalk {
 
 /** The talk with a machine; undefined when it does not obey this browser. */
 export function talkWith(owner: Owner | undefined, machine: Machine): MachineTalk | undefined {
-  if (owner === undefined || !canSpeakWith(owner.client, machine)) return undefined
+  if (owner === undefined || !canSendOrdersTo(owner.client, machine)) return undefined
   return { machine, speak: (signal) => speakWith(owner, machine, signal) }
 }
 
@@ -23,8 +23,8 @@ function viewQuery(talk: MachineTalk | undefined) {
   return queryOptions({
     queryKey: ['machine-view', machine?.id, ...mark],
     queryFn: async ({ signal }) => {
-      if (talk === undefined) throw new Error('nobody to ask')
-      return talk.speak(signal).look(['history', 'undo'])
+      if (talk === undefined) throw new Error('no connection to the machine')
+      return talk.speak(signal).inspect(['history', 'undo'])
     },
     enabled: machine?.isOnline === true && machine.status.state !== 'applying',
     retry: false,
@@ -40,7 +40,7 @@ export function useMachineView(talk: MachineTalk | undefined) {
 /** What the machine is made of; asked for by a click, since it costs the machine a second. */
 export function useHardware(talk: MachineTalk) {
   return useMutation({
-    mutationFn: () => talk.speak(AbortSignal.timeout(60_000)).look(['hardware']),
+    mutationFn: () => talk.speak(AbortSignal.timeout(60_000)).inspect(['hardware']),
   })
 }
 

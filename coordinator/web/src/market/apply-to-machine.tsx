@@ -24,9 +24,9 @@ export function ApplyToMachine({ contextId, version }: ApplyToMachineProps) {
       <Button variant="default" leftSection={<IconCpu size={16} />} onClick={dialog.open}>
         Apply to my machine…
       </Button>
-      <Dialog isOpen={isOpen} onClose={dialog.close} title="Which machine should get it?">
+      <Dialog isOpen={isOpen} onClose={dialog.close} title="Choose a machine">
         <Stack gap="sm">
-          <Text size="sm">You see what would change there before anything does.</Text>
+          <Text size="sm">You can review the changes before they are applied.</Text>
           <Stack component="ul" gap="xs" m={0} p={0} style={{ listStyle: 'none' }}>
             {machines.map((machine) => (
               <li key={machine.id}>
@@ -39,7 +39,7 @@ export function ApplyToMachine({ contextId, version }: ApplyToMachineProps) {
                   {referenceOf(machine)}
                 </Link>
                 <Text size="xs" c="dimmed">
-                  {machine.status.context === undefined ? 'no context yet' : `has ${machine.status.context.name}`}
+                  {machine.status.context === undefined ? 'no context yet' : `uses ${machine.status.context.name}`}
                 </Text>
               </li>
             ))}

@@ -6,16 +6,16 @@ import { type Column, RowTable } from '../shell/row-table.tsx'
 
 const COLUMNS: readonly Column<Parameter>[] = [
   { label: 'Name', isPlain: true, cell: ({ key }) => key },
-  { label: 'Meaning', cell: ({ description, isSecret }) => description || (isSecret === true ? 'A secret' : '') },
+  { label: 'Description', cell: ({ description, isSecret }) => description || (isSecret === true ? 'A secret' : '') },
   {
     label: 'Default',
-    cell: ({ default: value }) => (value === undefined ? 'none, it is required' : value || 'empty'),
+    cell: ({ default: value }) => (value === undefined ? 'none (required)' : value || 'empty'),
   },
 ]
 
 /** Values that a context asks for when it is applied. */
 export function AskedValues({ text }: { readonly text: string }) {
   const { parameters } = useMemo(() => readParameters(decodeContext(text)), [text])
-  if (parameters.length === 0) return <Text size="sm">It asks for nothing.</Text>
-  return <RowTable label="Values that it asks for" columns={COLUMNS} rows={parameters} keyOf={({ key }) => key} />
+  if (parameters.length === 0) return <Text size="sm">This context has no parameters.</Text>
+  return <RowTable label="Parameters" columns={COLUMNS} rows={parameters} keyOf={({ key }) => key} />
 }

@@ -29,7 +29,7 @@ export function ClusterContents({ entry: { id, owner } }: { readonly entry: Mark
           </Stack>
         )}
       </QueryView>
-      <CompareDefinitionVersions cluster={{ id, owner }} title="What is new" />
+      <CompareDefinitionVersions cluster={{ id, owner }} title="What’s new" />
     </Stack>
   )
 }

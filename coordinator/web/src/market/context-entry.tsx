@@ -35,7 +35,7 @@ export function ContextActions({ entry }: { readonly entry: MarketEntry }) {
         leftSection={<IconPlugConnected size={16} />}
         renderRoot={(props) => <Link to="/pair" search={{ context: id }} {...props} />}
       >
-        Pair a machine with it
+        Use on a new machine
       </Button>
     </>
   )
@@ -48,10 +48,10 @@ export function ContextContents({ entry }: { readonly entry: MarketEntry }) {
       {(text) => (
         <Stack gap="xl">
           <LinkedNote entry={entry} text={text} />
-          <Section title="What it asks for">
+          <Section title="Parameters">
             <AskedValues text={text} />
           </Section>
-          <Section title="What it does">
+          <Section title="Preview">
             <TextPlan text={text} />
           </Section>
           <News entry={entry} text={text} />

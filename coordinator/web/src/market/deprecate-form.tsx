@@ -39,32 +39,30 @@ export function DeprecateForm({ entry }: { readonly entry: MarketEntryDetails })
   return (
     <form onSubmit={submit}>
       <Stack gap="sm">
-        <Title order={2}>Deprecate it</Title>
-        <Text size="sm">
-          Everybody who finds or uses it is told that there is something better. It can still be used.
-        </Text>
+        <Title order={2}>Deprecation</Title>
+        <Text size="sm">Show a deprecation notice to everyone who finds or uses this listing. It remains usable.</Text>
         {change.error !== null && <ProblemAlert error={change.error} />}
         <TextInput
-          label="Why"
+          label="Reason"
           description="One sentence"
           value={reason}
           maxLength={200}
           onChange={(event) => setReason(event.currentTarget.value)}
         />
         <TextInput
-          label="What to take instead"
-          description="OWNER/NAME of the market, or nothing"
+          label="Replacement"
+          description="OWNER/NAME of a market listing (optional)"
           value={successor}
-          error={isUnknown ? 'The market has no such context.' : undefined}
+          error={isUnknown ? 'No such listing in the market.' : undefined}
           onChange={(event) => setSuccessor(event.currentTarget.value)}
         />
         <Group>
           <Button type="submit" variant="default" loading={change.isPending} disabled={reason.trim() === ''}>
-            {deprecation === undefined ? 'Deprecate it' : 'Save'}
+            {deprecation === undefined ? 'Deprecate' : 'Save'}
           </Button>
           {deprecation !== undefined && (
             <Button variant="default" disabled={change.isPending} onClick={() => change.mutate(false)}>
-              It is not deprecated
+              Remove deprecation
             </Button>
           )}
         </Group>

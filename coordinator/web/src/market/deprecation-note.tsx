@@ -22,7 +22,7 @@ export function DeprecationNote({ deprecation, children }: DeprecationNoteProps)
       </Text>
       {successor !== undefined && (
         <Text size="sm">
-          Take{' '}
+          Use{' '}
           <Anchor inherit renderRoot={(props) => <Link to="/market/$id" params={{ id: successor.id }} {...props} />}>
             {referenceOf(successor)}
           </Anchor>{' '}

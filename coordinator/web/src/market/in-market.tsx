@@ -19,11 +19,11 @@ export function InMarket({ entry }: { readonly entry: MarketEntryDetails }) {
         {withdraw.error !== null && <ProblemAlert error={withdraw.error} />}
         <Group justify="space-between">
           <Text size="sm" flex="1 1 260px">
-            Everybody can{' '}
+            Anyone can{' '}
             <Anchor inherit renderRoot={(props) => <Link to="/market/$id" params={{ id: entry.id }} {...props} />}>
-              find it there
+              find it in the market
             </Anchor>{' '}
-            and use it. After you withdraw it, whoever has it keeps it.
+            and use it. If you withdraw it, existing users keep it.
           </Text>
           <Button
             size="xs"

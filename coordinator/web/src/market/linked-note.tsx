@@ -8,16 +8,11 @@ export function LinkedNote({ entry, text }: { readonly entry: MarketEntry; reado
   const values = Object.entries(linkedValues(entry, text))
   if (values.length === 0) return null
   return (
-    <Alert
-      color="blue"
-      variant="light"
-      icon={<IconLink />}
-      title="The link that you have followed fills in some values"
-    >
+    <Alert color="blue" variant="light" icon={<IconLink />} title="Your link prefills some parameters">
       <Text size="sm" className="breakable">
         {values.map(([name, value]) => `${name}: ${value}`).join(' · ')}
       </Text>
-      <Text size="sm">You see them again, and can change them, before a machine gets this context.</Text>
+      <Text size="sm">You can review and change them before the context is applied.</Text>
     </Alert>
   )
 }

@@ -80,7 +80,7 @@ function leafOf(token: Token, key: number): ReactNode {
       return createElement('hr', { key })
     case 'image': {
       const link = linkTo(token.attrGet('src'))
-      const words = token.content === '' ? 'Picture' : token.content
+      const words = token.content === '' ? 'Image' : token.content
       return link['href'] === undefined ? words : createElement('a', { key, ...link }, words)
     }
     default:

@@ -1,5 +1,6 @@
 import { readOwnEntry } from '@muster/contexts/context/find-entry.ts'
 import type { Publication } from '@muster/protocol/wire/market.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { infiniteQueryOptions, queryOptions, useMutation, useQueryClient } from '@tanstack/react-query'
 import { api } from '../api/api.ts'
 
@@ -15,8 +16,7 @@ export function marketQuery({ query, tag }: MarketSearch) {
     queryKey: ['market', 'list', query ?? '', tag ?? ''],
     queryFn: ({ signal, pageParam }) =>
       api.market.list({
-        ...(query === undefined ? {} : { query }),
-        ...(tag === undefined ? {} : { tag }),
+        ...withoutUndefined({ query, tag }),
         ...(pageParam === '' ? {} : { cursor: pageParam }),
         signal,
       }),

@@ -46,7 +46,7 @@ export function OpinionButtons({ entry }: { readonly entry: MarketEntryDetails }
         </CopyButton>
         {session?.isOperator === true && (
           <Button size="xs" variant="default" loading={mark.isPending} onClick={() => mark.mutate()}>
-            {isOfficial ? 'It is not official' : 'Mark as official'}
+            {isOfficial ? 'Unmark as official' : 'Mark as official'}
           </Button>
         )}
       </Group>
@@ -67,13 +67,13 @@ function Report({ id }: { readonly id: string }) {
       <Button size="xs" variant="default" leftSection={<IconFlag size={14} />} onClick={dialog.open}>
         {report.isSuccess ? 'Reported' : 'Report…'}
       </Button>
-      <Dialog isOpen={isOpen} onClose={dialog.close} title="Report this entry">
+      <Dialog isOpen={isOpen} onClose={dialog.close} title="Report this listing">
         <form onSubmit={submit}>
           <Stack>
             {report.error !== null && <ProblemAlert error={report.error} />}
             <Textarea
               label="What is wrong with it?"
-              description="The operators of this coordinator read it, and see your name."
+              description="This coordinator’s operators will see your report and your username."
               value={reason}
               maxLength={500}
               autosize
@@ -86,7 +86,7 @@ function Report({ id }: { readonly id: string }) {
                 Cancel
               </Button>
               <Button type="submit" loading={report.isPending} disabled={reason.trim() === ''}>
-                Report it
+                Send report
               </Button>
             </Group>
           </Stack>

@@ -42,12 +42,12 @@ export function OriginBox({ origin, name, note, action, children }: OriginBoxPro
         {note.error !== null && <ProblemAlert error={note.error} />}
         <Group justify="space-between">
           <Text size="sm" flex="1 1 260px">
-            You know version {version} of the original, and there is version {latest} now. Your copy does not change by
-            itself.
+            You last reviewed version {version} of the original, and version {latest} is now available. Your copy is not
+            updated automatically.
           </Text>
           <Group gap="xs">
             <Button size="xs" variant="default" loading={note.isPending} onClick={() => note.mutate(latest)}>
-              I know it
+              Mark as reviewed
             </Button>
             {action}
           </Group>

@@ -19,7 +19,7 @@ export function PrivateValueAlert({ places, advice, onAccept, children }: Privat
       color="yellow"
       variant="light"
       icon={<IconAlertTriangle />}
-      title={`Everybody would see ${places.length === 1 ? 'a private value' : 'private values'}`}
+      title={`Publishing would expose ${places.length === 1 ? 'a private value' : 'private values'}`}
     >
       <Stack gap="sm">
         <List size="sm">
@@ -31,7 +31,7 @@ export function PrivateValueAlert({ places, advice, onAccept, children }: Privat
         <Group>
           {children}
           <Button variant="default" onClick={onAccept}>
-            {places.length === 1 ? 'Everybody may know it' : 'Everybody may know them'}
+            Publish anyway
           </Button>
         </Group>
       </Stack>

@@ -31,14 +31,14 @@ export function PrivateValueCheck({ context, etag, text, children }: PrivateValu
         places={[...new Set(found.map(wordsFor))]}
         advice={
           canOpen
-            ? 'A parameter can take the place of each: whoever uses the context is asked for it. This saves a new version; your own machines keep theirs.'
-            : 'No parameter can take their place. Edit the text and take them out.'
+            ? 'You can replace each value with a parameter that users set when they apply the context. This saves a new version. Your own machines keep their current version.'
+            : 'These values cannot be replaced with parameters. Edit the context to remove them.'
         }
         onAccept={() => setAccepted(true)}
       >
         {canOpen && (
           <Button loading={open.isPending} onClick={() => open.mutate(text)}>
-            Make them parameters
+            Replace with parameters
           </Button>
         )}
       </PrivateValueAlert>
@@ -47,7 +47,7 @@ export function PrivateValueCheck({ context, etag, text, children }: PrivateValu
 }
 
 function wordsFor(value: PrivateValue): string {
-  return `${privateValueWords(value)}${value.fill === undefined ? ', to be taken out by hand' : ''}`
+  return `${privateValueWords(value)}${value.fill === undefined ? ' (remove manually)' : ''}`
 }
 
 /** Saves a version that asks for its private values. Machines that follow the context are not sent it: they have the values. */
@@ -55,7 +55,7 @@ function useSaveOpened({ id, latest }: Context, etag: string) {
   const client = useQueryClient()
   return useMutation({
     mutationFn: (text: string) => {
-      const note = `as ${latest.version}, with parameters for private values`
+      const note = `Version ${latest.version} with private values replaced by parameters`
       return api.contexts.publish(id, { format: 'plain', body: openPrivateValues(text).text, note }, etag)
     },
     onSuccess: (saved) => {

@@ -20,12 +20,12 @@ export function PublishCluster({ cluster: { id, name, version, definition } }: {
   const entry = useQuery(ownEntryQuery({ id, name }))
   return (
     <Stack maw={720}>
-      <Title order={2}>Publish its definition for everybody</Title>
+      <Title order={2}>Publish to the market</Title>
       <Text size="sm">
-        Others see services and clouds, and make clusters of their own from it. Machines, members, costs and budget stay
-        yours alone. Publish the contexts that it names first.
+        Others can view the definition’s services and clouds and create their own clusters from it. Machines, members,
+        costs and budget stay private. Publish the contexts it references first.
       </Text>
-      <QueryView query={entry} what="entry">
+      <QueryView query={entry} what="listing">
         {(published) => (
           <>
             {published !== null && <InMarket entry={published} />}
@@ -34,7 +34,7 @@ export function PublishCluster({ cluster: { id, name, version, definition } }: {
             ) : (
               <PrivateValueAlert
                 places={found}
-                advice="Take them out of the definition first."
+                advice="Remove them from the definition first."
                 onAccept={() => setAccepted(true)}
               />
             )}

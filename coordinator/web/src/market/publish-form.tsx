@@ -38,7 +38,7 @@ export function PublishForm({ thing, entry }: PublishFormProps) {
       <Stack>
         {publish.error !== null && <ProblemAlert error={publish.error} />}
         <TextInput
-          label="What it is for"
+          label="Summary"
           description="One sentence"
           value={summary}
           maxLength={200}
@@ -47,7 +47,7 @@ export function PublishForm({ thing, entry }: PublishFormProps) {
         />
         <TextInput
           label="License"
-          description="Under which others may use it, such as Apache-2.0 or CC0-1.0"
+          description="Terms of use, for example Apache-2.0 or CC0-1.0"
           value={license}
           maxLength={60}
           onChange={(event) => setLicense(event.currentTarget.value)}
@@ -55,7 +55,7 @@ export function PublishForm({ thing, entry }: PublishFormProps) {
         />
         <TagsInput
           label="Tags"
-          description="Words by which it is found, such as atlas or batch"
+          description="Search keywords, for example atlas or batch"
           value={[...tags]}
           maxTags={MAX_TAGS}
           splitChars={[',', ' ']}
@@ -73,7 +73,7 @@ export function PublishForm({ thing, entry }: PublishFormProps) {
         />
         <Group>
           <Button type="submit" loading={publish.isPending} disabled={!isComplete}>
-            {entry?.version === version ? 'Save what is said about it' : `Publish version ${version}`}
+            {entry?.version === version ? 'Save listing' : `Publish version ${version}`}
           </Button>
         </Group>
       </Stack>

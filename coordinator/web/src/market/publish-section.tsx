@@ -21,11 +21,11 @@ export function PublishSection({ context, etag }: PublishSectionProps) {
   const thing = { id: context.id, version, description: context.description }
   return (
     <Stack maw={720}>
-      <Title order={2}>Publish it for everybody</Title>
+      <Title order={2}>Publish to the market</Title>
       {format === 'age' ? (
-        <Text>The latest version is sealed: nobody else could read it. Save one that is not, to publish that.</Text>
+        <Text>The latest version is sealed, so no one else could read it. Save an unsealed version to publish it.</Text>
       ) : (
-        <QueryView query={entry} what="entry">
+        <QueryView query={entry} what="listing">
           {(published) => (
             <>
               {published !== null && <InMarket entry={published} />}

@@ -13,9 +13,9 @@ export function PublishedNote({ thing }: { readonly thing: PublishedThing }) {
   return (
     <Alert color="blue" variant="light" icon={<IconBuildingStore />} title={`Published by ${thing.owner}`}>
       <Text size="sm">
-        You see what is in the market. What it is for is said{' '}
+        You are viewing the published version. For a description, see{' '}
         <Anchor inherit renderRoot={(props) => <Link to="/market/$id" params={{ id: thing.id }} {...props} />}>
-          on its page there
+          its market listing
         </Anchor>
         .
       </Text>

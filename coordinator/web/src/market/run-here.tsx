@@ -12,19 +12,19 @@ export function RunHere({ context }: { readonly context: string }) {
   return (
     <>
       <Button variant="default" leftSection={<IconDeviceLaptop size={16} />} onClick={dialog.open}>
-        Run it on my computer…
+        Run locally…
       </Button>
-      <Dialog isOpen={isOpen} onClose={dialog.close} title="Run it on your own computer">
+      <Dialog isOpen={isOpen} onClose={dialog.close} title="Run on your own computer">
         <Stack gap="sm">
           <Text size="sm">
-            On Linux with QEMU, this starts a virtual machine, pairs it with your account, and applies the context
-            there. IMAGE.qcow2 is any image for clouds, such as those of Debian and Ubuntu; it is not changed.
+            On Linux with QEMU, this command starts a virtual machine, pairs it with your account, and applies the
+            context. IMAGE.qcow2 can be any cloud image, such as Debian or Ubuntu. The image file is not modified.
           </Text>
           <Code block className="breakable" style={{ whiteSpace: 'pre-wrap' }} aria-label="Command" tabIndex={0}>
             {command}
           </Code>
           <Group justify="space-between">
-            <HelpLink document="guides/own-computer" about="machines on your computer" />
+            <HelpLink document="guides/own-computer" about="running machines locally" />
             <CopyButton value={command}>
               {({ copied, copy }) => <Button onClick={copy}>{copied ? 'Copied' : 'Copy'}</Button>}
             </CopyButton>

@@ -1,7 +1,7 @@
 import { digestText } from '@muster/contexts/context/digest.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
-import { followsContext, tellFollowers } from '@muster/protocol/orders/followers.ts'
+import { followsContext, notifyFollowers } from '@muster/protocol/orders/followers.ts'
 import type { Context } from '@muster/protocol/wire/contexts.ts'
 import type { QueryClient } from '@tanstack/react-query'
 import { api } from '../api/api.ts'
@@ -21,7 +21,7 @@ export async function sendToFollowers(queries: QueryClient, context: Context, te
     const { client } = await queries.ensureQueryData(ownerQuery(session.account.id))
     const { id, name, latest } = context
     const reference = { id, name, version: latest.version, digest: digestText(text) }
-    await tellFollowers(client, machines, { context: reference, text, isStrict: false })
+    await notifyFollowers(client, machines, { context: reference, text, isStrict: false })
   } catch (error) {
     if (!(error instanceof CodedError)) throw error
   }

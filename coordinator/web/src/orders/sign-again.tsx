@@ -1,6 +1,6 @@
 import { Alert, Button, Checkbox, Group, Stack, Text } from '@mantine/core'
-import { describeDoubt } from '@muster/protocol/orders/describe-doubt.ts'
-import type { ListDoubt } from '@muster/protocol/orders/seen-lists.ts'
+import { formatStaleList } from '@muster/protocol/orders/describe-doubt.ts'
+import type { StaleReason } from '@muster/protocol/orders/seen-lists.ts'
 import { IconKey } from '@tabler/icons-react'
 import { useState } from 'react'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
@@ -8,7 +8,7 @@ import { ProblemAlert } from '../shell/problem-alert.tsx'
 interface SignAgainProps {
   /** Begins the heading. */
   readonly what: string
-  readonly doubt: ListDoubt
+  readonly doubt: StaleReason
   /** That goes by the list, such as "machine". */
   readonly follower: string
   /** Who stands on it. */
@@ -25,11 +25,11 @@ export function SignAgain({ what, doubt, follower, names, isPending, error, onSi
   const kept = names.filter((name) => !left.includes(name))
   const toggle = (name: string) => setLeft(left.includes(name) ? left.filter((one) => one !== name) : [...left, name])
   return (
-    <Alert color="yellow" variant="light" icon={<IconKey />} title={`${what} has to be signed again`}>
+    <Alert color="yellow" variant="light" icon={<IconKey />} title={`${what} must be signed again`}>
       <Stack gap="xs">
         {error !== null && <ProblemAlert error={error} />}
-        <Text size="sm">{describeDoubt(doubt, { client: 'browser', follower })}</Text>
-        {names.length === 0 && <Text size="sm">Nobody stands on it.</Text>}
+        <Text size="sm">{formatStaleList(doubt, { client: 'browser', follower })}</Text>
+        {names.length === 0 && <Text size="sm">The list is empty.</Text>}
         {names.map((name) => (
           <Checkbox
             key={name}
@@ -41,7 +41,7 @@ export function SignAgain({ what, doubt, follower, names, isPending, error, onSi
         ))}
         <Group justify="flex-end">
           <Button size="xs" loading={isPending} onClick={() => onSign(kept)}>
-            {kept.length === 0 ? 'Sign that nobody may' : 'Sign the list'}
+            {kept.length === 0 ? 'Sign empty list' : 'Sign list'}
           </Button>
         </Group>
       </Stack>

@@ -29,7 +29,7 @@ export function AdministrationPage() {
       title="Administration"
       lead={
         <>
-          How accounts, machines and groups do. What people have written is not shown.{' '}
+          Status of all accounts, machines and groups. User content is not shown.{' '}
           <HelpLink document="operations" about="operating a coordinator" />
         </>
       }
@@ -43,7 +43,7 @@ export function AdministrationPage() {
           <Title order={2} id="all-groups">
             Groups
           </Title>
-          <PagedTable label="Groups" pages={groups} columns={GROUP_COLUMNS} none="Nobody has made a group yet." />
+          <PagedTable label="Groups" pages={groups} columns={GROUP_COLUMNS} none="No groups yet." />
         </Stack>
       </Stack>
     </Page>

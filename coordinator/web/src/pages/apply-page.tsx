@@ -1,3 +1,4 @@
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { useQuery } from '@tanstack/react-query'
 import { useNavigate, useParams, useSearch } from '@tanstack/react-router'
 import { machineQuery } from '../api/queries.ts'
@@ -19,20 +20,19 @@ export function ApplyPage() {
     <Page title={name === undefined ? 'Choose a context' : `Choose a context for ${name}`} width={820} hasOwnFocus>
       <QueryView query={machine} what="machine">
         {({ value }) => (
-          <QueryView query={owner} what="keys of this browser">
+          <QueryView query={owner} what="browser keys">
             {(self) => (
               <MachineAccess owner={self} machine={value}>
                 <ApplyFlow
                   owner={self}
                   machine={value}
-                  wanted={{ id: context, version }}
+                  desired={{ id: context, version }}
                   onProposed={(wanted) =>
                     void navigate({
                       to: '/machines/$id/apply',
                       params: { id },
                       search: {
-                        ...(wanted.id === undefined ? {} : { context: wanted.id }),
-                        ...(wanted.version === undefined ? {} : { version: wanted.version }),
+                        ...withoutUndefined({ context: wanted.id, version: wanted.version }),
                       },
                       replace: true,
                     })

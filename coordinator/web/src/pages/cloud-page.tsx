@@ -1,6 +1,6 @@
 import { Alert, Anchor, Group, Paper, Stack, Text, Title } from '@mantine/core'
-import { roomIn } from '@muster/clusters/planning/cloud-share.ts'
-import { describeRoom } from '@muster/clusters/planning/offer-words.ts'
+import { quotaIn } from '@muster/clusters/planning/cloud-share.ts'
+import { formatQuota } from '@muster/clusters/planning/offer-words.ts'
 import { withPeer } from '@muster/contexts/join/multiaddr.ts'
 import type { Cloud } from '@muster/protocol/wire/cloud-agents.ts'
 import { referenceOf } from '@muster/protocol/wire/sharing.ts'
@@ -12,7 +12,7 @@ import { presentData } from '../api/gone.ts'
 import { clustersQuery } from '../api/queries.ts'
 import { CloudStateBadge } from '../clouds/cloud-state.tsx'
 import { CloudSwitch } from '../clouds/cloud-switch.tsx'
-import { CloudOffer } from '../clouds/hand-over-cloud.tsx'
+import { CloudCatalog } from '../clouds/hand-over-cloud.tsx'
 import { OfferSection } from '../clouds/offer-section.tsx'
 import { RemoveCloud } from '../clouds/remove-cloud.tsx'
 import { RenewToken } from '../clouds/renew-token.tsx'
@@ -50,15 +50,15 @@ export function CloudPage() {
 }
 
 function CloudDetails({ cloud }: { readonly cloud: Cloud }) {
-  const offer = useQuery({ ...offerQuery(cloud.id), enabled: cloud.report !== undefined })
+  const catalog = useQuery({ ...offerQuery(cloud.id), enabled: cloud.report !== undefined })
   const isStale = (cloud.isEnrolled && !cloud.isOnline) || undefined
   return (
     <Stack>
-      <CloudOffer cloud={cloud} />
+      <CloudCatalog cloud={cloud} />
       <AgentNote cloud={cloud} />
-      {cloud.report !== undefined && cloud.report.trouble.length > 0 && (
+      {cloud.report !== undefined && cloud.report.problems.length > 0 && (
         <Stack data-stale={isStale}>
-          <TroubleList trouble={cloud.report.trouble} />
+          <TroubleList problem={cloud.report.problems} />
         </Stack>
       )}
       <Paper component="section" withBorder p="md" aria-label="About">
@@ -68,7 +68,7 @@ function CloudDetails({ cloud }: { readonly cloud: Cloud }) {
           <div data-stale={isStale}>
             <AboutCloud
               cloud={cloud}
-              room={offer.data ? describeRoom(roomIn(cloud, offer.data.offer.room)) : undefined}
+              quota={catalog.data ? formatQuota(quotaIn(cloud, catalog.data.catalog.quota)) : undefined}
             />
           </div>
         </Stack>
@@ -78,11 +78,11 @@ function CloudDetails({ cloud }: { readonly cloud: Cloud }) {
           <UserSection cloud={cloud} />
         </div>
       )}
-      {offer.data && (
+      {catalog.data && (
         <Stack data-stale={isStale}>
-          <OfferSection offer={offer.data.offer} />
+          <OfferSection catalog={catalog.data.catalog} />
           <Text size="sm" c="dimmed" component="div">
-            Reported by the agent <AgeText at={offer.data.offeredAt} />.
+            Reported by the agent <AgeText at={catalog.data.reportedAt} />.
           </Text>
         </Stack>
       )}
@@ -94,37 +94,39 @@ function CloudDetails({ cloud }: { readonly cloud: Cloud }) {
 function AgentNote({ cloud }: { readonly cloud: Cloud }) {
   if (!cloud.isEnrolled) {
     return (
-      <Alert color="blue" variant="light" title="No agent serves this cloud yet">
-        Machines can start here once an agent has enrolled. Its token is shown only once: if it is lost, make a new one.
+      <Alert color="blue" variant="light" title="This cloud has no agent yet">
+        Machines can launch here once an agent has enrolled. The token is shown only once. If you lost it, create a new
+        one.
       </Alert>
     )
   }
   if (cloud.isOnline) return null
   return (
-    <Alert color="yellow" variant="light" icon={<IconWifiOff />} title="The agent is silent" role="status">
+    <Alert color="yellow" variant="light" icon={<IconWifiOff />} title="The agent is offline" role="status">
       {cloud.seenAt !== undefined && (
         <>
-          It was last seen <AgeText at={cloud.seenAt} />, and what you see is from then.{' '}
+          It was last seen <AgeText at={cloud.seenAt} />, so this data may be out of date.{' '}
         </>
       )}
-      Machines that run go on. On its host, <code>muster-cloud-agent doctor</code> says what is wrong.
+      Running machines are not affected. To diagnose the problem, run <code>muster-cloud-agent doctor</code> on the
+      agent’s host.
     </Alert>
   )
 }
 
-function AboutCloud({ cloud, room }: { readonly cloud: Cloud; readonly room: string | undefined }) {
+function AboutCloud({ cloud, quota: room }: { readonly cloud: Cloud; readonly quota: string | undefined }) {
   const { report, seenAt, peer = '' } = cloud
   const account = report?.account
   return (
     <FactList
       facts={[
-        { label: 'Kind', value: report?.driver },
+        { label: 'Driver', value: report?.driver },
         { label: 'Account', value: [account?.id, account?.region].filter((part) => part !== undefined).join(', ') },
         { label: 'Machines', value: report?.machines },
-        { label: 'Room left', value: room },
+        { label: 'Remaining quota', value: room },
         { label: 'Clusters', value: <ClustersThere peer={cloud.peer} /> },
         { label: 'Agent', value: report?.program },
-        { label: 'Reached at', value: report?.addresses.map((address) => withPeer(address, peer)).join(', ') },
+        { label: 'Addresses', value: report?.addresses.map((address) => withPeer(address, peer)).join(', ') },
         { label: 'Last seen', value: seenAt === undefined ? 'never' : <AgeText at={seenAt} /> },
         { label: 'Added', value: <AgeText at={cloud.createdAt} /> },
       ]}

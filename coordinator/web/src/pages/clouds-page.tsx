@@ -10,11 +10,7 @@ import { QueryView } from '../shell/query-view.tsx'
 export function CloudsPage() {
   const clouds = useQuery(cloudsQuery)
   return (
-    <Page
-      title="Clouds"
-      lead="Where the machines of your clusters can run, and how their agents are doing."
-      actions={<AddCloud />}
-    >
+    <Page title="Clouds" lead="Manage the clouds that run your clusters’ machines." actions={<AddCloud />}>
       <QueryView query={clouds} what="clouds">
         {(all) => (all.length === 0 ? <NoClouds /> : <CloudTable clouds={all} />)}
       </QueryView>

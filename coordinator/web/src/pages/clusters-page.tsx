@@ -18,7 +18,7 @@ export function ClustersPage() {
       title="Clusters"
       lead={
         <>
-          Machines that find each other and their services on their own.{' '}
+          Groups of machines that discover each other and their services automatically.{' '}
           <HelpLink document="guides/clusters" about="clusters" />
         </>
       }

@@ -39,7 +39,7 @@ export function ContextPage() {
                 leftSection={<IconPlugConnected size={16} />}
                 renderRoot={(props) => <Link to="/pair" search={{ context: id }} {...props} />}
               >
-                Pair a machine with it
+                Use on a new machine
               </Button>
             )}
             {loaded.value.owner !== undefined && <CopyContext context={loaded.value} />}

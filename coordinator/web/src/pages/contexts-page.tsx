@@ -22,7 +22,7 @@ export function ContextsPage() {
       title="Contexts"
       lead={
         <>
-          Setups for your machines. Every version you save is kept.{' '}
+          Configurations for your machines. Every version you save is kept.{' '}
           <HelpLink document="reference/contexts" about="contexts" />
         </>
       }

@@ -35,7 +35,7 @@ export function DashboardPage() {
   return (
     <Page
       title="Dashboard"
-      lead={isNew ? 'Three steps from a fresh machine to the one you need.' : undefined}
+      lead={isNew ? 'Set up your first machine in three steps.' : undefined}
       actions={
         !isNew && (
           <>
@@ -67,7 +67,7 @@ export function DashboardPage() {
         }
       </QueryView>
       <SharedMachines />
-      <QueryView query={clusters} what="machines of clusters">
+      <QueryView query={clusters} what="cluster machines">
         {(all) =>
           all.length > 0 && (
             <DashboardSection title="Clusters" to="/clusters">

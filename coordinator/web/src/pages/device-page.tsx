@@ -10,10 +10,10 @@ import { Page } from '../shell/page.tsx'
 
 const DONE: Readonly<Record<DeviceKind, string>> = {
   program:
-    'The command line is signed in to your account. Its token is in your settings, where you can revoke it. To change machines from there that were paired elsewhere, run “muster client link” and open the link here.',
+    'The CLI is signed in to your account. You can revoke its token in Settings. To manage machines that were paired elsewhere, run “muster client link” and open the link here.',
   browser:
-    'The other browser is signed in to your account. It is listed in your settings, where you can end its session. To change your machines from there, let it in on the settings page, too.',
-  command: 'The command goes on in your terminal.',
+    'The other browser is signed in to your account. You can end its session in Settings. To manage your machines from that browser, also authorize it in Settings.',
+  command: 'The command continues in your terminal.',
 }
 
 /** `/device`: lets a command line, another browser or one command in. A link may fill in its code, but a person has to approve it. */
@@ -39,7 +39,7 @@ export function DevicePage() {
   return (
     <Page
       title="Sign in another device"
-      lead="Compare the code with the one that the device shows."
+      lead="Make sure the code matches the one shown on the device."
       width={560}
       hasOwnFocus
     >
@@ -48,7 +48,7 @@ export function DevicePage() {
           <TextInput
             {...PIN_FIELD_PROPS}
             label="Code"
-            description="The eight letters that your terminal or the sign-in page of the other browser shows."
+            description="The eight letters shown in your terminal or on the other browser’s sign-in page."
             value={code}
             onChange={(event) => setCode(formatPinInput(event.currentTarget.value))}
             autoFocus

@@ -29,7 +29,7 @@ export function EntryPage() {
         (isCluster(entry.data) ? <ClusterActions id={id} /> : <ContextActions entry={entry.data} />)
       }
     >
-      <QueryView query={entry} what="entry">
+      <QueryView query={entry} what="listing">
         {(loaded) => {
           const { tags, license, version, publishedAt, description, deprecation, isOfficial, usage } = loaded
           return (

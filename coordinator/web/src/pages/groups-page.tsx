@@ -26,7 +26,7 @@ export function GroupsPage() {
       title="Groups"
       lead={
         <>
-          People with whom you share things, all at once. <HelpLink document="guides/sharing" about="sharing" />
+          Share with several people at once. <HelpLink document="guides/sharing" about="sharing" />
         </>
       }
       actions={<NewGroup />}
@@ -48,7 +48,7 @@ function OwnGroups({ groups }: { readonly groups: readonly Group[] }) {
     <EmptyState
       icon={<IconUsers />}
       title="No groups yet"
-      description="Make one for the people you work with. They join with a link that you send them; what you share with the group, all of them have."
+      description="Create a group for the people you work with and invite them with a link. Every member gets access to what you share with the group."
       py="xl"
     />
   ) : (
@@ -61,10 +61,10 @@ function ProvenGroups({ names }: { readonly names: readonly string[] }) {
   return (
     <Stack gap="xs" component="section" aria-labelledby="proven-groups">
       <Title order={2} id="proven-groups">
-        From where you sign in
+        Identity provider groups
       </Title>
       <Text size="sm" c="dimmed">
-        They count for 7 days after each sign-in. Who looks after them there decides who is in.
+        Membership is managed at your identity provider and is valid for 7 days after each sign-in.
       </Text>
       <Row gap="xs" component="ul" p={0} m={0} style={{ listStyle: 'none' }}>
         {names.map((name) => (

@@ -17,7 +17,7 @@ export function JoinGroupPage() {
   return (
     <Page title="Join a group" width={620}>
       {token === '' ? (
-        <Text>Open the whole link that you were sent. If it does not lead further, ask for a new one.</Text>
+        <Text>Open the complete invitation link. If it does not work, ask for a new one.</Text>
       ) : (
         <Invited token={token} />
       )}
@@ -46,10 +46,11 @@ function JoinForm({ group, token }: { readonly group: Group; readonly token: str
       <Stack align="flex-start">
         {join.error !== null && <ProblemAlert error={join.error} />}
         <Text>
-          <b>{group.owner}</b> invites you to the group <b className="breakable">{referenceOf(group)}</b>.
+          <b>{group.owner}</b> invited you to the group <b className="breakable">{referenceOf(group)}</b>.
         </Text>
         <Text size="sm" c="dimmed">
-          You get what is shared with it. Its members see your sign-in name. You can leave at any time.
+          You get access to everything shared with the group. Other members can see your username. You can leave at any
+          time.
         </Text>
         <Button loading={join.isPending} onClick={() => join.mutate(undefined, { onSuccess: done })}>
           Join

@@ -68,12 +68,12 @@ function MachineDetails({ machine }: { readonly machine: Machine }) {
       )}
       <ContextSection machine={machine} talk={talk} view={view.data} />
       {view.error !== null && (
-        <ProblemAlert error={view.error} title="The machine does not answer" onRetry={() => void view.refetch()} />
+        <ProblemAlert error={view.error} title="The machine is not responding" onRetry={() => void view.refetch()} />
       )}
       {view.data?.history !== undefined && <HistorySection history={view.data.history} />}
       {talk !== undefined && !machine.isOnline && (
         <Text size="sm" c="dimmed">
-          The history is on the machine itself, which is offline.
+          History is stored on the machine, which is offline.
         </Text>
       )}
       <Paper component="section" withBorder p="md" aria-label="About">

@@ -18,7 +18,7 @@ export function MachinesPage() {
   return (
     <Page
       title="Machines"
-      lead="Machines that you have paired, and those of your clusters."
+      lead="Your paired machines and the machines in your clusters."
       actions={
         <Button leftSection={<IconPlugConnected size={18} />} renderRoot={(props) => <Link to="/pair" {...props} />}>
           Pair a machine
@@ -27,7 +27,7 @@ export function MachinesPage() {
     >
       <QueryView query={machines} what="machines">
         {(paired) => (
-          <QueryView query={clusters} what="machines of clusters">
+          <QueryView query={clusters} what="cluster machines">
             {(inClusters) =>
               paired.length + inClusters.length === 0 ? (
                 <NoMachines />

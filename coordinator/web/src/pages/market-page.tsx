@@ -20,8 +20,8 @@ export function MarketPage() {
       title="Market"
       lead={
         <>
-          Contexts and clusters for everybody: those of <b>muster</b> come with this coordinator, the others were
-          published by people. <HelpLink document="guides/market" about="the market" />
+          Public contexts and clusters. Listings by <b>muster</b> are built in, and the rest are published by users.{' '}
+          <HelpLink document="guides/market" about="the market" />
         </>
       }
     >
@@ -43,7 +43,7 @@ export function MarketPage() {
           <Pill
             size="lg"
             withRemoveButton
-            removeButtonProps={{ 'aria-label': `Show entries without the tag ${tag}, too` }}
+            removeButtonProps={{ 'aria-label': `Remove tag filter ${tag}` }}
             onRemove={() => void navigate({ search: (old) => ({ ...old, tag: undefined }) })}
           >
             {tag}
@@ -55,7 +55,7 @@ export function MarketPage() {
           const items = pages.flatMap((page) => page.items)
           const wanted = query === '' ? (tag ?? '') : query
           if (items.length === 0)
-            return wanted === '' ? <Text size="sm">It is empty.</Text> : <NoMatch search={wanted} />
+            return wanted === '' ? <Text size="sm">No listings yet.</Text> : <NoMatch search={wanted} />
           return (
             <Stack>
               <Stack component="ul" gap="sm" m={0} p={0} style={{ listStyle: 'none' }}>

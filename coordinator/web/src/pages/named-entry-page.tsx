@@ -15,7 +15,7 @@ export function NamedEntryPage() {
   })
   return (
     <Page title="Market">
-      <QueryView query={entry} what="entry">
+      <QueryView query={entry} what="listing">
         {(found) =>
           found === null ? (
             <NoMatch search={`${owner}/${name}`} />

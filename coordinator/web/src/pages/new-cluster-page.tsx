@@ -54,11 +54,11 @@ export function NewClusterPage() {
   return (
     <Page
       title="New cluster"
-      lead="Name its services and the clouds they can run in. Nothing starts yet: you deploy it afterwards, or add machines yourself."
+      lead="Define the cluster’s services and the clouds they can run in. Nothing launches until you deploy it or add machines yourself."
     >
       <LeaveGuard isDirty={isDirty} onLeave={() => draft.keep(undefined)} />
       <Group gap="xs">
-        <Text size="sm">Change this example, start from a ready cluster, or from</Text>
+        <Text size="sm">Edit this example, pick a template, or start from</Text>
         <FileButton onChange={(file) => file !== null && void read(file)}>
           {(props) => (
             <Button {...props} size="xs" variant="default" leftSection={<IconUpload size={14} />}>
@@ -77,9 +77,7 @@ export function NewClusterPage() {
       {notes.length > 0 && <ImportNotes notes={notes} />}
       <DefinitionEditor text={text} onChange={setText} diagnostics={isOld ? [] : diagnostics} />
       {missing.names.length > 0 && (
-        <Text size="sm">
-          Contexts that come with Muster are added to yours with the cluster: {missing.names.join(', ')}.
-        </Text>
+        <Text size="sm">These built-in contexts will be added to your account: {missing.names.join(', ')}.</Text>
       )}
       <ActionBar notice={error !== null && <ProblemAlert error={error} />}>
         <Button loading={isPending} disabled={cluster === undefined} onClick={trySave}>

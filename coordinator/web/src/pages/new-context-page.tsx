@@ -71,7 +71,7 @@ export function NewContextPage() {
   return (
     <Page
       title="New context"
-      lead="Describe how a machine should be set up. Problems show while you type; no machine changes before you pair one."
+      lead="Describe how a machine should be set up. The text is validated as you type. Nothing changes until you apply it to a machine."
       width={1500}
       hasOwnFocus
     >

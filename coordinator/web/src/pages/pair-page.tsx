@@ -39,11 +39,11 @@ export function PairPage() {
   return (
     <Page
       title="Pair a machine"
-      lead="Boot a VM with the Muster agent; its console shows a PIN."
+      lead="Boot a VM with the Muster agent. Its console shows a PIN."
       width={760}
       hasOwnFocus
     >
-      <Steps label="Steps of pairing" names={['PIN', 'Machine', 'Context']} position={POSITION[state.step]} />
+      <Steps label="Pairing steps" names={['PIN', 'Machine', 'Context']} position={POSITION[state.step]} />
       {(state.step === 'pin' || state.step === 'claiming') && (
         <PinForm
           initialPin={linkedPin() || lastPin}
@@ -57,7 +57,7 @@ export function PairPage() {
         />
       )}
       {(state.step === 'machine' || state.step === 'connecting') && (
-        <QueryView query={owner} what="keys of this browser">
+        <QueryView query={owner} what="browser keys">
           {(self) => (
             <MachineCard
               claim={state.claim}

@@ -25,24 +25,24 @@ export function ProviderReplyPage() {
 
   if (data?.takenLogin !== undefined) {
     return (
-      <PlainFrame title="Welcome" lead={`Your new account is called ${data.session.account.login}.`}>
+      <PlainFrame title="Welcome" lead={`Your username is ${data.session.account.login}.`}>
         <Stack>
           <Text size="sm">
-            Somebody already has the account <b>{data.takenLogin}</b>. If that is you, you may not need a second one:
-            delete this one in its settings, sign in to <b>{data.takenLogin}</b> with its password, and link your
+            The username <b>{data.takenLogin}</b> is already taken. If that account is yours, you may not need a second
+            one. Delete this account in Settings, sign in to <b>{data.takenLogin}</b> with its password, and link your
             identity provider there.
           </Text>
           <Button onClick={() => void navigate({ href: next, replace: true })}>
-            Go on with {data.session.account.login}
+            Continue as {data.session.account.login}
           </Button>
         </Stack>
       </PlainFrame>
     )
   }
   return (
-    <PlainFrame title="Sign in" lead={error === null ? 'One moment, please.' : 'That did not work.'}>
+    <PlainFrame title="Sign in" lead={error === null ? 'One moment, please.' : 'Sign-in failed.'}>
       {error === null ? (
-        <Loading what="answer" />
+        <Loading what="account" />
       ) : (
         <Stack>
           <ProblemAlert error={error} />

@@ -31,7 +31,7 @@ export function SettingsPage() {
             )}
             {session && (
               <Text size="sm" c="dimmed">
-                {inMb(session.storage.usedBytes)} of {inMb(session.storage.quotaBytes)} MB stored
+                {inMb(session.storage.usedBytes)} of {inMb(session.storage.quotaBytes)} MB used
               </Text>
             )}
           </Stack>

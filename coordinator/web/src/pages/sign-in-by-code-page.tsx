@@ -9,7 +9,10 @@ export function SignInByCodePage() {
   const { next } = useSearch({ from: '/signin/code' })
   const navigate = useNavigate()
   return (
-    <PlainFrame title="Sign in with another device" lead="No password needed: approve it where you are signed in.">
+    <PlainFrame
+      title="Sign in with another device"
+      lead="No password needed. Approve the request from a signed-in browser."
+    >
       <SignInCode onSignedIn={() => void navigate({ href: nextPage(next), replace: true })} />
       <Text size="sm" mt="lg" ta="center">
         <Anchor renderRoot={(props) => <Link to="/signin" search={next === undefined ? {} : { next }} {...props} />}>

@@ -7,7 +7,7 @@ import { useSignIn } from '../api/account-mutations.ts'
 import { PlainFrame } from '../shell/plain-frame.tsx'
 
 const INVITATION = '/groups/join'
-const INVITED = 'You are invited to a group. Sign in to join it, or create an account.'
+const INVITED = 'You have been invited to a group. Sign in to join it, or create an account.'
 
 /** `/signin` */
 export function SignInPage() {

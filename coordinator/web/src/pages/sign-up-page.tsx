@@ -11,7 +11,7 @@ export function SignUpPage() {
   const navigate = useNavigate()
   const signUp = useSignUp()
   return (
-    <PlainFrame title="Create an account" lead="A name and a password are all it takes.">
+    <PlainFrame title="Create an account" lead="All you need is a username and a password.">
       <CredentialsForm
         action="Create account"
         isNew
@@ -22,7 +22,7 @@ export function SignUpPage() {
         }
       />
       <Text size="sm" mt="lg" ta="center">
-        You have an account?{' '}
+        Already have an account?{' '}
         <Anchor renderRoot={(props) => <Link to="/signin" search={next === undefined ? {} : { next }} {...props} />}>
           Sign in
         </Anchor>

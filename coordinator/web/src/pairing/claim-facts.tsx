@@ -8,15 +8,15 @@ export function ClaimFacts({ claim }: { readonly claim: Claim }) {
   return (
     <FactList
       facts={[
-        { label: 'Host name', value: <b>{facts.hostname}</b> },
-        { label: 'System', value: facts.os },
+        { label: 'Hostname', value: <b>{facts.hostname}</b> },
+        { label: 'Operating system', value: facts.os },
         { label: 'Addresses', value: facts.addresses.join(', ') },
-        { label: 'Seen from', value: claim.seenFrom },
+        { label: 'Connected from', value: claim.seenFrom },
         { label: 'Size', value: describeMachineSize(facts.cpus, facts.memoryMiB, facts.architecture) },
         { label: 'Booted', value: <AgeText at={facts.bootedAt} /> },
         { label: 'Image', value: facts.image },
         { label: 'MAC address', value: facts.mac },
-        { label: 'Machine id', value: facts.machineUuid },
+        { label: 'Machine ID', value: facts.machineUuid },
       ]}
     />
   )

@@ -16,7 +16,7 @@ export function MachineCard({ claim, isPending, onConfirm, onCancel }: MachineCa
   return (
     <Paper withBorder p={{ base: 'md', sm: 'xl' }} component="section" aria-label="The machine">
       <Stack>
-        <StepTitle>Is this the screen in front of you?</StepTitle>
+        <StepTitle>Is this your machine?</StepTitle>
         <ClaimFacts claim={claim} />
         <Alert
           color="yellow"
@@ -25,8 +25,8 @@ export function MachineCard({ claim, isPending, onConfirm, onCancel }: MachineCa
           title="Only continue if this is your machine"
         >
           <Text size="sm">
-            You started this machine yourself, and its console shows this PIN right now. If you got the PIN from a
-            message, a website or another person, cancel: their machine would receive your context with all its
+            Make sure that you started this machine and that its console shows this PIN right now. If you got the PIN
+            from a message, a website or another person, cancel: their machine would receive your context with all its
             passwords.
           </Text>
         </Alert>

@@ -39,7 +39,7 @@ export function PinForm({ initialPin, isPending, error, onSubmit }: PinFormProps
           <TextInput
             {...PIN_FIELD_PROPS}
             label="PIN"
-            description="The eight letters on the console of the machine. Upper or lower case, with or without the dash."
+            description="The eight letters on the machine’s console. Not case-sensitive, and the dash is optional."
             value={pin}
             onChange={(event) => type(event.currentTarget.value)}
             autoFocus
@@ -54,7 +54,7 @@ export function PinForm({ initialPin, isPending, error, onSubmit }: PinFormProps
               No PIN on the console? <HelpLink document="guides/pairing" about="pairing" />
             </Text>
             <Button type="submit" size="md" loading={isPending} disabled={!isWholePin(pin) || pause > 0}>
-              Find the machine
+              Find machine
             </Button>
           </Group>
         </Stack>

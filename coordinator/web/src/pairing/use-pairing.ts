@@ -90,7 +90,7 @@ function createSession(onFailure: (error: unknown) => void): PairingSession {
     },
     stop() {
       if (signal.aborted) return
-      abort.abort(new DOMException('The pairing was given up', 'AbortError'))
+      abort.abort(new DOMException('Pairing was canceled', 'AbortError'))
       void current.machine?.close()
     },
   }

@@ -15,10 +15,10 @@ interface ContextPlanViewProps {
 export function ContextPlanView({ plan, onLine }: ContextPlanViewProps) {
   const groups = useMemo(() => groupPlan(plan?.resources ?? []), [plan])
   if (plan === undefined) {
-    return <Text c="dimmed">The plan appears here once there is a text without errors.</Text>
+    return <Text c="dimmed">The plan appears here once the context has content and no errors.</Text>
   }
   if (groups.length === 0) {
-    return <Text c="dimmed">Nothing: a machine with this context stays as it is.</Text>
+    return <Text c="dimmed">This context makes no changes to a machine.</Text>
   }
   return <PlanView groups={groups} onLine={onLine} />
 }

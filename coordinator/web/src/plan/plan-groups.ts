@@ -46,7 +46,7 @@ export function arrangePlan(items: readonly PlacedItem[], headings: readonly str
   const groups: readonly PlanGroup[] = [
     {
       name: 'Scripts and commands',
-      note: 'These run as root unless the line names another account.',
+      note: 'These run as root unless another account is shown.',
       isRisky: true,
       items: runs,
     },

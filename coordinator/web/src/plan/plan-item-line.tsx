@@ -31,7 +31,7 @@ export function PlanItemLine({ item, onLine }: PlanItemLineProps) {
         )}
         {item.program !== undefined && (
           <UnstyledButton className="text-button" onClick={program.toggle} aria-expanded={isOpen}>
-            {isOpen ? 'Hide text' : 'Show text'}
+            {isOpen ? 'Hide source' : 'Show source'}
           </UnstyledButton>
         )}
         {line !== undefined && onLine !== undefined && (
@@ -42,7 +42,7 @@ export function PlanItemLine({ item, onLine }: PlanItemLineProps) {
       </Group>
       {item.program !== undefined && (
         <Collapse expanded={isOpen}>
-          <Code block mt={6} className="breakable program-text" aria-label="Text that is run">
+          <Code block mt={6} className="breakable program-text" aria-label="Source">
             {item.program}
           </Code>
         </Collapse>

@@ -13,11 +13,11 @@ export interface Strength {
  */
 export function estimateStrength(passphrase: string): Strength {
   if (passphrase.length < MIN_PASSPHRASE_CHARS) {
-    return { level: 0, words: `Too short: at least ${MIN_PASSPHRASE_CHARS} characters.` }
+    return { level: 0, words: `Too short: use at least ${MIN_PASSPHRASE_CHARS} characters.` }
   }
   const bits = surprisingCharacters(passphrase) * Math.log2(alphabetSize(passphrase))
   if (bits < 45) return { level: 1, words: 'Weak: someone who gets the sealed text could guess it.' }
-  if (bits < 70) return { level: 2, words: 'Fair. A few more unrelated words make it good.' }
+  if (bits < 70) return { level: 2, words: 'Fair. Add a few more unrelated words to make it stronger.' }
   return { level: 3, words: 'Good, unless it is a quotation or used elsewhere.' }
 }
 

@@ -56,7 +56,7 @@ function SealForm({ text, version, plainVersions, onSealed, onClose }: SealDialo
           value={passphrase}
           error={isChecked && strength.level === 0 ? strength.words : undefined}
           onChange={(event) => setPassphrase(event.currentTarget.value)}
-          visibilityToggleButtonProps={{ 'aria-label': 'Show the passphrase' }}
+          visibilityToggleButtonProps={{ 'aria-label': 'Show passphrase' }}
           data-autofocus
         />
         {passphrase !== '' && (
@@ -66,16 +66,16 @@ function SealForm({ text, version, plainVersions, onSealed, onClose }: SealDialo
           </Stack>
         )}
         <PasswordInput
-          label="Passphrase again"
+          label="Confirm passphrase"
           name="seal-passphrase-again"
           autoComplete="new-password"
           value={repeated}
-          error={isChecked && !isSame ? 'The two are not the same.' : undefined}
+          error={isChecked && !isSame ? 'Passphrases do not match.' : undefined}
           onChange={(event) => setRepeated(event.currentTarget.value)}
-          visibilityToggleButtonProps={{ 'aria-label': 'Show the repeated passphrase' }}
+          visibilityToggleButtonProps={{ 'aria-label': 'Show confirmation' }}
         />
         <Text size="sm" fw={600}>
-          Nobody can recover a lost passphrase.
+          A lost passphrase cannot be recovered.
         </Text>
         <Group justify="flex-end">
           <Button variant="default" onClick={onClose}>
@@ -94,8 +94,8 @@ function ServerKnowledge({ plainVersions }: { readonly plainVersions: readonly n
   return (
     <Stack gap={6}>
       <Text size="sm">
-        The text is encrypted in this browser before it is sent. You open it with the passphrase, here or on the command
-        line. Machines receive it over a channel that the coordinator cannot read.
+        The text is encrypted in this browser before it is sent. You unseal it with the passphrase, here or in the CLI.
+        Machines receive it over a channel that the coordinator cannot read.
       </Text>
       <List size="sm" spacing={4}>
         <List.Item>

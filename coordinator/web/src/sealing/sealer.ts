@@ -53,9 +53,7 @@ function startWorker(): Worker {
   started.addEventListener('message', (event: MessageEvent<SealAnswer>) => settle(event.data))
   started.addEventListener('error', () => {
     for (const { reject } of waiting.values()) {
-      reject(
-        new CodedError('worker-failed', 'The part that seals could not be started.', { hint: 'Load the page again.' }),
-      )
+      reject(new CodedError('worker-failed', 'The encryption worker failed to start.', { hint: 'Reload the page.' }))
     }
     waiting.clear()
     worker = undefined

@@ -35,8 +35,8 @@ export function UnsealForm({ sealed, digest, version, name }: UnsealFormProps) {
       <form onSubmit={submit}>
         <Stack gap="sm" maw={460}>
           <Text size="sm">
-            The coordinator has only the encrypted text. Your passphrase opens it in this browser until you close the
-            page, and is never sent.
+            The coordinator has only the encrypted text. Your passphrase is never sent. It unseals the text in this
+            browser until you close the page.
           </Text>
           {opening.error !== null && <ProblemAlert error={opening.error} />}
           <PasswordInput
@@ -45,11 +45,11 @@ export function UnsealForm({ sealed, digest, version, name }: UnsealFormProps) {
             autoComplete="off"
             value={passphrase}
             onChange={(event) => setPassphrase(event.currentTarget.value)}
-            visibilityToggleButtonProps={{ 'aria-label': 'Show the passphrase' }}
+            visibilityToggleButtonProps={{ 'aria-label': 'Show passphrase' }}
           />
           <Group>
             <Button type="submit" loading={opening.isPending} disabled={passphrase === ''}>
-              Open
+              Unseal
             </Button>
           </Group>
         </Stack>

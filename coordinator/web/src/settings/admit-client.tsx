@@ -21,8 +21,8 @@ export function AdmitClient({ owner }: { readonly owner: Owner }) {
       {admit.error !== null && <ProblemAlert error={admit.error} />}
       {read.newcomer === undefined ? (
         <TextInput
-          label="Let another browser or command line in"
-          description="Paste the link that it shows."
+          label="Authorize another browser or CLI"
+          description="Paste the link shown there."
           value={text}
           error={read.problem}
           autoComplete="off"
@@ -33,10 +33,10 @@ export function AdmitClient({ owner }: { readonly owner: Owner }) {
           color="yellow"
           variant="light"
           icon={<IconShieldExclamation />}
-          title={`Let “${read.newcomer.name}” change your machines?`}
+          title={`Allow “${read.newcomer.name}” to manage your machines?`}
         >
           <Text size="sm" mb="sm">
-            It will be able to change all your machines. Only continue if this link is your own.
+            It will be able to change all your machines. Only continue if you created this link yourself.
           </Text>
           <Group gap="xs">
             <Button
@@ -44,7 +44,7 @@ export function AdmitClient({ owner }: { readonly owner: Owner }) {
               loading={admit.isPending}
               onClick={() => read.newcomer !== undefined && admit.mutate(read.newcomer, { onSuccess: close })}
             >
-              Let it in
+              Authorize
             </Button>
             <Button size="xs" variant="default" onClick={close}>
               Cancel
@@ -53,7 +53,7 @@ export function AdmitClient({ owner }: { readonly owner: Owner }) {
         </Alert>
       )}
       <Text size="sm" role="status">
-        {admit.isSuccess && 'Your machines obey it now.'}
+        {admit.isSuccess && 'Your machines now trust this client.'}
       </Text>
     </Stack>
   )

@@ -10,7 +10,7 @@ export function ClientList({ owner }: { readonly owner: Owner }) {
   return (
     <Stack gap="xs">
       {remove.error !== null && <ProblemAlert error={remove.error} />}
-      <Stack gap="xs" component="ul" p={0} m={0} style={{ listStyle: 'none' }} aria-label="Known clients">
+      <Stack gap="xs" component="ul" p={0} m={0} style={{ listStyle: 'none' }} aria-label="Authorized clients">
         {owner.client.keyring().clients.map((client) => (
           <Paper component="li" key={client.signing} withBorder p="sm">
             <Group justify="space-between">
@@ -46,7 +46,7 @@ export function ClientList({ owner }: { readonly owner: Owner }) {
         ))}
       </Stack>
       <Text size="sm" role="status">
-        {remove.isSuccess && 'Your machines no longer obey it.'}
+        {remove.isSuccess && 'Your machines no longer trust this client.'}
       </Text>
     </Stack>
   )

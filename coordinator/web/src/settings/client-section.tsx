@@ -14,7 +14,8 @@ export function ClientSection() {
         <Stack gap={2}>
           <Title order={2}>Who can change your machines</Title>
           <Text size="sm" c="dimmed">
-            Machines obey only browsers and command lines that hold one of these keys. A password alone is not enough.
+            Machines accept changes only from browsers and CLIs that have one of these keys. A password alone is not
+            enough.
           </Text>
         </Stack>
         <QueryView query={owner} what="list">

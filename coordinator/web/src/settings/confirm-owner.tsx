@@ -31,11 +31,11 @@ export function ConfirmOwner({ identities, action, page, onConfirmed, onCancel }
       <Stack>
         {confirm.error !== null && <ProblemAlert error={confirm.error} />}
         <PasswordInput
-          label="Your password here"
+          label="Your Muster password"
           autoComplete="current-password"
           value={password}
           onChange={(event) => setPassword(event.currentTarget.value)}
-          visibilityToggleButtonProps={{ 'aria-label': 'Show the password' }}
+          visibilityToggleButtonProps={{ 'aria-label': 'Show password' }}
           data-autofocus
         />
         <Group justify="flex-end">
@@ -67,9 +67,7 @@ export function ConfirmAtProvider({ identities, page, onCancel }: ConfirmAtProvi
   return (
     <Stack>
       {leave.error !== null && <ProblemAlert error={leave.error} />}
-      <Text size="sm">
-        First sign in again, in case somebody else uses your browser. You will come back to this page.
-      </Text>
+      <Text size="sm">Sign in again to confirm your identity. You will return to this page.</Text>
       <Group>
         <CancelButton onCancel={onCancel} />
         {[...providers].map(([name, title]) => (

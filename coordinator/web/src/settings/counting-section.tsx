@@ -19,8 +19,8 @@ export function CountingSection() {
         <Title order={2}>Market</Title>
         {change.error !== null && <ProblemAlert error={change.error} />}
         <Switch
-          label="Count my machines"
-          description="Others see on how many machines something of the market runs, those of clusters too, and on how many it could not be applied. The numbers are shown from 5 people on, and no names."
+          label="Include my machines in usage statistics"
+          description="Listings show how many machines use them, including cluster machines, and how many failed to apply them. Counts are anonymous and appear only once a listing has at least 5 users."
           checked={change.isPending ? change.variables : (isCounted ?? false)}
           disabled={isCounted === undefined || change.isPending}
           onChange={(event) => change.mutate(event.currentTarget.checked)}

@@ -22,10 +22,10 @@ export function DeleteAccount({ login }: { readonly login: string }) {
     dialog.open()
   }
   return (
-    <Paper component="section" withBorder p="md" aria-label="Delete the account">
+    <Paper component="section" withBorder p="md" aria-label="Delete account">
       <Stack align="flex-start">
         <Stack gap={2}>
-          <Title order={2}>Delete the account</Title>
+          <Title order={2}>Delete account</Title>
           <Text size="sm" c="dimmed">
             Deletes your contexts with all versions, your tokens and the list of your machines. This cannot be undone.
           </Text>
@@ -40,7 +40,7 @@ export function DeleteAccount({ login }: { readonly login: string }) {
         ) : (
           <TypedConfirmation
             name={login}
-            action="Delete my account for good"
+            action="Permanently delete my account"
             isPending={remove.isPending}
             isIncomplete={hasPassword && password === ''}
             error={remove.error}
@@ -48,8 +48,8 @@ export function DeleteAccount({ login }: { readonly login: string }) {
             onConfirm={() => remove.mutate(hasPassword ? password : undefined)}
           >
             <Text size="sm">
-              Your machines stay as they are, but can no longer report here. Nobody can restore the contexts, not even
-              the operator.
+              Your machines are not changed, but can no longer report to this coordinator. Your contexts cannot be
+              restored, even by the operator.
             </Text>
             {hasPassword && (
               <PasswordInput
@@ -57,7 +57,7 @@ export function DeleteAccount({ login }: { readonly login: string }) {
                 autoComplete="current-password"
                 value={password}
                 onChange={(event) => setPassword(event.currentTarget.value)}
-                visibilityToggleButtonProps={{ 'aria-label': 'Show the password' }}
+                visibilityToggleButtonProps={{ 'aria-label': 'Show password' }}
               />
             )}
           </TypedConfirmation>

@@ -23,8 +23,8 @@ export function IdentitySection({ identities }: { readonly identities: IdentityL
           <Title order={2}>Identity providers</Title>
           <Text size="sm" c="dimmed">
             {identities.hasPassword
-              ? 'Sign in as at work, without the password of this account.'
-              : 'This account has no password: you sign in with one of these. Tokens end some time after your last sign-in.'}
+              ? 'Use single sign-on instead of this account’s password.'
+              : 'This account has no password, so you sign in with one of these providers. Tokens expire some time after your last sign-in.'}
           </Text>
         </Stack>
         <LinkedIdentities identities={identities} />
@@ -42,7 +42,7 @@ export function IdentitySection({ identities }: { readonly identities: IdentityL
 function LinkedIdentities({ identities: { items, hasPassword } }: { readonly identities: IdentityList }) {
   const remove = useRemoveIdentity()
   const isLast = items.length === 1 && !hasPassword
-  if (items.length === 0) return <Text c="dimmed">None is linked to this account.</Text>
+  if (items.length === 0) return <Text c="dimmed">No identity provider is linked to this account.</Text>
   return (
     <Stack gap="xs">
       {remove.error !== null && <ProblemAlert error={remove.error} />}
@@ -86,7 +86,7 @@ function ProvenGroups({ groups }: { readonly groups: readonly string[] }) {
   const more = groups.length - SHOWN_GROUPS
   return (
     <Text size="sm" className="breakable">
-      Your groups there: {groups.slice(0, SHOWN_GROUPS).join(', ')}
+      Your groups: {groups.slice(0, SHOWN_GROUPS).join(', ')}
       {more > 0 && ` and ${more} more`}
     </Text>
   )
@@ -115,10 +115,10 @@ function LinkButton({ provider, identities }: LinkButtonProps) {
       </Button>
       <Dialog isOpen={isAsking} onClose={() => setAsking(false)} title={`Link ${provider.title}?`}>
         <Stack>
-          <Text size="sm">Whoever you sign in as there can use this account from then on.</Text>
+          <Text size="sm">The identity you sign in with will have full access to this account.</Text>
           <ConfirmOwner
             identities={identities}
-            action={`Go on to ${provider.title}`}
+            action={`Continue to ${provider.title}`}
             page="/settings"
             onConfirmed={() => {
               setAsking(false)

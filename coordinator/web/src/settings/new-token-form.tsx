@@ -10,7 +10,7 @@ const LIVES = [
   { value: '7', label: '7 days' },
   { value: '30', label: '30 days' },
   { value: '90', label: '90 days' },
-  { value: '366', label: 'a year' },
+  { value: '366', label: '1 year' },
 ]
 
 /** Makes a token, then shows it this once. */
@@ -33,13 +33,13 @@ export function NewTokenForm({ onClose }: { readonly onClose: () => void }) {
         {create.error !== null && <ProblemAlert error={create.error} />}
         <TextInput
           label="Name"
-          description="What it is for, so that you recognize it later."
+          description="Describe what the token is for."
           value={name}
           maxLength={100}
           onChange={(event) => setName(event.currentTarget.value)}
           data-autofocus
         />
-        <Checkbox.Group label="May" value={scopes} onChange={setScopes}>
+        <Checkbox.Group label="Scopes" value={scopes} onChange={setScopes}>
           <Stack gap="xs" mt={6}>
             {Object.entries(SCOPE_WORDS).map(([scope, words]) => (
               <Checkbox key={scope} value={scope} label={words} description={scope} />

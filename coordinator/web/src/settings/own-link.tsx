@@ -9,11 +9,11 @@ export function OwnLink({ owner }: { readonly owner: Owner }) {
   const queries = useQueryClient()
   const link = linkOf(owner.client.link())
   return (
-    <Alert color="blue" variant="light" icon={<IconKey />} title="Your machines do not know this browser yet">
+    <Alert color="blue" variant="light" icon={<IconKey />} title="Your machines do not trust this browser yet">
       <Stack gap="xs">
         <Text size="sm">
-          Open this link in a browser where you have paired machines, or run <Code>muster client admit LINK</Code>{' '}
-          there. It holds no secret of yours, but use it only yourself.
+          Open this link in a browser where you have paired machines, or run <Code>muster client admit LINK</Code> in an
+          authorized CLI. The link contains no secrets, but do not share it.
         </Text>
         <Code block className="breakable" style={{ whiteSpace: 'pre-wrap' }} aria-label="Link" tabIndex={0}>
           {link}
@@ -22,15 +22,18 @@ export function OwnLink({ owner }: { readonly owner: Owner }) {
           <CopyButton value={link}>
             {({ copied, copy }) => (
               <Button size="xs" onClick={copy}>
-                {copied ? 'Copied' : 'Copy the link'}
+                {copied ? 'Copied' : 'Copy link'}
               </Button>
             )}
           </CopyButton>
           <Button size="xs" variant="default" onClick={() => void queries.invalidateQueries({ queryKey: ['keyring'] })}>
-            I have opened it
+            Check again
           </Button>
         </Group>
-        <Text size="sm">None of them is left? Then each machine has to show a PIN once. Its page here says how.</Text>
+        <Text size="sm">
+          No authorized browser or CLI left? Pair each machine again with a PIN. See the machine’s page for
+          instructions.
+        </Text>
       </Stack>
     </Alert>
   )

@@ -4,7 +4,7 @@ import { passwordProblem } from '../accounts/credentials.ts'
 import { useChangePassword } from '../api/account-mutations.ts'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 
-const SHOW = { 'aria-label': 'Show the password' }
+const SHOW = { 'aria-label': 'Show password' }
 
 /** Form that changes the password. */
 export function PasswordSection() {
@@ -50,7 +50,7 @@ export function PasswordSection() {
           />
           <PasswordInput
             label="New password"
-            description="At least 10 characters. A few unrelated words are good and easy to remember."
+            description="At least 10 characters. A few unrelated words are strong and easy to remember."
             autoComplete="new-password"
             value={wished}
             error={isChecked ? problems.wished : undefined}
@@ -59,7 +59,7 @@ export function PasswordSection() {
           />
           <Group justify="flex-end">
             <Text size="sm" role="status" flex={1}>
-              {change.isSuccess && 'The password is changed; other browsers are signed out.'}
+              {change.isSuccess && 'Password changed. Other browsers have been signed out.'}
             </Text>
             <Button type="submit" loading={change.isPending}>
               Change password

@@ -28,8 +28,8 @@ export function SessionList({ sessions }: { readonly sessions: readonly SessionI
                   )}
                 </Group>
                 <Text size="xs" c="dimmed" component="div">
-                  Signed in <AgeText at={session.createdAt} />, used <AgeText at={session.lastUsedAt} />, ends{' '}
-                  {describeTime(session.expiresAt)} unless used
+                  Signed in <AgeText at={session.createdAt} />, last active <AgeText at={session.lastUsedAt} />, expires{' '}
+                  {describeTime(session.expiresAt)} if inactive
                 </Text>
               </Stack>
               {!session.isCurrent && (
@@ -37,11 +37,11 @@ export function SessionList({ sessions }: { readonly sessions: readonly SessionI
                   size="xs"
                   variant="light"
                   color="red"
-                  aria-label={`End the session of ${browserName(session.userAgent)}`}
+                  aria-label={`End session: ${browserName(session.userAgent)}`}
                   loading={end.isPending && end.variables === session.id}
                   onClick={() => end.mutate(session.id)}
                 >
-                  End
+                  End session
                 </Button>
               )}
             </Group>
@@ -49,7 +49,7 @@ export function SessionList({ sessions }: { readonly sessions: readonly SessionI
         ))}
       </Stack>
       <Text size="sm" role="status">
-        {end.isSuccess && 'The session was ended.'}
+        {end.isSuccess && 'Session ended.'}
       </Text>
     </Stack>
   )

@@ -31,7 +31,7 @@ export function TokenList({ tokens }: { readonly tokens: readonly ApiToken[] }) 
                   'never used'
                 ) : (
                   <>
-                    used <AgeText at={token.lastUsedAt} />
+                    last used <AgeText at={token.lastUsedAt} />
                   </>
                 )}
                 , expires {describeDay(token.expiresAt)}

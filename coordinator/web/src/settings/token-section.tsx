@@ -19,7 +19,7 @@ export function TokenSection() {
           <Stack gap={2} flex="1 1 260px">
             <Title order={2}>API tokens</Title>
             <Text size="sm" c="dimmed">
-              For scripts and the command line. A token may do only what you allow it, and only until it expires.
+              For scripts and the CLI. Each token is limited to its scopes and has an expiration date.
             </Text>
           </Stack>
           <Button leftSection={<IconPlus size={16} />} onClick={dialog.open}>

@@ -6,10 +6,10 @@ import { Link } from '@tanstack/react-router'
 export function GroupShareNote({ through }: { readonly through: string }) {
   return (
     <Text size="sm" c="dimmed" className="breakable">
-      You have it as a member of {through}.{' '}
+      You have access as a member of {through}.{' '}
       {!isProvenGroup(through) && (
         <>
-          To have it no more, leave the group under{' '}
+          To remove your access, leave the group under{' '}
           <Anchor size="sm" renderRoot={(props) => <Link to="/groups" {...props} />}>
             Groups
           </Anchor>

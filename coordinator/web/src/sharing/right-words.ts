@@ -2,10 +2,10 @@ import type { Right } from '@muster/protocol/wire/sharing.ts'
 
 /** What somebody may do with a thing, as a choice. */
 export const RIGHT_CHOICES: readonly { readonly value: Right; readonly label: string }[] = [
-  { value: 'read', label: 'see it' },
-  { value: 'use', label: 'use it' },
-  { value: 'edit', label: 'edit it' },
-  { value: 'own', label: 'become its owner' },
+  { value: 'read', label: 'view' },
+  { value: 'use', label: 'use' },
+  { value: 'edit', label: 'edit' },
+  { value: 'own', label: 'take ownership' },
 ]
 
 /** What somebody may do, in a word. */

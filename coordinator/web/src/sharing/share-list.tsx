@@ -24,10 +24,10 @@ export function ShareList({ kind, thing, shares }: ShareListProps) {
             <Group justify="space-between">
               <Stack gap={2} flex="1 1 200px" miw={0}>
                 <Text className="breakable">
-                  <b>{share.with}</b> may {rightWord(share.right)}
+                  <b>{share.with}</b> can {rightWord(share.right)}
                 </Text>
                 <Text size="xs" c="dimmed" component="div">
-                  {share.right === 'own' ? 'Offered' : 'Shared'} <AgeText at={share.sharedAt} />
+                  {share.right === 'own' ? 'Transfer requested' : 'Shared'} <AgeText at={share.sharedAt} />
                 </Text>
               </Stack>
               <Button

@@ -22,13 +22,13 @@ export function ShareSection({ kind, thing, children }: ShareSectionProps) {
   const shares = useShares(kind, thing.id)
   return (
     <Stack maw={720}>
-      <Title order={2}>Share it</Title>
+      <Title order={2}>Sharing</Title>
       {children}
       <ShareForm kind={kind} thing={thing} />
-      <QueryView query={shares} what="people">
+      <QueryView query={shares} what="access list">
         {(all) =>
           all.length === 0 ? (
-            <Text c="dimmed">It is shared with nobody.</Text>
+            <Text c="dimmed">Not shared with anyone.</Text>
           ) : (
             <ShareList kind={kind} thing={thing} shares={all} />
           )
@@ -54,7 +54,7 @@ function ShareForm({ kind, thing }: Pick<ShareSectionProps, 'kind' | 'thing'>) {
         {share.error !== null && <ProblemAlert error={share.error} />}
         <Group align="flex-end">
           <Autocomplete
-            label="Sign-in name, or a group"
+            label="Username or group"
             data={[...groups.items.map(referenceOf), ...groups.proven]}
             limit={20}
             value={name}
@@ -65,7 +65,7 @@ function ShareForm({ kind, thing }: Pick<ShareSectionProps, 'kind' | 'thing'>) {
             flex="2 1 200px"
           />
           <NativeSelect
-            label="May"
+            label="Permission"
             data={RIGHT_CHOICES.filter(({ value }) => kind.rights[value] !== undefined)}
             value={right}
             onChange={(event) =>

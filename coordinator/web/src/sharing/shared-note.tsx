@@ -31,7 +31,7 @@ export function SharedNote({ kind, thing, onGone }: SharedNoteProps) {
       icon={<IconUsers />}
       title={
         isOffered
-          ? `${owner} offers you to take this over`
+          ? `${owner} wants to transfer ownership to you`
           : `Shared by ${owner}${through === undefined ? '' : ` with ${through}`}`
       }
     >
@@ -40,7 +40,7 @@ export function SharedNote({ kind, thing, onGone }: SharedNoteProps) {
         {giveBack.error !== null && <ProblemAlert error={giveBack.error} />}
         <Group justify="space-between">
           <Text size="sm" flex="1 1 260px">
-            {isOffered ? kind.offer : `You may ${rightWord(right)}.`}
+            {isOffered ? kind.offer : `You can ${rightWord(right)} it.`}
           </Text>
           <Group gap="xs">
             {session && through === undefined && (
@@ -61,7 +61,7 @@ export function SharedNote({ kind, thing, onGone }: SharedNoteProps) {
                   kind.isMovedByTakeOver === true ? leaveAfter(takeOver, undefined, onGone) : takeOver.mutate()
                 }
               >
-                Take it over
+                Accept transfer
               </Button>
             )}
           </Group>

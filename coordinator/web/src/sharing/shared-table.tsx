@@ -15,8 +15,9 @@ interface SharedTableProps<T extends Shareable> {
 export const SHARED_COLUMNS: readonly Column<Shareable>[] = [
   { label: 'Owner', cell: ({ owner }) => owner },
   {
-    label: 'You may',
-    cell: ({ right = 'read' }) => (right === 'own' ? <Badge variant="light">Offered to you</Badge> : rightWord(right)),
+    label: 'Permission',
+    cell: ({ right = 'read' }) =>
+      right === 'own' ? <Badge variant="light">Transfer pending</Badge> : rightWord(right),
   },
 ]
 
@@ -29,7 +30,7 @@ export function SharedTable<T extends Shareable>({ what, columns, rows }: Shared
       <Title order={2} id={id}>
         Shared with you
       </Title>
-      <RowTable label={`${what} that are shared with you`} columns={columns} rows={rows} keyOf={(row) => row.id} />
+      <RowTable label={`${what} shared with you`} columns={columns} rows={rows} keyOf={(row) => row.id} />
     </Stack>
   )
 }

@@ -2,7 +2,7 @@ import { ActionIcon, type MantineColorScheme, useMantineColorScheme } from '@man
 import { IconDeviceDesktop, IconMoon, IconSun } from '@tabler/icons-react'
 
 const NEXT: Readonly<Record<MantineColorScheme, MantineColorScheme>> = { auto: 'light', light: 'dark', dark: 'auto' }
-const NAME: Readonly<Record<MantineColorScheme, string>> = { auto: 'as the system', light: 'light', dark: 'dark' }
+const NAME: Readonly<Record<MantineColorScheme, string>> = { auto: 'system', light: 'light', dark: 'dark' }
 const ICON = { auto: IconDeviceDesktop, light: IconSun, dark: IconMoon } as const
 
 /** Goes through the color schemes: as the system (default), light, dark. The choice is kept in this browser. */
@@ -10,7 +10,7 @@ export function ColorSchemeButton() {
   const { colorScheme, setColorScheme } = useMantineColorScheme()
   const Icon = ICON[colorScheme]
   const next = NEXT[colorScheme]
-  const label = `Colors: ${NAME[colorScheme]}. Change to ${NAME[next]}`
+  const label = `Theme: ${NAME[colorScheme]}. Switch to ${NAME[next]}`
   return (
     <ActionIcon
       variant="subtle"

@@ -6,11 +6,11 @@ import { PlainFrame } from './plain-frame.tsx'
 export function CrashPage({ error }: { readonly error: unknown }) {
   const { detail, hint } = explainError(error)
   return (
-    <PlainFrame title="This page failed" lead="Nothing you saved is lost.">
+    <PlainFrame title="Something went wrong" lead="Your saved work is safe.">
       <Stack align="flex-start">
         <Text className="breakable">{detail}</Text>
         {hint !== undefined && <Text>{hint}</Text>}
-        <Button onClick={() => window.location.reload()}>Load the page again</Button>
+        <Button onClick={() => window.location.reload()}>Reload page</Button>
       </Stack>
     </PlainFrame>
   )

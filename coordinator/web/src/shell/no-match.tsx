@@ -6,8 +6,8 @@ export function NoMatch({ search }: { readonly search: string }) {
   return (
     <EmptyState
       icon={<IconSearchOff />}
-      title="Nothing found"
-      description={`Nothing here matches “${search.trim()}”. Try fewer or other words.`}
+      title="No results"
+      description={`Nothing here matches “${search.trim()}”. Try a different search.`}
       py="xl"
     />
   )

@@ -5,9 +5,9 @@ import { PlainFrame } from './plain-frame.tsx'
 /** Answer to an address that no page has. */
 export function NotFoundPage() {
   return (
-    <PlainFrame title="No such page" lead="This page doesn’t exist.">
+    <PlainFrame title="Page not found" lead="This page doesn’t exist.">
       <Text mb="md">The link may be old or incomplete.</Text>
-      <Button renderRoot={(props) => <Link to="/" {...props} />}>To the dashboard</Button>
+      <Button renderRoot={(props) => <Link to="/" {...props} />}>Go to dashboard</Button>
     </PlainFrame>
   )
 }

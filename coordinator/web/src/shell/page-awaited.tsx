@@ -15,7 +15,7 @@ export function PageAwaited() {
   return (
     <Stack>
       {isLate && (
-        <Text role="status">This page is not loaded yet. It appears as soon as the coordinator can be reached.</Text>
+        <Text role="status">This page is still loading. It will appear as soon as the coordinator is reachable.</Text>
       )}
       <Loading />
     </Stack>

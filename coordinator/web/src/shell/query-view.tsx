@@ -33,12 +33,10 @@ function Gone({ what, wasThere }: { readonly what: string; readonly wasThere: bo
       color="yellow"
       variant="light"
       icon={<IconEyeOff />}
-      title={wasThere ? `This ${what} is gone` : `No such ${what}`}
+      title={wasThere ? `This ${what} is no longer available` : `Could not find this ${what}`}
       role="alert"
     >
-      {wasThere
-        ? 'It was deleted just now, or you may not see it any more.'
-        : 'It was deleted, or it is not shared with you.'}
+      {wasThere ? 'It was just deleted, or your access was removed.' : 'It was deleted, or it is not shared with you.'}
     </Alert>
   )
 }

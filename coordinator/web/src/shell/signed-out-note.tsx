@@ -9,11 +9,11 @@ export function SignedOutNote() {
   if (data !== null) return null
   return (
     <Alert color="yellow" variant="light" title="You are signed out" mb="md" role="status">
-      Your session ended.{' '}
+      Your session has ended.{' '}
       <Anchor inherit renderRoot={(props) => <Link to="/signin" search={{}} target="_blank" {...props} />}>
         Sign in
       </Anchor>{' '}
-      in another tab to go on here, where what you typed still is.
+      in another tab to continue here without losing your input.
     </Alert>
   )
 }

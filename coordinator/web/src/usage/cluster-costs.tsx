@@ -1,5 +1,5 @@
 import { Group, Paper, SegmentedControl, Stack, Table, Text, Title } from '@mantine/core'
-import { costOverview, hoursWords, moneyWords, type NamedCosts } from '@muster/clusters/costs/cost-words.ts'
+import { costOverview, formatHours, formatMoney, type NamedCosts } from '@muster/clusters/costs/cost-words.ts'
 import { useQuery } from '@tanstack/react-query'
 import { useState } from 'react'
 import { clusterCostsQuery } from '../api/deployment-queries.ts'
@@ -20,7 +20,7 @@ export function ClusterCosts({ clusterId }: { readonly clusterId: string }) {
       <Stack gap="md">
         <Group justify="space-between">
           <Title order={2}>Costs</Title>
-          <SegmentedControl data={SPANS} value={days} onChange={setDays} aria-label="Costs of the last" />
+          <SegmentedControl data={SPANS} value={days} onChange={setDays} aria-label="Cost period" />
         </Group>
         <QueryView query={costs} what="costs">
           {(told) => {
@@ -28,7 +28,7 @@ export function ClusterCosts({ clusterId }: { readonly clusterId: string }) {
             if (total.seconds === 0) {
               return (
                 <Text size="sm" c="dimmed">
-                  No machine hours are known for this time. Agents report them every ten minutes.
+                  No machine hours were reported for this period. Agents report them every ten minutes.
                 </Text>
               )
             }
@@ -38,8 +38,8 @@ export function ClusterCosts({ clusterId }: { readonly clusterId: string }) {
                 <CostTable head="Cloud" rows={clouds} />
                 <CostTable head="Day (UTC)" rows={byDay.toReversed()} areNamesShort />
                 <Text size="xs" c="dimmed">
-                  Hours count from the request for a machine until it is gone. Idle are those of workers without a job.
-                  Agents report them every ten minutes.
+                  Hours are counted from the launch request until the machine is deleted. Idle hours are worker hours
+                  without a job. Agents report them every ten minutes.
                 </Text>
               </>
             )
@@ -72,9 +72,9 @@ function CostTable({ head, rows, areNamesShort = false }: CostTableProps) {
         {rows.map((row) => (
           <Table.Tr key={row.name}>
             <Table.Td className={areNamesShort ? 'nowrap' : 'breakable'}>{row.name}</Table.Td>
-            <Table.Td className="nowrap">{hoursWords(row.seconds)}</Table.Td>
-            <Table.Td className="nowrap">{hoursWords(row.idleSeconds)}</Table.Td>
-            <Table.Td>{moneyWords(row)}</Table.Td>
+            <Table.Td className="nowrap">{formatHours(row.seconds)}</Table.Td>
+            <Table.Td className="nowrap">{formatHours(row.idleSeconds)}</Table.Td>
+            <Table.Td>{formatMoney(row)}</Table.Td>
           </Table.Tr>
         ))}
       </Table.Tbody>

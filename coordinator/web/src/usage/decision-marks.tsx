@@ -59,6 +59,6 @@ export function DecisionMarks({ decisions, from, to, width }: DecisionMarksProps
 
 function hintFor(count: number): string {
   return count === 0
-    ? 'Nothing else was wanted in this time.'
-    : 'Each mark is a decision: point at it, or reach it with the Tab key, to see why.'
+    ? 'No scaling decisions in this period.'
+    : 'Each marker is a scaling decision. Hover over it or focus it with Tab to see the reason.'
 }

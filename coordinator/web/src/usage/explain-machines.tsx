@@ -1,6 +1,6 @@
 import { Paper, Stack, Text, Title } from '@mantine/core'
 import { explainCluster, type ServiceExplanation } from '@muster/clusters/status/explain-cluster.ts'
-import { countWords } from '@muster/protocol/format/count.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
 import type { Deployment } from '@muster/protocol/wire/deployments.ts'
 
@@ -12,9 +12,9 @@ interface ExplainMachinesProps {
 /** Why there are as many machines as there are, and what would change it. */
 export function ExplainMachines({ definition, deployment }: ExplainMachinesProps) {
   return (
-    <Paper component="section" withBorder p="md" aria-label="Why so many machines">
+    <Paper component="section" withBorder p="md" aria-label="Scaling status">
       <Stack gap="md">
-        <Title order={2}>Why so many machines?</Title>
+        <Title order={2}>Scaling status</Title>
         {explainCluster(definition, deployment).map((one) => (
           <Explanation key={one.service} explanation={one} />
         ))}
@@ -24,15 +24,15 @@ export function ExplainMachines({ definition, deployment }: ExplainMachinesProps
 }
 
 function Explanation({ explanation }: { readonly explanation: ServiceExplanation }) {
-  const { service, wanted, ready, why, obstacles, ways } = explanation
+  const { service, desired: wanted, ready, why, obstacles, ways } = explanation
   return (
     <div>
       <Text fw={600} className="breakable">
-        {service}: {countWords(wanted, 'machine')} wanted, {ready} ready
+        {service}: {formatCount(wanted, 'machine')} desired, {ready} ready
       </Text>
-      <Lines title="Why so many" lines={why} />
-      <Lines title="Why not more" lines={obstacles} />
-      <Lines title="What would change it" lines={ways} />
+      <Lines title="Reason" lines={why} />
+      <Lines title="Limited by" lines={obstacles} />
+      <Lines title="How to change it" lines={ways} />
     </div>
   )
 }

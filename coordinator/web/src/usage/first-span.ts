@@ -1,4 +1,4 @@
-const HOUR_MS = 3_600_000
+import { HOUR_MS } from '@muster/protocol/time/units.ts'
 
 /** Hours that a graph begins with: the fewest that show the whole life of a cluster, up to a day. @param now - epoch milliseconds */
 export function firstSpan(createdAt: string, now: number): 1 | 24 {

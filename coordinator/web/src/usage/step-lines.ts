@@ -1,3 +1,5 @@
+import { HOUR_MS } from '@muster/protocol/time/units.ts'
+
 /** A value that holds until the next one; undefined where it is not known. */
 export interface Step {
   /** Epoch milliseconds. */
@@ -34,8 +36,6 @@ export function valueTicks(most: number, isWhole: boolean): readonly number[] {
   const count = Math.ceil(Math.max(most, step) / step)
   return Array.from({ length: count + 1 }, (_, index) => Number((index * step).toPrecision(6)))
 }
-
-const HOUR_MS = 3_600_000
 
 /** Round times of day between two moments, in the zone of the reader. */
 export function timeTicks(from: number, to: number): readonly number[] {

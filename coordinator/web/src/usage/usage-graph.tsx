@@ -1,6 +1,7 @@
 import { Group, Paper, SegmentedControl, Stack, Text, Title } from '@mantine/core'
 import { useElementSize } from '@mantine/hooks'
 import { type UsageMoment, usageSeries } from '@muster/clusters/costs/usage-series.ts'
+import { HOUR_MS } from '@muster/protocol/time/units.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters.ts'
 import type { ClusterUse } from '@muster/protocol/wire/usage.ts'
 import { useQuery } from '@tanstack/react-query'
@@ -16,7 +17,6 @@ const SPANS = [
   { value: '24', label: 'Day' },
   { value: '168', label: 'Week' },
 ]
-const HOUR_MS = 3_600_000
 
 /** How many machines a cluster had, wanted and needed over time, what they cost, and why that changed. */
 export function UsageGraph({ cluster }: { readonly cluster: Pick<Cluster, 'id' | 'createdAt'> }) {
@@ -30,7 +30,7 @@ export function UsageGraph({ cluster }: { readonly cluster: Pick<Cluster, 'id' |
       <Stack gap="sm">
         <Group justify="space-between">
           <Title order={2}>Machines over time</Title>
-          <SegmentedControl data={SPANS} value={hours} onChange={setHours} aria-label="Machines of the last" />
+          <SegmentedControl data={SPANS} value={hours} onChange={setHours} aria-label="Time range" />
         </Group>
         <div ref={ref}>
           <QueryView query={history} what="history">
@@ -39,7 +39,7 @@ export function UsageGraph({ cluster }: { readonly cluster: Pick<Cluster, 'id' |
               if (moments.length === 0) {
                 return (
                   <Text size="sm" c="dimmed">
-                    Nothing was reported in this time.
+                    No data for this period.
                   </Text>
                 )
               }
@@ -58,7 +58,7 @@ export function UsageGraph({ cluster }: { readonly cluster: Pick<Cluster, 'id' |
                       key={currency}
                       {...area}
                       isWhole={false}
-                      label={`Cost of an hour in ${currency}`}
+                      label={`Hourly cost in ${currency}`}
                       lines={[costLine(moments, currency)]}
                     />
                   ))}
@@ -76,11 +76,11 @@ function machineLines(moments: readonly UsageMoment[]): readonly ChartLine[] {
   const stepsOf = (numberIn: (use: ClusterUse) => number | undefined) =>
     moments.map(({ at, use }) => ({ at, value: use && numberIn(use) }))
   const hasQueue = moments.some(({ use }) => use?.demand !== undefined)
-  const demand = { name: 'Needed for waiting jobs', color: 'blue', dashes: '2 3', steps: stepsOf((use) => use.demand) }
+  const demand = { name: 'Needed for pending jobs', color: 'blue', dashes: '2 3', steps: stepsOf((use) => use.demand) }
   return [
     ...(hasQueue ? [demand] : []),
     { name: 'Running', color: 'teal', steps: stepsOf(({ running }) => running) },
-    { name: 'Wanted', color: 'gray', dashes: '7 4', steps: stepsOf(({ wanted }) => wanted) },
+    { name: 'Desired', color: 'gray', dashes: '7 4', steps: stepsOf(({ desired: wanted }) => wanted) },
     { name: 'Draining', color: 'orange', dashes: '10 3 2 3', steps: stepsOf(({ draining }) => draining) },
   ]
 }
@@ -88,7 +88,7 @@ function machineLines(moments: readonly UsageMoment[]): readonly ChartLine[] {
 function costLine(moments: readonly UsageMoment[], currency: string): ChartLine {
   const numberIn = ({ hourly }: ClusterUse) => hourly.find((price) => price.currency === currency)?.amount ?? 0
   return {
-    name: `${currency} an hour`,
+    name: `${currency} per hour`,
     color: 'grape',
     steps: moments.map(({ at, use }) => ({ at, value: use && numberIn(use) })),
   }
@@ -100,6 +100,6 @@ function currenciesIn(moments: readonly UsageMoment[]): readonly string[] {
 
 function summaryOf(moments: readonly UsageMoment[]): string {
   const last = moments.at(-1)?.use
-  if (last === undefined) return 'Machines over time. Now an agent is silent, and nobody knows how many there are.'
-  return `Machines over time. Now ${last.running} run, ${last.wanted} are wanted, and ${last.draining} are draining.`
+  if (last === undefined) return 'Machines over time. An agent is offline, so the current count is unknown.'
+  return `Machines over time. Currently ${last.running} running, ${last.desired} desired, ${last.draining} draining.`
 }

@@ -10,14 +10,14 @@ import { COORDINATOR, connected, memberAt } from './sample-mesh.ts'
 
 const near = memberAt('cern', 'web', 0, {
   ...connected(),
-  heardAgoMs: 5,
+  lastSeenAgoMs: 5,
   address: '10.1.2.3',
   program: 'muster-agent 1',
 })
-const far = memberAt('torino', 'worker', 2, { status: 'gone', heardAgoMs: 90_000 })
+const far = memberAt('torino', 'worker', 2, { status: 'gone', lastSeenAgoMs: 90_000 })
 const silent = memberAt('cern', 'worker', 10, { status: 'suspect' })
 const all = [silent, far, near, COORDINATOR]
-const { heardAgoMs: _, ...unheard } = silent
+const { lastSeenAgoMs: _, ...unheard } = silent
 
 test('statuses are counted, and told without those that nobody is in', () => {
   expect(describeCounts(countStatuses(all))).toBe('2 alive, 1 suspect, 1 gone')

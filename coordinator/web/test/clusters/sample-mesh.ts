@@ -29,7 +29,7 @@ export function memberAt(cloud: string, service: string, slot: number, more: Par
     slot,
     generation,
     status: 'alive',
-    heardAgoMs: 0,
+    lastSeenAgoMs: 0,
     ...more,
   }
 }
