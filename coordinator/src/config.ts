@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { DAY_MS } from '@muster/protocol/time/units.ts'
 import {
   type ConfigOf,
   decodeConfigText,
@@ -21,7 +22,6 @@ const DEFAULT_MESH_LISTEN = '/ip4/0.0.0.0/tcp/4001'
 /** Used by `serve` of a system account; a checkout has its own folder. */
 const SYSTEM_DATA = '/var/lib/muster-coordinator'
 const LOCAL_DATA = 'muster-data'
-const DAY_MS = 24 * 60 * 60 * 1000
 
 const FIELDS = {
   listen: { decode: text, default: '' },

@@ -1,5 +1,5 @@
+import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
-import { messageOf } from '@muster/runtime/logging/message-of.ts'
 
 /** What a person at the terminal is told when a command fails. */
 export interface FailureWords {

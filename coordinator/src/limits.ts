@@ -1,3 +1,5 @@
+import { MINUTE_MS } from '@muster/protocol/time/units.ts'
+
 /** At most `count` within `windowMs`. */
 export interface Limit {
   readonly count: number
@@ -11,8 +13,6 @@ export interface Limit {
 export interface SharedLimit extends Limit {
   readonly turnMs: number
 }
-
-const MINUTE_MS = 60_000
 
 /** Every bound of the coordinator that an operator or a test may want to move. */
 export interface Limits {

@@ -1,3 +1,4 @@
+import { HOUR_MS } from '@muster/protocol/time/units.ts'
 import { ApiError, slowDown } from './http/api-error.ts'
 import type { Parts } from './parts.ts'
 import type { Repositories } from './store/repositories.ts'
@@ -5,7 +6,6 @@ import type { Repositories } from './store/repositories.ts'
 /** Changes up to this size, and those that cannot wait, may use the first half of the disk's reserve. */
 const SMALL_BYTES = 4096
 const MB = 1_000_000
-const HOUR_MS = 60 * 60_000
 
 /** What an account has stored, and may store. */
 export interface StorageUse {

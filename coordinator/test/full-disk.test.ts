@@ -92,7 +92,7 @@ async function deployWorker(server: ServingChild, cookie: string) {
   expect(deployed.status).toBe(200)
   const tell = (machines: number, more: object = {}) => {
     const clusters = [{ cluster: id, revision: 1, machines: machinesOf('worker', machines) }]
-    const body = { report: REPORT, clusters, events: [], holding: [], waitMs: 0, ...more }
+    const body = { report: REPORT, clusters, events: [], received: [], waitMs: 0, ...more }
     const own = { authorization: `Bearer ${agent.body['token']}` }
     return call(server, 'POST', '/api/v2/clouds/self/exchange', { body, headers: own })
   }
@@ -113,7 +113,7 @@ describe.runIf(isRoot)('a full disk', () => {
     expect((await tell(0)).body).not.toHaveProperty('isFull')
     await fill(server, cookie)
 
-    const event = { number: 1, cluster, at: '2026-11-22T12:00:00Z', text: 'has joined', isTrouble: false }
+    const event = { number: 1, cluster, at: '2026-11-22T12:00:00Z', text: 'has joined', isProblem: false }
     const news = { events: [{ ...event, details: 'x'.repeat(8000) }] }
     const told = await tell(1, news)
     expect([told.status, told.body]).toEqual([200, expect.objectContaining({ isFull: true, isEnabled: true })])

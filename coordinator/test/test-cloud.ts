@@ -1,5 +1,5 @@
-import { drawParty, openParty } from '@muster/contexts/orders/party.ts'
 import { createIdentity, type Identity } from '@muster/mesh/trust/identity.ts'
+import { generateParty, openParty } from '@muster/protocol/orders/party.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { expect } from 'vitest'
 import { type Answer, bearer, type Call, listAt, type TestApp, type TestPerson, textAt } from './test-app.ts'
@@ -25,7 +25,7 @@ export function onceKey() {
 
 /** Keys of a new agent. */
 export async function drawAgent() {
-  const party = await openParty(await drawParty(random))
+  const party = await openParty(await generateParty(random))
   const identity = createIdentity(random.bytes(32))
   return { identity, keys: { peer: identity.peer, sealing: party.keys.sealing } }
 }
@@ -59,13 +59,13 @@ export const REPORT = {
   driver: 'process',
   program: 'muster-cloud-agent 0.1.0',
   addresses: ['/ip4/192.0.2.1/tcp/4001'],
-  trouble: [],
+  problems: [],
   machines: 0,
 }
 export const OFFER = {
   flavors: [{ id: 'small', name: 'Small', cpus: 1, memoryMiB: 1024, tags: [] }],
   images: [{ id: 'debian', name: 'Debian', tags: [] }],
-  room: { instances: 10 },
+  quota: { instances: 10 },
   maxUserDataBytes: 16_384,
 }
 
@@ -74,7 +74,7 @@ export function tell(
   { call }: Pick<TestCloud, 'call'>,
   change: Readonly<Record<string, unknown>> = {},
 ): Promise<Answer> {
-  const body = { report: REPORT, clusters: [], events: [], holding: [], waitMs: 0, ...change }
+  const body = { report: REPORT, clusters: [], events: [], received: [], waitMs: 0, ...change }
   return call('POST', '/api/v2/clouds/self/exchange', { body })
 }
 

@@ -98,7 +98,7 @@ export function statusBody(change: Readonly<Record<string, unknown>> = {}) {
 
 /** What a machine tells and asks in an exchange. */
 export function exchangeBody(change: Readonly<Record<string, unknown>> = {}) {
-  return { status: statusBody(), keyring: 0, answers: [], holding: [], waitMs: 0, ...change }
+  return { status: statusBody(), keyring: 0, responses: [], received: [], waitMs: 0, ...change }
 }
 
 /** A machine asks for its orders, and tells what the change says. */

@@ -262,7 +262,7 @@ In the definition:
   })
 
   test('starts nothing while machines are missing, and says for each cloud why', async () => {
-    await using _agent = await addCloud(cloud(), { ...PLAYED_OFFER, room: { instances: 2 } })
+    await using _agent = await addCloud(cloud(), { ...PLAYED_OFFER, quota: { instances: 2 } })
     const refused = await muster('cluster', 'deploy', definition(), '--yes', ...passphrase())
     expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('missing: 1 of worker') })
     expect(refused.stderr).toContain('there is no room left')

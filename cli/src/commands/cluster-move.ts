@@ -3,9 +3,9 @@ import { draftDeployment, keepsContents, requireDeployable } from '@muster/clust
 import { definitionToRevise } from '@muster/clusters/deploy/deployed-definition.ts'
 import { reviseDeployment } from '@muster/clusters/deploy/revise-deployment.ts'
 import {
-  courseAfter,
   leavingWithout,
-  type MoveWish,
+  type MoveWorkersRequest,
+  planMigration,
   planMove,
   stayingServices,
 } from '@muster/clusters/operations/move-workers.ts'
@@ -68,7 +68,7 @@ async function move(world: CliWorld, wanted: string, flags: MoveFlags): Promise<
   const { machines } = deployment
   const staying = stayingServices({ definition, machines }, from)
   if (isSelfScaling(definition.services)) {
-    const change = (seen: Deployment) => courseAfter(definition, seen.leaving ?? [], wish)
+    const change = (seen: Deployment) => planMigration(definition, seen.leaving ?? [], wish)
     return tellLeaving(world, name, from, staying, await reviseDeployment(api, id, change, { signal }))
   }
   const plan = planMove({ definition, machines }, wish)
@@ -104,11 +104,16 @@ async function useAgain(world: CliWorld, wanted: string, { to, via }: MoveFlags)
 }
 
 /** The same without the coordinator. */
-async function moveVia(world: CliWorld, agent: OpenAgent, wish: MoveWish, isWaiting: boolean): Promise<ExitCode> {
+async function moveVia(
+  world: CliWorld,
+  agent: OpenAgent,
+  wish: MoveWorkersRequest,
+  isWaiting: boolean,
+): Promise<ExitCode> {
   const { name, definition, deployment } = agent.view
   const staying = stayingServices({ definition, machines: deployment.machines }, wish.from)
   if (isSelfScaling(definition.services)) {
-    const course = courseAfter(definition, deployment.leaving ?? [], wish)
+    const course = planMigration(definition, deployment.leaving ?? [], wish)
     return tellLeaving(world, name, wish.from, staying, await leaveVia(agent, course))
   }
   // Fixed services cannot be changed without the coordinator.

@@ -1,6 +1,6 @@
 import { draftDeployment, keepsContents, requireDeployable } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { definitionToRevise } from '@muster/clusters/deploy/deployed-definition.ts'
-import type { CountWish } from '@muster/clusters/planning/machine-targets.ts'
+import type { CountOverride } from '@muster/clusters/planning/machine-targets.ts'
 import type { ClusterService } from '@muster/protocol/wire/clusters.ts'
 import type { ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { type Command, InvalidArgumentError } from 'commander'
@@ -37,7 +37,7 @@ export function addClusterScale(parent: Command, host: CommandHost): void {
     .option('--no-wait', 'do not stay until the machines are ready')
     .option('-y, --yes', 'do not ask, even if more than the numbers would change')
     .addHelpText('after', EXAMPLES)
-  command.action((wanted: string, counts: readonly CountWish[], flags: ScaleFlags) =>
+  command.action((wanted: string, counts: readonly CountOverride[], flags: ScaleFlags) =>
     host.run(command, (world) => scale(world, wanted, counts, flags)),
   )
 }
@@ -45,7 +45,7 @@ export function addClusterScale(parent: Command, host: CommandHost): void {
 async function scale(
   world: CliWorld,
   wanted: string,
-  counts: readonly CountWish[],
+  counts: readonly CountOverride[],
   { wait: isWaiting, yes, via }: ScaleFlags,
 ): Promise<ExitCode> {
   if (via !== undefined) {
@@ -77,7 +77,7 @@ function isFixedNamed(wanted: string) {
   return ({ name, kind }: ClusterService) => name === wanted && kind !== 'scalable'
 }
 
-function countWishes(text: string, before: readonly CountWish[] = []): readonly CountWish[] {
+function countWishes(text: string, before: readonly CountOverride[] = []): readonly CountOverride[] {
   const [, service, count, cloud] = /^([a-z0-9-]{1,63})=(\d{1,6})(?:@([a-z0-9-]{1,63}))?$/.exec(text) ?? []
   if (service === undefined) throw new InvalidArgumentError('Write SERVICE=N, or SERVICE=N@CLOUD.')
   return [...before, { service, count: Number(count), cloud }]

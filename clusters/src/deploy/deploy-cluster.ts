@@ -12,22 +12,22 @@ import { Value } from 'typebox/value'
 import { knownCloud, onClouds, withAgents, withLeavingClouds } from '../definition/definition-clouds.ts'
 import { DeployError } from '../planning/deploy-error.ts'
 import { type DeploymentStep, deploymentSteps } from '../planning/deployment-steps.ts'
-import { type CountWish, withCounts } from '../planning/machine-targets.ts'
+import { type CountOverride, withCounts } from '../planning/machine-targets.ts'
 import { type DeploymentPlan, planDeployment, type RunningCluster } from '../planning/plan-deployment.ts'
-import { readOffers } from '../planning/read-offers.ts'
-import { isOver } from './end-time.ts'
-import { type ParcelContents, pinContexts, sealParcel } from './parcel.ts'
+import { fetchCatalogs } from '../planning/read-offers.ts'
+import { isPastEndTime } from './end-time.ts'
+import { type BundleContents, pinContexts, sealBundle } from './parcel.ts'
 
 /** Reasons that an error names; the plan has all. */
 const MAX_REASONS = 5
 
 /** A cluster to deploy, or to change. */
-export interface ClusterWish {
+export interface DeploymentInput {
   readonly name: string
   readonly definition: ClusterDefinition
   /** Clouds to use instead of those of the definition: `NAME`, or `OWNER/NAME`. */
   readonly on?: readonly string[] | undefined
-  readonly counts?: readonly CountWish[]
+  readonly counts?: readonly CountOverride[]
 }
 
 /** All that a deployment would do; nothing has changed yet. */
@@ -61,7 +61,7 @@ export interface DraftOptions extends CallOptions {
  */
 export async function draftDeployment(
   api: ApiClient,
-  { name, definition: wished, on, counts = [] }: ClusterWish,
+  { name, definition: wished, on, counts = [] }: DeploymentInput,
   { now, ...options }: DraftOptions,
 ): Promise<DeploymentDraft> {
   requireTime(wished, now)
@@ -80,7 +80,7 @@ export async function draftDeployment(
   const chosen = withLeavingClouds(withCounts(placed, counts), running?.machines ?? [], former)
   const definition = await pinContexts(api, withAgents(chosen, clouds), { ...options, running: running?.definition })
   const userDataBytes = joinBytes(definition)
-  const answers = await readOffers(api.clouds, definition.clouds, clouds, { ...options, userDataBytes })
+  const answers = await fetchCatalogs(api.clouds, definition.clouds, clouds, { ...options, userDataBytes })
   const plan = planDeployment(definition, answers, { running, counts })
   const machines = deployedMachines(plan)
   const steps = deploymentSteps(running, { definition, machines })
@@ -113,7 +113,7 @@ function reasonsOf({ machines, missing }: DeploymentPlan): string {
 /** What goes to the agents with a deployment. */
 export interface SealedContents {
   /** Left out: contexts and secrets stay as they were sealed last. */
-  readonly contents: ParcelContents | undefined
+  readonly contents: BundleContents | undefined
   /** Sealing keys of the owner's clients, which can change the cluster later. */
   readonly clients: readonly string[]
 }
@@ -134,7 +134,7 @@ export async function startDeployment(
   requireDeployable(draft)
   const recipients = [...draft.sealingKeys, ...clients]
   const seal = async (cluster: string) =>
-    contents === undefined ? {} : { parcel: await sealParcel({ cluster, ...contents }, recipients) }
+    contents === undefined ? {} : { bundle: await sealBundle({ cluster, ...contents }, recipients) }
   // An id of the same length tells whether it fits.
   await seal(draft.present?.id ?? `clu_${'0'.repeat(26)}`)
   const cluster = await publish(api, draft, options)
@@ -192,7 +192,7 @@ function runningCluster(present: Cluster | undefined, deployment: Deployment | u
 }
 
 function requireTime(definition: ClusterDefinition, now: number): void {
-  if (!isOver(definition, now)) return
+  if (!isPastEndTime(definition, now)) return
   throw new DeployError('time-over', `The definition ends the cluster at ${definition.endsAt}, which is in the past`, {
     hint: 'Change endsAt, or leave it out.',
   })

@@ -1,3 +1,4 @@
+import { backoffMs } from '@muster/protocol/time/backoff.ts'
 import { hostOf, networkOf } from '../address.ts'
 import { groupsOf } from '../fairness/groups.ts'
 import { ApiError, slowDown } from '../http/api-error.ts'
@@ -96,7 +97,7 @@ async function checkOwn({ clock, metrics }: Parts, tx: Repositories, { name, lim
   await tx.tries.lock()
   const now = clock.now()
   const tries = await tx.tries.between(name, now - limit.windowMs, now, limit.count * 4)
-  const waitMs = Math.min(limit.windowMs, FIRST_WAIT_MS * 2 ** (tries.length - limit.count))
+  const waitMs = backoffMs(tries.length - limit.count, FIRST_WAIT_MS, limit.windowMs)
   const openAt = (tries.at(-1) ?? 0) + waitMs
   if (tries.length < limit.count || now >= openAt) return
   metrics.signIn('limited')

@@ -1,3 +1,4 @@
+import { DAY_MS } from '@muster/protocol/time/units.ts'
 import type { ApiToken, IssuedToken, Scope } from '@muster/protocol/wire/accounts.ts'
 import { ApiError } from '../http/api-error.ts'
 import type { AccountPrincipal } from '../http/principal.ts'
@@ -6,8 +7,6 @@ import type { StoredApiToken } from '../store/api-tokens.ts'
 import type { Repositories } from '../store/repositories.ts'
 import { hashToken, issueToken } from '../token.ts'
 import { wireTime } from '../wire-time.ts'
-
-const DAY_MS = 24 * 60 * 60 * 1000
 
 /** What a new token shall be. */
 export interface TokenWish {

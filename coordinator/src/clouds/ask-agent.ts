@@ -1,5 +1,5 @@
-import { MAX_QUESTIONS } from '@muster/protocol/wire/cloud-agents.ts'
-import type { ConsoleRequest, PendingQuestion, SealedConsole } from '@muster/protocol/wire/consoles.ts'
+import { MAX_CONSOLE_REQUESTS } from '@muster/protocol/wire/cloud-agents.ts'
+import type { ConsoleRequest, PendingConsoleRequest, SealedConsole } from '@muster/protocol/wire/consoles.ts'
 import { ApiError, notFound } from '../http/api-error.ts'
 import { type Look, untilNews } from '../http/long-poll.ts'
 import type { Parts } from '../parts.ts'
@@ -22,7 +22,7 @@ export async function askAgent(
   parts: Parts,
   accountId: string,
   { id: clusterId }: Pick<StoredCluster, 'id'>,
-  { cloud, question }: ConsoleRequest,
+  { cloud, request: question }: ConsoleRequest,
   signal: AbortSignal,
 ): Promise<SealedConsole> {
   const { store, clock, wakeups, ids } = parts
@@ -38,16 +38,22 @@ export async function askAgent(
       const bucket = { name: `console:${accountId}`, limit: parts.limits.consolesPerAccount }
       await parts.rateLimits.check(tx, [bucket])
       await parts.rateLimits.count(tx, [bucket])
-      await tx.questions.insert({ id, cloudId, question, expiresAt: clock.now() + PATIENCE_MS })
+      await tx.questions.insert({ id, cloudId, request: question, expiresAt: clock.now() + PATIENCE_MS })
       tx.notify(cloudTopic(cloudId))
     })
     const look = async () => {
       const answer = await store.read.questions.answerOf(id)
-      return { answer, isNews: answer !== undefined, nextEnd: undefined }
+      return { response: answer, isNews: answer !== undefined, nextEnd: undefined }
     }
-    const { answer } = await untilNews(await look(), { clock, subscription, waitMs: PATIENCE_MS, signal, look })
+    const { response: answer } = await untilNews(await look(), {
+      clock,
+      subscription,
+      waitMs: PATIENCE_MS,
+      signal,
+      look,
+    })
     if (answer === undefined) throw new ApiError('agent-silent')
-    return { answer }
+    return { response: answer }
   } finally {
     subscription.close()
     // After a stop the sweep does it.
@@ -60,24 +66,26 @@ export async function takeAgentAnswer(
   tx: Transaction,
   cloudId: string,
   questionId: string,
-  { answer }: SealedConsole,
+  { response: answer }: SealedConsole,
 ): Promise<void> {
-  if (!(await tx.questions.answer(cloudId, questionId, answer))) throw notFound()
+  if (!(await tx.questions.response(cloudId, questionId, answer))) throw notFound()
   tx.notify(questionTopic(questionId))
 }
 
 /** Whether there are questions that an agent is to get now. */
 export async function lookForQuestions({ store, clock }: Parts, cloudId: string): Promise<Look> {
   const now = clock.now()
-  const dueAt = (await store.read.questions.waiting(cloudId, now, MAX_QUESTIONS)).map((one) => one.dueAt)
+  const dueAt = (await store.read.questions.waiting(cloudId, now, MAX_CONSOLE_REQUESTS)).map((one) => one.dueAt)
   return { isNews: dueAt.some((at) => at <= now), nextEnd: dueAt.length === 0 ? undefined : Math.min(...dueAt) }
 }
 
 /** Gives an agent the questions that it is to get now. */
-export async function handOverQuestions({ store, clock }: Parts, cloudId: string): Promise<PendingQuestion[]> {
+export async function handOverQuestions({ store, clock }: Parts, cloudId: string): Promise<PendingConsoleRequest[]> {
   const now = clock.now()
-  const waiting = await store.read.questions.waiting(cloudId, now, MAX_QUESTIONS)
-  const due = waiting.filter(({ dueAt }) => dueAt <= now).map(({ id, question }) => ({ id, question }))
+  const waiting = await store.read.questions.waiting(cloudId, now, MAX_CONSOLE_REQUESTS)
+  const due = waiting
+    .filter(({ dueAt }) => dueAt <= now)
+    .map(({ id, request: question }) => ({ id, request: question }))
   const ids = due.map(({ id }) => id)
   if (ids.length > 0) await store.write((tx) => tx.questions.postpone(ids, now + ASK_AGAIN_MS))
   return due

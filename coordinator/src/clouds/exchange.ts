@@ -1,14 +1,15 @@
 import { isDeepStrictEqual } from 'node:util'
 import {
   AgentExchange,
-  type AgentExchangeAnswer,
+  type AgentExchangeResponse,
   MAX_NOTICES,
   type SeenKeyring,
   type VersionNotice,
 } from '@muster/protocol/wire/cloud-agents.ts'
-import type { DeploymentOrder } from '@muster/protocol/wire/deployments.ts'
+import type { DeploymentRequest } from '@muster/protocol/wire/deployments.ts'
 import { MAX_KEYRING_VERSIONS } from '@muster/protocol/wire/keyring.ts'
-import type { HandOver } from '@muster/protocol/wire/machine-access.ts'
+import type { OwnershipTransfer } from '@muster/protocol/wire/machine-access.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { Value } from 'typebox/value'
 import { isGone } from '../clusters/deployment/settle.ts'
 import { ApiError } from '../http/api-error.ts'
@@ -35,7 +36,7 @@ export type ExchangeWithAgent = (
   cloud: EnrolledCloud,
   told: AgentExchange,
   request: OpenRequest,
-) => Promise<AgentExchangeAnswer>
+) => Promise<AgentExchangeResponse>
 
 /** Creates the exchanges of one process. */
 export function createAgentExchange(parts: Parts): ExchangeWithAgent {
@@ -57,8 +58,8 @@ export function createAgentExchange(parts: Parts): ExchangeWithAgent {
       // A newer agent may tell more than is known here.
       Value.Clean(AgentExchange, told)
       const isKept = await hear(cloud, told)
-      const holding = new Map(told.holding.map(({ cluster, revision }) => [cluster, revision]))
-      const known = { holding, keyrings: told.keyrings ?? [], access: told.access, owner: told.owner }
+      const holding = new Map(told.received.map(({ cluster, revision }) => [cluster, revision]))
+      const known = { received: holding, keyrings: told.keyrings ?? [], access: told.access, owner: told.owner }
       await letGo(parts, cloud, holding)
       if (told.owner === ownerId) await noteFollowed(parts, cloud)
       const { waitMs, isEnabled = cloud.disabledAt === null } = told
@@ -69,7 +70,7 @@ export function createAgentExchange(parts: Parts): ExchangeWithAgent {
       const look = async () => {
         const duty = await readDuty(store.read, cloud, known)
         const asked = await lookForQuestions(parts, id)
-        const lists = [duty.fresh, duty.ended, duty.keyrings, duty.access ?? '', duty.newOwner?.offer ?? '']
+        const lists = [duty.fresh, duty.ended, duty.keyrings, duty.access ?? '', duty.newOwner?.accessList ?? '']
         const hasDuty = lists.some(({ length }) => length > 0)
         return { ...asked, isNews: asked.isNews || hasDuty || duty.isEnabled !== isEnabled }
       }
@@ -83,7 +84,7 @@ export function createAgentExchange(parts: Parts): ExchangeWithAgent {
       return {
         ...{ ...answer, ...former },
         ...(notices.length === 0 ? {} : { notices }),
-        ...(questions.length === 0 ? {} : { questions }),
+        ...(questions.length === 0 ? {} : { consoleRequests: questions }),
       }
     })
   }
@@ -104,16 +105,16 @@ async function readAgentNotices(read: Repositories, { id, ownerId }: EnrolledClo
 }
 
 /** What an answer says about the requests of the agent: who sent the one before, and whether this one was kept. */
-function aboutFormer({ agent }: EnrolledCloud, isKept: boolean): Pick<AgentExchangeAnswer, 'formerRun' | 'isFull'> {
+function aboutFormer({ agent }: EnrolledCloud, isKept: boolean): Pick<AgentExchangeResponse, 'formerRun' | 'isFull'> {
   const formerRun = agent.report?.run
   return { ...(formerRun === undefined ? {} : { formerRun }), ...(isKept ? {} : { isFull: true }) }
 }
 
 /** Whether an agent only says that it is still there. */
 function isSilent({ agent }: EnrolledCloud, told: AgentExchange): boolean {
-  const { report, offer, clusters, events, costs = [], amendments = [], handOvers = [] } = told
+  const { report, catalog, clusters, events, costs = [], amendments = [], failovers = [] } = told
   const isNews =
-    offer !== undefined || [clusters, events, costs, amendments, handOvers].some(({ length }) => length > 0)
+    catalog !== undefined || [clusters, events, costs, amendments, failovers].some(({ length }) => length > 0)
   return !isNews && isDeepStrictEqual(agent.report, report)
 }
 
@@ -137,18 +138,18 @@ async function readKeyrings(
 
 /** They are stored, may be megabytes, and the exchange waits for a minute. */
 function forgetNews(told: AgentExchange): void {
-  Reflect.deleteProperty(told, 'offer')
+  Reflect.deleteProperty(told, 'catalog')
   told.clusters.length = 0
   told.events.length = 0
   Reflect.deleteProperty(told, 'costs')
   Reflect.deleteProperty(told, 'amendments')
-  Reflect.deleteProperty(told, 'handOvers')
+  Reflect.deleteProperty(told, 'failovers')
 }
 
 /** What an agent has already. */
 interface KnownToAgent {
   /** Revisions by cluster. */
-  readonly holding: ReadonlyMap<string, number>
+  readonly received: ReadonlyMap<string, number>
   readonly keyrings: readonly SeenKeyring[]
   /** Version of who may use the cloud; undefined when it does not want to know. */
   readonly access: number | undefined
@@ -166,14 +167,14 @@ interface Duty {
   /** A newer list of who may use the cloud. */
   readonly access: string | undefined
   /** Proof that the cloud has another owner than the agent knows. */
-  readonly newOwner: HandOver | undefined
+  readonly newOwner: OwnershipTransfer | undefined
 }
 
 /** @throws {ApiError} not-signed-in - another agent is to take its place, or the cloud was forgotten */
 async function readDuty(
   read: Repositories,
   { id, agent }: EnrolledCloud,
-  { holding, keyrings, access, owner }: KnownToAgent,
+  { received: holding, keyrings, access, owner }: KnownToAgent,
 ): Promise<Duty> {
   const cloud = await read.clouds.byToken(agent.tokenHash)
   if (cloud === undefined) throw new ApiError('not-signed-in')
@@ -189,7 +190,7 @@ async function readDuty(
       .filter((one) => isGone(one, one.revision) && holding.has(one.clusterId))
       .map(({ clusterId }) => clusterId),
     keyrings: await readKeyrings(read, keyrings, new Set(owners)),
-    newOwner: handOver ? { offer: handOver.offer, takeOver: handOver.takeOver } : undefined,
+    newOwner: handOver ? { accessList: handOver.accessList, takeOver: handOver.takeOver } : undefined,
     access: access === undefined ? undefined : await read.cloudAccess.after(id, access),
   }
 }
@@ -226,11 +227,11 @@ async function handOver(
   cloud: EnrolledCloud,
   known: KnownToAgent,
   { reserve }: OpenRequest,
-): Promise<AgentExchangeAnswer> {
+): Promise<AgentExchangeResponse> {
   const { isEnabled, fresh, ended, keyrings, access, newOwner } = await readDuty(read, cloud, known)
   const { items, bytes } = fitAnswer(fresh)
   reserve(bytes)
-  const deployments: DeploymentOrder[] = []
+  const deployments: DeploymentRequest[] = []
   for (const { clusterId } of items) {
     const farewell = await read.deployedClouds.farewell({ clusterId, cloudId: cloud.id })
     const order = farewell ?? (await read.deployments.order(clusterId))
@@ -241,7 +242,6 @@ async function handOver(
     deployments,
     ended: [...ended],
     ...(keyrings.length === 0 ? {} : { keyrings: [...keyrings] }),
-    ...(newOwner === undefined ? {} : { newOwner }),
-    ...(access === undefined ? {} : { access }),
+    ...withoutUndefined({ newOwner, access }),
   }
 }

@@ -53,7 +53,7 @@ export async function presentClouds(
     const { report, ...rest } = presented
     const names = through === undefined ? [viewer.id, viewer.login] : [through]
     const offer = right === 'own' ? offers.get(cloud.id) : undefined
-    const offered = offer === undefined ? {} : { offer }
+    const offered = offer === undefined ? {} : { transferVersion: offer }
     const group = through === undefined ? {} : { through }
     return [
       { ...rest, owner, ...group, ...offered, ...(report === undefined ? {} : { report: reportFor(names, report) }) },
@@ -64,12 +64,12 @@ export async function presentClouds(
 /** The words of a cloud may name its account, and other users are nobody's business. */
 function reportFor(
   names: readonly string[],
-  { account: _account, access: _access, trouble, users = [], ...rest }: CloudReport,
+  { account: _account, access: _access, problems: trouble, users = [], ...rest }: CloudReport,
 ): CloudReport {
   const message = 'Its agent cannot work as it should. The owner of the cloud sees why.'
   return {
     ...rest,
-    trouble: trouble.slice(0, 1).map(({ code, since }) => ({ code, since, message })),
+    problems: trouble.slice(0, 1).map(({ code, since }) => ({ code, since, message })),
     users: users.filter(({ account }) => names.includes(account)),
   }
 }

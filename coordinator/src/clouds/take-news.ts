@@ -41,9 +41,9 @@ export async function takeNews(
   if (agent.onlineSince === null) await tellOfCloud(tx, cloud, { type: 'cloud-online', at: now, actor: id })
   else if (isOther) await tellOfCloud(tx, cloud, { type: 'cloud-changed', at: now, actor: id })
   await shareWithUsers(tx, cloud, told.report, { at: now })
-  const { offer } = told
-  if (offer !== undefined && !isDeepStrictEqual((await tx.clouds.offer(id))?.offer, offer)) {
-    await tx.clouds.saveOffer(id, { offer, offeredAt: now })
+  const { catalog } = told
+  if (catalog !== undefined && !isDeepStrictEqual((await tx.clouds.catalog(id))?.catalog, catalog)) {
+    await tx.clouds.saveOffer(id, { catalog, reportedAt: now })
   }
   const changed = new Set<string>()
   for (const report of told.clusters) if (await takeReport(tx, cloud, report, now)) changed.add(report.cluster)
@@ -63,17 +63,17 @@ async function takeChanges(
   parts: Parts,
   tx: Transaction,
   cloud: EnrolledCloud,
-  { amendments = [], handOvers: given = [] }: AgentExchange,
+  { amendments = [], failovers: given = [] }: AgentExchange,
 ): Promise<void> {
-  const handOvers = checkHandOvers(given)
-  for (const amendment of amendments) await takeAmendment(parts, tx, cloud, amendment, handOvers)
-  for (const [clusterId, ofCluster] of handOvers) await takeHandOvers(parts, tx, cloud, clusterId, ofCluster)
+  const failovers = checkHandOvers(given)
+  for (const amendment of amendments) await takeAmendment(parts, tx, cloud, amendment, failovers)
+  for (const [clusterId, ofCluster] of failovers) await takeHandOvers(parts, tx, cloud, clusterId, ofCluster)
 }
 
 /** The part of the news that the disk takes. Events are told again, and an offer that is old is better than none. */
 function whatFits(parts: Parts, news: AgentExchange): AgentExchange | undefined {
   if (hasRoom(parts, JSON.stringify(news).length)) return news
-  const { offer: _offer, ...rest } = news
+  const { catalog: _offer, ...rest } = news
   const states = { ...rest, events: [] }
   return hasRoom(parts, JSON.stringify(states).length, true) ? states : undefined
 }

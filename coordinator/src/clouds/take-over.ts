@@ -52,7 +52,7 @@ export async function takeCloudOver(
   await tx.clouds.setOwner(id, by.accountId)
   const { statement, list } = offer
   const handOver =
-    agent === null ? null : { offer: statement, takeOver: wish.statement, from: ownerId, isFollowed: false }
+    agent === null ? null : { accessList: statement, takeOver: wish.statement, from: ownerId, isFollowed: false }
   const { heir: _heir, ...former } = list
   await tx.cloudAccess.set({ statement, list: { ...former, users: [] }, handOver })
   await shareWithUsers(tx, { ...cloud, ownerId: by.accountId }, agent?.report ?? {}, { at })

@@ -1,8 +1,9 @@
-import { renderAdmission } from '@muster/contexts/cluster/join-section.ts'
-import { awaitedSlots, chooseSlot, SlotError, type SlotFacts } from '@muster/contexts/cluster/slots.ts'
-import type { AuthorizedMachine, ClusterSlot, NewClusterMachine } from '@muster/contexts/wire/clusters.ts'
+import { awaitedSlots, chooseSlot, SlotError, type SlotFacts } from '@muster/clusters/definition/slots.ts'
+import { renderAdmission } from '@muster/contexts/join/join-section.ts'
 import { MeshError } from '@muster/mesh/fault.ts'
 import { TOKEN_LIFE_MS } from '@muster/mesh/trust/join-token.ts'
+import type { AuthorizedMachine, ClusterSlot, NewClusterMachine } from '@muster/protocol/wire/clusters.ts'
+import { createKeyedMutex } from '@muster/runtime/async/mutex.ts'
 import { ApiError } from '../http/api-error.ts'
 import type { Parts } from '../parts.ts'
 import type { StoredCluster } from '../store/clusters.ts'
@@ -18,16 +19,8 @@ export type AuthorizeMachine = (cluster: StoredCluster, wish: NewClusterMachine)
 
 /** Creates what authorizes machines. */
 export function createAuthorizeMachine(parts: Parts): AuthorizeMachine {
-  const turns = new Map<string, Promise<unknown>>()
-  return (cluster, wish) => {
-    const turn = (turns.get(cluster.id) ?? Promise.resolve()).then(() => authorize(parts, cluster, wish))
-    const settled = turn.catch(() => undefined)
-    turns.set(cluster.id, settled)
-    void settled.then(() => {
-      if (turns.get(cluster.id) === settled) turns.delete(cluster.id)
-    })
-    return turn
-  }
+  const mutex = createKeyedMutex()
+  return (cluster, wish) => mutex(cluster.id, () => authorize(parts, cluster, wish))
 }
 
 async function authorize(parts: Parts, cluster: StoredCluster, wish: NewClusterMachine): Promise<AuthorizedMachine> {
@@ -35,10 +28,10 @@ async function authorize(parts: Parts, cluster: StoredCluster, wish: NewClusterM
   requireSameKey(cluster, meshes)
   const node = meshes.node(cluster.id)
   const issuer = node?.issuer()
-  const definition = await parts.store.read.clusters.latestDefinition(cluster.id)
+  const definition = await parts.store.read.clusters.activeDefinition(cluster.id)
   const addresses = meshes.addresses().slice(0, MAX_ADDRESSES)
   if (definition === undefined) throw new ApiError('not-found')
-  if (issuer === undefined || addresses.length === 0) throw new ApiError('mesh-off', meshes.trouble())
+  if (issuer === undefined || addresses.length === 0) throw new ApiError('mesh-off', meshes.problem())
   const now = parts.clock.now()
   const revoked = await readOwnRevocations(parts.store.read, cluster)
   if (awaitedSlots(issuer.entries(), now).length >= parts.limits.awaitedPerCluster) throw new ApiError('too-many')

@@ -1,4 +1,4 @@
-import type { Cluster, ClusterDefinition, NewCluster } from '@muster/contexts/wire/clusters.ts'
+import type { Cluster, ClusterDefinition, NewCluster } from '@muster/protocol/wire/clusters.ts'
 import { ApiError } from '../http/api-error.ts'
 import { etagOf } from '../http/etag.ts'
 import type { KeyedAnswer } from '../http/idempotency.ts'
@@ -82,6 +82,7 @@ export async function publishDefinition(
   await requireStorage(parts, tx, cluster.ownerId, 2 * token.length, accountId)
   if (!(await tx.clusters.update(next, cluster.version))) throw new ApiError('precondition-failed')
   await tx.clusters.define({ clusterId: id, version: next.version, token, content: definition, createdAt: now })
+  if (isOwn) await tx.clusters.approve(id, next.version)
   const data = { name, version: next.version }
   await tellOfThing(tx, next, { at: now, type: 'cluster-changed', actor: accountId, data })
   return next

@@ -1,4 +1,4 @@
-import { type Adoption, adoptDefinition } from '@muster/contexts/cluster/adopt-definition.ts'
+import { type Adoption, adoptDefinition } from '@muster/clusters/definition/adopt-definition.ts'
 import { readContextName } from '@muster/contexts/context/find-context.ts'
 import { ApiError } from '../http/api-error.ts'
 import { indexEntry } from '../market/publish.ts'
@@ -52,6 +52,8 @@ export async function giveCluster(
     const token = await signCluster(wish, identity)
     await tx.clusters.define({ clusterId: next.id, version, token, content: definition, createdAt: former.createdAt })
   }
+  // A transfer approves nothing: the latest version may come from a third person.
+  await tx.clusters.approve(next.id, (await tx.clusters.approvedDefinition(cluster.id))?.version ?? 1)
   for (const share of await tx.shares.of(cluster.id)) {
     if (share.audience !== ownerId) await tx.shares.set(next.id, share)
   }

@@ -1,9 +1,9 @@
-import { type MachineState, stateOfMachine } from '@muster/contexts/cluster/deployment-progress.ts'
-import { compareStrings } from '@muster/contexts/compare-strings.ts'
-import type { ClusterMachine } from '@muster/contexts/wire/cluster-machines.ts'
-import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
-import type { DeployedCloud, Deployment, MachineReport } from '@muster/contexts/wire/deployments.ts'
+import { type MachineState, stateOfMachine } from '@muster/clusters/status/deployment-progress.ts'
 import type { MemberView } from '@muster/mesh/mesh.ts'
+import { compareStrings } from '@muster/protocol/compare-strings.ts'
+import type { ClusterMachine } from '@muster/protocol/wire/cluster-machines.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import type { DeployedCloud, Deployment, MachineReport } from '@muster/protocol/wire/deployments.ts'
 
 /** What is known of the machines of one cluster. */
 export interface MachineSources {

@@ -1,14 +1,15 @@
-import { awaitedSlots } from '@muster/contexts/cluster/slots.ts'
+import { awaitedSlots } from '@muster/clusters/definition/slots.ts'
+import type { Answer, ConnectionView, MemberView, MeshCounts, MeshNode } from '@muster/mesh/mesh.ts'
 import type {
   ClusterMesh,
-  MeshAnswer,
   MeshConnection,
+  MeshEndpoint,
   MeshLink,
   MeshMember,
   MeshNumbers,
-} from '@muster/contexts/wire/cluster-mesh.ts'
-import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
-import type { Answer, ConnectionView, MemberView, MeshCounts, MeshNode } from '@muster/mesh/mesh.ts'
+} from '@muster/protocol/wire/cluster-mesh.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { wireTime } from '../wire-time.ts'
 
 /** What is looked at for the view of one cluster. */
@@ -62,17 +63,16 @@ export function fingerprintOf(view: ClusterMesh): string {
 }
 
 function presentMember(member: MemberView): MeshMember {
-  const { peer, isSelf, role, status, heardAgoMs, connection, address, program, certificateExpiresAt } = member
+  const { peer, isSelf, role, status, lastSeenAgoMs, connection, address, program, certificateExpiresAt } = member
   return {
     peer,
     isSelf,
     role,
     ...member.slot,
     status,
-    ...(heardAgoMs === undefined ? {} : { heardAgoMs }),
+    ...(lastSeenAgoMs === undefined ? {} : { lastSeenAgoMs }),
     ...(connection === undefined ? {} : { connection: presentConnection(connection) }),
-    ...(address === undefined ? {} : { address }),
-    ...(program === undefined ? {} : { program }),
+    ...withoutUndefined({ address, program }),
     ...(certificateExpiresAt === undefined ? {} : { certificateExpiresAt: wireTime(certificateExpiresAt) }),
   }
 }
@@ -97,7 +97,7 @@ function servicesOf(definition: ClusterDefinition, { mesh }: MeshNode): ClusterM
   })
 }
 
-function presentAnswer({ owner, cloud, address, ports, health, status, ageMs }: Answer): MeshAnswer {
+function presentAnswer({ owner, cloud, address, ports, health, status, ageMs }: Answer): MeshEndpoint {
   return { owner, cloud, address, ports: ports.map(({ name, port }) => ({ name, port })), health, status, ageMs }
 }
 

@@ -1,4 +1,4 @@
-import type { Cluster, ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
+import type { Cluster, ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
 import type { Asker } from '../access.ts'
 import { presentSharing } from '../sharing/present.ts'
 import type { StoredCluster } from '../store/clusters.ts'

@@ -1,4 +1,4 @@
-import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
 import { type Asker, decideAccess } from '../access.ts'
 import { notFound } from '../http/api-error.ts'
 import { readPerson } from '../sharing/person.ts'

@@ -1,4 +1,4 @@
-import type { ClusterMesh, MeshMember } from '@muster/contexts/wire/cluster-mesh.ts'
+import type { ClusterMesh, MeshMember } from '@muster/protocol/wire/cluster-mesh.ts'
 import type { StoredDeployedCloud } from '../store/deployed-clouds.ts'
 
 /**

@@ -19,7 +19,7 @@ export interface OwnRevocations {
 /** The list as it is stored, checked anew. @throws {MeshError} the store holds another signature */
 export async function readOwnRevocations(read: Repositories, cluster: StoredCluster): Promise<OwnRevocations> {
   const [definition, lists] = await Promise.all([
-    read.clusters.latestDefinition(cluster.id),
+    read.clusters.activeDefinition(cluster.id),
     read.clusterKeeping.revocations(cluster.id),
   ])
   const own = lists.find(({ issuer }) => issuer === cluster.coordinator)

@@ -1,4 +1,4 @@
-import { ClusterId } from '@muster/contexts/wire/clusters.ts'
+import { ClusterId } from '@muster/protocol/wire/clusters.ts'
 import type { SharedKind } from '../sharing/kind.ts'
 import type { StoredCluster } from '../store/clusters.ts'
 import { giveCluster, hasMachines } from './give-cluster.ts'

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto'
-import { findClusterProblems } from '@muster/contexts/cluster/problems.ts'
-import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
+import { findClusterProblems } from '@muster/clusters/definition/problems.ts'
 import { MeshError } from '@muster/mesh/fault.ts'
 import { type DefinitionContent, signDefinition } from '@muster/mesh/trust/definition.ts'
 import type { Identity } from '@muster/mesh/trust/identity.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
 import { ApiError } from '../http/api-error.ts'
 
 /** What is signed about one version of a cluster. */

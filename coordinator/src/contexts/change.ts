@@ -1,4 +1,4 @@
-import { countWords } from '@muster/protocol/format/count.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
 import type { Context, ContextChange, NewContext, NewContextVersion } from '@muster/protocol/wire/contexts.ts'
 import { accessOf } from '../access.ts'
 import { ApiError } from '../http/api-error.ts'
@@ -127,7 +127,7 @@ export async function deleteContext(
   const isKnown = (await tx.market.find(context.id)) !== undefined
   const others = isKnown ? await tx.machines.countWith(context.id, at - GONE_AFTER_MS) : 0
   if (others > 0) {
-    const machines = countWords(others, 'machine')
+    const machines = formatCount(others, 'machine')
     throw new ApiError('context-in-use', `It was published, and ran on ${machines} of others in the last 30 days.`)
   }
   await tellOfThing(tx, context, { at, type: 'context-deleted', actor: accountId, data })

@@ -1,3 +1,4 @@
+import { DAY_MS } from '@muster/protocol/time/units.ts'
 import type { Group, IssuedInvitation, NewInvitation } from '@muster/protocol/wire/groups.ts'
 import { referenceOf } from '@muster/protocol/wire/sharing.ts'
 import { ApiError, notFound } from '../http/api-error.ts'
@@ -10,7 +11,6 @@ import type { Transaction } from '../store/store.ts'
 import { hashToken, issueToken } from '../token.ts'
 import { presentGroup, presentInvitation } from './present.ts'
 
-const DAY_MS = 24 * 60 * 60_000
 /** A group, a member or an invitation. */
 const ROW_BYTES = 512
 

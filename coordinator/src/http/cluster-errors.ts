@@ -8,7 +8,7 @@ export const CLUSTER_ERRORS = {
     hint: 'Deploy it with "muster cluster deploy".',
     explanation: 'A cluster has machines in clouds only after it was deployed.',
   },
-  'no-offer': {
+  'no-catalog': {
     status: 404,
     title: 'The cloud has not offered anything yet',
     hint: 'Enroll its agent, and start it. It tells what can be had within a minute.',
@@ -59,7 +59,7 @@ export const CLUSTER_ERRORS = {
     explanation:
       'Members trust the key that the coordinator had when the cluster was created. It has a different key now, so they would reject whatever it signs.',
   },
-  'no-free-place': {
+  'no-free-slot': {
     status: 409,
     title: 'Every place of this service is taken',
     hint: 'Name the slot whose machine should be replaced, remove a member, or raise the count in the definition.',
@@ -91,7 +91,7 @@ export const CLUSTER_ERRORS = {
     hint: 'Name the agents of your own clouds in the definition: "muster cloud list" shows them.',
     explanation: 'The definition names an agent that serves no cloud of your account, or no longer does.',
   },
-  'no-such-place': {
+  'no-such-slot': {
     status: 422,
     title: 'The cluster has no such place',
     hint: 'Name a service and a cloud of the definition, and a slot below its count.',

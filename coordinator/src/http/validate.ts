@@ -1,4 +1,4 @@
-import { breachWords } from '@muster/protocol/wire/schema-words.ts'
+import { formatSchemaError } from '@muster/protocol/wire/schema-words.ts'
 import type { FastifySchemaCompiler, FastifySchemaValidationError } from 'fastify'
 import type { TSchema } from 'typebox'
 import { Compile, type Validator } from 'typebox/compile'
@@ -19,7 +19,7 @@ export const compileValidator: FastifySchemaCompiler<TSchema> = ({ schema, httpP
     if (validator.Check(value)) return { value }
     const error: FastifySchemaValidationError[] = validator
       .Errors(value)
-      .map((found) => ({ ...found, message: breachWords(schema, found) }))
+      .map((found) => ({ ...found, message: formatSchemaError(schema, found) }))
     return { error }
   }
 }

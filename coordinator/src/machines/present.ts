@@ -37,10 +37,10 @@ export function noticeFor({ ownerId, status }: StoredMachine, notices: NoticeFor
 }
 
 /** What the owner of a machine has signed for an account. */
-function accessFor(accountId: string, list: MachineAccess | undefined): Pick<Machine, 'admitted' | 'offer'> {
+function accessFor(accountId: string, list: MachineAccess | undefined): Pick<Machine, 'admitted' | 'transferVersion'> {
   const guest = list?.guests.find((one) => one.accountId === accountId)
   const admitted = guest?.clients.map(({ signing }) => signing) ?? []
-  return list?.heir === accountId ? { admitted, offer: list.version } : { admitted }
+  return list?.heir === accountId ? { admitted, transferVersion: list.version } : { admitted }
 }
 
 /** Machines as an account sees them: those of others without what only their owner can use. */

@@ -52,7 +52,7 @@ export async function takeMachineOver(
     data: { name, from, to: by.login },
   })
   await tx.shares.endAll(id)
-  await tx.machineAccess.beginHandOver(id, { offer, takeOver: wish.statement })
+  await tx.machineAccess.beginHandOver(id, { accessList: offer, takeOver: wish.statement })
   await tx.machines.setOwner(id, by.accountId)
   // The machine gets none of them any more, and they would take the places of new ones.
   await closeOrders(tx, await tx.orders.expireFrom(ownerId, id, parts.clock.now() + ANSWERS_KEPT_MS))

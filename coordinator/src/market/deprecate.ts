@@ -1,4 +1,4 @@
-import type { Deprecation, DeprecationWish } from '@muster/protocol/wire/entry-notices.ts'
+import type { Deprecation, DeprecationRequest } from '@muster/protocol/wire/entry-notices.ts'
 import { ApiError, notFound } from '../http/api-error.ts'
 import type { Thing } from '../sharing/kind.ts'
 import { isListed, type StoredEntry } from '../store/market.ts'
@@ -11,7 +11,7 @@ import type { Transaction } from '../store/store.ts'
  * @param wish - undefined takes it back
  * @throws {ApiError} not-found - it was never published; invalid-request - the successor
  */
-export async function deprecate(tx: Transaction, { id }: Thing, wish: DeprecationWish | undefined): Promise<void> {
+export async function deprecate(tx: Transaction, { id }: Thing, wish: DeprecationRequest | undefined): Promise<void> {
   if ((await tx.market.find(id)) === undefined) throw notFound()
   const successor = wish?.successor
   if (successor !== undefined) {

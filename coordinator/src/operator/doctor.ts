@@ -1,7 +1,7 @@
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createIdentity } from '@muster/mesh/trust/identity.ts'
-import { messageOf } from '@muster/runtime/logging/message-of.ts'
+import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { readKeyFile } from '../clusters/mesh/key-file.ts'
 import type { CoordinatorConfig } from '../config.ts'

@@ -1,3 +1,4 @@
+import { DAY_MS, HOUR_MS } from '@muster/protocol/time/units.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
@@ -17,8 +18,6 @@ import { GROUP_PROOF_MS } from '../store/provider-groups.ts'
 const INTERVAL_MS = 30_000
 /** Pairings settled in one transaction. */
 const BATCH = 100
-const HOUR_MS = 60 * 60_000
-const DAY_MS = 24 * HOUR_MS
 
 /** Writes down what the clock has ended and deletes what is no longer needed. Requests do not depend on it. */
 export async function sweep(parts: Parts): Promise<void> {

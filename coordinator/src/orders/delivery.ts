@@ -1,8 +1,6 @@
+import { DAY_MS, MINUTE_MS } from '@muster/protocol/time/units.ts'
 import type { DeliveryState } from '@muster/protocol/wire/orders.ts'
 import type { StoredDelivery } from '../store/orders.ts'
-
-const MINUTE_MS = 60_000
-const DAY_MS = 24 * 60 * MINUTE_MS
 
 /** Time that a machine has to fetch an order. */
 export const WAITING_MS = { now: 2 * MINUTE_MS, later: 30 * DAY_MS } as const

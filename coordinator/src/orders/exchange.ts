@@ -1,5 +1,5 @@
 import type { EntryNotice } from '@muster/protocol/wire/entry-notices.ts'
-import type { ExchangeAnswer, MachineExchange } from '@muster/protocol/wire/orders.ts'
+import type { ExchangeResponse, MachineExchange } from '@muster/protocol/wire/orders.ts'
 import { ApiError } from '../http/api-error.ts'
 import { fitAnswer } from '../http/fit-answer.ts'
 import type { Look } from '../http/long-poll.ts'
@@ -19,7 +19,7 @@ import { TAKEN_MS } from './delivery.ts'
 import { permittedOrders } from './order-rights.ts'
 import { takeAnswers } from './take-answers.ts'
 
-const NOTHING: ExchangeAnswer = { orders: [], keyrings: [] }
+const NOTHING: ExchangeResponse = { orders: [], keyrings: [] }
 
 /**
  * Takes the report of a machine, then waits until there is something for it to do, the time is over, or the same machine
@@ -27,7 +27,11 @@ const NOTHING: ExchangeAnswer = { orders: [], keyrings: [] }
  *
  * @throws {ApiError} not-signed-in, too-many-streams; the report is taken all the same in the latter case
  */
-export type Exchange = (machine: StoredMachine, wish: MachineExchange, request: OpenRequest) => Promise<ExchangeAnswer>
+export type Exchange = (
+  machine: StoredMachine,
+  wish: MachineExchange,
+  request: OpenRequest,
+) => Promise<ExchangeResponse>
 
 /** The request that waits. */
 export interface OpenRequest {
@@ -69,10 +73,10 @@ export function createExchange(parts: Parts): Exchange {
       const isAsBefore = isOnline(machine, clock.now()) && isUnchanged(machine, wish)
       if (isAsBefore) sightings.note(id)
       else await store.write((tx) => recordStatus(parts, tx, machine, wish))
-      if (wish.answers.length > 0) {
-        await store.write((tx) => takeAnswers(parts, tx, machine, wish.answers))
+      if (wish.responses.length > 0) {
+        await store.write((tx) => takeAnswers(parts, tx, machine, wish.responses))
         // They may be megabytes, and the exchange waits for a minute.
-        wish.answers.length = 0
+        wish.responses.length = 0
         request.release()
       }
       const topics = [machineTopic(id), keyringTopic(ownerId)]
@@ -96,7 +100,7 @@ async function giveNews(
   machine: StoredMachine,
   wish: MachineExchange,
   { reserve }: OpenRequest,
-): Promise<ExchangeAnswer> {
+): Promise<ExchangeResponse> {
   const { store, clock } = parts
   return store.write(async (tx) => {
     const current = (await tx.machines.byToken(machine.tokenHash)) ?? machine
@@ -127,10 +131,10 @@ async function tellOfOwner(
   tx: Transaction,
   { id, formerOwnerId }: StoredMachine,
   wish: MachineExchange,
-): Promise<ExchangeAnswer> {
+): Promise<ExchangeResponse> {
   const keyrings = [...(await tx.keyrings.after(formerOwnerId ?? '', wish.keyring))]
-  const handOver = await tx.machineAccess.handOver(id)
-  return { orders: [], keyrings, ...(handOver === undefined ? {} : { handOver }) }
+  const transfer = await tx.machineAccess.transfer(id)
+  return { orders: [], keyrings, ...(transfer === undefined ? {} : { transfer }) }
 }
 
 async function endHandOver(tx: Transaction, { tokenHash, ownerId }: StoredMachine): Promise<void> {
@@ -157,7 +161,12 @@ async function take(tx: Transaction, machine: StoredMachine, order: OpenOrder, n
 }
 
 /** Orders that the machine does not hold yet. */
-async function freshOf(read: Repositories, machine: StoredMachine, { holding }: MachineExchange, now: number) {
+async function freshOf(
+  read: Repositories,
+  machine: StoredMachine,
+  { received: holding }: MachineExchange,
+  now: number,
+) {
   const open = await read.orders.openOf(machine.id, now)
   const fresh = open.filter(({ orderId }) => !holding.includes(orderId))
   return await permittedOrders(read, machine, fresh, now)

@@ -49,11 +49,11 @@ export function createReadAnswers(parts: Parts): ReadAnswers {
     const state = stateOf(delivery, clock.now())
     const { items, bytes } = fitAnswer(sizes)
     await query.reserve(bytes)
-    const answers = await store.read.orders.answers(query, query.after, items.at(-1)?.number ?? 0)
+    const answers = await store.read.orders.responses(query, query.after, items.at(-1)?.number ?? 0)
     const { machineId } = query
     const view = {
       state,
-      answers: answers.map((answer) => ({ ...answer, machineId, isLast: answer.number === delivery.lastNumber })),
+      responses: answers.map((answer) => ({ ...answer, machineId, isLast: answer.number === delivery.lastNumber })),
     }
     const isOtherState = query.state !== undefined && query.state !== state
     const isNews = answers.length > 0 || isOtherState || !isOpen(state)

@@ -2,7 +2,7 @@ import {
   type CompletedPairing,
   type IssuedPairing,
   type NewPairing,
-  PIN_LIFE_MS,
+  PIN_TTL_MS,
   type RejectClaim,
 } from '@muster/protocol/wire/pairings.ts'
 import { networkOf } from '../address.ts'
@@ -63,7 +63,7 @@ export function createPairings(parts: Parts): Pairings {
         nextSequence: 1,
         ownedMachineId: machine?.id ?? null,
         createdAt: now,
-        expiresAt: now + PIN_LIFE_MS,
+        expiresAt: now + PIN_TTL_MS,
       }
       await slowPairings(parts, pairing)
       const locator = await store.write(async (tx) => {

@@ -1,5 +1,5 @@
+import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
-import { messageOf } from '@muster/runtime/logging/message-of.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { JWTVerifyGetKey } from 'jose'
 import type { Configuration } from 'openid-client'

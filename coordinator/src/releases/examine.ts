@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
+import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import type { ReleaseFile } from '@muster/protocol/wire/release-manifest.ts'
-import { messageOf } from '@muster/runtime/logging/message-of.ts'
 import type { ReleaseConfig } from '../config.ts'
 import type { Finding } from '../operator/doctor.ts'
 import { openReleases } from './open-releases.ts'

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises'
+import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { decodeReleaseKeys, type ReleaseKey } from '@muster/protocol/release/release-keys.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
-import { messageOf } from '@muster/runtime/logging/message-of.ts'
 import type { ReleaseConfig } from '../config.ts'
 import { createReleaseFolder, type ReleaseFolder } from './release-folder.ts'
 

@@ -1,5 +1,6 @@
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
+import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { openChannel, RELEASE_TYP } from '@muster/protocol/release/channel.ts'
 import { ReleaseError } from '@muster/protocol/release/release-error.ts'
 import { isReleaseKey, type ReleaseKey } from '@muster/protocol/release/release-keys.ts'
@@ -11,7 +12,6 @@ import {
   type Release,
 } from '@muster/protocol/wire/release-manifest.ts'
 import { type OpenedFile, openRegular } from '@muster/runtime/files/read-file.ts'
-import { messageOf } from '@muster/runtime/logging/message-of.ts'
 
 /** Channels that are looked at; a folder with more is not one of releases. */
 const MAX_CHANNELS = 32

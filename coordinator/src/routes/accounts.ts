@@ -1,4 +1,4 @@
-import { AccountDeletion, Confirmation, Credentials, PasswordChange, Session } from '@muster/contexts/wire/accounts.ts'
+import { AccountDeletion, Confirmation, Credentials, PasswordChange, Session } from '@muster/protocol/wire/accounts.ts'
 import { Type } from 'typebox'
 import { browserTokenFor } from '../accounts/familiar-places.ts'
 import { createOwnAccount, type OwnAccount } from '../accounts/own-account.ts'

@@ -1,11 +1,11 @@
-import { Login } from '@muster/contexts/wire/accounts.ts'
+import { Login } from '@muster/protocol/wire/accounts.ts'
 import {
   AdministeredAccount,
   AdministeredMachine,
   AdministeredProviderList,
-} from '@muster/contexts/wire/administration.ts'
-import { PageQuery, pageOf } from '@muster/contexts/wire/common.ts'
-import { Group } from '@muster/contexts/wire/groups.ts'
+} from '@muster/protocol/wire/administration.ts'
+import { PageQuery, pageOf } from '@muster/protocol/wire/common.ts'
+import { Group } from '@muster/protocol/wire/groups.ts'
 import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import { appointOperator, type Change, dismissOperator } from '../administration/operators.ts'

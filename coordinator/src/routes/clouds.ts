@@ -1,6 +1,6 @@
 import {
   AgentExchange,
-  AgentExchangeAnswer,
+  AgentExchangeResponse,
   Cloud,
   CloudChange,
   CloudId,
@@ -8,10 +8,10 @@ import {
   Enrollment,
   EnrollmentToken,
   NewCloud,
-  StoredOffer,
-} from '@muster/contexts/wire/cloud-agents.ts'
-import { PageQuery, pageOf } from '@muster/contexts/wire/common.ts'
-import { PendingQuestion, SealedConsole } from '@muster/contexts/wire/consoles.ts'
+  StoredCatalog,
+} from '@muster/protocol/wire/cloud-agents.ts'
+import { PageQuery, pageOf } from '@muster/protocol/wire/common.ts'
+import { PendingConsoleRequest, SealedConsole } from '@muster/protocol/wire/consoles.ts'
 import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import { type Access, accessOf, decideAccess } from '../access.ts'
@@ -109,21 +109,21 @@ function registerReading(app: App, parts: Parts): void {
     },
   })
 
-  app.get('/clouds/:id/offer', {
+  app.get('/clouds/:id/catalog', {
     onRequest,
     schema: {
       tags,
       summary: 'What can be had in a cloud',
       ...needsAccount('clusters:read'),
       params: ById,
-      response: { 200: answer(StoredOffer, 'As its agent has told last.'), ...problems(...account, 'no-offer') },
+      response: { 200: answer(StoredCatalog, 'As its agent has told last.'), ...problems(...account, 'no-catalog') },
     },
     handler: async (request) => {
       const access = decideAccess(await readPerson(read, accountOf(request)), 'use')
       const { id } = await findCloud(read, access, request.params.id)
-      const last = await read.clouds.offer(id)
-      if (last === undefined) throw new ApiError('no-offer')
-      return { offer: last.offer, offeredAt: wireTime(last.offeredAt) }
+      const last = await read.clouds.catalog(id)
+      if (last === undefined) throw new ApiError('no-catalog')
+      return { catalog: last.catalog, reportedAt: wireTime(last.reportedAt) }
     },
   })
 }
@@ -257,7 +257,7 @@ function registerAgents(app: App, parts: Parts): void {
       ...needsCloudAgent,
       body: AgentExchange,
       response: {
-        200: answer(AgentExchangeAnswer, 'What there is to do; no deployments when the time is over.'),
+        200: answer(AgentExchangeResponse, 'What there is to do; no deployments when the time is over.'),
         ...problems('not-signed-in', 'too-large', 'too-many-streams'),
       },
     },
@@ -270,14 +270,14 @@ function registerAgents(app: App, parts: Parts): void {
     },
   })
 
-  app.post('/clouds/self/questions/:id', {
+  app.post('/clouds/self/console-requests/:id', {
     bodyLimit: ANSWER_BODY,
     onRequest: parts.guards.cloudAgent,
     schema: {
       tags,
       summary: 'An agent answers the question of a person',
       ...needsCloudAgent,
-      params: Type.Pick(PendingQuestion, ['id']),
+      params: Type.Pick(PendingConsoleRequest, ['id']),
       body: SealedConsole,
       response: { 204: noContent, ...problems('not-signed-in', 'not-found', 'too-large') },
     },

@@ -1,5 +1,5 @@
-import { ClusterMachines } from '@muster/contexts/wire/cluster-machines.ts'
-import { PageQuery, pageOf } from '@muster/contexts/wire/common.ts'
+import { ClusterMachines } from '@muster/protocol/wire/cluster-machines.ts'
+import { PageQuery, pageOf } from '@muster/protocol/wire/common.ts'
 import { accessOf } from '../access.ts'
 import { readMachines } from '../clusters/deployment/present.ts'
 import { listMachines } from '../clusters/list-machines.ts'

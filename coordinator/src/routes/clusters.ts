@@ -1,4 +1,5 @@
-import { ClusterMesh } from '@muster/contexts/wire/cluster-mesh.ts'
+import { isPeerId } from '@muster/mesh/trust/peer-id.ts'
+import { ClusterMesh } from '@muster/protocol/wire/cluster-mesh.ts'
 import {
   AuthorizedMachine,
   Cluster,
@@ -7,9 +8,8 @@ import {
   NewCluster,
   NewClusterMachine,
   PeerId,
-} from '@muster/contexts/wire/clusters.ts'
-import { PageQuery, pageOf } from '@muster/contexts/wire/common.ts'
-import { isPeerId } from '@muster/mesh/trust/peer-id.ts'
+} from '@muster/protocol/wire/clusters.ts'
+import { PageQuery, pageOf } from '@muster/protocol/wire/common.ts'
 import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import { type Asker, accessOf, decideAccess, type Wanted } from '../access.ts'
@@ -125,9 +125,9 @@ function registerReading(app: App, parts: Parts): void {
       const cluster = await findCluster(read, request, request.params.id)
       const meshes = requireMeshes(parts)
       const node = meshes.node(cluster.id)
-      const definition = await read.clusters.latestDefinition(cluster.id)
+      const definition = await read.clusters.activeDefinition(cluster.id)
       if (definition === undefined) throw notFound()
-      if (node === undefined) throw new ApiError('mesh-off', meshes.trouble())
+      if (node === undefined) throw new ApiError('mesh-off', meshes.problem())
       const mesh = presentMesh({ clusterId: cluster.id, definition: definition.content, node, now: parts.clock.now() })
       return markRemoved(mesh, await read.deployedClouds.ofCluster(cluster.id))
     },
@@ -227,7 +227,7 @@ function registerAdmission(app: App, parts: Parts): void {
       body: NewClusterMachine,
       response: {
         201: answer(AuthorizedMachine, 'The only time that the token is shown; it holds for an hour, for one machine.'),
-        ...problems(...account, 'mesh-off', 'key-changed', 'no-such-place', 'no-free-place', 'too-many'),
+        ...problems(...account, 'mesh-off', 'key-changed', 'no-such-slot', 'no-free-slot', 'too-many'),
       },
     },
     handler: async (request, reply) => {

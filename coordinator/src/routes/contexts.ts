@@ -1,4 +1,4 @@
-import { PageQuery, pageOf } from '@muster/contexts/wire/common.ts'
+import { PageQuery, pageOf } from '@muster/protocol/wire/common.ts'
 import {
   Context,
   ContextChange,
@@ -8,7 +8,7 @@ import {
   NewContext,
   NewContextVersion,
   VersionNumber,
-} from '@muster/contexts/wire/contexts.ts'
+} from '@muster/protocol/wire/contexts.ts'
 import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import { accessOf, decideAccess, type Wanted } from '../access.ts'

@@ -1,14 +1,14 @@
-import { ClusterId } from '@muster/contexts/wire/clusters.ts'
-import { pageOf } from '@muster/contexts/wire/common.ts'
-import { ConsoleRequest, SealedConsole } from '@muster/contexts/wire/consoles.ts'
+import { ClusterId } from '@muster/protocol/wire/clusters.ts'
+import { pageOf } from '@muster/protocol/wire/common.ts'
+import { ConsoleRequest, SealedConsole } from '@muster/protocol/wire/consoles.ts'
 import {
   ClusterLogEntry,
   Deployment,
   DeploymentChange,
   MAX_DEPLOYMENT_CHARS,
   NewDeployment,
-} from '@muster/contexts/wire/deployments.ts'
-import { MAX_SEALED_CHARS } from '@muster/contexts/wire/orders.ts'
+} from '@muster/protocol/wire/deployments.ts'
+import { MAX_SEALED_CHARS } from '@muster/protocol/wire/orders.ts'
 import { Type } from 'typebox'
 import { askAgent } from '../clouds/ask-agent.ts'
 import { changeDeployment } from '../clusters/deployment/change.ts'
@@ -146,6 +146,7 @@ function registerChanging(app: App, parts: Parts): void {
     handler: async (request) => {
       const { id } = request.params
       await store.write(async (tx) => deployCluster(parts, tx, await findCluster(tx, request, id), request.body))
+      await parts.meshes?.refresh()
       return shown(parts, id)
     },
   })

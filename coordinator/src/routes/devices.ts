@@ -6,7 +6,7 @@ import {
   NewDeviceAuthorization,
   PendingDevice,
   Session,
-} from '@muster/contexts/wire/accounts.ts'
+} from '@muster/protocol/wire/accounts.ts'
 import { Type } from 'typebox'
 import { createDevices, type Devices } from '../accounts/devices.ts'
 import { accountOf } from '../http/guard.ts'

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { CHANNEL_PATTERN } from '@muster/contexts/release/release.ts'
+import { CHANNEL_PATTERN } from '@muster/protocol/wire/release-manifest.ts'
 import type { OpenedFile } from '@muster/runtime/files/read-file.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
 import type { FastifyReply, FastifyRequest } from 'fastify'

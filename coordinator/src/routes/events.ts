@@ -1,4 +1,4 @@
-import { Event } from '@muster/contexts/wire/events.ts'
+import { Event } from '@muster/protocol/wire/events.ts'
 import { Type } from 'typebox'
 import { streamEvents } from '../events/stream.ts'
 import { createFairPlaces } from '../fairness/fair-places.ts'

@@ -1,4 +1,4 @@
-import { Login } from '@muster/contexts/wire/accounts.ts'
+import { Login } from '@muster/protocol/wire/accounts.ts'
 import {
   Group,
   GroupId,
@@ -10,7 +10,7 @@ import {
   NewGroup,
   NewInvitation,
   PresentedInvitation,
-} from '@muster/contexts/wire/groups.ts'
+} from '@muster/protocol/wire/groups.ts'
 import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import type { Wanted } from '../access.ts'
@@ -219,7 +219,7 @@ function registerJoining(app: App, parts: Parts): void {
   const onRequest = parts.guards.account('groups:write')
   const { store, clock } = parts
 
-  app.post('/group-invitations/look', {
+  app.post('/group-invitations/preview', {
     bodyLimit: SMALL_BODY,
     onRequest,
     schema: {

@@ -1,6 +1,6 @@
-import { PageQuery, pageOf } from '@muster/contexts/wire/common.ts'
-import { Machine, MachineChange, MachineId } from '@muster/contexts/wire/machines.ts'
-import { ExchangeAnswer, MAX_EXCHANGED_CHARS, MachineExchange } from '@muster/contexts/wire/orders.ts'
+import { PageQuery, pageOf } from '@muster/protocol/wire/common.ts'
+import { Machine, MachineChange, MachineId } from '@muster/protocol/wire/machines.ts'
+import { ExchangeResponse, MAX_EXCHANGED_CHARS, MachineExchange } from '@muster/protocol/wire/orders.ts'
 import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import { accessOf, decideAccess, type Wanted } from '../access.ts'
@@ -166,7 +166,7 @@ function registerSelf(app: App, parts: Parts): void {
       ...needsMachine,
       body: MachineExchange,
       response: {
-        200: answer(ExchangeAnswer, 'What there is to do; empty when the time is over.'),
+        200: answer(ExchangeResponse, 'What there is to do; empty when the time is over.'),
         ...problems('not-signed-in', 'too-large', 'too-many-streams'),
       },
     },

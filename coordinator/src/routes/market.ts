@@ -1,14 +1,15 @@
-import { Login } from '@muster/contexts/wire/accounts.ts'
-import { PageQuery, pageOf } from '@muster/contexts/wire/common.ts'
-import { EntryId } from '@muster/contexts/wire/entry-notices.ts'
+import { Login } from '@muster/protocol/wire/accounts.ts'
+import { PageQuery, pageOf } from '@muster/protocol/wire/common.ts'
+import { EntryId } from '@muster/protocol/wire/entry-notices.ts'
 import {
   ContextNotice,
-  LEAST_COUNTED,
   MarketEntry,
   MarketEntryDetails,
-  NoticeQuestion,
+  MIN_COUNTED_USERS,
+  NoticeRequest,
   Tag,
-} from '@muster/contexts/wire/market.ts'
+} from '@muster/protocol/wire/market.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { Type } from 'typebox'
 import type { Asker } from '../access.ts'
 import { notFound } from '../http/api-error.ts'
@@ -61,7 +62,7 @@ function registerReading(app: App, parts: Parts): void {
       const { query = '', tag, owner, name } = request.query
       const wanted = wantedTerms(query, tag)
       const scope = ['market', query, tag ?? '', owner ?? '', name ?? '']
-      const filter = { ...(owner === undefined ? {} : { owner }), ...(name === undefined ? {} : { name }) }
+      const filter = { ...withoutUndefined({ owner, name }) }
       if (wanted.length === 0 && query.trim() === '') {
         return parts.paginate(request, reply, {
           scope,
@@ -106,7 +107,7 @@ function registerNotices(app: App, { guards, store }: Parts): void {
       tags,
       summary: 'Ask what there is to say about contexts that a definition names',
       ...needsAccount('contexts:read'),
-      body: NoticeQuestion,
+      body: NoticeRequest,
       response: {
         200: answer(pageOf(ContextNotice), 'Those that are deprecated, or of which the version was withdrawn.'),
         ...problems(...account),
@@ -128,5 +129,5 @@ export async function entryDetails(read: Repositories, { accountId }: Asker, id:
   const description = await read.market.description(id)
   const published = (await read.market.versions(id)).filter(({ isWithdrawn }) => !isWithdrawn)
   const versions = published.map(({ version }) => version)
-  return { ...presented, versions, description, isStarred, ...(usage.people < LEAST_COUNTED ? {} : { usage }) }
+  return { ...presented, versions, description, isStarred, ...(usage.people < MIN_COUNTED_USERS ? {} : { usage }) }
 }

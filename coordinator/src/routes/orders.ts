@@ -1,4 +1,4 @@
-import { KeyringChange, KeyringQuery, StoredKeyring } from '@muster/contexts/wire/keyring.ts'
+import { KeyringChange, KeyringQuery, StoredKeyring } from '@muster/protocol/wire/keyring.ts'
 import {
   IssuedOrder,
   MAX_SEALED_CHARS,
@@ -6,7 +6,7 @@ import {
   OrderId,
   OrderQuery,
   OrderView,
-} from '@muster/contexts/wire/orders.ts'
+} from '@muster/protocol/wire/orders.ts'
 import { Type } from 'typebox'
 import { introduceClients } from '../clusters/deployment/introduce-clients.ts'
 import { closedSignal } from '../http/closed.ts'

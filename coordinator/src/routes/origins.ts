@@ -1,4 +1,4 @@
-import { OriginAnswer, SeenOrigin } from '@muster/contexts/wire/contexts.ts'
+import { OriginResponse, SeenOrigin } from '@muster/protocol/wire/contexts.ts'
 import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import { accountOf } from '../http/guard.ts'
@@ -28,7 +28,7 @@ function registerKind(app: App, { store, guards }: Parts, kind: CopiedKind): voi
       summary: 'Where a copy comes from, and what came since',
       ...needsAccount(scopes.read),
       params: ById,
-      response: { 200: answer(OriginAnswer, 'What is no copy has none.'), ...problems(...account) },
+      response: { 200: answer(OriginResponse, 'What is no copy has none.'), ...problems(...account) },
     },
     handler: async (request) => {
       const copy = await findOwn(store.read, request, kind, request.params.id)

@@ -12,7 +12,7 @@ import {
   PairingId,
   PostedMessage,
   RejectClaim,
-} from '@muster/contexts/wire/pairings.ts'
+} from '@muster/protocol/wire/pairings.ts'
 import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import { closedSignal } from '../http/closed.ts'

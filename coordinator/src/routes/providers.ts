@@ -6,7 +6,7 @@ import {
   NewProviderRequest,
   ProviderName,
   ProviderRequest,
-} from '@muster/contexts/wire/providers.ts'
+} from '@muster/protocol/wire/providers.ts'
 import { Type } from 'typebox'
 import { requireConfirmed } from '../accounts/sessions.ts'
 import { readBrowserCookie, setBrowserCookie, setSessionCookie } from '../http/cookie.ts'

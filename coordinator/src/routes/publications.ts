@@ -1,6 +1,6 @@
-import { VersionNumber } from '@muster/contexts/wire/contexts.ts'
-import { DeprecationWish } from '@muster/contexts/wire/entry-notices.ts'
-import { MarketEntryDetails, Publication } from '@muster/contexts/wire/market.ts'
+import { VersionNumber } from '@muster/protocol/wire/contexts.ts'
+import { DeprecationRequest } from '@muster/protocol/wire/entry-notices.ts'
+import { MarketEntryDetails, Publication } from '@muster/protocol/wire/market.ts'
 import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import { accountOf } from '../http/guard.ts'
@@ -96,7 +96,7 @@ function registerDeprecating(app: App, parts: Parts, kind: PublishedKind): void 
   const { path, scopes } = kind
   const ById = Type.Object({ id: kind.idSchema })
   const onRequest = parts.guards.account(scopes.write)
-  const change = (request: FastifyRequest, id: string, wish: DeprecationWish | undefined) =>
+  const change = (request: FastifyRequest, id: string, wish: DeprecationRequest | undefined) =>
     parts.store.write(async (tx) => deprecate(tx, await findOwn(tx, request, kind, id), wish))
 
   app.put(`${path}/:id/deprecation`, {
@@ -107,7 +107,7 @@ function registerDeprecating(app: App, parts: Parts, kind: PublishedKind): void 
       summary: 'Tell everybody that a published context is outdated',
       ...needsAccount(scopes.write),
       params: ById,
-      body: DeprecationWish,
+      body: DeprecationRequest,
       response: { 204: noContent, ...problems(...account, 'not-found', 'right-missing') },
     },
     handler: async (request, reply) => {

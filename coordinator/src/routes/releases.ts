@@ -1,7 +1,8 @@
 import { BootstrapError, type BootstrapErrorCode } from '@muster/contexts/bootstrap/bootstrap-error.ts'
 import { renderUserData, requireFit, type UserData, type UserDataInput } from '@muster/contexts/bootstrap/user-data.ts'
-import { DEFAULT_CHANNEL } from '@muster/contexts/release/release.ts'
-import { IssuedUserData, NewUserData, ReleaseList } from '@muster/contexts/wire/releases.ts'
+import { DEFAULT_CHANNEL } from '@muster/protocol/wire/release-manifest.ts'
+import { IssuedUserData, NewUserData, ReleaseList } from '@muster/protocol/wire/releases.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { Asker } from '../access.ts'
 import { ApiError, notFound } from '../http/api-error.ts'
 import type { ApiErrorCode } from '../http/error-table.ts'
@@ -65,9 +66,7 @@ export function registerReleaseRoutes(app: App, parts: Parts): void {
         release,
         releaseKeys: keys,
         format,
-        ...(text === undefined ? {} : { context: text }),
-        ...(join === undefined ? {} : { join }),
-        ...(mirrors === undefined ? {} : { mirrors }),
+        ...withoutUndefined({ context: text, join, mirrors }),
       })
       return { text: userData, sizeBytes, channel: release.channel, version: release.version }
     },

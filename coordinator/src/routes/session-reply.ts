@@ -1,4 +1,4 @@
-import type { Session } from '@muster/contexts/wire/accounts.ts'
+import type { Session } from '@muster/protocol/wire/accounts.ts'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { Visitor } from '../accounts/familiar-places.ts'
 import type { StartedSession } from '../accounts/sessions.ts'

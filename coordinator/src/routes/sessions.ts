@@ -1,5 +1,5 @@
-import { SessionId, SessionInfo } from '@muster/contexts/wire/accounts.ts'
-import { PageQuery, pageOf } from '@muster/contexts/wire/common.ts'
+import { SessionId, SessionInfo } from '@muster/protocol/wire/accounts.ts'
+import { PageQuery, pageOf } from '@muster/protocol/wire/common.ts'
 import { Type } from 'typebox'
 import { endSession, presentSessionInfo } from '../accounts/sessions.ts'
 import { notFound } from '../http/api-error.ts'

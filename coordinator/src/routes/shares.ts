@@ -1,4 +1,4 @@
-import { Audience, NewShare, ShareList } from '@muster/contexts/wire/sharing.ts'
+import { Audience, NewShare, ShareList } from '@muster/protocol/wire/sharing.ts'
 import { Type } from 'typebox'
 import { SHARED_CLUSTERS } from '../clusters/shared-clusters.ts'
 import { SHARED_CONTEXTS } from '../contexts/shared-contexts.ts'

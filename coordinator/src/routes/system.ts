@@ -1,5 +1,5 @@
-import { API_BASE } from '@muster/contexts/wire/common.ts'
-import { Meta } from '@muster/contexts/wire/meta.ts'
+import { API_BASE } from '@muster/protocol/wire/common.ts'
+import { Meta } from '@muster/protocol/wire/meta.ts'
 import { Type } from 'typebox'
 import { renderMeshMetrics } from '../clusters/mesh/metrics.ts'
 import { notFound } from '../http/api-error.ts'

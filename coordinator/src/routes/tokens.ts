@@ -1,5 +1,5 @@
-import { ApiToken, IssuedToken, NewToken, TokenId } from '@muster/contexts/wire/accounts.ts'
-import { PageQuery, pageOf } from '@muster/contexts/wire/common.ts'
+import { ApiToken, IssuedToken, NewToken, TokenId } from '@muster/protocol/wire/accounts.ts'
+import { PageQuery, pageOf } from '@muster/protocol/wire/common.ts'
 import { Type } from 'typebox'
 import { issueApiToken, presentToken, revokeApiToken } from '../accounts/tokens.ts'
 import { notFound } from '../http/api-error.ts'

@@ -1,5 +1,5 @@
-import type { OperatorBasis } from '@muster/contexts/wire/administration.ts'
-import type { MachineStatus } from '@muster/contexts/wire/machines.ts'
+import type { OperatorBasis } from '@muster/protocol/wire/administration.ts'
+import type { MachineStatus } from '@muster/protocol/wire/machines.ts'
 import type { Expression } from 'kysely'
 import { PUBLISHER_ID, type StoredAccount } from './accounts.ts'
 import type { Db, PageRequest } from './query.ts'

@@ -1,15 +1,15 @@
-import type { PendingQuestion } from '@muster/contexts/wire/consoles.ts'
+import type { PendingConsoleRequest } from '@muster/protocol/wire/consoles.ts'
 import type { Db } from './query.ts'
 
 /** A question for the agent of a cloud. */
-export interface StoredQuestion extends PendingQuestion {
+export interface StoredQuestion extends PendingConsoleRequest {
   readonly cloudId: string
   /** Nobody waits for its answer afterwards. */
   readonly expiresAt: number
 }
 
 /** One that waits, and when the agent is to get it. */
-export interface WaitingQuestion extends PendingQuestion {
+export interface WaitingQuestion extends PendingConsoleRequest {
   readonly dueAt: number
 }
 

@@ -1,4 +1,4 @@
-import type { Scope } from '@muster/contexts/wire/accounts.ts'
+import type { Scope } from '@muster/protocol/wire/accounts.ts'
 import { prepareQuery } from './prepared-query.ts'
 import type { Db, PageRequest } from './query.ts'
 

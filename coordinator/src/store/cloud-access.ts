@@ -1,5 +1,5 @@
-import type { CloudAccess } from '@muster/contexts/wire/cloud-access.ts'
-import type { HandOver } from '@muster/contexts/wire/machine-access.ts'
+import type { CloudAccess } from '@muster/protocol/wire/cloud-access.ts'
+import type { OwnershipTransfer } from '@muster/protocol/wire/machine-access.ts'
 import { prepareQuery } from './prepared-query.ts'
 import type { Db } from './query.ts'
 
@@ -13,7 +13,7 @@ export interface StoredCloudAccess {
 }
 
 /** By which an agent believes that its cloud has another owner. It is kept, since an agent may lose what it has written down. */
-export interface CloudHandOver extends HandOver {
+export interface CloudHandOver extends OwnershipTransfer {
   /** Account of the former one. */
   readonly from: string
   /** Whether the agent has named the new owner since. */

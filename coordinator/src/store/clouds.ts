@@ -1,5 +1,5 @@
-import type { CloudReport } from '@muster/contexts/wire/cloud-agents.ts'
-import type { CloudOffer } from '@muster/contexts/wire/clouds.ts'
+import type { CloudReport } from '@muster/protocol/wire/cloud-agents.ts'
+import type { CloudCatalog } from '@muster/protocol/wire/clouds.ts'
 import type { ExpressionBuilder, Selectable } from 'kysely'
 import type { Access } from '../access.ts'
 import type { CloudsTable } from './cluster-tables.ts'
@@ -41,10 +41,10 @@ export interface EnrolledCloud extends StoredCloud {
   readonly agent: StoredCloudAgent
 }
 
-/** What a cloud has offered last; `offeredAt` in epoch milliseconds. */
+/** What a cloud has offered last; `reportedAt` in epoch milliseconds. */
 export interface OfferedLast {
-  readonly offer: CloudOffer
-  readonly offeredAt: number
+  readonly catalog: CloudCatalog
+  readonly reportedAt: number
 }
 
 /** The clouds. */
@@ -69,7 +69,7 @@ export interface CloudStore {
   silentSince(at: number): Promise<readonly EnrolledCloud[]>
   remove(id: string): Promise<void>
   removeOfOwner(ownerId: string): Promise<number>
-  offer(id: string): Promise<OfferedLast | undefined>
+  catalog(id: string): Promise<OfferedLast | undefined>
   saveOffer(id: string, offered: OfferedLast): Promise<void>
 }
 
@@ -151,14 +151,14 @@ function reachOf(db: Db, access: Access) {
 }
 
 /** Offers have a table of their own: they are large, and each exchange of an agent reads its cloud. */
-function createOfferQueries(db: Db): Pick<CloudStore, 'offer' | 'saveOffer'> {
+function createOfferQueries(db: Db): Pick<CloudStore, 'catalog' | 'saveOffer'> {
   return {
-    async offer(id) {
+    async catalog(id) {
       const row = await db.selectFrom('cloud_offers').selectAll().where('cloud_id', '=', id).executeTakeFirst()
-      return row === undefined ? undefined : { offer: JSON.parse(row.offer), offeredAt: row.offered_at }
+      return row === undefined ? undefined : { catalog: JSON.parse(row.catalog), reportedAt: row.offered_at }
     },
-    async saveOffer(id, { offer, offeredAt }) {
-      const values = { offer: JSON.stringify(offer), offered_at: offeredAt }
+    async saveOffer(id, { catalog, reportedAt }) {
+      const values = { catalog: JSON.stringify(catalog), offered_at: reportedAt }
       await db
         .insertInto('cloud_offers')
         .values({ cloud_id: id, ...values })

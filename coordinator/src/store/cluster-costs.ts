@@ -1,4 +1,4 @@
-import type { CloudDayCosts, DayCosts } from '@muster/contexts/wire/costs.ts'
+import type { CloudDayCosts, DayCosts } from '@muster/protocol/wire/costs.ts'
 import type { Db } from './query.ts'
 
 /** Days that are kept of each cluster and cloud: a year, and the month before. */

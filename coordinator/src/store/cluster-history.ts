@@ -1,4 +1,5 @@
-import { MAX_HISTORY_HOURS, type UsagePoint } from '@muster/contexts/wire/usage.ts'
+import { MINUTE_MS } from '@muster/protocol/time/units.ts'
+import { MAX_HISTORY_HOURS, type UsagePoint } from '@muster/protocol/wire/usage.ts'
 import type { Db } from './query.ts'
 
 /** A point without its time. */
@@ -20,7 +21,6 @@ export interface ClusterHistoryStore {
   since(clusterId: string, from: number): Promise<readonly StoredUse[]>
 }
 
-const MINUTE_MS = 60_000
 const KEPT_MS = MAX_HISTORY_HOURS * 60 * MINUTE_MS
 
 /** Creates the queries. */

@@ -1,4 +1,4 @@
-import type { ClusterLogEntry } from '@muster/contexts/wire/deployments.ts'
+import type { ClusterLogEntry } from '@muster/protocol/wire/deployments.ts'
 import type { Db } from './query.ts'
 
 /** Bytes that are kept of one cluster, the newest entries: about 5000, unless they have long details. */

@@ -1,3 +1,5 @@
+import type { Generated } from 'kysely'
+
 /** Tables of clusters, and of the clouds that they run in. */
 export interface ClusterTables {
   clusters: ClustersTable
@@ -24,6 +26,7 @@ export interface ClustersTable {
   name: string
   coordinator: string
   version: number
+  approved_version: Generated<number>
   created_at: number
   updated_at: number
 }
@@ -109,7 +112,7 @@ export interface CloudsTable {
 
 interface CloudOffersTable {
   cloud_id: string
-  offer: string
+  catalog: string
   offered_at: number
 }
 
@@ -155,7 +158,7 @@ export interface DeploymentsTable {
   signed: string
   definition: string
   document: string
-  parcel: string | null
+  bundle: string | null
   /** Of all texts. */
   size_bytes: number
 }
@@ -174,7 +177,7 @@ export interface DeployedCloudsTable {
   machine_count: number
   /** JSON of what it has told. */
   report: string
-  /** JSON of a `DeploymentOrder` for this cloud alone, which the cluster goes on without. */
+  /** JSON of a `DeploymentRequest` for this cloud alone, which the cluster goes on without. */
   farewell: string | null
   farewell_revision: number | null
 }

@@ -1,5 +1,5 @@
-import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
-import type { ExpressionBuilder, Selectable } from 'kysely'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import type { ExpressionBuilder, Insertable, Selectable } from 'kysely'
 import type { Access } from '../access.ts'
 import { PUBLISHER_ID } from './accounts.ts'
 import type { ClustersTable } from './cluster-tables.ts'
@@ -58,6 +58,15 @@ export interface ClusterStore {
   /** The latest of each. */
   definitionsOf(clusters: readonly StoredCluster[]): Promise<readonly StoredDefinition[]>
   latestDefinition(clusterId: string): Promise<StoredDefinition | undefined>
+  /** Records that the owner has saved or deployed this version. */
+  approve(clusterId: string, version: number): Promise<void>
+  /** The newest version that the owner has saved or deployed. Anything newer was saved by an editor. */
+  approvedDefinition(clusterId: string): Promise<StoredDefinition | undefined>
+  /**
+   * The only version that members may see: the deployed one until the deployment has ended, otherwise the approved one.
+   * A definition contains commands that run as root, so the latest version must never be sent to a mesh.
+   */
+  activeDefinition(clusterId: string): Promise<StoredDefinition | undefined>
   definition(clusterId: string, version: number): Promise<StoredDefinition | undefined>
   /** Without their contents, newest first. @param among - only these versions */
   versions(clusterId: string, page: PageRequest, among?: readonly number[]): Promise<readonly StoredVersion[]>
@@ -140,9 +149,9 @@ export function createClusterStore(db: Db): ClusterStore {
   }
 }
 
-type DefinitionQueries = Pick<
+type DefinitionQueries = Omit<
   ClusterStore,
-  'define' | 'definitionsOf' | 'latestDefinition' | 'definition' | 'versions' | 'copiedVersions'
+  'insert' | 'find' | 'list' | 'byId' | 'count' | 'update' | 'remove' | 'removeOfOwner' | 'all'
 >
 
 function createDefinitionQueries(db: Db): DefinitionQueries {
@@ -162,7 +171,32 @@ function createDefinitionQueries(db: Db): DefinitionQueries {
     content: JSON.parse(row.content),
     createdAt: row.created_at,
   })
+  const withCluster = (clusterId: string) =>
+    db
+      .selectFrom('cluster_definitions')
+      .innerJoin('clusters', 'clusters.id', 'cluster_definitions.cluster_id')
+      .selectAll('cluster_definitions')
+      .where('clusters.id', '=', clusterId)
   return {
+    async approve(clusterId, version) {
+      await db.updateTable('clusters').set({ approved_version: version }).where('id', '=', clusterId).execute()
+    },
+    async approvedDefinition(clusterId) {
+      const query = withCluster(clusterId).whereRef('cluster_definitions.version', '=', 'clusters.approved_version')
+      const row = await query.executeTakeFirst()
+      return row === undefined ? undefined : read(row)
+    },
+    async activeDefinition(clusterId) {
+      const row = await withCluster(clusterId)
+        .leftJoin('deployments', (join) =>
+          join.onRef('deployments.cluster_id', '=', 'clusters.id').on('deployments.state', '!=', 'ended'),
+        )
+        .where('cluster_definitions.version', '=', (eb) =>
+          eb.fn.coalesce('deployments.definition_version', 'clusters.approved_version'),
+        )
+        .executeTakeFirst()
+      return row === undefined ? undefined : read(row)
+    },
     async define({ clusterId, version, token, content, createdAt }) {
       const text = JSON.stringify(content)
       const size = Buffer.byteLength(token) + Buffer.byteLength(text)
@@ -206,7 +240,7 @@ function createDefinitionQueries(db: Db): DefinitionQueries {
   }
 }
 
-function toRow(cluster: StoredCluster): Selectable<ClustersTable> {
+function toRow(cluster: StoredCluster): Insertable<ClustersTable> {
   return {
     id: cluster.id,
     owner_id: cluster.ownerId,

@@ -1,5 +1,5 @@
-import type { ContextFormat } from '@muster/contexts/wire/contexts.ts'
-import type { Right } from '@muster/contexts/wire/sharing.ts'
+import type { ContextFormat } from '@muster/protocol/wire/contexts.ts'
+import type { Right } from '@muster/protocol/wire/sharing.ts'
 import { sql } from 'kysely'
 import type { Access } from '../access.ts'
 import { prepareQuery } from './prepared-query.ts'

@@ -1,6 +1,6 @@
-import type { DeploymentOrder, MachineReport, NeededMachines } from '@muster/contexts/wire/deployments.ts'
-import type { CloudPhase } from '@muster/contexts/wire/scaling.ts'
-import type { ClusterUse } from '@muster/contexts/wire/usage.ts'
+import type { DeploymentRequest, MachineReport, NeededMachines } from '@muster/protocol/wire/deployments.ts'
+import type { CloudPhase } from '@muster/protocol/wire/scaling.ts'
+import type { ClusterUse } from '@muster/protocol/wire/usage.ts'
 import type { Selectable } from 'kysely'
 import type { DeployedCloudsTable } from './cluster-tables.ts'
 import { prepareQuery } from './prepared-query.ts'
@@ -12,7 +12,7 @@ export interface ClusterNews {
   readonly needed?: readonly NeededMachines[]
   readonly phase?: CloudPhase
   readonly use?: ClusterUse
-  readonly trouble?: string
+  readonly problem?: string
 }
 
 /** Names the part that one cloud has in one cluster. */
@@ -58,8 +58,8 @@ export interface DeployedCloudStore {
   /** Gives a cloud a part in a cluster, or a new agent in the one that it has; what was told stays. */
   assign(part: Pick<StoredDeployedCloud, 'clusterId' | 'cloudId' | 'name' | 'peer'>): Promise<void>
   /** Gives an agent an end of its own, since the cluster goes on without it. @param farewell - the last that it gets */
-  dismiss(key: DeployedCloudKey, farewell: DeploymentOrder): Promise<void>
-  farewell(key: DeployedCloudKey): Promise<DeploymentOrder | undefined>
+  dismiss(key: DeployedCloudKey, farewell: DeploymentRequest): Promise<void>
+  farewell(key: DeployedCloudKey): Promise<DeploymentRequest | undefined>
   setState(key: DeployedCloudKey, state: StoredDeployedCloud['state']): Promise<void>
   saveReport(key: DeployedCloudKey, revision: number, report: ClusterNews): Promise<void>
   remove(key: DeployedCloudKey): Promise<void>

@@ -1,9 +1,9 @@
 import type {
   DeployedMachines,
   Deployment,
-  DeploymentOrder,
+  DeploymentRequest,
   DrainedMachines,
-} from '@muster/contexts/wire/deployments.ts'
+} from '@muster/protocol/wire/deployments.ts'
 import type { Db } from './query.ts'
 
 /** How many machines a cluster is to have, and how far it is with ending; its texts are read apart. */
@@ -26,7 +26,7 @@ export interface StoredDeployment {
   readonly drained: Readonly<DrainedMachines>
 }
 
-/** The newest amendment that agents have handed in; see `contexts/src/wire/cluster-orders.ts`. */
+/** The newest amendment that agents have handed in; see `protocol/src/wire/cluster-orders.ts`. */
 export interface SettledAmendment {
   /** Revision that it changes. */
   readonly base: number
@@ -44,15 +44,15 @@ export interface DeploymentTexts {
   /** The whole definition as JSON. */
   readonly document: string
   /** Sealed contexts and secrets, if there are any. */
-  readonly parcel: string | null
+  readonly bundle: string | null
 }
 
 /** The deployments: one for each cluster, which is replaced by its next revision. */
 export interface DeploymentStore {
   find(clusterId: string): Promise<StoredDeployment | undefined>
   /** As agents get it; without its parcel when it ends. */
-  order(clusterId: string): Promise<DeploymentOrder | undefined>
-  parcel(clusterId: string): Promise<string | null>
+  order(clusterId: string): Promise<DeploymentRequest | undefined>
+  bundle(clusterId: string): Promise<string | null>
   save(deployment: StoredDeployment, texts: DeploymentTexts): Promise<void>
   amended(clusterId: string): Promise<SettledAmendment | undefined>
   setAmended(clusterId: string, amended: SettledAmendment): Promise<void>
@@ -116,16 +116,16 @@ export function createDeploymentStore(db: Db): DeploymentStore {
     async order(clusterId) {
       const row = await db
         .selectFrom('deployments')
-        .select(['revision', 'state', 'signed as order', 'definition', 'document', 'parcel'])
+        .select(['revision', 'state', 'signed as order', 'definition', 'document', 'bundle'])
         .where('cluster_id', '=', clusterId)
         .executeTakeFirst()
       if (row === undefined) return undefined
-      const { state, parcel, ...order } = row
-      return { cluster: clusterId, ...order, ...(parcel === null || state !== 'running' ? {} : { parcel }) }
+      const { state, bundle, ...order } = row
+      return { cluster: clusterId, ...order, ...(bundle === null || state !== 'running' ? {} : { bundle }) }
     },
-    async parcel(clusterId) {
-      const query = db.selectFrom('deployments').select('parcel').where('cluster_id', '=', clusterId)
-      return (await query.executeTakeFirst())?.parcel ?? null
+    async bundle(clusterId) {
+      const query = db.selectFrom('deployments').select('bundle').where('cluster_id', '=', clusterId)
+      return (await query.executeTakeFirst())?.bundle ?? null
     },
     async save({ clusterId, ...deployment }, texts) {
       const machines = JSON.stringify(deployment.machines)
@@ -199,9 +199,9 @@ export function createDeploymentStore(db: Db): DeploymentStore {
     async abandon(clusterId) {
       await db
         .updateTable('deployments')
-        .set((eb) => ({ parcel: null, size_bytes: eb('size_bytes', '-', eb.fn<number>('length', ['parcel'])) }))
+        .set((eb) => ({ bundle: null, size_bytes: eb('size_bytes', '-', eb.fn<number>('length', ['bundle'])) }))
         .where('cluster_id', '=', clusterId)
-        .where('parcel', 'is not', null)
+        .where('bundle', 'is not', null)
         .execute()
       await removeAbandoned()
     },
@@ -210,6 +210,6 @@ export function createDeploymentStore(db: Db): DeploymentStore {
 }
 
 /** Bytes that a deployment takes. */
-function deploymentBytes(lists: string, { signed, definition, document, parcel }: DeploymentTexts): number {
-  return [lists, signed, definition, document, parcel ?? ''].reduce((sum, text) => sum + Buffer.byteLength(text), 0)
+function deploymentBytes(lists: string, { signed, definition, document, bundle }: DeploymentTexts): number {
+  return [lists, signed, definition, document, bundle ?? ''].reduce((sum, text) => sum + Buffer.byteLength(text), 0)
 }

@@ -1,4 +1,4 @@
-import type { DeviceKind } from '@muster/contexts/wire/accounts.ts'
+import type { DeviceKind } from '@muster/protocol/wire/accounts.ts'
 import type { Db } from './query.ts'
 
 /** A command line, browser or command that waits to be signed in. */

@@ -1,4 +1,4 @@
-import type { Event, EventType } from '@muster/contexts/wire/events.ts'
+import type { Event, EventType } from '@muster/protocol/wire/events.ts'
 import type { Selectable } from 'kysely'
 import { wireTime } from '../wire-time.ts'
 import type { Db } from './query.ts'

@@ -1,4 +1,4 @@
-import { MAX_KEYRING_VERSIONS } from '@muster/contexts/wire/keyring.ts'
+import { MAX_KEYRING_VERSIONS } from '@muster/protocol/wire/keyring.ts'
 import { prepareQuery } from './prepared-query.ts'
 import type { Db } from './query.ts'
 

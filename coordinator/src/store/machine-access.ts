@@ -1,4 +1,4 @@
-import type { HandOver, MachineAccess } from '@muster/contexts/wire/machine-access.ts'
+import type { MachineAccess, OwnershipTransfer } from '@muster/protocol/wire/machine-access.ts'
 import { prepareQuery } from './prepared-query.ts'
 import type { Db } from './query.ts'
 
@@ -41,9 +41,9 @@ export interface MachineAccessStore {
   /** Of those who wait. */
   deleteRequestsBefore(at: number): Promise<void>
   /** What a machine has to hear that has another owner. */
-  handOver(machineId: string): Promise<HandOver | undefined>
+  transfer(machineId: string): Promise<OwnershipTransfer | undefined>
   /** Keeps it for the machine, whose guests lose their access. */
-  beginHandOver(machineId: string, handOver: HandOver): Promise<void>
+  beginHandOver(machineId: string, transfer: OwnershipTransfer): Promise<void>
   endHandOver(machineId: string): Promise<void>
 }
 
@@ -123,15 +123,15 @@ export function createMachineAccessStore(db: Db): MachineAccessStore {
     async deleteRequestsBefore(at) {
       await db.deleteFrom('access_requests').where('asked_at', '<', at).where('declined_at', 'is', null).execute()
     },
-    async handOver(machineId) {
-      const query = db.selectFrom('machine_hand_overs').select(['offer', 'take_over as takeOver'])
+    async transfer(machineId) {
+      const query = db.selectFrom('machine_hand_overs').select(['offer as accessList', 'take_over as takeOver'])
       return await query.where('machine_id', '=', machineId).executeTakeFirst()
     },
-    async beginHandOver(machineId, { offer, takeOver }) {
+    async beginHandOver(machineId, { accessList, takeOver }) {
       await endHandOver(machineId)
       await db.deleteFrom('machine_access').where('machine_id', '=', machineId).execute()
       await db.deleteFrom('access_requests').where('machine_id', '=', machineId).execute()
-      const row = { machine_id: machineId, offer, take_over: takeOver }
+      const row = { machine_id: machineId, offer: accessList, take_over: takeOver }
       await db.insertInto('machine_hand_overs').values(row).execute()
     },
     endHandOver,

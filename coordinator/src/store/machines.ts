@@ -1,4 +1,4 @@
-import type { MachineStatus } from '@muster/contexts/wire/machines.ts'
+import type { MachineStatus } from '@muster/protocol/wire/machines.ts'
 import type { ExpressionBuilder, Selectable } from 'kysely'
 import type { Access } from '../access.ts'
 import { prepareQuery } from './prepared-query.ts'

@@ -1,4 +1,4 @@
-import type { MailboxMessage } from '@muster/contexts/wire/pairings.ts'
+import type { MailboxMessage } from '@muster/protocol/wire/pairings.ts'
 import { sql } from 'kysely'
 import type { Db } from './query.ts'
 

@@ -1,4 +1,4 @@
-import { isCluster } from '@muster/contexts/wire/market.ts'
+import { isCluster } from '@muster/protocol/wire/market.ts'
 import type { Expression, SqlBool } from 'kysely'
 import { FAILED_APPLY } from './administration.ts'
 import type { Db } from './query.ts'

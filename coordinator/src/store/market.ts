@@ -1,4 +1,4 @@
-import type { DeprecationWish } from '@muster/contexts/wire/entry-notices.ts'
+import type { DeprecationRequest } from '@muster/protocol/wire/entry-notices.ts'
 import { prepareQuery } from './prepared-query.ts'
 import type { Db, PageRequest } from './query.ts'
 
@@ -72,7 +72,7 @@ export interface MarketStore {
   /** With all that is said about it; for what is deleted. */
   remove(id: string): Promise<void>
   /** @param deprecation - undefined takes it back */
-  setDeprecation(id: string, deprecation: DeprecationWish | undefined): Promise<void>
+  setDeprecation(id: string, deprecation: DeprecationRequest | undefined): Promise<void>
 }
 
 /** Whether everybody finds an entry: it has a version, and was not hidden. */

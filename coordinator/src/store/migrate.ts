@@ -40,6 +40,7 @@ import { declinedRequests } from './migrations/0037-declined-requests.ts'
 import { seenGuests } from './migrations/0038-seen-guests.ts'
 import { declinedClouds } from './migrations/0039-declined-clouds.ts'
 import { destinationClouds } from './migrations/0040-destination-clouds.ts'
+import { approvedVersions } from './migrations/0041-approved-versions.ts'
 import { StoreError } from './store-error.ts'
 import type { Tables } from './tables.ts'
 
@@ -85,6 +86,7 @@ export const MIGRATIONS: Readonly<Record<string, Migration>> = {
   '0038-seen-guests': seenGuests,
   '0039-declined-clouds': declinedClouds,
   '0040-destination-clouds': destinationClouds,
+  '0041-approved-versions': approvedVersions,
 }
 
 /** What a store has and lacks. */

@@ -1,4 +1,4 @@
-import type { OperatorBasis } from '@muster/contexts/wire/administration.ts'
+import type { OperatorBasis } from '@muster/protocol/wire/administration.ts'
 import type { Db } from './query.ts'
 
 /** An account that operates the coordinator. */

@@ -1,4 +1,4 @@
-import type { DeliveryState } from '@muster/contexts/wire/orders.ts'
+import type { DeliveryState } from '@muster/protocol/wire/orders.ts'
 import { sql } from 'kysely'
 import { prepareQuery } from './prepared-query.ts'
 import type { Db } from './query.ts'
@@ -83,7 +83,7 @@ export interface OrderStore {
   /** Sizes of the first answers above a number, at most `limit`. */
   answerSizes(key: DeliveryKey, after: number, limit: number): Promise<readonly AnswerSize[]>
   /** Answers above a number, up to another. */
-  answers(key: DeliveryKey, after: number, through: number): Promise<readonly StoredAnswer[]>
+  responses(key: DeliveryKey, after: number, through: number): Promise<readonly StoredAnswer[]>
   /** Bytes of an account's orders and answers. */
   storedBytes(accountId: string): Promise<number>
   /** Ends an order for all machines that have not taken it. @param keptUntil - when the rest of it is deleted */
@@ -229,7 +229,7 @@ function createDeliveryQueries(db: Db): Pick<OrderStore, 'find' | 'change' | 'an
         .select(['number', sql<number>`octet_length(body)`.as('bytes')])
         .limit(limit)
         .execute(),
-    answers: (key, after, through) =>
+    responses: (key, after, through) =>
       answersAbove(key, after).select(['number', 'body']).where('number', '<=', through).execute(),
   }
 }

@@ -1,4 +1,4 @@
-import type { MachineFacts, PairingState } from '@muster/contexts/wire/pairings.ts'
+import type { MachineFacts, PairingState } from '@muster/protocol/wire/pairings.ts'
 import type { Selectable } from 'kysely'
 import type { Db } from './query.ts'
 import type { PairingsTable } from './tables.ts'

@@ -1,4 +1,4 @@
-import { RIGHTS, type Right } from '@muster/contexts/wire/sharing.ts'
+import { RIGHTS, type Right } from '@muster/protocol/wire/sharing.ts'
 import type { Access } from '../access.ts'
 import type { Db } from './query.ts'
 

@@ -1,4 +1,4 @@
-import { CodedError } from '@muster/contexts/fault.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 
 /**
  * Why the store cannot be used.

@@ -129,11 +129,11 @@ async function openOnServer(url: string): Promise<Store> {
     const db = new Kysely<Tables>({ dialect: createPostgresDialect(url) })
     const notices = createPostgresNotices(url)
     // Those of this process wait here and not in the server, where each would hold a connection.
-    const inTurn = createMutex()
+    const mutex = createMutex()
     const { write, onCommit, tell } = createWrites(db, { announce: notices.announce })
     await sql`select 1`.execute(db)
     return {
-      ...createStore('postgres', db, { write: (task) => inTurn(() => write(task)), onCommit }),
+      ...createStore('postgres', db, { write: (task) => mutex(() => write(task)), onCommit }),
       follow: (signal) => notices.follow(tell, () => tell(EVERY_TOPIC), signal),
     }
   } catch (cause) {

@@ -1,5 +1,5 @@
-import type { DeviceKind } from '@muster/contexts/wire/accounts.ts'
-import type { Right } from '@muster/contexts/wire/sharing.ts'
+import type { DeviceKind } from '@muster/protocol/wire/accounts.ts'
+import type { Right } from '@muster/protocol/wire/sharing.ts'
 import type { ClusterTables } from './cluster-tables.ts'
 import type { MarketTables } from './market-tables.ts'
 

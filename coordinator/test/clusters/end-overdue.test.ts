@@ -12,7 +12,7 @@ test('a cluster whose time is over ends, however many others cannot be ended', a
   await deploy(alice, cluster, { machines: [workers(1)] })
   const same = [
     ...['owner_id', 'revision', 'state', 'definition_version', 'changed_at', 'ends_at', 'machines'],
-    ...['drained', 'signed', 'definition', 'document', 'parcel', 'size_bytes'],
+    ...['drained', 'signed', 'definition', 'document', 'bundle', 'size_bytes'],
   ].join(', ')
   await runSql(
     testApp.location,

@@ -1,4 +1,4 @@
-import type { DeployedCloud, Deployment, MachineReport } from '@muster/contexts/wire/deployments.ts'
+import type { DeployedCloud, Deployment, MachineReport } from '@muster/protocol/wire/deployments.ts'
 import { expect, test } from 'vitest'
 import { listMachines, type MachineSources } from '../../src/clusters/list-machines.ts'
 

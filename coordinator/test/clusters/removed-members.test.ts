@@ -1,4 +1,4 @@
-import type { ClusterMesh, MemberStatus, MeshMember } from '@muster/contexts/wire/cluster-mesh.ts'
+import type { ClusterMesh, MemberStatus, MeshMember } from '@muster/protocol/wire/cluster-mesh.ts'
 import { expect, test } from 'vitest'
 import { markRemoved } from '../../src/clusters/removed-members.ts'
 import { machinesOf } from '../test-cloud.ts'

@@ -2,8 +2,8 @@ import { createHash, generateKeyPairSync } from 'node:crypto'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type ReleaseSigner, sealChannel } from '@muster/contexts/release/channel.ts'
-import { channelPath, filePath, type Release } from '@muster/contexts/release/release.ts'
+import { type ReleaseSigner, sealChannel } from '@muster/protocol/release/channel.ts'
+import { channelPath, filePath, type Release } from '@muster/protocol/wire/release-manifest.ts'
 import { onTestFinished } from 'vitest'
 
 /** A folder of releases for one test; it is removed at the test's end. */

@@ -1,10 +1,10 @@
+import { HOUR_MS } from '@muster/protocol/time/units.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { describe, expect, test } from 'vitest'
 import { createArgon2Hasher } from '../../src/password.ts'
 import { cookieOf, createCall, createTestApp, listAt, PASSWORD, pick, type TestPerson } from '../test-app.ts'
 import { untilWaiting } from '../test-pairing.ts'
 
-const HOUR_MS = 60 * 60_000
 const credentials = (login: string, password = PASSWORD) => ({ body: { login, password } })
 
 /** By which a signed-in browser is recognized later; it is no session. */

@@ -1,3 +1,4 @@
+import { DAY_MS } from '@muster/protocol/time/units.ts'
 import { expect, test } from 'vitest'
 import {
   appointOperator,
@@ -9,7 +10,6 @@ import { bearer, createTestApp, listAt } from '../test-app.ts'
 import { pairMachine } from '../test-pairing.ts'
 
 const PATH = '/api/v2/administration'
-const DAY_MS = 24 * 60 * 60_000
 
 async function start() {
   const testApp = await createTestApp()

@@ -1,16 +1,16 @@
-import { signKeyring } from '@muster/contexts/orders/keyring.ts'
-import { drawParty, openParty, type Party } from '@muster/contexts/orders/party.ts'
-import { signStatement } from '@muster/contexts/orders/statement.ts'
-import { encodeBase64url } from '@muster/contexts/pairing/bytes.ts'
 import { verifyDeployment } from '@muster/mesh/trust/deployment.ts'
 import { createIdentity } from '@muster/mesh/trust/identity.ts'
+import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
+import { signKeyring } from '@muster/protocol/orders/keyring.ts'
+import { generateParty, openParty, type Party } from '@muster/protocol/orders/party.ts'
+import { signStatement } from '@muster/protocol/orders/statement.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { expect, test } from 'vitest'
 import { createTestApp, listAt } from '../test-app.ts'
 import { createCloud, createCluster, deploy, ordersOf, tell, workers } from '../test-cloud.ts'
 import { SEED, silentMeshes } from '../test-meshes.ts'
 
-const newParty = async (seed: number): Promise<Party> => openParty(await drawParty(createSeededRandom(seed)))
+const newParty = async (seed: number): Promise<Party> => openParty(await generateParty(createSeededRandom(seed)))
 const machines = (north: number, south: number) => [
   { service: 'worker', cloud: 'north', count: north },
   { service: 'worker', cloud: 'south', count: south },
@@ -49,7 +49,7 @@ test('what was ordered at an agent becomes the next revision for all, however ma
   const { north, south, cluster, amendment, counts, present, log, keyring } = await start()
   const holding = [{ cluster, revision: 1 }]
   const signed = amendment(5, counts(machines(4, 0)))
-  const answer = await tell(north, { amendments: [signed], holding })
+  const answer = await tell(north, { amendments: [signed], received: holding })
   const order = ordersOf(answer).get(cluster)
   const trust = { cluster, coordinator: createIdentity(SEED).peer }
   expect(await verifyDeployment(String(order?.['order']), trust)).toMatchObject({
@@ -57,12 +57,12 @@ test('what was ordered at an agent becomes the next revision for all, however ma
     machines: [workers(4), workers(0, 'south')],
     keyring,
   })
-  await tell(south, { amendments: [signed], holding })
+  await tell(south, { amendments: [signed], received: holding })
   expect(await present()).toMatchObject({ revision: 2, machines: [workers(4), workers(0, 'south')] })
   // The owner went on before the agent had heard of the new revision.
-  await tell(south, { amendments: [amendment(6, counts(machines(1, 3)))], holding })
+  await tell(south, { amendments: [amendment(6, counts(machines(1, 3)))], received: holding })
   expect(await present()).toMatchObject({ revision: 3, machines: [workers(1), workers(3, 'south')] })
-  await tell(north, { amendments: [signed], holding })
+  await tell(north, { amendments: [signed], received: holding })
   expect([(await present())['revision'], await log()]).toEqual([3, []])
 })
 
@@ -70,11 +70,11 @@ test('a pause that was ordered at an agent holds here too, until another order e
   const { north, cluster, amendment, counts, present } = await start()
   const holding = [{ cluster, revision: 1 }]
   const pause = (isPaused?: boolean) => ({ ...counts(machines(2, 1)), ...(isPaused === undefined ? {} : { isPaused }) })
-  await tell(north, { amendments: [amendment(5, pause(true))], holding })
+  await tell(north, { amendments: [amendment(5, pause(true))], received: holding })
   expect(await present()).toMatchObject({ revision: 2, isPaused: true })
-  await tell(north, { amendments: [amendment(6, pause())], holding })
+  await tell(north, { amendments: [amendment(6, pause())], received: holding })
   expect(await present()).toMatchObject({ revision: 3, isPaused: true })
-  await tell(north, { amendments: [amendment(7, pause(false))], holding })
+  await tell(north, { amendments: [amendment(7, pause(false))], received: holding })
   expect((await present())['isPaused']).toBeUndefined()
 })
 
@@ -107,7 +107,7 @@ test('a cluster that was ended at an agent ends in all clouds', async () => {
   const { north, south, cluster, amendment, present } = await start()
   await tell(north, { amendments: [amendment(5, { type: 'end' })] })
   expect(await present()).toMatchObject({ revision: 2, state: 'ending' })
-  const gone = { clusters: [{ cluster, revision: 2, machines: [] }], holding: [{ cluster, revision: 2 }] }
+  const gone = { clusters: [{ cluster, revision: 2, machines: [] }], received: [{ cluster, revision: 2 }] }
   for (const cloud of [north, south]) await tell(cloud, gone)
   expect(await present()).toMatchObject({ state: 'ended' })
 })
@@ -140,7 +140,7 @@ test.each([
       return amendment(number, { type: 'machines', machines: wanted, drained: [], ...replaced }, { revision: 2 })
     }
     for (const number of numbers)
-      await tell(north, { amendments: [order(number)], holding: [{ cluster, revision: 2 }] })
+      await tell(north, { amendments: [order(number)], received: [{ cluster, revision: 2 }] })
     expect(await present()).toMatchObject({
       revision: 2 + numbers.length,
       machines: expect.arrayContaining([{ ...head(0, 'north'), leftIn: 3, isLost: true }, head(1, 'south')]),

@@ -1,3 +1,4 @@
+import { MINUTE_MS } from '@muster/protocol/time/units.ts'
 import { describe, expect, test } from 'vitest'
 import { type Answer, createTestApp, pick, type TestAppOptions, type TestPerson, textAt } from '../test-app.ts'
 import {
@@ -10,7 +11,6 @@ import {
   untilWaiting,
 } from '../test-pairing.ts'
 
-const MINUTE_MS = 60_000
 const CONSONANTS = 'BCDFGHJKLMNPQRSTVWXZ'
 
 /** The n-th locator of a scan. */

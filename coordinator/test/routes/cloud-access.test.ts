@@ -1,7 +1,7 @@
-import { signKeyring } from '@muster/contexts/orders/keyring.ts'
-import { drawParty, openParty, type Party } from '@muster/contexts/orders/party.ts'
-import { signStatement } from '@muster/contexts/orders/statement.ts'
-import { encodeBase64url } from '@muster/contexts/pairing/bytes.ts'
+import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
+import { signKeyring } from '@muster/protocol/orders/keyring.ts'
+import { generateParty, openParty, type Party } from '@muster/protocol/orders/party.ts'
+import { signStatement } from '@muster/protocol/orders/statement.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { expect, test } from 'vitest'
 import { passRounds } from '../pass-rounds.ts'
@@ -10,7 +10,7 @@ import { createCloud, createCluster, deploy, REPORT, tell, workers } from '../te
 import { silentMeshes } from '../test-meshes.ts'
 
 const CLOUDS = '/api/v2/clouds'
-const newParty = async (seed: number) => openParty(await drawParty(createSeededRandom(seed)))
+const newParty = async (seed: number) => openParty(await generateParty(createSeededRandom(seed)))
 
 /** Alice has a cloud and one client. */
 async function start() {
@@ -100,22 +100,34 @@ async function startHandOver() {
   const heir = { accountId: bob.id, login: 'bob', clients: [phone.keys] }
   const offer = (version: number, users: readonly object[] = []) => sign(version, users, undefined, { heir })
   const take = (version: number, by = phone) => {
-    const accepted = { cloudId: cloud.id, offer: version, keyring: hers }
+    const accepted = { cloudId: cloud.id, transferVersion: version, keyring: hers }
     const statement = encodeBase64url(signStatement('take-over', accepted, by.signer))
     return bob.call('POST', `${path}/owner`, { body: { statement } })
   }
-  return { ...started, offer, take }
+  return { ...started, transferVersion: offer, take }
 }
 
 test('a cloud has its new owner at once, and its agent gets the proof whenever it names another one', async () => {
-  const { testApp, alice, bob, cloud, path, keyring, sign, put, follow, offer, take } = await startHandOver()
+  const {
+    testApp,
+    alice,
+    bob,
+    cloud,
+    path,
+    keyring,
+    sign,
+    put,
+    follow,
+    transferVersion: offer,
+    take,
+  } = await startHandOver()
   const carol = await testApp.signUp('carol')
   await put(1, sign(1, [{ account: 'carol', id: carol.id, allowance: {} }]))
   await follow(1, 'carol')
   expect((await take(1)).status).toBe(404)
   const offered = offer(2, [{ account: 'carol', id: carol.id, allowance: {} }])
   await put(2, offered)
-  expect((await bob.call('GET', path)).json).toMatchObject({ owner: 'alice', offer: 2 })
+  expect((await bob.call('GET', path)).json).toMatchObject({ owner: 'alice', transferVersion: 2 })
   expect([codeOf(await take(1)), codeOf(await take(2, await newParty(3)))]).toEqual([
     'wrong-statement',
     'wrong-statement',
@@ -130,7 +142,7 @@ test('a cloud has its new owner at once, and its agent gets the proof whenever i
 
   expect([await namesFor(alice), await namesFor(bob), await namesFor(carol)]).toEqual([[], ['north'], []])
   const known = { access: 1, owner: alice.id, keyrings: [{ account: alice.id, version: 0 }] }
-  const told = { newOwner: { offer: offered, takeOver: expect.any(String) }, keyrings: [keyring] }
+  const told = { newOwner: { accessList: offered, takeOver: expect.any(String) }, keyrings: [keyring] }
   expect((await tell(cloud, known)).json).toMatchObject(told)
   expect((await tell(cloud, { ...known, access: 2, owner: bob.id })).json['newOwner']).toBeUndefined()
   expect((await tell(cloud, known)).json, 'its journal was lost').toMatchObject(told)
@@ -138,7 +150,7 @@ test('a cloud has its new owner at once, and its agent gets the proof whenever i
 })
 
 test('an agent gets the proof, though it names the former owner while the cloud is taken over', async () => {
-  const { testApp, alice, cloud, put, offer, take } = await startHandOver()
+  const { testApp, alice, cloud, put, transferVersion: offer, take } = await startHandOver()
   const known = { report: { ...REPORT, access: 1 }, access: 1, owner: alice.id }
   await put(1, offer(1))
   await tell(cloud, { ...known, access: 0 })
@@ -157,7 +169,7 @@ test('an agent gets the proof, though it names the former owner while the cloud 
 })
 
 test('an offer that the agent no longer has does not count after a restore of the store', async () => {
-  const { put, offer, take, follow } = await startHandOver()
+  const { put, transferVersion: offer, take, follow } = await startHandOver()
   await put(1, offer(1))
   await follow(2)
   expect(codeOf(await take(1))).toBe('wrong-statement')
@@ -190,7 +202,7 @@ test('a cloud is given back once no cluster has machines there, until its owner 
 })
 
 test('whoever declines to take a cloud over still uses it', async () => {
-  const { alice, bob, path, put, follow, offer, take } = await startHandOver()
+  const { alice, bob, path, put, follow, transferVersion: offer, take } = await startHandOver()
   await put(1, offer(1, [{ account: 'bob', id: bob.id, allowance: {} }]))
   await follow(1, 'bob')
   const decline = () => bob.call('DELETE', `${path}/owner`)

@@ -36,8 +36,8 @@ async function start() {
   const cloud = await createCloud(testApp, bob, 'desy')
   const openTo = (...accounts: string[]) => {
     const account = { id: 'secret-project' }
-    const report = { ...REPORT, account, trouble: [TROUBLE], users: accounts.map(userOf) }
-    return tell(cloud, { report, offer: OFFER })
+    const report = { ...REPORT, account, problems: [TROUBLE], users: accounts.map(userOf) }
+    return tell(cloud, { report, catalog: OFFER })
   }
   return { testApp, bob, alice, mallory, cloud, openTo }
 }
@@ -66,7 +66,7 @@ test('who may use a cloud sees what that takes and the own share, and changes no
   expect(pick(seen, 'report.users')).toEqual([userOf('alice')])
   expect(seen.text).not.toContain('secret-project')
   expect((await bob.call('GET', path)).text).toContain('secret-project')
-  expect((await alice.call('GET', `${path}/offer`)).status).toBe(200)
+  expect((await alice.call('GET', `${path}/catalog`)).status).toBe(200)
   const attempts = [
     alice.call('PATCH', path, { body: { isEnabled: false } }),
     alice.call('POST', `${path}/token`),

@@ -1,10 +1,10 @@
+import { DAY_MS } from '@muster/protocol/time/units.ts'
 import { describe, expect, test, vi } from 'vitest'
 import { bearer, createTestApp, listAt, pick, type TestApp, type TestPerson, textAt } from '../test-app.ts'
 import { addCloud, createCloud, drawAgent, enroll, OFFER, onceKey, REPORT, tell } from '../test-cloud.ts'
 import { silentMeshes } from '../test-meshes.ts'
 
 const PATH = '/api/v2/clouds'
-const DAY_MS = 24 * 60 * 60_000
 
 async function start(limits = {}) {
   const testApp = await createTestApp({ createMeshes: silentMeshes, limits })
@@ -36,13 +36,13 @@ describe('a cloud', () => {
     const agent = { call: bearer(testApp.app, textAt(enrolled, 'token')) }
     const path = `${PATH}/${id}`
     expect((await alice.call('GET', path)).json).toMatchObject({ isEnrolled: true, isOnline: false, ...keys })
-    expect((await alice.call('GET', `${path}/offer`)).json['code']).toBe('no-offer')
+    expect((await alice.call('GET', `${path}/catalog`)).json['code']).toBe('no-catalog')
 
-    expect((await tell(agent, { offer: OFFER })).json).toEqual({ isEnabled: true, deployments: [], ended: [] })
+    expect((await tell(agent, { catalog: OFFER })).json).toEqual({ isEnabled: true, deployments: [], ended: [] })
     expect((await alice.call('GET', path)).json).toMatchObject({ isOnline: true, report: REPORT })
-    expect((await alice.call('GET', `${path}/offer`)).json).toEqual({
-      offer: OFFER,
-      offeredAt: '2026-11-22T12:00:00.000Z',
+    expect((await alice.call('GET', `${path}/catalog`)).json).toEqual({
+      catalog: OFFER,
+      reportedAt: '2026-11-22T12:00:00.000Z',
     })
     expect(listAt(await alice.call('GET', `${PATH}?name=north`), 'items')).toHaveLength(1)
     expect(listAt(await alice.call('GET', `${PATH}?name=south`), 'items')).toHaveLength(0)
@@ -112,11 +112,11 @@ describe('a cloud', () => {
   test('is forgotten with all that its agent has told', async () => {
     const { testApp, alice } = await start()
     const cloud = await createCloud(testApp, alice)
-    await tell(cloud, { offer: OFFER })
+    await tell(cloud, { catalog: OFFER })
     expect((await alice.call('DELETE', `${PATH}/${cloud.id}`)).status).toBe(204)
     expect((await alice.call('GET', `${PATH}/${cloud.id}`)).status).toBe(404)
     expect((await tell(cloud)).json['code']).toBe('not-signed-in')
-    expect(await testApp.store.read.clouds.offer(cloud.id)).toBeUndefined()
+    expect(await testApp.store.read.clouds.catalog(cloud.id)).toBeUndefined()
     expect((await addCloud(alice, 'north')).status).toBe(201)
   })
 

@@ -22,11 +22,11 @@ beforeEach(async () => {
 })
 
 const ask = (change: object = {}, person: Pick<TestPerson, 'call'> = alice) => {
-  const body = { cloud: 'north', question: 'c2lnbmVk', ...change }
+  const body = { cloud: 'north', request: 'c2lnbmVk', ...change }
   return person.call('POST', `/api/v2/clusters/${cluster}/console`, { body })
 }
 const reply = (id: string, agent = north) =>
-  agent.call('POST', `/api/v2/clouds/self/questions/${id}`, { body: { answer: 'c2VhbGVk' } })
+  agent.call('POST', `/api/v2/clouds/self/console-requests/${id}`, { body: { response: 'c2VhbGVk' } })
 
 /** Asks for what there is to do until there is a question. */
 async function questionFor(agent: TestCloud): Promise<string> {
@@ -49,7 +49,7 @@ test('a question reaches the agent of the cloud, and its answer whoever has aske
   const stranger = await createCloud(testApp, await testApp.signUp('bob'), 'north')
   expect((await reply(id, stranger)).status).toBe(404)
   expect((await reply(id)).status).toBe(204)
-  expect((await answered).json).toEqual({ answer: 'c2VhbGVk' })
+  expect((await answered).json).toEqual({ response: 'c2VhbGVk' })
   expect((await reply(id)).status).toBe(404)
 })
 

@@ -48,7 +48,7 @@ const deleteCluster = (person: Pick<TestPerson, 'call'>, cluster: string) =>
 const follow = (cloud: TestCloud, cluster: string, revision: number, count: number, change = {}) =>
   tell(cloud, {
     clusters: [{ cluster, revision, machines: machinesOf('worker', count) }],
-    holding: [{ cluster, revision }],
+    received: [{ cluster, revision }],
     ...change,
   })
 
@@ -58,11 +58,11 @@ describe('a deployment', () => {
     expect((await alice.call('GET', pathOf(cluster))).json['code']).toBe('not-deployed')
     const waiting = tell(north, { waitMs: 50_000 })
     await untilOpen(testApp)
-    const deployed = await deploy(alice, cluster, { machines: [workers(2)], parcel: PARCEL })
+    const deployed = await deploy(alice, cluster, { machines: [workers(2)], bundle: PARCEL })
     expect(deployed.json).toMatchObject({ revision: 1, state: 'running', definitionVersion: 1, machines: [workers(2)] })
     expect(pick(deployed, 'clouds.0')).toMatchObject({ name: 'north', cloudId: north.id, isOnline: true, machines: [] })
     const order = ordersOf(await waiting).get(cluster)
-    expect(order).toMatchObject({ revision: 1, parcel: PARCEL })
+    expect(order).toMatchObject({ revision: 1, bundle: PARCEL })
 
     const trust = { cluster, coordinator: createIdentity(SEED).peer }
     const signed = await verifyDeployment(String(order?.['order']), trust)
@@ -73,21 +73,24 @@ describe('a deployment', () => {
       isEnding: false,
       machines: [workers(2)],
     })
-    expect(signed.parcel).toBe(createHash('sha256').update(PARCEL).digest('hex'))
+    expect(signed.bundle).toBe(createHash('sha256').update(PARCEL).digest('hex'))
     const definition = await verifyDefinition(String(order?.['definition']), trust)
     expect(definition.document).toBe(createHash('sha256').update(String(order?.['document'])).digest('hex'))
   })
 
   test('is given again until the agent holds it, then only its next revision, which keeps the sealed contexts', async () => {
     const { alice, north, cluster } = await start()
-    await deploy(alice, cluster, { machines: [workers(2)], parcel: PARCEL })
+    await deploy(alice, cluster, { machines: [workers(2)], bundle: PARCEL })
     expect(ordersOf(await tell(north)).size).toBe(1)
     expect(ordersOf(await tell(north)).size).toBe(1)
     const holding = [{ cluster, revision: 1 }]
-    expect(ordersOf(await tell(north, { holding })).size).toBe(0)
+    expect(ordersOf(await tell(north, { received: holding })).size).toBe(0)
     expect((await deploy(alice, cluster, { machines: [workers(3)] })).json['code']).toBe('deployment-changed')
     await deploy(alice, cluster, { after: 1, machines: [workers(3)] })
-    expect(ordersOf(await tell(north, { holding })).get(cluster)).toMatchObject({ revision: 2, parcel: PARCEL })
+    expect(ordersOf(await tell(north, { received: holding })).get(cluster)).toMatchObject({
+      revision: 2,
+      bundle: PARCEL,
+    })
   })
 
   test('shows what its agent tells, of clusters that it has a part in alone', async () => {
@@ -116,10 +119,10 @@ describe('a deployment', () => {
       at: '2026-11-22T12:00:00Z',
       machine: 'worker-0',
       text: `step ${number}`,
-      isTrouble: false,
+      isProblem: false,
       ...change,
     })
-    await tell(north, { events: [event(1), event(2, { details: 'No quota', isTrouble: true })] })
+    await tell(north, { events: [event(1), event(2, { details: 'No quota', isProblem: true })] })
     await tell(north, { events: [event(2), event(3), event(4, { cluster: `clu_${'0'.repeat(26)}` })] })
     const log = listAt(await alice.call('GET', pathOf(cluster, '/log')), 'items')
     expect(log.map(({ number, text }) => [number, text])).toEqual([
@@ -127,7 +130,7 @@ describe('a deployment', () => {
       [2, 'step 2'],
       [3, 'step 3'],
     ])
-    expect(log[1]).toMatchObject({ cloud: 'north', machine: 'worker-0', details: 'No quota', isTrouble: true })
+    expect(log[1]).toMatchObject({ cloud: 'north', machine: 'worker-0', details: 'No quota', isProblem: true })
     expect(listAt(await alice.call('GET', pathOf(cluster, '/log?after=2')), 'items')).toHaveLength(1)
   })
 
@@ -170,7 +173,7 @@ describe('a deployment', () => {
       ['north', undefined],
       ['south', 'waiting'],
     ])
-    const order = ordersOf(await tell(south, { holding: [{ cluster, revision: 1 }] })).get(cluster)
+    const order = ordersOf(await tell(south, { received: [{ cluster, revision: 1 }] })).get(cluster)
     const trust = { cluster, coordinator: createIdentity(SEED).peer }
     const end = await verifyDeployment(String(order?.['order']), trust)
     expect(end).toMatchObject({ revision: 2, isEnding: true, definition: 1 })
@@ -178,7 +181,7 @@ describe('a deployment', () => {
     const definition = await verifyDefinition(String(order?.['definition']), trust)
     expect(definition.clouds.map(({ name }) => name)).toEqual(['north', 'south'])
     await deploy(alice, cluster, { after: 2, machines: [workers(2)] })
-    expect(ordersOf(await tell(south, { holding: [{ cluster, revision: 2 }] })).size).toBe(0)
+    expect(ordersOf(await tell(south, { received: [{ cluster, revision: 2 }] })).size).toBe(0)
     expect((await follow(south, cluster, 2, 0)).json['ended']).toEqual([cluster])
     await tell(south)
     const left = await alice.call('GET', pathOf(cluster))
@@ -195,7 +198,7 @@ describe('a deployment', () => {
     const body = { services: [{ name: 'worker', kind: 'scalable' }], clouds: [south.inDefinition] }
     await alice.call('PUT', pathOf(cluster, '/definition'), { body, headers: { 'if-match': '*' } })
     expect((await deploy(alice, cluster, { after: 2, machines: [workers(1, 'south')] })).json['state']).toBe('running')
-    const order = ordersOf(await tell(north, { holding: [{ cluster, revision: 1 }] })).get(cluster)
+    const order = ordersOf(await tell(north, { received: [{ cluster, revision: 1 }] })).get(cluster)
     const trust = { cluster, coordinator: createIdentity(SEED).peer }
     expect(await verifyDeployment(String(order?.['order']), trust)).toMatchObject({ isEnding: true, definition: 1 })
     expect((await follow(north, cluster, 3, 0)).json['ended']).toEqual([cluster])
@@ -212,7 +215,7 @@ describe('a deployment', () => {
     expect(ordersOf(await tell(agent)).size).toBe(0)
     expect(pick(await alice.call('GET', pathOf(cluster)), 'clouds.0')).toMatchObject({
       isOnline: false,
-      trouble: expect.stringContaining('Deploy again'),
+      problem: expect.stringContaining('Deploy again'),
     })
     const clouds = [{ name: 'north', agents: [{ peer: keys.peer, addresses: [] }] }]
     const body = { services: [{ name: 'worker', kind: 'scalable' }], clouds }
@@ -225,7 +228,7 @@ describe('a deployment', () => {
 describe('the end of a deployment', () => {
   test('comes when every agent has said that nothing is left; then the cluster can be deleted', async () => {
     const { testApp, alice, north, cluster } = await start()
-    await deploy(alice, cluster, { machines: [workers(2)], parcel: PARCEL })
+    await deploy(alice, cluster, { machines: [workers(2)], bundle: PARCEL })
     await follow(north, cluster, 1, 2)
     const refused = await deleteCluster(alice, cluster)
     expect([refused.status, refused.json['code']]).toEqual([409, 'cluster-deployed'])
@@ -235,10 +238,10 @@ describe('the end of a deployment', () => {
 
     const ending = await alice.call('DELETE', pathOf(cluster))
     expect(ending.json).toMatchObject({ revision: 2, state: 'ending', machines: [workers(0)] })
-    const order = ordersOf(await tell(north, { holding: [{ cluster, revision: 1 }] })).get(cluster)
+    const order = ordersOf(await tell(north, { received: [{ cluster, revision: 1 }] })).get(cluster)
     const trust = { cluster, coordinator: createIdentity(SEED).peer }
     expect(await verifyDeployment(String(order?.['order']), trust)).toMatchObject({ revision: 2, isEnding: true })
-    expect(order?.['parcel']).toBeUndefined()
+    expect(order?.['bundle']).toBeUndefined()
     expect((await follow(north, cluster, 2, 1)).json['ended']).toEqual([])
     expect((await alice.call('GET', pathOf(cluster))).json['state']).toBe('ending')
     expect((await follow(north, cluster, 2, 0)).json['ended']).toEqual([cluster])
@@ -249,7 +252,7 @@ describe('the end of a deployment', () => {
     expect((await typesOf(testApp, alice)).at(-1)).toBe('deployment-ended')
     expect((await deleteCluster(alice, cluster)).status).toBe(204)
     // The agent has not forgotten it yet, and is told so until it has.
-    expect((await tell(north, { holding: [{ cluster, revision: 2 }] })).json['ended']).toEqual([cluster])
+    expect((await tell(north, { received: [{ cluster, revision: 2 }] })).json['ended']).toEqual([cluster])
     expect((await tell(north)).json).toEqual({ isEnabled: true, deployments: [], ended: [] })
     await testApp.app.sweep()
     expect(await testApp.store.read.deployments.find(cluster)).toBeUndefined()
@@ -257,7 +260,7 @@ describe('the end of a deployment', () => {
 
   test('does not wait for a cloud that was written off, whose agent still ends its machines if it comes back', async () => {
     const { testApp, alice, north, cluster } = await start()
-    await deploy(alice, cluster, { machines: [workers(2)], parcel: PARCEL })
+    await deploy(alice, cluster, { machines: [workers(2)], bundle: PARCEL })
     await follow(north, cluster, 1, 2)
     expect((await alice.call('DELETE', `${pathOf(cluster)}?forget=south`)).json['code']).toBe('invalid-request')
     expect((await alice.call('DELETE', pathOf(cluster))).json['state']).toBe('ending')
@@ -269,7 +272,7 @@ describe('the end of a deployment', () => {
     expect((await alice.call('DELETE', `${pathOf(cluster)}?forget=north`)).json['state']).toBe('ended')
     expect((await deleteCluster(alice, cluster)).status).toBe(204)
     await testApp.app.sweep()
-    const order = ordersOf(await tell(north, { holding: [{ cluster, revision: 1 }] })).get(cluster)
+    const order = ordersOf(await tell(north, { received: [{ cluster, revision: 1 }] })).get(cluster)
     expect(order).toMatchObject({ revision: 2 })
     expect((await follow(north, cluster, 2, 0)).json['ended']).toEqual([cluster])
     await tell(north)
@@ -327,6 +330,6 @@ test('a deployment counts as stored by its owner', async () => {
   const { testApp, alice, cluster } = await start()
   const used = () => testApp.store.read.storedBytes.kept(alice.id)
   const before = await used()
-  await deploy(alice, cluster, { machines: [workers(1)], parcel: 'x'.repeat(100_000) })
+  await deploy(alice, cluster, { machines: [workers(1)], bundle: 'x'.repeat(100_000) })
   expect(await used()).toBeGreaterThan(before + 100_000)
 })

@@ -13,13 +13,13 @@ async function start() {
   const alice = await testApp.signUp('alice')
   const north = await createCloud(testApp, alice, 'north')
   const cluster = await createCluster(alice, [north])
-  await deploy(alice, cluster, { machines: [workers(3)], parcel: 'c2VhbGVk' })
+  await deploy(alice, cluster, { machines: [workers(3)], bundle: 'c2VhbGVk' })
   const holding = [{ cluster, revision: 1 }]
-  await tell(north, { clusters: [{ cluster, revision: 1, machines: machinesOf('worker', 3) }], holding })
+  await tell(north, { clusters: [{ cluster, revision: 1, machines: machinesOf('worker', 3) }], received: holding })
   const change = (body: object) => alice.call('PATCH', `/api/v2/clusters/${cluster}/deployment`, { body })
   /** The newest deployment as its agent gets it. */
   const signed = async () => {
-    const order = ordersOf(await tell(north, { holding })).get(cluster)
+    const order = ordersOf(await tell(north, { received: holding })).get(cluster)
     const trust = { cluster, coordinator: createIdentity(SEED).peer }
     return { order, ...(await verifyDeployment(String(order?.['order']), trust)) }
   }
@@ -43,7 +43,7 @@ test('drained machines are a new revision, signed for the agents, which keeps al
     definition: 1,
     machines: [workers(3)],
     drained: [worker(1)],
-    order: { parcel: 'c2VhbGVk' },
+    order: { bundle: 'c2VhbGVk' },
   })
   expect((await change({ after: 1, drained: [] })).json['code']).toBe('deployment-changed')
   await change({ after: 2, drained: [] })

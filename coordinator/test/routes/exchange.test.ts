@@ -86,7 +86,7 @@ describe('the request that a machine keeps open', () => {
     await sendOrder(alice, [machine])
     const [order] = listAt(await exchange(machine), 'orders')
     const orderId = order?.['orderId']
-    await exchange(machine, { answers: [{ orderId, number: 1, isLast: true, body: 'eA' }] })
+    await exchange(machine, { responses: [{ orderId, number: 1, isLast: true, body: 'eA' }] })
     const events = await testApp.store.read.events.after(alice.id, 0, 100)
     const told = events.filter(({ type }) => type === 'machine-order')
     expect(told.map(({ subject, data }) => [subject, data])).toEqual([

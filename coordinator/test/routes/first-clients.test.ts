@@ -1,7 +1,7 @@
-import { signKeyring } from '@muster/contexts/orders/keyring.ts'
-import { drawParty, openParty } from '@muster/contexts/orders/party.ts'
 import { verifyDeployment } from '@muster/mesh/trust/deployment.ts'
 import { createIdentity } from '@muster/mesh/trust/identity.ts'
+import { signKeyring } from '@muster/protocol/orders/keyring.ts'
+import { generateParty, openParty } from '@muster/protocol/orders/party.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { expect, test } from 'vitest'
 import { createTestApp } from '../test-app.ts'
@@ -15,8 +15,8 @@ test('a deployment is signed again with the first clients of its owner, so that 
   const alice = await testApp.signUp('alice')
   const north = await createCloud(testApp, alice, 'north')
   const cluster = await createCluster(alice, [north])
-  await deploy(alice, cluster, { machines: [workers(2)], parcel: PARCEL })
-  const { keys, signer } = await openParty(await drawParty(createSeededRandom(1)))
+  await deploy(alice, cluster, { machines: [workers(2)], bundle: PARCEL })
+  const { keys, signer } = await openParty(await generateParty(createSeededRandom(1)))
   const clients = [{ ...keys, name: 'laptop', addedAt: '2026-01-01T00:00:00Z' }]
   const publish = async (version: number) => {
     const statement = signKeyring({ accountId: alice.id, version, clients }, signer)
@@ -24,8 +24,8 @@ test('a deployment is signed again with the first clients of its owner, so that 
     return statement
   }
   const first = await publish(1)
-  const order = ordersOf(await tell(north, { holding: [{ cluster, revision: 1 }] })).get(cluster)
-  expect(order).toMatchObject({ revision: 2, parcel: PARCEL })
+  const order = ordersOf(await tell(north, { received: [{ cluster, revision: 1 }] })).get(cluster)
+  expect(order).toMatchObject({ revision: 2, bundle: PARCEL })
   const trust = { cluster, coordinator: createIdentity(SEED).peer }
   const signed = await verifyDeployment(String(order?.['order']), trust)
   expect(signed).toMatchObject({ machines: [workers(2)], keyring: first })

@@ -1,3 +1,4 @@
+import { DAY_MS } from '@muster/protocol/time/units.ts'
 import { expect, test } from 'vitest'
 import { decideAccess } from '../../src/access.ts'
 import { readPerson } from '../../src/sharing/person.ts'
@@ -5,7 +6,6 @@ import { createTestApp, listAt, type TestAppOptions, type TestPerson, textAt } f
 
 const GROUPS = '/api/v2/groups'
 const CONTEXTS = '/api/v2/contexts'
-const DAY_MS = 24 * 60 * 60_000
 
 function make(person: TestPerson, path: string, body: object) {
   return person.call('POST', path, { body, headers: { 'idempotency-key': JSON.stringify(body) } })
@@ -46,7 +46,7 @@ test('what is shared with a group comes and goes with the membership, at the nex
   ).toBe(409)
   expect(await seenBy(bob)).toEqual([])
   const token = await invite({ uses: 2 })
-  expect((await bob.call('POST', '/api/v2/group-invitations/look', { body: { token } })).json).toMatchObject({
+  expect((await bob.call('POST', '/api/v2/group-invitations/preview', { body: { token } })).json).toMatchObject({
     owner: 'alice',
     name: 'pool',
     memberCount: 1,

@@ -13,22 +13,22 @@ test('a head that agents have given to another cloud is there in the next revisi
   const cluster = await createCluster(alice, [north, south])
   await deploy(alice, cluster, { machines: [head('north', 1), head('south', 0), workers(2)] })
   const present = async () => (await alice.call('GET', `/api/v2/clusters/${cluster}/deployment`)).json
-  const handOver = (to: string, generation: number, { identity }: TestCloud) => ({
+  const failover = (to: string, generation: number, { identity }: TestCloud) => ({
     cluster,
-    handOver: signHandOver(cluster, { service: 'head', cloud: to, generation }, identity),
+    failover: signHandOver(cluster, { service: 'head', cloud: to, generation }, identity),
   })
 
   // Neither a cloud that does not have it, nor one for another cluster, nor one that was altered.
   const foreign = signHandOver('clu_other', { service: 'head', cloud: 'south', generation: 2 }, north.identity)
-  const altered = { ...handOver('north', 2, north).handOver, cloud: 'south' }
-  const wrong = [handOver('south', 2, south), ...[foreign, altered].map((one) => ({ cluster, handOver: one }))]
-  await tell(south, { handOvers: wrong })
+  const altered = { ...failover('north', 2, north).failover, cloud: 'south' }
+  const wrong = [failover('south', 2, south), ...[foreign, altered].map((one) => ({ cluster, failover: one }))]
+  await tell(south, { failovers: wrong })
   expect(await present()).toMatchObject({ revision: 1 })
 
-  const right = [handOver('south', 2, north)]
-  await tell(south, { handOvers: right })
+  const right = [failover('south', 2, north)]
+  await tell(south, { failovers: right })
   const moved = { revision: 2, machines: [head('south', 1), workers(2), { ...head('north', 0), leftIn: 2 }] }
   expect(await present()).toMatchObject(moved)
-  await tell(north, { handOvers: right })
+  await tell(north, { failovers: right })
   expect(await present()).toMatchObject(moved)
 })

@@ -1,7 +1,7 @@
-import { signKeyring } from '@muster/contexts/orders/keyring.ts'
-import { drawParty, openParty, type Party } from '@muster/contexts/orders/party.ts'
-import { signStatement } from '@muster/contexts/orders/statement.ts'
-import { encodeBase64url } from '@muster/contexts/pairing/bytes.ts'
+import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
+import { signKeyring } from '@muster/protocol/orders/keyring.ts'
+import { generateParty, openParty, type Party } from '@muster/protocol/orders/party.ts'
+import { signStatement } from '@muster/protocol/orders/statement.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { describe, expect, test } from 'vitest'
 import { bearer, createTestApp, listAt, type TestPerson } from '../test-app.ts'
@@ -10,7 +10,7 @@ import { exchange, pairMachine, untilWaiting } from '../test-pairing.ts'
 const PATH = '/api/v2/keyring'
 
 async function newParty(seed: number): Promise<Party> {
-  return openParty(await drawParty(createSeededRandom(seed)))
+  return openParty(await generateParty(createSeededRandom(seed)))
 }
 
 async function start() {

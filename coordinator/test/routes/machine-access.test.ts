@@ -1,7 +1,8 @@
-import { signKeyring } from '@muster/contexts/orders/keyring.ts'
-import { drawParty, openParty, type Party } from '@muster/contexts/orders/party.ts'
-import { signStatement } from '@muster/contexts/orders/statement.ts'
-import { encodeBase64url } from '@muster/contexts/pairing/bytes.ts'
+import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
+import { signKeyring } from '@muster/protocol/orders/keyring.ts'
+import { generateParty, openParty, type Party } from '@muster/protocol/orders/party.ts'
+import { signStatement } from '@muster/protocol/orders/statement.ts'
+import { DAY_MS } from '@muster/protocol/time/units.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { expect, test } from 'vitest'
 import { passRounds } from '../pass-rounds.ts'
@@ -9,8 +10,7 @@ import { bearer, createTestApp, listAt, type TestAppOptions, type TestPerson, te
 import { exchange, pairMachine, sendOrder, statusBody, untilWaiting } from '../test-pairing.ts'
 
 const MACHINES = '/api/v2/machines'
-const DAY_MS = 86_400_000
-const newParty = async (seed: number) => openParty(await drawParty(createSeededRandom(seed)))
+const newParty = async (seed: number) => openParty(await generateParty(createSeededRandom(seed)))
 
 /** Alice has a machine with keys; she and bob have one client each. */
 async function start(options: TestAppOptions = {}) {
@@ -107,10 +107,10 @@ test('orders of others reach a machine as long as they may use it', async () => 
   expect((await read()).json).toMatchObject({ state: 'taken' })
   const late = textAt(await order(bob), 'orderId')
   await alice.call('DELETE', `${path}/shares?with=bob`)
-  expect(listAt(await exchange(machine, { holding: [orderId] }), 'orders')).toEqual([])
+  expect(listAt(await exchange(machine, { received: [orderId] }), 'orders')).toEqual([])
   expect((await read()).status).toBe(404)
   await share('use')
-  expect(listAt(await exchange(machine, { holding: [orderId] }), 'orders')).toMatchObject([{ orderId: late }])
+  expect(listAt(await exchange(machine, { received: [orderId] }), 'orders')).toMatchObject([{ orderId: late }])
   await testApp.clock.advance(1)
 })
 
@@ -207,7 +207,7 @@ test('a machine has its new owner at once, hears of it when it asks, and leaves 
     clients: [{ ...phone.keys, name: 'x', addedAt: '2026-01-01T00:00:00Z' }],
   }
   const take = (by = phone, offer = 1) => {
-    const accepted = { machineId: machine.id, offer, keyring }
+    const accepted = { machineId: machine.id, transferVersion: offer, keyring }
     const statement = encodeBase64url(signStatement('take-over', accepted, by.signer))
     const keys = sign('machine-keys', { ...laptop.keys, accountId: bob.id }, by)
     return bob.call('POST', `${path}/owner`, { body: { statement, keys } })
@@ -219,7 +219,7 @@ test('a machine has its new owner at once, hears of it when it asks, and leaves 
   await share('own')
   expect(codeOf(await take()), 'not signed').toBe('wrong-statement')
   await admit(2, { heir: bob.id })
-  expect((await bob.call('GET', path)).json).toMatchObject({ right: 'own', offer: 2 })
+  expect((await bob.call('GET', path)).json).toMatchObject({ right: 'own', transferVersion: 2 })
   expect([codeOf(await take(laptop, 2)), codeOf(await take(phone, 1))]).toEqual(['wrong-statement', 'wrong-statement'])
   expect(codeOf(await take(phone, 2))).toBe('agent-outdated')
   await exchange(machine, { status })
@@ -234,12 +234,12 @@ test('a machine has its new owner at once, hears of it when it asks, and leaves 
   expect(told.json).toMatchObject({
     orders: [],
     keyrings: [expect.any(String)],
-    handOver: { offer: expect.any(String) },
+    transfer: { accessList: expect.any(String) },
   })
   expect((await exchange(machine, { access: 0, keyring: 1, owner: bob.id })).json).toMatchObject({
     orders: [{ orderId }],
   })
-  expect((await exchange(machine, { access: 0, keyring: 1, owner: alice.id })).json['handOver']).toBeUndefined()
+  expect((await exchange(machine, { access: 0, keyring: 1, owner: alice.id })).json['transfer']).toBeUndefined()
 })
 
 test('a machine hears of its third owner, though it names the second one while that one hands it on', async () => {
@@ -253,7 +253,7 @@ test('a machine hears of its third owner, though it names the second one while t
   const signBy = (by: Party, purpose: 'machine-keys' | 'machine-access' | 'take-over', value: object) =>
     encodeBase64url(signStatement(purpose, { machineId: machine.id, ...value }, by.signer))
   const take = (person: TestPerson, by: Party) => {
-    const statement = signBy(by, 'take-over', { offer: 1, keyring: keyringOf(person, by) })
+    const statement = signBy(by, 'take-over', { transferVersion: 1, keyring: keyringOf(person, by) })
     const keys = signBy(by, 'machine-keys', { ...phone.keys, accountId: person.id })
     return person.call('POST', `${path}/owner`, { body: { statement, keys } })
   }
@@ -279,7 +279,7 @@ test('a machine hears of its third owner, though it names the second one while t
   writing.resolve()
   await Promise.all([other, first, second])
   expect((await taken).status).toBe(204)
-  expect((await exchange(machine, { status, access: 1, keyring: 1, owner: bob.id })).json).toHaveProperty('handOver')
+  expect((await exchange(machine, { status, access: 1, keyring: 1, owner: bob.id })).json).toHaveProperty('transfer')
 })
 
 test('an offer is worth nothing when the client that has signed it was removed: the machine would obey nobody', async () => {
@@ -295,7 +295,7 @@ test('an offer is worth nothing when the client that has signed it was removed: 
     version: 1,
     clients: [{ ...phone.keys, name: 'x', addedAt: '2026-01-01T00:00:00Z' }],
   }
-  const accepted = { machineId: machine.id, offer: 1, keyring }
+  const accepted = { machineId: machine.id, transferVersion: 1, keyring }
   const statement = encodeBase64url(signStatement('take-over', accepted, phone.signer))
   const keys = sign('machine-keys', { ...laptop.keys, accountId: bob.id }, phone)
   expect(codeOf(await bob.call('POST', `${path}/owner`, { body: { statement, keys } }))).toBe('wrong-statement')

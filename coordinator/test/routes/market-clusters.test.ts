@@ -142,7 +142,7 @@ async function runCluster(testApp: TestApp, person: TestPerson, context: object,
     ...machine,
     context: { ...context, state: index === 0 ? 'failed' : 'configured' },
   }))
-  await tell(north, { clusters: [{ cluster, revision: 1, machines }], holding: [{ cluster, revision: 1 }] })
+  await tell(north, { clusters: [{ cluster, revision: 1, machines }], received: [{ cluster, revision: 1 }] })
   return cluster
 }
 
@@ -178,8 +178,8 @@ test('the agent of a cloud is told about contexts of its machines, for their con
   const context = { id, name: 'node', version: 1, state: 'configured' }
   const clusters = [{ cluster, revision: 1, machines: [{ ...machine, context }] }]
   const holding = [{ cluster, revision: 1 }]
-  expect((await tell(north, { clusters, holding })).json).not.toHaveProperty('notices')
+  expect((await tell(north, { clusters, received: holding })).json).not.toHaveProperty('notices')
   await deprecate(alice, `/contexts/${id}`, 'Old.')
   const notices = [{ id, version: 1, deprecation: { reason: 'Old.' } }]
-  expect((await tell(north, { holding })).json).toMatchObject({ notices })
+  expect((await tell(north, { received: holding })).json).toMatchObject({ notices })
 })

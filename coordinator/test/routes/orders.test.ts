@@ -1,10 +1,9 @@
+import { DAY_MS, MINUTE_MS } from '@muster/protocol/time/units.ts'
 import { describe, expect, test } from 'vitest'
 import { bearer, createTestApp, listAt, pick, type TestAppOptions, textAt } from '../test-app.ts'
 import { exchange, pairMachine, sendOrder, type TestMachine, untilWaiting } from '../test-pairing.ts'
 
 const PATH = '/api/v2/orders'
-const MINUTE_MS = 60_000
-const DAY_MS = 24 * 60 * MINUTE_MS
 const BODY = 'c2VhbGVk'
 
 async function start(options: TestAppOptions = {}) {
@@ -33,17 +32,17 @@ describe('an order', () => {
   test('reaches each of its machines once, and their answers reach its sender', async () => {
     const { first, second, read, issue } = await start()
     const orderId = await issue([first, second])
-    expect((await read(orderId, first)).json).toEqual({ state: 'waiting', answers: [] })
+    expect((await read(orderId, first)).json).toEqual({ state: 'waiting', responses: [] })
     for (const machine of [first, second]) {
       expect((await exchange(machine)).json).toEqual({ orders: [{ orderId, body: BODY }], keyrings: [] })
-      expect((await exchange(machine, { holding: [orderId] })).json).toEqual({ orders: [], keyrings: [] })
+      expect((await exchange(machine, { received: [orderId] })).json).toEqual({ orders: [], keyrings: [] })
     }
-    await exchange(first, { holding: [orderId], answers: [answerTo(orderId, 1)] })
-    expect((await read(orderId, second)).json).toEqual({ state: 'taken', answers: [] })
-    await exchange(first, { answers: [answerTo(orderId, 2, true)] })
+    await exchange(first, { received: [orderId], responses: [answerTo(orderId, 1)] })
+    expect((await read(orderId, second)).json).toEqual({ state: 'taken', responses: [] })
+    await exchange(first, { responses: [answerTo(orderId, 2, true)] })
     expect((await read(orderId, first, '&after=1')).json).toEqual({
       state: 'done',
-      answers: [{ machineId: first.id, number: 2, isLast: true, body: 'YW5z2' }],
+      responses: [{ machineId: first.id, number: 2, isLast: true, body: 'YW5z2' }],
     })
     expect((await exchange(first)).json['orders']).toEqual([])
   })
@@ -56,7 +55,7 @@ describe('an order', () => {
     expect(listAt(await waiting, 'orders')).toHaveLength(1)
     const sender = read(orderId, first, '&waitMs=25000&state=taken')
     await untilWaiting(testApp)
-    await exchange(first, { answers: [answerTo(orderId, 1, true)] })
+    await exchange(first, { responses: [answerTo(orderId, 1, true)] })
     expect((await sender).json['state']).toBe('done')
   })
 
@@ -69,7 +68,7 @@ describe('an order', () => {
     const again = await createTestApp({ folder: testApp.folder, clock: testApp.clock })
     const machine = { ...first, call: bearer(again.app, first.token) }
     expect(listAt(await exchange(machine), 'orders')).toEqual([{ orderId, body: BODY }])
-    await exchange(machine, { answers: [answerTo(orderId, 1, true)] })
+    await exchange(machine, { responses: [answerTo(orderId, 1, true)] })
     expect(listAt(await exchange(machine), 'orders')).toEqual([])
   })
 
@@ -78,8 +77,8 @@ describe('an order', () => {
     const orderId = await issue()
     await exchange(first)
     const answers = [answerTo(orderId, 1), answerTo(orderId, 2, true)]
-    for (let turn = 0; turn < 3; turn += 1) expect((await exchange(first, { answers })).status).toBe(200)
-    await exchange(first, { answers: [answerTo(orderId, 3)] })
+    for (let turn = 0; turn < 3; turn += 1) expect((await exchange(first, { responses: answers })).status).toBe(200)
+    await exchange(first, { responses: [answerTo(orderId, 3)] })
     expect(listAt(await read(orderId, first), 'answers').map(({ number }) => number)).toEqual([1, 2])
   })
 
@@ -98,7 +97,7 @@ describe('an order', () => {
     const sender = read(orderId, first, '&waitMs=25000&state=waiting')
     await untilWaiting(testApp)
     await testApp.clock.advance(10_000)
-    expect((await sender).json).toEqual({ state: 'expired', answers: [] })
+    expect((await sender).json).toEqual({ state: 'expired', responses: [] })
     expect(listAt(await exchange(first), 'orders')).toEqual([])
   })
 
@@ -110,7 +109,7 @@ describe('an order', () => {
     expect((await read(orderId, first)).json['state']).toBe('taken')
     await testApp.clock.advance(1)
     expect((await read(orderId, first)).json['state']).toBe('expired')
-    await exchange(first, { answers: [answerTo(orderId, 1, true)] })
+    await exchange(first, { responses: [answerTo(orderId, 1, true)] })
     expect((await read(orderId, first)).json['state']).toBe('done')
   })
 
@@ -121,7 +120,7 @@ describe('an order', () => {
     for (let hour = 1; hour <= 3; hour += 1) {
       await testApp.clock.advance(60 * MINUTE_MS)
       await testApp.app.sweep()
-      await exchange(first, { holding: [long, lost], answers: [answerTo(long, hour)] })
+      await exchange(first, { received: [long, lost], responses: [answerTo(long, hour)] })
     }
     expect([(await read(long, first)).json['state'], (await read(lost, first)).status]).toEqual(['taken', 404])
   })
@@ -158,7 +157,7 @@ describe('an order', () => {
     for (const machine of [first, second]) {
       expect(await bodyOf()).toBe(BODY)
       await exchange(machine)
-      await exchange(machine, { answers: [answerTo(orderId, 1, true)] })
+      await exchange(machine, { responses: [answerTo(orderId, 1, true)] })
     }
     expect(await bodyOf()).toBe('')
     await testApp.clock.advance(15 * MINUTE_MS - 1)
@@ -180,8 +179,8 @@ describe('an order', () => {
     const refused = await sendOrder(mallory, [own, first])
     expect([refused.status, listAt(refused, 'errors').map((error) => error['pointer'])]).toEqual([404, ['/machines/1']])
     // The answers of another machine of the same owner count for nothing either.
-    await exchange(second, { answers: [answerTo(orderId, 1, true)] })
-    await exchange(own, { answers: [answerTo(orderId, 1, true)] })
+    await exchange(second, { responses: [answerTo(orderId, 1, true)] })
+    await exchange(own, { responses: [answerTo(orderId, 1, true)] })
     expect(listAt(await exchange(first), 'orders')).toHaveLength(1)
   })
 
@@ -212,8 +211,8 @@ describe('limits of orders', () => {
     await exchange(first)
     await issue([second], { body: 'A'.repeat(5000) })
     expect((await sendOrder(alice, [second])).json['code']).toBe('too-many-orders')
-    await exchange(first, { answers: [{ ...answerTo(orderId, 1, true), body: 'A'.repeat(3000) }] })
-    expect((await read(orderId, first)).json).toEqual({ state: 'expired', answers: [] })
+    await exchange(first, { responses: [{ ...answerTo(orderId, 1, true), body: 'A'.repeat(3000) }] })
+    expect((await read(orderId, first)).json).toEqual({ state: 'expired', responses: [] })
     const bob = await testApp.signUp('bob')
     expect((await sendOrder(bob, [await pairMachine(testApp, bob)])).status).toBe(201)
   })
@@ -223,12 +222,12 @@ describe('limits of orders', () => {
     const ids: string[] = []
     for (const letter of ['A', 'B', 'C']) ids.push(await issue([first], { body: letter.repeat(990_000) }))
     const idsWith = async (holding: readonly string[]) =>
-      listAt(await exchange(first, { holding }), 'orders').map((order) => order['orderId'])
+      listAt(await exchange(first, { received: holding }), 'orders').map((order) => order['orderId'])
     expect(await idsWith([])).toEqual(ids.slice(0, 2))
     expect(await idsWith(ids.slice(0, 2))).toEqual(ids.slice(2))
     const [orderId = ''] = ids
     for (const number of [1, 2, 3]) {
-      await exchange(first, { answers: [{ ...answerTo(orderId, number), body: 'A'.repeat(990_000) }] })
+      await exchange(first, { responses: [{ ...answerTo(orderId, number), body: 'A'.repeat(990_000) }] })
     }
     const numbersAfter = async (after: number) =>
       listAt(await read(orderId, first, `&after=${after}`), 'answers').map(({ number }) => number)

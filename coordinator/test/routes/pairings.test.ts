@@ -1,3 +1,4 @@
+import { MINUTE_MS } from '@muster/protocol/time/units.ts'
 import { describe, expect, test } from 'vitest'
 import { bearer, createTestApp, listAt, pick, type TestApp, type TestPerson, textAt } from '../test-app.ts'
 import {
@@ -10,8 +11,6 @@ import {
   type TestAgent,
   untilWaiting,
 } from '../test-pairing.ts'
-
-const MINUTE_MS = 60_000
 
 async function start(): Promise<{ test: TestApp; alice: TestPerson; bob: TestPerson; agent: TestAgent }> {
   const testApp = await createTestApp({ publicUrl: 'https://muster.example' })

@@ -4,6 +4,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { DAY_MS } from '@muster/protocol/time/units.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { exportJWK, generateKeyPair, type JWTPayload, SignJWT } from 'jose'
 import { describe, expect, test } from 'vitest'
@@ -14,7 +15,6 @@ import { runSql } from '../store/test-database.ts'
 import { bearer, createTestApp, listAt, PASSWORD, type TestApp, type TestPerson } from '../test-app.ts'
 import { untilWaiting } from '../test-pairing.ts'
 
-const DAY_MS = 24 * 3_600_000
 /** Nobody listens at port 1, and there is no such file. */
 const DOWN: ProviderConfig = {
   name: 'cern',

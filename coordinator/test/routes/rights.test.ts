@@ -1,4 +1,4 @@
-import { ALL_SCOPES } from '@muster/contexts/wire/accounts.ts'
+import { ALL_SCOPES } from '@muster/protocol/wire/accounts.ts'
 import { expect, test } from 'vitest'
 import { describedOperations } from '../contract.ts'
 import { type Answer, bearer, type Call, createTestApp, listAt, type TestPerson, textAt } from '../test-app.ts'
@@ -31,7 +31,7 @@ const BODIES: Readonly<Record<string, object>> = {
   'POST /clusters/{id}/machines': { service: 'web', cloud: 'here' },
   'PUT /clusters/{id}/deployment': { after: 0, machines: [] },
   'PATCH /clusters/{id}/deployment': { after: 1, drained: [] },
-  'POST /clusters/{id}/console': { cloud: 'here', question: 'bWluZQ' },
+  'POST /clusters/{id}/console': { cloud: 'here', request: 'bWluZQ' },
   'PATCH /clouds/{id}': { isEnabled: false },
   'PUT /clouds/{id}/access': { version: 1, statement: 'bWluZQ' },
   'POST /clouds/{id}/owner': { statement: 'bWluZQ' },
@@ -139,7 +139,7 @@ async function start() {
     // As the agent of the cloud tells it.
     await tx.shares.set(cloud, { audience: user, right: 'use', sharedAt: 1 })
     await tx.shares.set(cloud, { audience: people.get('heir')?.id ?? '', right: 'own', sharedAt: 1 })
-    await tx.clouds.saveOffer(cloud, { offer: OFFER, offeredAt: 1 })
+    await tx.clouds.saveOffer(cloud, { catalog: OFFER, reportedAt: 1 })
   })
   /** Another thing of Alice, in the market. */
   const publish = async (kind: 'contexts' | 'clusters') => {

@@ -1,3 +1,4 @@
+import { HOUR_MS } from '@muster/protocol/time/units.ts'
 import { describe, expect, test } from 'vitest'
 import {
   bearer,
@@ -10,8 +11,6 @@ import {
   type TestApp,
   textAt,
 } from '../test-app.ts'
-
-const HOUR_MS = 60 * 60_000
 
 async function signInAgain({ app, call }: TestApp, login: string, userAgent: string) {
   const started = await call('POST', '/api/v2/sessions', {

@@ -1,7 +1,6 @@
+import { DAY_MS } from '@muster/protocol/time/units.ts'
 import { describe, expect, test } from 'vitest'
 import { bearer, createTestApp, listAt, pick, textAt } from '../test-app.ts'
-
-const DAY_MS = 24 * 60 * 60_000
 
 describe('API tokens', () => {
   test('a token does what its scopes say and nothing else', async () => {

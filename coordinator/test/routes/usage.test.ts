@@ -45,13 +45,13 @@ test('a cluster has a history with reasons, in which the silence of an agent is 
   const { clock, alice, north, cluster } = await start()
   const say = (wanted: number, why: string) => {
     const needed = [{ service: 'worker', count: wanted, why: [why] }]
-    const use = { wanted, running: 0, draining: 0, hourly: [] }
+    const use = { desired: wanted, running: 0, draining: 0, hourly: [] }
     return tell(north, { clusters: [{ cluster, revision: 1, machines: [], needed, use }] })
   }
   const read = async () => {
     const [cloud] = listAt(await alice.call('GET', pathOf(cluster, '/history?hours=1')), 'items')
-    const points = (cloud?.['points'] ?? []) as { use?: { wanted: number }; why?: string }[]
-    return points.map(({ use, why }) => [use?.wanted, why])
+    const points = (cloud?.['points'] ?? []) as { use?: { desired: number }; why?: string }[]
+    return points.map(({ use, why }) => [use?.desired, why])
   }
   await say(1, 'one job waits')
   await clock.advance(60_000)
@@ -72,7 +72,7 @@ test('a decision keeps its reason when its machines come in the same minute, and
   const { clock, alice, north, cluster } = await start()
   const say = (running: number) => {
     const needed = [{ service: 'worker', count: 2, why: ['jobs wait'] }]
-    const use = { wanted: 2, running, draining: 0, hourly: [] }
+    const use = { desired: 2, running, draining: 0, hourly: [] }
     return tell(north, { clusters: [{ cluster, revision: 1, machines: [], needed, use }] })
   }
   await say(0)

@@ -1,6 +1,6 @@
 import { type Static, Type } from 'typebox'
 import { ClusterId, ClusterLabel, ClusterSlot, PeerId } from './clusters.ts'
-import { idSchema, Timestamp } from './common.ts'
+import { idSchema, MAX_MESSAGE_LENGTH, MAX_REASON_LENGTH, Timestamp } from './common.ts'
 import { SealedText } from './orders.ts'
 import { CloudPhase, Reasons } from './scaling.ts'
 
@@ -51,8 +51,8 @@ export const NewDeployment = Type.Object({
   machines: Type.Array(DeployedMachines, { maxItems: 4096 }),
   /** Left out: as before. */
   drained: Type.Optional(DrainedMachines),
-  /** A `Parcel`, sealed to the agents. Left out: the last one stays. */
-  parcel: Type.Optional(SealedText),
+  /** A `ContextBundle`, sealed to the agents. Left out: the last one stays. */
+  bundle: Type.Optional(SealedText),
 })
 export type NewDeployment = Static<typeof NewDeployment>
 
@@ -91,7 +91,7 @@ export const DeploymentChange = Type.Object({
 export type DeploymentChange = Static<typeof DeploymentChange>
 
 /** The word of an agent that the one machine of a service is in another cloud, and that none is left in its own. */
-export const HandOver = Type.Object({
+export const Failover = Type.Object({
   /** The agent. */
   by: PeerId,
   service: ClusterLabel,
@@ -102,16 +102,16 @@ export const HandOver = Type.Object({
   /** See `mesh/src/trust/hand-over.ts`. */
   signature: Type.String({ pattern: '^[A-Za-z0-9_-]{86}$', description: '64 bytes as base64url' }),
 })
-export type HandOver = Static<typeof HandOver>
+export type Failover = Static<typeof Failover>
 
 /** Hand-overs of one cluster since its last deployment; after as many, agents wait for the next one. */
-export const MAX_HAND_OVERS = 64
+export const MAX_FAILOVERS = 64
 
 /** Longest signed deployment. */
 export const MAX_DEPLOYMENT_CHARS = 1_500_000
 
 /** A deployment on its way to an agent. */
-export const DeploymentOrder = Type.Object({
+export const DeploymentRequest = Type.Object({
   cluster: ClusterId,
   revision: Revision,
   /** Compact JWS of the coordinator: see `mesh/src/trust/deployment.ts`. */
@@ -120,12 +120,12 @@ export const DeploymentOrder = Type.Object({
   definition: Type.String({ maxLength: 300_000 }),
   /** The whole definition as JSON; its hash is in the signed one. */
   document: Type.String({ maxLength: 1_000_000 }),
-  parcel: Type.Optional(SealedText),
+  bundle: Type.Optional(SealedText),
 })
-export type DeploymentOrder = Static<typeof DeploymentOrder>
+export type DeploymentRequest = Static<typeof DeploymentRequest>
 
 /** Contexts and secrets of a cluster, which only its agents and its owner's clients open. */
-export const Parcel = Type.Object({
+export const ContextBundle = Type.Object({
   cluster: ClusterId,
   /** Opened, if they were sealed; one for each `context` of the definition's services. */
   contexts: Type.Array(
@@ -142,12 +142,12 @@ export const Parcel = Type.Object({
   /** 32 random bytes as base64url, drawn at the first deployment: every `{{cluster.secret.NAME}}` is derived from it. */
   seed: Type.String({ pattern: '^[A-Za-z0-9_-]{43}$', description: '32 bytes as base64url' }),
 })
-export type Parcel = Static<typeof Parcel>
+export type ContextBundle = Static<typeof ContextBundle>
 
 /** Phases of a place, see `cloud-agent/src/places/place.ts`. */
 export const MachinePhase = Type.Union([
-  Type.Literal('wanted'),
-  Type.Literal('asked'),
+  Type.Literal('pending'),
+  Type.Literal('requested'),
   Type.Literal('ambiguous'),
   Type.Literal('booting'),
   Type.Literal('joined'),
@@ -186,7 +186,7 @@ export const MachineReport = Type.Object({
     }),
   ),
   /** Why it waits or has to go, in words. */
-  reason: Type.Optional(Type.String({ maxLength: 1000 })),
+  reason: Type.Optional(Type.String({ maxLength: MAX_MESSAGE_LENGTH })),
 })
 export type MachineReport = Static<typeof MachineReport>
 
@@ -196,7 +196,7 @@ export const NeededMachines = Type.Object({
   count: Count,
   why: Reasons,
   /** Why the agent starts none of them now: a pause or the budget. The head names it only once it asks for more. */
-  hold: Type.Optional(Type.String({ maxLength: 300 })),
+  blockedReason: Type.Optional(Type.String({ maxLength: MAX_REASON_LENGTH })),
 })
 export type NeededMachines = Static<typeof NeededMachines>
 
@@ -219,7 +219,7 @@ export const DeployedCloud = Type.Object({
   needed: Type.Optional(Type.Array(NeededMachines)),
   /** Set in a cloud that is used only while the others have no room for the jobs of the queue. */
   phase: Type.Optional(CloudPhase),
-  trouble: Type.Optional(Type.String()),
+  problem: Type.Optional(Type.String()),
   /** When nothing of the cluster is to be left there: how far that is. */
   ending: Type.Optional(CloudEnding),
 })
@@ -243,7 +243,7 @@ export const Deployment = Type.Object({
   destination: Type.Optional(DestinationCloud),
   clouds: Type.Array(DeployedCloud),
   /** As it was sealed last: the owner's clients open it to change a context without drawing new secrets. */
-  parcel: Type.Optional(SealedText),
+  bundle: Type.Optional(SealedText),
 })
 export type Deployment = Static<typeof Deployment>
 
@@ -255,6 +255,6 @@ export const ClusterLogEntry = Type.Object({
   machine: Type.Optional(Type.String()),
   text: Type.String(),
   details: Type.Optional(Type.String()),
-  isTrouble: Type.Boolean(),
+  isProblem: Type.Boolean(),
 })
 export type ClusterLogEntry = Static<typeof ClusterLogEntry>

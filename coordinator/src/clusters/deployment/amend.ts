@@ -1,14 +1,14 @@
-import { DeployError } from '@muster/contexts/cluster/deploy-error.ts'
-import { machinesNow } from '@muster/contexts/cluster/hand-overs.ts'
-import { machinesAfter } from '@muster/contexts/cluster/replacements.ts'
-import { CodedError } from '@muster/contexts/fault.ts'
-import { decodeJson } from '@muster/contexts/json.ts'
-import { knowsClient } from '@muster/contexts/orders/keyring.ts'
-import { readStatement, type Statement } from '@muster/contexts/orders/statement.ts'
-import { decodeBase64url } from '@muster/contexts/pairing/bytes.ts'
-import { Amendment } from '@muster/contexts/wire/cluster-orders.ts'
-import { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
-import type { Keyring } from '@muster/contexts/wire/keyring.ts'
+import { currentMachines } from '@muster/clusters/failover/hand-overs.ts'
+import { machinesAfter } from '@muster/clusters/operations/replacements.ts'
+import { DeployError } from '@muster/clusters/planning/deploy-error.ts'
+import { decodeBase64url } from '@muster/protocol/encoding/bytes.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
+import { knowsClient } from '@muster/protocol/orders/keyring.ts'
+import { readStatement, type Statement } from '@muster/protocol/orders/statement.ts'
+import { Amendment } from '@muster/protocol/wire/cluster-orders.ts'
+import { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import type { Keyring } from '@muster/protocol/wire/keyring.ts'
 import { latestKeyring } from '../../orders/keyring.ts'
 import type { Parts } from '../../parts.ts'
 import type { EnrolledCloud } from '../../store/clouds.ts'
@@ -47,7 +47,7 @@ export async function takeAmendment(
   tx: Transaction,
   { id: cloudId, agent }: EnrolledCloud,
   signed: string,
-  handOvers: HandOversByCluster,
+  failovers: HandOversByCluster,
 ): Promise<void> {
   const order = readAmendment(signed)
   const clusterId = order?.value.cluster ?? ''
@@ -58,7 +58,7 @@ export async function takeAmendment(
   if (order === undefined || cluster === undefined || definition === undefined) return
   if (stored?.state !== 'running' || part?.peer !== agent.peer) return
   // What the owner has seen, when he changed it.
-  const before = { ...stored, machines: machinesNow({ ...stored, definition }, handOvers.get(clusterId) ?? []) }
+  const before = { ...stored, machines: currentMachines({ ...stored, definition }, failovers.get(clusterId) ?? []) }
   // Without the key that its agents trust, nothing of it can be changed here.
   if (parts.meshes?.identity.peer !== cluster.coordinator) return
   const verdict = judgeAmendment(order, {
@@ -75,7 +75,7 @@ export async function takeAmendment(
   else {
     const text = `What was ordered without the coordinator is void: ${verdict.reason}`
     const at = wireTime(parts.clock.now())
-    await tx.clusterLog.append(clusterId, [{ cloud: part.name, at, text, isTrouble: true }])
+    await tx.clusterLog.append(clusterId, [{ cloud: part.name, at, text, isProblem: true }])
     if (verdict.isFollowed) await reviseDeployment(parts, tx, cluster, before)
   }
   const { revision: base, number } = order.value

@@ -1,8 +1,8 @@
-import { DeployError } from '@muster/contexts/cluster/deploy-error.ts'
-import { replaceLostMachine } from '@muster/contexts/cluster/one-machine.ts'
-import { decodeJson } from '@muster/contexts/json.ts'
-import { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
-import type { DeploymentChange, DrainedMachines, ReplacedMachine } from '@muster/contexts/wire/deployments.ts'
+import { replaceLostMachine } from '@muster/clusters/failover/one-machine.ts'
+import { DeployError } from '@muster/clusters/planning/deploy-error.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import type { DeploymentChange, DrainedMachines, ReplacedMachine } from '@muster/protocol/wire/deployments.ts'
 import { ApiError } from '../../http/api-error.ts'
 import type { Parts } from '../../parts.ts'
 import type { StoredCluster } from '../../store/clusters.ts'
@@ -78,11 +78,11 @@ export async function reviseDeployment(
   const texts = await tx.deployments.order(cluster.id)
   if (texts === undefined) throw new ApiError('not-deployed')
   const served = await tx.deployedClouds.ofCluster(cluster.id)
-  const parcel = await tx.deployments.parcel(cluster.id)
+  const bundle = await tx.deployments.bundle(cluster.id)
   const next = { ...wished, revision: nextRevision(wished, served), drained: withoutGone(wished.drained, served) }
-  const signed = await signRevision(parts, tx, cluster, { ...next, isEnding: false, parcel })
+  const signed = await signRevision(parts, tx, cluster, { ...next, isEnding: false, bundle })
   const { definition, document } = texts
-  await tx.deployments.save({ ...next, changedAt: parts.clock.now() }, { signed, definition, document, parcel })
+  await tx.deployments.save({ ...next, changedAt: parts.clock.now() }, { signed, definition, document, bundle })
   for (const { cloudId } of served) tx.notify(cloudTopic(cloudId))
   await settleDeployment(parts, tx, cluster.id, cluster.ownerId)
   return next.revision

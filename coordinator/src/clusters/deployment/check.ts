@@ -1,6 +1,6 @@
-import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
-import type { ProblemItem } from '@muster/contexts/wire/common.ts'
-import type { DeployedMachines } from '@muster/contexts/wire/deployments.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import type { ProblemItem } from '@muster/protocol/wire/common.ts'
+import type { DeployedMachines } from '@muster/protocol/wire/deployments.ts'
 import type { Static } from 'typebox'
 
 type Problems = Static<typeof ProblemItem>[]

@@ -1,5 +1,5 @@
-import { compareStrings } from '@muster/contexts/compare-strings.ts'
-import type { MachineReport } from '@muster/contexts/wire/deployments.ts'
+import { compareStrings } from '@muster/protocol/compare-strings.ts'
+import type { MachineReport } from '@muster/protocol/wire/deployments.ts'
 import type { DeployedContext } from '../../store/deployed-contexts.ts'
 
 /** How many of these machines have which version of which context, in order. Older agents do not say which it is. */

@@ -1,7 +1,7 @@
-import { withFormerClouds } from '@muster/contexts/cluster/one-machine.ts'
-import { MAX_AGENT_CLUSTERS } from '@muster/contexts/wire/cloud-agents.ts'
-import type { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
-import type { NewDeployment } from '@muster/contexts/wire/deployments.ts'
+import { withFormerClouds } from '@muster/clusters/failover/one-machine.ts'
+import { MAX_AGENT_CLUSTERS } from '@muster/protocol/wire/cloud-agents.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import type { NewDeployment } from '@muster/protocol/wire/deployments.ts'
 import { decideAccess } from '../../access.ts'
 import { ApiError } from '../../http/api-error.ts'
 import type { Parts } from '../../parts.ts'
@@ -40,9 +40,9 @@ export async function deployCluster(
   const { id: clusterId, ownerId, name } = cluster
   const before = await tx.deployments.find(clusterId)
   if (wish.after !== (before?.revision ?? 0)) throw new ApiError('deployment-changed')
-  const definition = await tx.clusters.latestDefinition(clusterId)
-  if (definition === undefined) throw new ApiError('not-found')
-  const { parcel = await tx.deployments.parcel(clusterId) } = wish
+  const definition = await chooseDefinition(tx, cluster, wish.definitionVersion)
+  await tx.clusters.approve(clusterId, definition.version)
+  const { bundle = await tx.deployments.bundle(clusterId) } = wish
   // After its end, nothing of it is left anywhere.
   const former = before?.state === 'running' ? before.machines : []
   const machines = withFormerClouds(
@@ -50,9 +50,9 @@ export async function deployCluster(
     wish.machines,
   )
   const clouds = await findParts(tx, cluster, definition.content, parts.clock.now())
-  requireFitting({ machines: wish.machines, parcel }, definition.content, clouds)
+  requireFitting({ machines: wish.machines, bundle }, definition.content, clouds)
   // Fewer machines are always possible.
-  if (wish.parcel !== undefined) await requireStorage(parts, tx, ownerId, wish.parcel.length)
+  if (wish.bundle !== undefined) await requireStorage(parts, tx, ownerId, wish.bundle.length)
 
   const served = await tx.deployedClouds.ofCluster(clusterId)
   const revision = nextRevision(before, served)
@@ -64,7 +64,7 @@ export async function deployCluster(
   const { pausedAt = null, leaving = [], destination = null } = before?.state === 'running' ? before : {}
   const next = { revision, definitionVersion: definition.version, machines, drained, pausedAt, leaving, destination }
   const { endsAt } = definition.content
-  const signed = await signRevision(parts, tx, cluster, { ...next, isEnding: false, parcel, clouds })
+  const signed = await signRevision(parts, tx, cluster, { ...next, isEnding: false, bundle, clouds })
   await tx.deployments.save(
     {
       clusterId,
@@ -74,22 +74,38 @@ export async function deployCluster(
       endsAt: endsAt === undefined ? null : Date.parse(endsAt),
       ...next,
     },
-    { signed, definition: definition.token, document: documentOf(name, definition.content), parcel },
+    { signed, definition: definition.token, document: documentOf(name, definition.content), bundle },
   )
   for (const part of clouds) await assign(parts, tx, part, ownerId)
   for (const { cloudId } of [...clouds, ...dropped]) tx.notify(cloudTopic(cloudId))
   await settleDeployment(parts, tx, clusterId, ownerId)
 }
 
+/**
+ * Returns the version to deploy. An editor's version is deployed only when the request names it, so one that is saved between
+ * the owner's plan and this request never slips in.
+ *
+ * @throws {ApiError} not-found, deployment-changed
+ */
+async function chooseDefinition(tx: Transaction, cluster: StoredCluster, version: number | undefined) {
+  const approved = await tx.clusters.approvedDefinition(cluster.id)
+  if (approved === undefined) throw new ApiError('not-found')
+  if (version === undefined || version === approved.version) return approved
+  // Members never go back to an older version.
+  const named = version > approved.version ? await tx.clusters.definition(cluster.id, version) : undefined
+  if (named === undefined) throw new ApiError('deployment-changed')
+  return named
+}
+
 /** @throws {ApiError} invalid-deployment, cloud-not-yours */
 function requireFitting(
-  { machines, parcel }: Pick<NewDeployment, 'machines'> & { readonly parcel: string | null },
+  { machines, bundle }: Pick<NewDeployment, 'machines'> & { readonly bundle: string | null },
   definition: ClusterDefinition,
   clouds: readonly Part[],
 ): void {
   const errors = findMachineProblems(machines, definition)
-  if (parcel === null && definition.services.some(({ context }) => context !== undefined)) {
-    errors.push({ pointer: '/parcel', detail: 'is missing, and services of the definition have contexts' })
+  if (bundle === null && definition.services.some(({ context }) => context !== undefined)) {
+    errors.push({ pointer: '/bundle', detail: 'is missing, and services of the definition have contexts' })
   }
   if (errors.length > 0) throw new ApiError('invalid-deployment', undefined, { errors })
   const foreign = findForeignClouds(machines, new Set(clouds.map(({ name }) => name)))
@@ -132,7 +148,7 @@ async function dismiss(
     pausedAt: null,
     leaving: [],
     destination: null,
-    parcel: null,
+    bundle: null,
   }
   const order = await signRevision(parts, tx, cluster, end)
   const { definition, document } = texts

@@ -1,22 +1,22 @@
-import { machinesNow } from '@muster/contexts/cluster/hand-overs.ts'
-import { decodeJson } from '@muster/contexts/json.ts'
-import type { AgentExchange } from '@muster/contexts/wire/cloud-agents.ts'
-import { ClusterDefinition } from '@muster/contexts/wire/clusters.ts'
-import type { HandOver } from '@muster/contexts/wire/deployments.ts'
+import { currentMachines } from '@muster/clusters/failover/hand-overs.ts'
 import { isHandOverSigned } from '@muster/mesh/trust/hand-over.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import type { AgentExchange } from '@muster/protocol/wire/cloud-agents.ts'
+import { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import type { Failover } from '@muster/protocol/wire/deployments.ts'
 import type { Parts } from '../../parts.ts'
 import type { EnrolledCloud } from '../../store/clouds.ts'
 import type { Transaction } from '../../store/store.ts'
 import { reviseDeployment } from './change.ts'
 
 /** By id of the cluster. */
-export type HandOversByCluster = ReadonlyMap<string, readonly HandOver[]>
+export type HandOversByCluster = ReadonlyMap<string, readonly Failover[]>
 
 /** Sorts what an agent has handed in; what no agent has signed is left out. */
-export function checkHandOvers(told: NonNullable<AgentExchange['handOvers']>): HandOversByCluster {
-  const signed = told.filter(({ cluster, handOver }) => isHandOverSigned(cluster, handOver))
+export function checkHandOvers(told: NonNullable<AgentExchange['failovers']>): HandOversByCluster {
+  const signed = told.filter(({ cluster, failover }) => isHandOverSigned(cluster, failover))
   const byCluster = Map.groupBy(signed, ({ cluster }) => cluster)
-  return new Map(Array.from(byCluster, ([cluster, all]) => [cluster, all.map(({ handOver }) => handOver)]))
+  return new Map(Array.from(byCluster, ([cluster, all]) => [cluster, all.map(({ failover }) => failover)]))
 }
 
 /**
@@ -28,7 +28,7 @@ export async function takeHandOvers(
   tx: Transaction,
   { id: cloudId, agent }: EnrolledCloud,
   clusterId: string,
-  handOvers: readonly HandOver[],
+  failovers: readonly Failover[],
 ): Promise<void> {
   const cluster = await tx.clusters.byId(clusterId)
   const before = await tx.deployments.find(clusterId)
@@ -36,6 +36,6 @@ export async function takeHandOvers(
   const definition = decodeJson(ClusterDefinition, (await tx.deployments.order(clusterId))?.document)
   if (cluster === undefined || definition === undefined || part?.peer !== agent.peer) return
   if (before?.state !== 'running' || parts.meshes?.identity.peer !== cluster.coordinator) return
-  const machines = machinesNow({ ...before, definition }, handOvers)
+  const machines = currentMachines({ ...before, definition }, failovers)
   if (machines !== before.machines) await reviseDeployment(parts, tx, cluster, { ...before, machines })
 }

@@ -1,5 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { CloudHistory } from '@muster/contexts/wire/usage.ts'
+import { HOUR_MS, MINUTE_MS } from '@muster/protocol/time/units.ts'
+import { MAX_MESSAGE_LENGTH } from '@muster/protocol/wire/common.ts'
+import type { CloudHistory } from '@muster/protocol/wire/usage.ts'
 import { isCloudOnline } from '../../clouds/present.ts'
 import type { StoredCloud } from '../../store/clouds.ts'
 import type { StoredUse } from '../../store/cluster-history.ts'
@@ -10,9 +12,6 @@ import { wireTime } from '../../wire-time.ts'
 
 /** More points than a screen has room for. */
 const MAX_POINTS = 300
-const MAX_WORDS = 1000
-const MINUTE_MS = 60_000
-const HOUR_MS = 60 * MINUTE_MS
 
 /** What an agent tells of a cluster, and since when nothing was heard of it; undefined when it has answered all the time. */
 interface HeardUse {
@@ -35,7 +34,7 @@ export async function noteUse(
     // What was told in the last minute stays.
     await tx.clusterHistory.add(clusterId, name, silentSince + MINUTE_MS, {})
   }
-  const why = use.wanted === before.use?.wanted ? await whyInMinute(tx, part, now) : whyChanged(before, report)
+  const why = use.desired === before.use?.desired ? await whyInMinute(tx, part, now) : whyChanged(before, report)
   await tx.clusterHistory.add(clusterId, name, now, { use, ...(why === undefined ? {} : { why }) })
 }
 
@@ -88,5 +87,5 @@ function whyChanged(before: ClusterNews, { needed = [], phase }: ClusterNews): s
     return former === count ? [] : [`${service} ${former} → ${count}: ${why.join('; ')}`]
   })
   const opened = phase === undefined || phase.why === before.phase?.why ? [] : [phase.why]
-  return ([...opened, ...changed].join('; ') || 'the cluster was changed by its owner').slice(0, MAX_WORDS)
+  return ([...opened, ...changed].join('; ') || 'the cluster was changed by its owner').slice(0, MAX_MESSAGE_LENGTH)
 }

@@ -1,4 +1,5 @@
-import type { CloudEnding, DeployedCloud, Deployment } from '@muster/contexts/wire/deployments.ts'
+import type { CloudEnding, DeployedCloud, Deployment } from '@muster/protocol/wire/deployments.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { isCloudOnline } from '../../clouds/present.ts'
 import type { StoredCloud } from '../../store/clouds.ts'
 import type { StoredDeployedCloud } from '../../store/deployed-clouds.ts'
@@ -15,8 +16,8 @@ export async function readDeployment(
 ): Promise<Deployment | undefined> {
   const deployment = await readMachines(read, clusterId, now)
   if (deployment === undefined) return undefined
-  const parcel = await read.deployments.parcel(clusterId)
-  return { ...deployment, ...(parcel === null ? {} : { parcel }) }
+  const bundle = await read.deployments.bundle(clusterId)
+  return { ...deployment, ...(bundle === null ? {} : { bundle }) }
 }
 
 /** The same without the sealed contexts, which are large. */
@@ -24,7 +25,7 @@ export async function readMachines(
   read: Repositories,
   clusterId: string,
   now: number,
-): Promise<Omit<Deployment, 'parcel'> | undefined> {
+): Promise<Omit<Deployment, 'bundle'> | undefined> {
   const deployment = await read.deployments.find(clusterId)
   if (deployment === undefined) return undefined
   const { revision, state, definitionVersion, changedAt, machines, drained, pausedAt, leaving, destination } =
@@ -56,7 +57,7 @@ function presentPart(
   const isReplaced = agent?.peer !== peer
   const trouble = isReplaced
     ? 'The agent that the cluster trusts no longer serves this cloud. Deploy again, or write it off.'
-    : report.trouble
+    : report.problem
   return {
     name,
     cloudId,
@@ -65,8 +66,7 @@ function presentPart(
     ...(reportedRevision === null ? {} : { revision: reportedRevision }),
     machines: [...report.machines],
     ...(report.needed === undefined ? {} : { needed: [...report.needed] }),
-    ...(report.phase === undefined ? {} : { phase: report.phase }),
-    ...(trouble === undefined ? {} : { trouble }),
+    ...withoutUndefined({ phase: report.phase, problem: trouble }),
     ...(part.state === 'serving' ? {} : { ending: endingOf(part, revision) }),
   }
 }

@@ -1,4 +1,4 @@
-import type { DeployedMachines } from '@muster/contexts/wire/deployments.ts'
+import type { DeployedMachines } from '@muster/protocol/wire/deployments.ts'
 import type { StoredDeployedCloud } from '../../store/deployed-clouds.ts'
 import type { StoredDeployment } from '../../store/deployments.ts'
 

@@ -1,6 +1,6 @@
 import { digestText } from '@muster/contexts/context/digest.ts'
-import { type DeployedMachines, type DrainedMachines, MAX_DEPLOYMENT_CHARS } from '@muster/contexts/wire/deployments.ts'
 import { signDeployment } from '@muster/mesh/trust/deployment.ts'
+import { type DeployedMachines, type DrainedMachines, MAX_DEPLOYMENT_CHARS } from '@muster/protocol/wire/deployments.ts'
 import { type Asker, decideAccess } from '../../access.ts'
 import { ApiError } from '../../http/api-error.ts'
 import type { Parts } from '../../parts.ts'
@@ -22,7 +22,7 @@ export interface RevisionToSign {
   readonly pausedAt: number | null
   readonly leaving: readonly string[]
   readonly destination: string | null
-  readonly parcel: string | null
+  readonly bundle: string | null
   /** Clouds that take part from now on. @default those that do already */
   readonly clouds?: readonly { readonly cloudId: string }[]
 }
@@ -41,7 +41,7 @@ export async function signRevision(
 ): Promise<string> {
   const meshes = requireMeshes(parts)
   requireSameKey(cluster, meshes)
-  const { revision, definitionVersion, isEnding, machines, drained, pausedAt, leaving, destination, parcel } = wish
+  const { revision, definitionVersion, isEnding, machines, drained, pausedAt, leaving, destination, bundle } = wish
   const keyring = (await read.keyrings.latest(cluster.ownerId))?.statement
   const owner = await read.accounts.byId(cluster.ownerId)
   if (owner === undefined) throw new Error(`the owner of ${cluster.id} is missing`)
@@ -61,7 +61,7 @@ export async function signRevision(
       ...(pausedAt === null ? {} : { isPaused: true }),
       ...(leaving.length === 0 ? {} : { leaving: [...leaving] }),
       ...(destination === null ? {} : { destination }),
-      ...(parcel === null ? {} : { parcel: digestText(parcel) }),
+      ...(bundle === null ? {} : { bundle: digestText(bundle) }),
       // So that agents know whom they may obey while the coordinator is away.
       ...(keyring === undefined ? {} : { keyring }),
     },

@@ -61,12 +61,12 @@ async function publishEnd(
     pausedAt: null,
     leaving: [],
     destination: null,
-    parcel: null,
+    bundle: null,
   })
   const { definition, document } = last
-  const parcel = await tx.deployments.parcel(cluster.id)
+  const bundle = await tx.deployments.bundle(cluster.id)
   await tx.deployments.save(
     { ...next, state: 'ending', machines, drained: [], changedAt: parts.clock.now() },
-    { signed, definition, document, parcel },
+    { signed, definition, document, bundle },
   )
 }

@@ -50,7 +50,7 @@ export async function attachCluster(cluster: StoredCluster, parts: AttachParts):
   const { store, clock, identity } = parts
   const log = parts.log.child({ cluster: cluster.id })
   const keeping = await openClusterKeeping(cluster, parts)
-  const stored = await readLatest(store, cluster)
+  const stored = await readActive(store, cluster)
   const node = parts.createNode({
     clock,
     random: parts.random,
@@ -67,10 +67,9 @@ export async function attachCluster(cluster: StoredCluster, parts: AttachParts):
     performProbe: async () => true,
     issuer: {},
   })
-  let current = cluster
   node.programs.serve(DEFINITION_PROTOCOL, async () => {
-    const { content } = await readLatest(store, current)
-    return new TextEncoder().encode(documentOf(current.name, content))
+    const { content } = await readActive(store, cluster)
+    return new TextEncoder().encode(documentOf(cluster.name, content))
   })
   const running = runNode(node, log)
   await running.begun
@@ -85,9 +84,8 @@ export async function attachCluster(cluster: StoredCluster, parts: AttachParts):
     node,
     isRunning: running.isRunning,
     async bringUpToDate(latest) {
-      if (latest.version > version) {
-        const next = await readLatest(store, latest)
-        current = latest
+      const next = latest.version > version ? await readActive(store, latest) : undefined
+      if (next !== undefined && next.version > version) {
         await node.acceptDefinition(next.token)
         version = next.version
       }
@@ -136,14 +134,14 @@ function runNode(node: MeshNode, log: Log) {
   }
 }
 
-async function readLatest(store: Store, cluster: StoredCluster) {
-  const stored = await store.read.clusters.latestDefinition(cluster.id)
+async function readActive(store: Store, cluster: StoredCluster) {
+  const stored = await store.read.clusters.activeDefinition(cluster.id)
   if (stored === undefined) throw new Error(`cluster ${cluster.id} has no definition`)
   return stored
 }
 
 async function fingerprint(cluster: StoredCluster, node: MeshNode, { store, clock }: AttachParts): Promise<string> {
-  const { content } = await readLatest(store, cluster)
+  const { content } = await readActive(store, cluster)
   return fingerprintOf(presentMesh({ clusterId: cluster.id, definition: content, node, now: clock.now() }))
 }
 

@@ -94,7 +94,7 @@ export function createStoreJournal(
 }
 
 async function readDefinition(store: Store, cluster: StoredCluster): Promise<SignedDefinition> {
-  const stored = await store.read.clusters.latestDefinition(cluster.id)
+  const stored = await store.read.clusters.activeDefinition(cluster.id)
   if (stored === undefined) {
     throw new StorageError('unusable', `The cluster ${cluster.id} is gone`, { hint: 'It was deleted meanwhile.' })
   }

@@ -1,10 +1,10 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import type { MeshNode, MeshNodeDeps, NetworkHost } from '@muster/mesh/mesh.ts'
 import type { Identity } from '@muster/mesh/trust/identity.ts'
+import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { createMutex } from '@muster/runtime/async/mutex.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
-import { messageOf } from '@muster/runtime/logging/message-of.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { repeat } from '@muster/runtime/time/repeat.ts'
@@ -43,7 +43,7 @@ export interface RunningMeshes {
 
 interface State {
   host: NetworkHost | undefined
-  trouble: string | undefined
+  problem: string | undefined
   isRunning: boolean
   readonly attached: Map<string, AttachedCluster>
   /** Clusters of which the log has said that they trust another key. */
@@ -55,17 +55,17 @@ export function createClusterMeshes(parts: ClusterMeshesParts): RunningMeshes {
   const { clock, random, log } = parts
   const state: State = {
     host: undefined,
-    trouble: 'It is starting.',
+    problem: 'It is starting.',
     isRunning: false,
     attached: new Map(),
     foreign: new Set(),
   }
-  const inTurn = createMutex()
+  const mutex = createMutex()
   // A node lives longer than the request that has made it, and must not keep it in memory.
   const outsideOfRequests = AsyncLocalStorage.snapshot()
   const refresh = () =>
     outsideOfRequests(() =>
-      inTurn(async () => {
+      mutex(async () => {
         if (!state.isRunning) return
         await compare(state, parts).catch((error: unknown) => log.error({ error }, 'Clusters cannot be compared'))
       }),
@@ -75,7 +75,7 @@ export function createClusterMeshes(parts: ClusterMeshesParts): RunningMeshes {
     addresses: () => state.host?.addresses() ?? parts.announce,
     node: (clusterId) => state.attached.get(clusterId)?.node,
     all: () => [...state.attached.values()].map(({ node }) => node),
-    trouble: () => state.trouble,
+    problem: () => state.problem,
     refresh,
   }
   const service: Service = {
@@ -94,7 +94,7 @@ export function createClusterMeshes(parts: ClusterMeshesParts): RunningMeshes {
         repeat(refresh, { ...loop, everyMs: COMPARE_MS }),
         repeat(tell, { ...loop, everyMs: TELL_MS }),
       ])
-      await inTurn(() => stopAll(state))
+      await mutex(() => stopAll(state))
     },
   }
   return { meshes, service }
@@ -112,7 +112,7 @@ async function compare(state: State, parts: ClusterMeshesParts): Promise<void> {
     await attached.detach(wanted.has(id) ? 'failed' : 'deleted')
   }
   if (own.length === 0) {
-    state.trouble = undefined
+    state.problem = undefined
     return
   }
   const host = await openHost(state, parts)
@@ -126,7 +126,7 @@ async function compare(state: State, parts: ClusterMeshesParts): Promise<void> {
       failed = messageOf(error)
     }
   }
-  state.trouble = failed
+  state.problem = failed
 }
 
 async function follow(state: State, cluster: StoredCluster, host: NetworkHost, parts: ClusterMeshesParts) {
@@ -142,8 +142,8 @@ async function openHost(state: State, parts: ClusterMeshesParts): Promise<Networ
     parts.log.info({ peer: state.host.self, addresses: state.host.addresses() }, 'the mesh listens')
   } catch (error) {
     const message = `The mesh cannot listen: ${messageOf(error)}`
-    if (state.trouble !== message) parts.log.error({ error }, 'the mesh cannot listen; it is tried again')
-    state.trouble = message
+    if (state.problem !== message) parts.log.error({ error }, 'the mesh cannot listen; it is tried again')
+    state.problem = message
   }
   return state.host
 }

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { readMultiaddr } from '@muster/contexts/cluster/multiaddr.ts'
+import { readMultiaddr } from '@muster/contexts/join/multiaddr.ts'
 import type { FieldDecoder } from '@muster/runtime/config/config.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 

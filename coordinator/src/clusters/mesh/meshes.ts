@@ -12,7 +12,7 @@ export interface ClusterMeshes {
   /** Every node that is running here. */
   all(): readonly MeshNode[]
   /** Why there are fewer nodes than clusters, for people; undefined when nothing is in the way. */
-  trouble(): string | undefined
+  problem(): string | undefined
   /** Makes the nodes follow the store: new clusters, newer documents, deleted ones. Resolves when done; never rejects. */
   refresh(): Promise<void>
 }

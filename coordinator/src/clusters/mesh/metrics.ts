@@ -1,6 +1,6 @@
-import { compareStrings } from '@muster/contexts/compare-strings.ts'
 import type { MeshNode } from '@muster/mesh/mesh.ts'
 import { type MeshMetric, meshMetrics, renderMetrics, SHARED_METRICS } from '@muster/mesh/node/metrics.ts'
+import { compareStrings } from '@muster/protocol/compare-strings.ts'
 
 /** Clusters with metrics of their own; those beyond it are counted only. */
 const MAX_LABELED_CLUSTERS = 50

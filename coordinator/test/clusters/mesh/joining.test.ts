@@ -99,9 +99,9 @@ describe('machines that the coordinator has authorized', () => {
     await authorize(alice, path, 'proxy', 'north')
     const body = { service: 'proxy', cloud: 'north' }
     const full = await alice.call('POST', `${path}/machines`, { body })
-    expect(full.json['code']).toBe('no-free-place')
+    expect(full.json['code']).toBe('no-free-slot')
     const beyond = await alice.call('POST', `${path}/machines`, { body: { ...body, slot: 2 } })
-    expect(beyond.json['code']).toBe('no-such-place')
+    expect(beyond.json['code']).toBe('no-such-slot')
     const again = await alice.call('POST', `${path}/machines`, { body: { ...body, slot: 0 } })
     expect(again.json).toMatchObject({ slot: 0, generation: 1 })
   })

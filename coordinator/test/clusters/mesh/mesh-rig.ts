@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { decodeJoinText } from '@muster/contexts/cluster/join-section.ts'
+import { decodeJoinText } from '@muster/contexts/join/join-section.ts'
 import type { Mesh, MeshNode } from '@muster/mesh/mesh.ts'
 import { createMeshNode } from '@muster/mesh/node/create-mesh-node.ts'
 import { openMeshStorage } from '@muster/mesh/storage/open-mesh-storage.ts'

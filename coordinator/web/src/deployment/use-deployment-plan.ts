@@ -19,14 +19,14 @@ import { useOwner } from '../orders/owner-query.ts'
 import { textOnceOpened } from '../sealing/opened-texts.ts'
 
 /** What a plan is made for. */
-export interface PlanWish {
+export interface PlanInput {
   /** Clouds instead of those of the definition. */
   readonly on: readonly string[] | undefined
   readonly counts: readonly CountOverride[]
 }
 
 /** Plans a deployment, and plans anew when something changes at a cloud meanwhile. */
-export function useDraft(cluster: Cluster, { on, counts }: PlanWish) {
+export function useDraft(cluster: Cluster, { on, counts }: PlanInput) {
   const { id, name, definition } = cluster
   return useQuery({
     queryKey: ['clouds', 'draft', name, definition, on, counts],

@@ -96,6 +96,7 @@ const NAMES = [
   '0038-seen-guests',
   '0039-declined-clouds',
   '0040-destination-clouds',
+  '0041-approved-versions',
 ]
 
 describe('the store', () => {

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { ReadyTexts } from '@muster/contexts/market/ready-entries.ts'
+import type { ReadyTexts } from '@muster/clusters/definition/ready-entries.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { expect, test } from 'vitest'
 import { appointOperator } from '../../src/administration/operators.ts'

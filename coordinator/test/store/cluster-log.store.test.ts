@@ -18,7 +18,7 @@ test('the log of a cluster keeps its newest entries within a number of bytes, an
     await tx.accounts.insert({ id: 'acc_1', login: 'alice', createdAt: 1 })
     await tx.clusters.insert(CLUSTER)
   })
-  const entry = { at: '2026-11-22T12:00:00Z', cloud: 'north', text: 'x', isTrouble: false }
+  const entry = { at: '2026-11-22T12:00:00Z', cloud: 'north', text: 'x', isProblem: false }
   const add = (count: number, details: string) =>
     store.write((tx) =>
       tx.clusterLog.append(
