@@ -1,5 +1,5 @@
 import type { Clock } from '@muster/runtime/time/clock.ts'
-import { MeshError } from '../src/fault.ts'
+import { MeshError } from '../src/mesh-error.ts'
 import type { AdmissionGate, MemberTransport, MemberTransportEvent } from '../src/transport/network-host.ts'
 import type { Streams } from '../src/transport/streams.ts'
 import type { PeerId } from '../src/trust/membership.ts'
@@ -39,7 +39,7 @@ export interface ClusterTraffic {
   streamsOf(attachment: Attachment): Streams
   recheck(attachment: Attachment): void
   /** One end of a connection has closed. */
-  disconnected(attachment: Attachment, peer: PeerId, isAsked: boolean): void
+  disconnected(attachment: Attachment, peer: PeerId, isGraceful: boolean): void
   /** Ends the connections of the attachment to all members. */
   partAll(attachment: Attachment): void
 }
@@ -53,8 +53,8 @@ interface TrafficState extends ClusterTrafficDeps {
 /** Creates the traffic of all clusters on the hosts' connections. */
 export function createClusterTraffic(deps: ClusterTrafficDeps): ClusterTraffic {
   const { attachmentOf, network } = deps
-  const disconnected = (attachment: Attachment, peer: PeerId, isAsked: boolean) => {
-    if (attachment.connected.delete(peer)) emit(attachment, { type: 'disconnected', peer, isAsked })
+  const disconnected = (attachment: Attachment, peer: PeerId, isGraceful: boolean) => {
+    if (attachment.connected.delete(peer)) emit(attachment, { type: 'disconnected', peer, isGraceful })
   }
   const greet = createGreeter(deps)
   const state: TrafficState = {
@@ -156,12 +156,12 @@ function createTransport(attachment: Attachment, state: TrafficState): MemberTra
           network.send(self, peer, () => emit(other, { type: 'requested', peer: self, id, body }))
         })
     },
-    answer(peer, id, body) {
+    respond(peer, id, body) {
       network.send(self, peer, () => {
-        const asker = attachmentOf(cluster, peer)
-        if (asker?.pending.get(id) !== self) return
-        asker.pending.delete(id)
-        emit(asker, { type: 'answered', peer: self, id, body })
+        const requester = attachmentOf(cluster, peer)
+        if (requester?.pending.get(id) !== self) return
+        requester.pending.delete(id)
+        emit(requester, { type: 'responded', peer: self, id, body })
       })
     },
     subscribe: (topic) => void topics.add(topic),
@@ -198,6 +198,6 @@ function createStreams(attachment: Attachment, { clock, connect, reach }: Traffi
       }
       return attachment.raw.open(peer, protocol, options)
     },
-    serve: (protocol, answer) => attachment.raw.serve(protocol, answer),
+    serve: (protocol, handler) => attachment.raw.serve(protocol, handler),
   }
 }

@@ -24,7 +24,7 @@ export const DEFAULT_CONNECTIONS: ConnectionOptions = {
 /** Events at one end of a connection, at the moment in which its process notices them. */
 export interface ConnectionListener {
   connected(self: PeerId, peer: PeerId): void
-  disconnected(self: PeerId, peer: PeerId, isAsked: boolean): void
+  disconnected(self: PeerId, peer: PeerId, isGraceful: boolean): void
 }
 
 interface ConnectionDeps {
@@ -87,22 +87,22 @@ export function createConnections(deps: ConnectionDeps, options = DEFAULT_CONNEC
     sets.get(end.self)?.delete(end.peer)
     return true
   }
-  const closeEnd = (end: End, isAsked: boolean) => {
+  const closeEnd = (end: End, isGraceful: boolean) => {
     // A frozen process notices after its thaw; until then its end looks open to the others.
     processes.deliver(end.self, processes.epochOf(end.self), () => {
-      if (removeEnd(end)) listener.disconnected(end.self, end.peer, isAsked)
+      if (removeEnd(end)) listener.disconnected(end.self, end.peer, isGraceful)
     })
   }
-  const closeFrom = ([near, far]: Pair, isAsked: boolean) => {
-    closeEnd(near, isAsked)
+  const closeFrom = ([near, far]: Pair, isGraceful: boolean) => {
+    closeEnd(near, isGraceful)
     const afterMs = links.transit(near.self, near.peer)
-    if (afterMs !== undefined) timer.after(afterMs, () => closeEnd(far, isAsked))
+    if (afterMs !== undefined) timer.after(afterMs, () => closeEnd(far, isGraceful))
   }
   const keepPinging = (pair: Pair, firstMs: number) => {
     const [near] = pair
     const pingOnce = () => {
       if (!near.isOpen) return
-      if (processes.healthOf(near.self) !== 'running' || isAnswered(pair)) timer.after(options.pingMs, pingOnce)
+      if (processes.healthOf(near.self) !== 'running' || hasResponse(pair)) timer.after(options.pingMs, pingOnce)
       else timer.after(options.pingTimeoutMs, giveUp)
     }
     const giveUp = () => {
@@ -110,7 +110,7 @@ export function createConnections(deps: ConnectionDeps, options = DEFAULT_CONNEC
     }
     timer.after(firstMs, pingOnce)
   }
-  const isAnswered = ([{ self, peer }, far]: Pair) => {
+  const hasResponse = ([{ self, peer }, far]: Pair) => {
     if (!far.isOpen || processes.healthOf(peer) !== 'running') return false
     const there = links.transit(self, peer)
     const back = links.transit(peer, self)

@@ -1,5 +1,5 @@
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
-import { MeshError } from '../src/fault.ts'
+import { MeshError } from '../src/mesh-error.ts'
 import type { FrameProtocol, FrameStream } from '../src/transport/streams.ts'
 import type { PeerId } from '../src/trust/membership.ts'
 
@@ -10,7 +10,7 @@ const WINDOW_FRAMES = 4
 export interface FramePair {
   /** The end that opened the stream; its `peer` is the other one. */
   readonly opener: FrameStream
-  readonly answerer: FrameStream
+  readonly responder: FrameStream
   /** Closes the answering end; frames that still arrive there are dropped. */
   finish(): void
   /** Breaks the connection: both ends fail. */
@@ -20,7 +20,7 @@ export interface FramePair {
 }
 
 /** Creates an open stream. Frames arrive without delay; only the deadline takes time. */
-export function createFramePair(protocol: FrameProtocol, opener: PeerId, answerer: PeerId, clock: Clock): FramePair {
+export function createFramePair(protocol: FrameProtocol, opener: PeerId, responder: PeerId, clock: Clock): FramePair {
   const there = createChannel()
   const back = createChannel()
   const ended = Promise.withResolvers<void>()
@@ -51,8 +51,8 @@ export function createFramePair(protocol: FrameProtocol, opener: PeerId, answere
     reset: () => fail('was reset'),
   })
   return {
-    opener: endOf(answerer, there, back),
-    answerer: endOf(opener, back, there),
+    opener: endOf(responder, there, back),
+    responder: endOf(opener, back, there),
     finish() {
       end(back)
       there.discard()
@@ -80,9 +80,9 @@ function createChannel(): Channel {
   let failure: MeshError | undefined
   let hasEnded = false
   let isDiscarding = false
-  const hasRoom = () => frames.length < WINDOW_FRAMES || isDiscarding
+  const hasCapacity = () => frames.length < WINDOW_FRAMES || isDiscarding
   const letSend = () => {
-    while (senders.length > 0 && hasRoom()) senders.shift()?.resolve()
+    while (senders.length > 0 && hasCapacity()) senders.shift()?.resolve()
   }
   return {
     async push(frame) {
@@ -92,7 +92,7 @@ function createChannel(): Channel {
       const taker = takers.shift()
       if (taker !== undefined) return taker.resolve(frame)
       frames.push(frame)
-      if (hasRoom()) return
+      if (hasCapacity()) return
       const sender = Promise.withResolvers<void>()
       senders.push(sender)
       await sender.promise

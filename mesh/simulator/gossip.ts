@@ -61,10 +61,10 @@ function flood(
   random: Random,
   fanout: number,
 ): void {
-  let ring = from
-  while (ring.length > 0) {
+  let frontier = from
+  while (frontier.length > 0) {
     const next: PeerId[] = []
-    for (const peer of ring) {
+    for (const peer of frontier) {
       const at = reached.get(peer) ?? 0
       const near = mesh.neighborsOf(peer, topic)
       for (const neighbor of sample(near, fanout, random)) {
@@ -76,7 +76,7 @@ function flood(
         reached.set(neighbor, Math.min(known ?? Number.POSITIVE_INFINITY, at + hop))
       }
     }
-    ring = next
+    frontier = next
   }
 }
 

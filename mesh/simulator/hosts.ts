@@ -1,6 +1,6 @@
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { createSeededRandom, type Random } from '@muster/runtime/time/random.ts'
-import { MeshError } from '../src/fault.ts'
+import { MeshError } from '../src/mesh-error.ts'
 import type { ConnectionView, NetworkHost } from '../src/transport/network-host.ts'
 import type { PeerId } from '../src/trust/membership.ts'
 import { type Attachment, type ClusterTraffic, createClusterTraffic } from './cluster-traffic.ts'
@@ -55,11 +55,11 @@ export function createSimulatedHosts(clock: Clock, random: Random = createSeeded
     streams.set(cluster, known)
     return known
   }
-  const disconnected = (self: PeerId, peer: PeerId, isAsked: boolean) => {
+  const disconnected = (self: PeerId, peer: PeerId, isGraceful: boolean) => {
     const station = stations.get(self)
     station?.opened.delete(peer)
     for (const [cluster, attachment] of station?.clusters ?? []) {
-      traffic.disconnected(attachment, peer, isAsked)
+      traffic.disconnected(attachment, peer, isGraceful)
       streamsOf(cluster).sever(self, peer)
     }
   }

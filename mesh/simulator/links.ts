@@ -26,7 +26,7 @@ export interface Links {
   cutOneWay(from: PeerId, to: PeerId): void
   cut(left: PeerId, right: PeerId): void
   /** Ends a cut between two peers. */
-  mend(left: PeerId, right: PeerId): void
+  reconnect(left: PeerId, right: PeerId): void
   /** Peers of different groups do not reach each other; all that are not named form one more group. */
   split(groups: readonly (readonly PeerId[])[]): void
   /** Ends all cuts and splits; loss stays. */
@@ -64,7 +64,7 @@ export function createLinks(random: Random, cloudOf: (peer: PeerId) => string, o
       cutOneWay(left, right)
       cutOneWay(right, left)
     },
-    mend(left, right) {
+    reconnect(left, right) {
       cuts.delete(`${left}>${right}`)
       cuts.delete(`${right}>${left}`)
     },

@@ -11,10 +11,10 @@ import type { Scheduler } from './scheduler.ts'
  * Transports for thousands of member state machines on a simulated network. Every peer counts as admitted, and nothing is
  * awaited, so the same seed gives the same run.
  */
-export interface MemberNetwork<Request, Answer, Message> {
+export interface MemberNetwork<Request, Response, Message> {
   readonly links: Links
   /** Starts a peer, for the first time or after a crash; its handler receives the events from then on. */
-  start(peer: PeerId, handler: Handler<Request, Answer, Message>): Transport<Request, Answer, Message>
+  start(peer: PeerId, handler: Handler<Request, Response, Message>): Transport<Request, Response, Message>
   /** Sets the health of a peer; `running` only after `frozen`: a dead one needs `start`. */
   setHealth(peer: PeerId, health: ProcessHealth): void
   /** A timer of the process: it fires only while the process lives. */
@@ -23,7 +23,7 @@ export interface MemberNetwork<Request, Answer, Message> {
 }
 
 /** Receives the events of one peer. */
-export type Handler<Request, Answer, Message> = (event: TransportEvent<Request, Answer, Message>) => void
+export type Handler<Request, Response, Message> = (event: TransportEvent<Request, Response, Message>) => void
 
 /** Dependencies of `createMemberNetwork`. */
 export interface MemberNetworkDeps<Message> {
@@ -34,23 +34,23 @@ export interface MemberNetworkDeps<Message> {
   readonly carried?: (to: PeerId, message: Message, degree: number) => void
 }
 
-interface NetworkState<Request, Answer, Message> {
+interface NetworkState<Request, Response, Message> {
   readonly scheduler: Scheduler
   readonly network: SimulatedNetwork
   readonly dialing: Set<string>
   /** Requests without an answer yet. */
   readonly pending: Set<string>
-  readonly handlers: Map<PeerId, Handler<Request, Answer, Message>>
+  readonly handlers: Map<PeerId, Handler<Request, Response, Message>>
   readonly topics: Map<string, Set<PeerId>>
   publish(origin: PeerId, topic: string, message: Message): void
 }
 
 /** Creates an empty network. */
-export function createMemberNetwork<Request, Answer, Message>(
+export function createMemberNetwork<Request, Response, Message>(
   deps: MemberNetworkDeps<Message>,
-): MemberNetwork<Request, Answer, Message> {
+): MemberNetwork<Request, Response, Message> {
   const { random, scheduler, carried } = deps
-  const handlers = new Map<PeerId, Handler<Request, Answer, Message>>()
+  const handlers = new Map<PeerId, Handler<Request, Response, Message>>()
   const topics = new Map<string, Set<PeerId>>()
   const network = createNetwork({
     random,
@@ -58,13 +58,13 @@ export function createMemberNetwork<Request, Answer, Message>(
     cloudOf: deps.cloudOf,
     listener: {
       connected: (self, peer) => handlers.get(self)?.({ type: 'connected', peer }),
-      disconnected: (self, peer, isAsked) => handlers.get(self)?.({ type: 'disconnected', peer, isAsked }),
+      disconnected: (self, peer, isGraceful) => handlers.get(self)?.({ type: 'disconnected', peer, isGraceful }),
     },
   })
   const mesh = { transit: network.links.transit, neighborsOf: cacheNeighbors(topics, network) }
   const meshFor = (message: Message) =>
     carried === undefined ? mesh : { ...mesh, carried: (to: PeerId, degree: number) => carried(to, message, degree) }
-  const state: NetworkState<Request, Answer, Message> = {
+  const state: NetworkState<Request, Response, Message> = {
     scheduler,
     network,
     handlers,
@@ -113,15 +113,15 @@ function cacheNeighbors(topics: ReadonlyMap<string, Set<PeerId>>, { processes, c
   }
 }
 
-function createTransport<Request, Answer, Message>(
+function createTransport<Request, Response, Message>(
   self: PeerId,
-  state: NetworkState<Request, Answer, Message>,
-): Transport<Request, Answer, Message> {
+  state: NetworkState<Request, Response, Message>,
+): Transport<Request, Response, Message> {
   const { scheduler, network, dialing, pending, handlers, topics } = state
   const { links, processes, connections } = network
   const epoch = processes.epochOf(self)
   const isAlive = () => processes.epochOf(self) === epoch
-  const emit = (peer: PeerId, at: number, event: TransportEvent<Request, Answer, Message>) =>
+  const emit = (peer: PeerId, at: number, event: TransportEvent<Request, Response, Message>) =>
     processes.deliver(peer, at, () => handlers.get(peer)?.(event))
   const keyOf = (peer: PeerId, id: number) => `${self}>${peer}#${id}#${epoch}`
   const deliverRequest = (peer: PeerId, id: number, body: Request) =>
@@ -153,13 +153,13 @@ function createTransport<Request, Answer, Message>(
       if (!isOpen) return scheduler.after(Math.min(afterMs, timeoutMs), () => failRequest(peer, id))
       scheduler.after(afterMs, () => deliverRequest(peer, id, body))
     },
-    answer(peer, id, body) {
+    respond(peer, id, body) {
       const back = links.transit(self, peer)
       if (!isAlive() || back === undefined) return
-      const asker = processes.epochOf(peer)
+      const requester = processes.epochOf(peer)
       scheduler.after(back, () => {
-        if (!pending.delete(`${peer}>${self}#${id}#${asker}`)) return
-        emit(peer, asker, { type: 'answered', peer: self, id, body })
+        if (!pending.delete(`${peer}>${self}#${id}#${requester}`)) return
+        emit(peer, requester, { type: 'responded', peer: self, id, body })
       })
     },
     subscribe(topic) {

@@ -1,6 +1,6 @@
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
-import { MeshError } from '../src/fault.ts'
+import { MeshError } from '../src/mesh-error.ts'
 import type { FrameProtocol, FrameStream, Streams } from '../src/transport/streams.ts'
 import type { PeerId } from '../src/trust/membership.ts'
 import { createFramePair, type FramePair } from './frame-pair.ts'
@@ -19,7 +19,7 @@ export interface SimulatedStreams {
   stop(peer: PeerId): void
   /** Cuts the link between two nodes and breaks their streams. */
   cut(left: PeerId, right: PeerId): void
-  mend(left: PeerId, right: PeerId): void
+  reconnect(left: PeerId, right: PeerId): void
   /** Breaks the streams between two nodes; new ones can be opened. */
   sever(left: PeerId, right: PeerId): void
   /** Number of open streams. */
@@ -28,7 +28,7 @@ export interface SimulatedStreams {
 
 interface Served {
   readonly protocol: FrameProtocol
-  readonly answer: (stream: FrameStream) => Promise<void>
+  readonly respond: (stream: FrameStream) => Promise<void>
 }
 
 interface Node {
@@ -39,7 +39,7 @@ interface Node {
 
 interface Conversation {
   readonly opener: Node
-  readonly answerer: Node
+  readonly responder: Node
   readonly protocol: string
   readonly pair: FramePair
 }
@@ -55,23 +55,25 @@ export function createSimulatedStreams(
     for (const one of [...conversations]) if (isBroken(one)) one.pair.sever()
   }
   const sever = (left: PeerId, right: PeerId) =>
-    severWhere(({ opener, answerer }) => [left, right].every((peer) => peer === opener.peer || peer === answerer.peer))
+    severWhere(({ opener, responder }) =>
+      [left, right].every((peer) => peer === opener.peer || peer === responder.peer),
+    )
   const stop = (peer: PeerId) => {
     nodes.delete(peer)
-    severWhere(({ opener, answerer }) => opener.peer === peer || answerer.peer === peer)
+    severWhere(({ opener, responder }) => opener.peer === peer || responder.peer === peer)
   }
 
-  const begin = (opener: Node, answerer: Node, protocol: FrameProtocol, served: Served) => {
-    const before = [...conversations].filter((one) => isBetween(one, opener, answerer, protocol))
-    const pair = createFramePair(protocol, opener.peer, answerer.peer, clock)
+  const begin = (opener: Node, responder: Node, protocol: FrameProtocol, served: Served) => {
+    const before = [...conversations].filter((one) => isBetween(one, opener, responder, protocol))
+    const pair = createFramePair(protocol, opener.peer, responder.peer, clock)
     if (before.length >= served.protocol.maxPerPeer) {
       pair.sever()
       return pair.opener
     }
-    const conversation = { opener, answerer, protocol: protocol.name, pair }
+    const conversation = { opener, responder, protocol: protocol.name, pair }
     conversations.add(conversation)
     void pair.ended.then(() => conversations.delete(conversation))
-    served.answer(pair.answerer).then(
+    served.respond(pair.responder).then(
       () => pair.finish(),
       () => pair.sever(),
     )
@@ -96,8 +98,8 @@ export function createSimulatedStreams(
       if (served === undefined) throw new MeshError('unreachable', `${peer} does not speak ${protocol.name}`)
       return begin(self, other, protocol, served)
     },
-    serve(protocol, answer) {
-      self.served.set(protocol.name, { protocol, answer })
+    serve(protocol, handler) {
+      self.served.set(protocol.name, { protocol, respond: handler })
     },
   })
 
@@ -114,11 +116,11 @@ export function createSimulatedStreams(
       sever(left, right)
     },
     sever,
-    mend: links.mend,
+    reconnect: links.reconnect,
     open: () => conversations.size,
   }
 }
 
-function isBetween(one: Conversation, opener: Node, answerer: Node, protocol: FrameProtocol): boolean {
-  return one.opener === opener && one.answerer === answerer && one.protocol === protocol.name
+function isBetween(one: Conversation, opener: Node, responder: Node, protocol: FrameProtocol): boolean {
+  return one.opener === opener && one.responder === responder && one.protocol === protocol.name
 }

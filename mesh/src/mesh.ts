@@ -1,4 +1,4 @@
-import type { Answer } from './directory/resolve.ts'
+import type { Endpoint } from './directory/resolve.ts'
 import type { MemberStatus } from './membership/failure-detector/detector-state.ts'
 import type { RecordKind } from './records/record.ts'
 import type { ConnectionView, TrafficCounts } from './transport/network-host.ts'
@@ -7,7 +7,7 @@ import type { Membership, PeerId } from './trust/membership.ts'
 import type { RefusalCause } from './trust/refusals.ts'
 
 export type { ProbeSpec } from './directory/probes.ts'
-export type { Answer } from './directory/resolve.ts'
+export type { Endpoint } from './directory/resolve.ts'
 export type { MeshNode, MeshNodeDeps } from './node/mesh-node.ts'
 export type { MeshStorage, StoredDocuments } from './storage/mesh-storage.ts'
 export type { ConnectionView, NetworkHost, NetworkHostOptions } from './transport/network-host.ts'
@@ -19,9 +19,9 @@ export type { IssuerJournal } from './trust/token-registry.ts'
  * renewal is still tried · `refused` for good, with the cause · `left`
  */
 export type MeshPhase =
-  | { readonly phase: 'joining'; readonly trouble: string | undefined }
+  | { readonly phase: 'joining'; readonly problem: string | undefined }
   | { readonly phase: 'member' }
-  | { readonly phase: 'lapsed'; readonly trouble: string | undefined }
+  | { readonly phase: 'lapsed'; readonly problem: string | undefined }
   | { readonly phase: 'refused'; readonly cause: RefusalCause }
   | { readonly phase: 'left' }
 
@@ -35,7 +35,7 @@ export interface MemberView {
   /** It takes no more work, and is to be deleted. */
   readonly isDraining: boolean
   /** Since its last sign of life, by record or connection; undefined before the first. */
-  readonly heardAgoMs: number | undefined
+  readonly lastSeenAgoMs: number | undefined
   readonly connection: ConnectionView | undefined
   /** IP address for users' programs, if the member has published one. */
   readonly address: string | undefined
@@ -47,7 +47,7 @@ export interface MemberView {
 export interface TraceEntry {
   /** Epoch milliseconds. */
   readonly at: number
-  /** For example `connected`, `disconnected`, `suspect`, `gone`, `record`, `answers`, `refused`, `joined`, `renewed`. */
+  /** For example `connected`, `disconnected`, `suspect`, `gone`, `record`, `endpoints`, `refused`, `joined`, `renewed`. */
   readonly event: string
   readonly peer?: PeerId
   readonly kind?: RecordKind
@@ -80,7 +80,7 @@ export interface Mesh {
   /** The newest accepted definition; undefined before the first. */
   definition(): SignedDefinition | undefined
   /** Instances of a service, best first; see `directory/resolve.ts`. */
-  resolve(service: string): readonly Answer[]
+  resolve(service: string): readonly Endpoint[]
   services(): readonly string[]
   members(): readonly MemberView[]
   trace(): readonly TraceEntry[]

@@ -14,11 +14,11 @@ type Piece<K, V> = readonly [K, V][]
 export class OrderedMap<K, V> implements ReadonlyMap<K, V> {
   readonly size: number
   /** Index of each key. It only grows, and all maps made from each other by `with` share it. */
-  readonly #places: Map<K, number>
+  readonly #indexes: Map<K, number>
   readonly #pieces: readonly Piece<K, V>[]
 
-  private constructor(places: Map<K, number>, pieces: readonly Piece<K, V>[], size: number) {
-    this.#places = places
+  private constructor(indexes: Map<K, number>, pieces: readonly Piece<K, V>[], size: number) {
+    this.#indexes = indexes
     this.#pieces = pieces
     this.size = size
   }
@@ -27,30 +27,30 @@ export class OrderedMap<K, V> implements ReadonlyMap<K, V> {
   static from<K, V>(map: ReadonlyMap<K, V>): OrderedMap<K, V> {
     if (map instanceof OrderedMap) return map
     const entries = [...map]
-    const places = new Map(entries.map(([key], place) => [key, place]))
+    const indexes = new Map(entries.map(([key], index) => [key, index]))
     const pieces: Piece<K, V>[] = []
     for (let from = 0; from < entries.length; from += PIECE_SIZE) pieces.push(entries.slice(from, from + PIECE_SIZE))
-    return new OrderedMap(places, pieces, entries.length)
+    return new OrderedMap(indexes, pieces, entries.length)
   }
 
   get(key: K): V | undefined {
-    const place = this.#places.get(key)
-    if (place === undefined || place >= this.size) return undefined
-    return this.#pieces[place >> PIECE_BITS]?.[place & (PIECE_SIZE - 1)]?.[1]
+    const index = this.#indexes.get(key)
+    if (index === undefined || index >= this.size) return undefined
+    return this.#pieces[index >> PIECE_BITS]?.[index & (PIECE_SIZE - 1)]?.[1]
   }
 
   has(key: K): boolean {
-    const place = this.#places.get(key)
-    return place !== undefined && place < this.size
+    const index = this.#indexes.get(key)
+    return index !== undefined && index < this.size
   }
 
   /** Returns a map with one entry set. */
   with(key: K, value: V): OrderedMap<K, V> {
-    const known = this.#places.get(key)
+    const known = this.#indexes.get(key)
     if (known !== undefined && known < this.size) return this.#withAt(known, [key, value], this.size)
     // Another map has grown from this one before, and its new key has taken the next index.
-    if (this.#places.size !== this.size) return OrderedMap.from(new Map(this).set(key, value))
-    this.#places.set(key, this.size)
+    if (this.#indexes.size !== this.size) return OrderedMap.from(new Map(this).set(key, value))
+    this.#indexes.set(key, this.size)
     return this.#withAt(this.size, [key, value], this.size + 1)
   }
 
@@ -92,12 +92,12 @@ export class OrderedMap<K, V> implements ReadonlyMap<K, V> {
     return others.length === 0 ? first : this.#pieces.flat()
   }
 
-  #withAt(place: number, entry: [K, V], size: number): OrderedMap<K, V> {
-    const index = place >> PIECE_BITS
+  #withAt(position: number, entry: [K, V], size: number): OrderedMap<K, V> {
+    const index = position >> PIECE_BITS
     const piece = this.#pieces[index]?.slice() ?? []
-    piece[place & (PIECE_SIZE - 1)] = entry
+    piece[position & (PIECE_SIZE - 1)] = entry
     const pieces = this.#pieces.slice()
     pieces[index] = piece
-    return new OrderedMap(this.#places, pieces, size)
+    return new OrderedMap(this.#indexes, pieces, size)
   }
 }

@@ -3,10 +3,10 @@ import { readdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { planContext } from '@muster/contexts/plan/plan-context.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
-import { printDocument } from '@muster/contexts/userdata/print.ts'
+import { printDocument } from '@muster/contexts/userdata/document.ts'
 import { findContext } from '@muster/vm-agent/user-data/find-context.ts'
 import { describe, expect, test } from 'vitest'
-import { FACTS } from '../browser/contexts-entry.ts'
+import { FACTS } from '../browser/contexts/contexts-entry.ts'
 import { hasPublicContexts, PUBLIC_CONTEXTS, publicContextPath, readPublicContext } from './public-context.ts'
 
 test.runIf(hasPublicContexts())('the public contexts are those that are known here', () => {

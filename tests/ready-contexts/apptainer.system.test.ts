@@ -60,8 +60,8 @@ describe.runIf(canBuildTrees() && canUseConda())('Apptainer, as contexts configu
   test('containers see the folders that are named, and no others', async () => {
     const settings = 'bind=/cvmfs,/data:/mnt/data\nmount_home=off\nuser_binds=off\n'
     await apply(`[amiconfig]\nplugins=apptainer\n[apptainer]\n${settings}`)
-    const look = 'ls /cvmfs /mnt/data; [ -e /mnt/srv ] || [ -e "$HOME" ] || echo nothing else'
+    const poll = 'ls /cvmfs /mnt/data; [ -e /mnt/srv ] || [ -e "$HOME" ] || echo nothing else'
     const seen = '/cvmfs:\nsft.cern.ch\n\n/mnt/data:\nevents\nnothing else\n'
-    expect(await inContainer(look, '--bind', '/srv:/mnt/srv')).toBe(seen)
+    expect(await inContainer(poll, '--bind', '/srv:/mnt/srv')).toBe(seen)
   })
 })

@@ -12,7 +12,7 @@ import { WITH_SERVICES } from '../trees/recipe.ts'
 const KEY = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJ/W0Px191R2Em7g9Axe3SZ5FOIuoLLuKT+fdOXp0mNQ'
 
 /** Starts a service of the tree in a network of its own, as its unit does, and asks it until it answers. */
-const SERVE_AND_ASK = `ip link set lo up
+const SERVE_AND_FETCH = `ip link set lo up
 chroot --userspec="$2" "$1" env HOME="/home/$2" sh -c "cd; exec $3" &
 for count in $(seq 300); do
   chroot --userspec="$2" "$1" env HOME="/home/$2" sh -c "$4" && exit
@@ -63,9 +63,9 @@ describe.runIf(canBuildTrees())('ready contexts, as the programs of Debian see t
     await apply('jupyter', { key: KEY })
     const unit = readFileSync(join(tree.root, 'etc/systemd/system/jupyter.service'), 'utf8')
     const command = /^ExecStart=(.+)$/m.exec(unit)?.[1] ?? ''
-    const ask = 'jupyter notebook list | grep token'
-    const apart = ['--net', '--pid', '--fork', '--kill-child', 'sh', '-c', SERVE_AND_ASK, 'sh']
-    const { code, stdout, stderr } = await startProgram('unshare', [...apart, tree.root, 'physicist', command, ask])
+    const request = 'jupyter notebook list | grep token'
+    const apart = ['--net', '--pid', '--fork', '--kill-child', 'sh', '-c', SERVE_AND_FETCH, 'sh']
+    const { code, stdout, stderr } = await startProgram('unshare', [...apart, tree.root, 'physicist', command, request])
       .ended
     expect(code, stderr).toBe(0)
     expect(stdout).toMatch(/^http:\/\/(localhost|127\.0\.0\.1):8888\/\?token=\w+ :: \/home\/physicist$/m)

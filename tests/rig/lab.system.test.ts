@@ -24,16 +24,16 @@ async function serve(host: LabHost): Promise<void> {
 }
 
 /** What the server at an address answers, or `nothing` within a second. */
-async function ask(from: LabHost, address: string): Promise<string> {
+async function request(from: LabHost, address: string): Promise<string> {
   const script = `fetch('http://${address}:8080',{signal:AbortSignal.timeout(1000)}).then(r=>r.text()).then(t=>t,()=>'nothing').then(t=>{console.log(t);process.exit()})`
   return (await from.start(process.execPath, ['-e', script]).ended).stdout.trim()
 }
 
 /** What it answers where nothing is in the way; a busy machine may need more than a second for that. */
-async function answerTo(from: LabHost, address: string): Promise<string> {
+async function respondTo(from: LabHost, address: string): Promise<string> {
   return await until('an answer in the lab', async () => {
-    const answer = await ask(from, address)
-    return answer === 'nothing' ? undefined : answer
+    const response = await request(from, address)
+    return response === 'nothing' ? undefined : response
   })
 }
 
@@ -64,23 +64,23 @@ async function stream(from: LabHost, to: LabHost): Promise<() => readonly Arriva
 async function arrives(
   arrivals: () => readonly Arrival[],
   what: string,
-  isWanted: (one: Arrival, before: readonly Arrival[]) => boolean,
+  matches: (one: Arrival, before: readonly Arrival[]) => boolean,
   after = 0,
 ): Promise<void> {
-  const look = () => {
+  const poll = () => {
     const all = arrivals()
-    return all.some((one, index) => index >= after && isWanted(one, all.slice(0, index))) ? true : undefined
+    return all.some((one, index) => index >= after && matches(one, all.slice(0, index))) ? true : undefined
   }
-  await until(what, look)
+  await until(what, poll)
 }
 
 /** Network cards outside of the lab, and namespaces of this process. */
 function networkOutside(): { readonly links: string; readonly namespaces: string } {
-  const say = (...args: string[]) => spawnSync('ip', args, { encoding: 'utf8' }).stdout
-  const own = say('netns', 'list')
+  const print = (...args: string[]) => spawnSync('ip', args, { encoding: 'utf8' }).stdout
+  const own = print('netns', 'list')
     .split('\n')
     .filter((line) => line.startsWith(`muster-${process.pid}-`))
-  return { links: say('-brief', 'link'), namespaces: own.join('\n') }
+  return { links: print('-brief', 'link'), namespaces: own.join('\n') }
 }
 
 describe.skipIf(missing !== undefined)('a lab of network namespaces', () => {
@@ -90,22 +90,22 @@ describe.skipIf(missing !== undefined)('a lab of network namespaces', () => {
     const two = lab.addHost('b', 'two')
     const near = lab.addHost('a', 'near')
     await serve(one)
-    expect(await answerTo(two, one.address)).toContain(two.address)
+    expect(await respondTo(two, one.address)).toContain(two.address)
     lab.splitClouds()
-    expect(await ask(two, one.address)).toBe('nothing')
-    expect(await answerTo(near, one.address)).toContain(near.address)
+    expect(await request(two, one.address)).toBe('nothing')
+    expect(await respondTo(near, one.address)).toContain(near.address)
     lab.heal()
-    expect(await answerTo(two, one.address)).toContain(two.address)
+    expect(await respondTo(two, one.address)).toContain(two.address)
     lab.cutOneWay(one, near)
-    expect(await ask(near, one.address)).toBe('nothing')
-    expect(await answerTo(two, one.address)).toContain(two.address)
+    expect(await request(near, one.address)).toBe('nothing')
+    expect(await respondTo(two, one.address)).toContain(two.address)
     lab.unplug(one)
-    expect(await ask(two, one.address)).toBe('nothing')
+    expect(await request(two, one.address)).toBe('nothing')
     lab.heal()
     lab.setLoss(1)
-    expect(await ask(near, one.address)).toBe('nothing')
+    expect(await request(near, one.address)).toBe('nothing')
     lab.heal()
-    expect(await answerTo(near, one.address)).toContain(near.address)
+    expect(await respondTo(near, one.address)).toContain(near.address)
     expect(one.receivedBytes()).toBeGreaterThan(0)
   })
 
@@ -115,8 +115,8 @@ describe.skipIf(missing !== undefined)('a lab of network namespaces', () => {
     const inside = lab.addHost('home', 'inside')
     await serve(outside)
     await serve(inside)
-    expect(await answerTo(inside, outside.address)).toContain(wanAddress(2))
-    expect(await ask(outside, inside.address)).toBe('nothing')
+    expect(await respondTo(inside, outside.address)).toContain(wanAddress(2))
+    expect(await request(outside, inside.address)).toBe('nothing')
   })
 
   test('is not visible outside, and leaves nothing behind', async () => {
@@ -184,8 +184,8 @@ describe.skipIf(missing !== undefined || slowLinkMissing() !== undefined)(
       const isSilent = async () => {
         const count = arrivals().length
         // It waits a second for an answer.
-        const answer = await ask(two, one.address)
-        return answer === 'nothing' && arrivals().length === count ? true : undefined
+        const response = await request(two, one.address)
+        return response === 'nothing' && arrivals().length === count ? true : undefined
       }
       await until('silence', isSilent)
     })

@@ -4,8 +4,8 @@ import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { type Clock, systemClock } from '@muster/runtime/time/clock.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
+import { createBlockedFrames } from './blocked-frames.ts'
 import { gatewayOf } from './gateway-address.ts'
-import { createHeldFrames } from './held-frames.ts'
 import { delaysOf, type LinkRule } from './link-rule.ts'
 
 /**
@@ -54,19 +54,19 @@ async function openTap(device: string, number: number): Promise<Tap> {
 
 /** Holds frames and lets them go when they are due, never earlier. */
 function createDepartures(clock: Clock) {
-  const held = createHeldFrames<Departure>({ capacity: CAPACITY })
+  const blocked = createBlockedFrames<Departure>({ capacity: CAPACITY })
   let wake = new AbortController()
   return {
-    hold(departure: Departure, delayMs: number) {
-      const next = held.nextAt() ?? Number.POSITIVE_INFINITY
+    block(departure: Departure, delayMs: number) {
+      const next = blocked.nextAt() ?? Number.POSITIVE_INFINITY
       const at = clock.monotonic() + delayMs
-      if (held.hold(departure, at) && at < next) wake.abort()
+      if (blocked.block(departure, at) && at < next) wake.abort()
     },
     async run(): Promise<never> {
       for (;;) {
-        for (const { to, frame } of held.takeDue(clock.monotonic())) to.send(frame)
+        for (const { to, frame } of blocked.takeDue(clock.monotonic())) to.send(frame)
         wake = new AbortController()
-        const wait = (held.nextAt() ?? Number.POSITIVE_INFINITY) - clock.monotonic()
+        const wait = (blocked.nextAt() ?? Number.POSITIVE_INFINITY) - clock.monotonic()
         await clock.sleep(wait, wake.signal).catch(() => undefined)
       }
     },
@@ -90,7 +90,7 @@ async function main([seed = '', ...devices]: readonly string[]): Promise<void> {
     tap.onFrame((frame) => {
       const to = taps[gatewayOf(frame) - 1]
       if (to === undefined || rule === undefined) return
-      for (const delayMs of delaysOf(rule, random)) departures.hold({ to, frame }, delayMs)
+      for (const delayMs of delaysOf(rule, random)) departures.block({ to, frame }, delayMs)
     })
   }
   void departures.run()

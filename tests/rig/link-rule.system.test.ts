@@ -1,7 +1,7 @@
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { createHeldFrames } from './held-frames.ts'
+import { createBlockedFrames } from './blocked-frames.ts'
 import { delaysOf, type LinkRule, netemOptions } from './link-rule.ts'
 
 const STEADY: LinkRule = { delayMs: 100, jitterMs: 0, lossShare: 0, duplicateShare: 0, reorderShare: 0 }
@@ -67,21 +67,21 @@ describe('frames that are held', () => {
   test('come out when they are due, in the order of their times, equal ones in the order of their coming', () => {
     fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: 50 })), fc.integer({ min: 0, max: 50 }), (times, now) => {
-        const held = createHeldFrames<number>({ capacity: times.length + 1 })
-        for (const [index, at] of times.entries()) held.hold(index, at)
+        const blocked = createBlockedFrames<number>({ capacity: times.length + 1 })
+        for (const [index, at] of times.entries()) blocked.block(index, at)
         const numbers = times.map((at, index) => ({ at, index })).sort((one, other) => one.at - other.at)
         const due = numbers.filter(({ at }) => at <= now).map(({ index }) => index)
-        expect(held.takeDue(now)).toEqual(due)
-        expect(held.nextAt()).toBe(numbers[due.length]?.at)
-        expect(held.takeDue(now)).toEqual([])
+        expect(blocked.takeDue(now)).toEqual(due)
+        expect(blocked.nextAt()).toBe(numbers[due.length]?.at)
+        expect(blocked.takeDue(now)).toEqual([])
       }),
     )
   })
 
   test('are no more than there is room for', () => {
-    const held = createHeldFrames<string>({ capacity: 2 })
-    expect([held.hold('one', 5), held.hold('two', 1), held.hold('three', 0)]).toEqual([true, true, false])
-    expect(held.takeDue(10)).toEqual(['two', 'one'])
-    expect(held.hold('four', 11)).toBe(true)
+    const blocked = createBlockedFrames<string>({ capacity: 2 })
+    expect([blocked.block('one', 5), blocked.block('two', 1), blocked.block('three', 0)]).toEqual([true, true, false])
+    expect(blocked.takeDue(10)).toEqual(['two', 'one'])
+    expect(blocked.block('four', 11)).toBe(true)
   })
 })

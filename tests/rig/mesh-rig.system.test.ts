@@ -2,7 +2,7 @@ import { systemClock } from '@muster/runtime/time/clock.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { until } from '../until.ts'
 import { createLoopbackHosts } from './loopback-hosts.ts'
-import { createMeshRig, PATIENCE, placeKey, resolvedBy, viewOf } from './mesh-rig.ts'
+import { createMeshRig, PATIENCE, resolvedBy, slotKey, viewOf } from './mesh-rig.ts'
 import { allSee, createMeshWorld, DEFINITION, type MeshWorld, mournedSince, resolves, sees } from './mesh-world.ts'
 import { labMissing } from './namespaces.ts'
 import { DNS_ADDRESS, type RigMachine } from './rig-machine.ts'
@@ -76,7 +76,7 @@ describe.skipIf(missing !== undefined)('a cluster of real agents in clouds of th
       for (const machine of machinesOf(WORKERS)) {
         await resolves(machine, 'proxy', (found) => found.length === 8)
         const own = new Set(
-          fixed.filter(({ place }) => place.cloud === machine.place.cloud).map(({ host }) => host.address),
+          fixed.filter(({ slot }) => slot.cloud === machine.slot.cloud).map(({ host }) => host.address),
         )
         const first = (await resolvedBy(machine, 'proxy')).slice(0, 2)
         expect(
@@ -150,8 +150,8 @@ describe.skipIf(missing !== undefined)('a cluster of real agents in clouds of th
       const [dead, worker] = [world.machine('head'), world.machine('worker-b0')]
       await dead.kill()
       for (const witness of machinesOf(['proxy-a0', 'proxy-b0', 'worker-a0'])) await sees(witness, [dead], 'gone')
-      const heir = await world.rig.addMachine(world.lab.addHost('a', 'head-2'), 'head', dead.place.slot)
-      expect(heir.place.generation).toBe(dead.place.generation + 1)
+      const heir = await world.rig.addMachine(world.lab.addHost('a', 'head-2'), 'head', dead.slot.slot)
+      expect(heir.slot.generation).toBe(dead.slot.generation + 1)
       await world.rig.joined(heir)
       for (const machine of machinesOf(['proxy-a0', 'proxy-b0', 'worker-b0', 'worker-h0'])) {
         await resolves(machine, 'head', (found) => found.length === 1 && found[0] === heir.host.address)
@@ -174,9 +174,9 @@ describe.skipIf(missing !== undefined)('a cluster of real agents in clouds of th
       const all = machinesOf([...NEAR.filter((name) => name !== 'head'), 'head-2', ...ISLAND, ...HOME])
       for (const machine of all) {
         const isBack = async () => {
-          const said = await machine.members()
-          const found = said?.members.find(({ role }) => role === 'coordinator')
-          return found?.status === 'alive' && said?.standing.phase === 'member' ? true : undefined
+          const reported = await machine.members()
+          const found = reported?.members.find(({ role }) => role === 'coordinator')
+          return found?.status === 'alive' && reported?.standing.phase === 'member' ? true : undefined
         }
         await until(`${machine.name} to meet the coordinator again`, isBack, PATIENCE)
       }
@@ -251,8 +251,8 @@ describe.skipIf(missing !== undefined)('real agents behind two NATs', () => {
         const [one, two] = [hidden.machine('one'), hidden.machine('two')]
         await allSee([one, two])
         const isRelayed = async () => {
-          const said = await one.members()
-          const other = said?.members.find((member) => placeKey(member) === placeKey(two.place))
+          const reported = await one.members()
+          const other = reported?.members.find((member) => slotKey(member) === slotKey(two.slot))
           return other?.connection?.isRelayed === true ? true : undefined
         }
         await until('a connection through the coordinator', isRelayed, PATIENCE)

@@ -5,7 +5,7 @@ import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
 import { until } from '../until.ts'
 import { type RigCoordinator, startRigCoordinator } from './rig-coordinator.ts'
 import type { RigHost } from './rig-host.ts'
-import { createRigMachine, type RigMachine, type RigPlace } from './rig-machine.ts'
+import { createRigMachine, type RigMachine, type RigSlot } from './rig-machine.ts'
 
 /** A cluster of real programs: a coordinator, and agents that join by the sections it gives out. */
 export interface MeshRig {
@@ -49,21 +49,21 @@ export async function createMeshRig(parts: MeshRigParts): Promise<MeshRig> {
     coordinator,
     machines,
     async addMachine(host, service, slot) {
-      const wish = { service, cloud: host.cloud, ...(slot === undefined ? {} : { slot }) }
-      const authorized = await api.clusters.authorize(cluster, wish)
+      const input = { service, cloud: host.cloud, ...(slot === undefined ? {} : { slot }) }
+      const authorized = await api.clusters.authorize(cluster, input)
       const { section } = authorized
-      const place = { service, cloud: host.cloud, slot: authorized.slot, generation: authorized.generation }
+      const seat = { service, cloud: host.cloud, slot: authorized.slot, generation: authorized.generation }
       const agent = parts.agent === undefined ? {} : { agent: parts.agent }
-      const machine = createRigMachine({ host, place, folder, cluster, section, ...agent })
+      const machine = createRigMachine({ host, slot: seat, folder, cluster, section, ...agent })
       machines.push(machine)
       return machine
     },
     async joined(machine) {
-      const look = async () => {
-        const said = await machine.members()
-        return said?.standing.phase === 'member' ? true : undefined
+      const poll = async () => {
+        const reported = await machine.members()
+        return reported?.standing.phase === 'member' ? true : undefined
       }
-      await until(`${machine.name} to be a member`, look, PATIENCE)
+      await until(`${machine.name} to be a member`, poll, PATIENCE)
     },
     async remove() {
       await Promise.all(machines.map((machine) => machine.kill()))
@@ -74,19 +74,19 @@ export async function createMeshRig(parts: MeshRigParts): Promise<MeshRig> {
 }
 
 /** Name of a machine's place, as the tests compare it. */
-export function placeKey({ service, cloud, slot, generation }: RigPlace): string {
+export function slotKey({ service, cloud, slot, generation }: RigSlot): string {
   return `${service}/${cloud}/${slot}/${generation}`
 }
 
 /** Places of all members by how a machine sees them, itself left out. */
 export async function viewOf(machine: RigMachine): Promise<ReadonlyMap<string, string>> {
-  const said = await machine.members()
-  const others = (said?.members ?? []).filter(({ isSelf }) => !isSelf)
-  return new Map(others.map((member) => [placeKey(member), member.status]))
+  const reported = await machine.members()
+  const others = (reported?.members ?? []).filter(({ isSelf }) => !isSelf)
+  return new Map(others.map((member) => [slotKey(member), member.status]))
 }
 
 /** Addresses of a service, best first, as a machine resolves it. */
 export async function resolvedBy(machine: RigMachine, service: string): Promise<readonly string[]> {
-  const said = await machine.services()
-  return said?.services.find((one) => one.service === service)?.answers.map(({ address }) => address) ?? []
+  const reported = await machine.services()
+  return reported?.services.find((one) => one.service === service)?.answers.map(({ address }) => address) ?? []
 }

@@ -1,7 +1,7 @@
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
 import { until } from '../until.ts'
 import { createLab, type Lab, type LabCloud, type LabHost } from './lab.ts'
-import { createMeshRig, type MeshRig, PATIENCE, placeKey, resolvedBy, viewOf } from './mesh-rig.ts'
+import { createMeshRig, type MeshRig, PATIENCE, resolvedBy, slotKey, viewOf } from './mesh-rig.ts'
 import type { RigMachine } from './rig-machine.ts'
 
 /** A queue without jobs. */
@@ -28,7 +28,7 @@ export interface MeshWorld {
   machine(name: string): RigMachine
   host(name: string): LabHost
   /** Starts machines, a few at a time, and waits until they are members. */
-  add(wanted: readonly (readonly [cloud: string, name: string, service: string])[]): Promise<void>
+  add(expected: readonly (readonly [cloud: string, name: string, service: string])[]): Promise<void>
   remove(): Promise<void>
 }
 
@@ -52,9 +52,9 @@ export async function createMeshWorld(clouds: readonly LabCloud[]): Promise<Mesh
           name,
         ),
       host: (name) => found(hosts.get(name), name),
-      async add(wanted) {
-        for (let at = 0; at < wanted.length; at += STARTED_TOGETHER) {
-          const together = wanted.slice(at, at + STARTED_TOGETHER)
+      async add(expected) {
+        for (let at = 0; at < expected.length; at += STARTED_TOGETHER) {
+          const together = expected.slice(at, at + STARTED_TOGETHER)
           const added = await Promise.all(
             together.map(([cloud, name, service]) => rig.addMachine(addHost(cloud, name), service)),
           )
@@ -78,30 +78,32 @@ export async function sees(
   others: readonly RigMachine[],
   ...statuses: readonly string[]
 ): Promise<void> {
-  const wanted = others.filter((other) => other !== observer).map(({ place }) => placeKey(place))
+  const expected = others.filter((other) => other !== observer).map(({ slot }) => slotKey(slot))
   let last: ReadonlyMap<string, string> = new Map()
-  const look = async () => {
+  const poll = async () => {
     last = await viewOf(observer)
-    return wanted.every((place) => statuses.includes(last.get(place) ?? 'unknown')) ? true : undefined
+    return expected.every((slot) => statuses.includes(last.get(slot) ?? 'unknown')) ? true : undefined
   }
-  await until(`${observer.name} to see others ${statuses.join(' or ')}`, look, PATIENCE).catch(
+  await until(`${observer.name} to see others ${statuses.join(' or ')}`, poll, PATIENCE).catch(
     async (error: unknown) => {
       const account = await accountOf(observer)
-      throw new Error(`${String(error)}; wanted ${wanted.join(' ')}; it sees ${JSON.stringify([...last])}\n${account}`)
+      throw new Error(
+        `${String(error)}; wanted ${expected.join(' ')}; it sees ${JSON.stringify([...last])}\n${account}`,
+      )
     },
   )
 }
 
 /** Lines of a trace that tell how it came to what is seen. */
-const TOLD_LINES = 60
+const REPORTED_LINES = 60
 
 /** What a machine says of its connections and of what happened last. */
 async function accountOf(machine: RigMachine): Promise<string> {
   const members = (await machine.members())?.members ?? []
   const trace = await machine.trace()
   return [
-    ...members.map((member) => `${placeKey(member)} ${member.peer} ${JSON.stringify(member.connection)}`),
-    ...trace.slice(-TOLD_LINES).map(({ at, event, peer, text }) => `${at} ${event} ${peer} ${text}`),
+    ...members.map((member) => `${slotKey(member)} ${member.peer} ${JSON.stringify(member.connection)}`),
+    ...trace.slice(-REPORTED_LINES).map(({ at, event, peer, text }) => `${at} ${event} ${peer} ${text}`),
   ].join('\n')
 }
 
@@ -117,18 +119,18 @@ export async function mournedSince(machines: readonly RigMachine[], since: numbe
   return recent.map(({ at, peer, text }) => `${at} ${peer} ${text}`)
 }
 
-/** Resolves when a machine resolves a service to what `isWanted` accepts. */
+/** Resolves when a machine resolves a service to what `matches` accepts. */
 export async function resolves(
   machine: RigMachine,
   service: string,
-  isWanted: (addresses: readonly string[]) => boolean,
+  matches: (addresses: readonly string[]) => boolean,
 ): Promise<void> {
   let last: readonly string[] = []
-  const look = async () => {
+  const poll = async () => {
     last = await resolvedBy(machine, service)
-    return isWanted(last) ? true : undefined
+    return matches(last) ? true : undefined
   }
-  await until(`${machine.name} to find ${service}`, look, PATIENCE).catch((error: unknown) => {
+  await until(`${machine.name} to find ${service}`, poll, PATIENCE).catch((error: unknown) => {
     throw new Error(`${String(error)}; it has ${last.join(' ')}`)
   })
 }

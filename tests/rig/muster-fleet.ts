@@ -57,7 +57,7 @@ export async function createMusterFleet({ coordinator, agent }: MusterFleetParts
       writeFileSync(marker, '')
       const passedAt = await until('the probe to pass', () => passes(marker)[PASSES - 1], PATIENCE)
       // At its second pass the agent says so; its own view of the service follows later.
-      board.tell({ type: 'event', observer: host.name, about: SPEAKER, at: passedAt - performance.timeOrigin })
+      board.notify({ type: 'event', observer: host.name, about: SPEAKER, at: passedAt - performance.timeOrigin })
       return SPEAKER
     },
     onNotice: board.listen,
@@ -89,8 +89,8 @@ function passes(marker: string): readonly number[] {
 }
 
 async function peerOf(machine: RigMachine): Promise<string> {
-  const look = async () => (await machine.members())?.members.find(({ isSelf }) => isSelf)?.peer
-  return await until(`${machine.name} to be a member`, look, PATIENCE)
+  const poll = async () => (await machine.members())?.members.find(({ isSelf }) => isSelf)?.peer
+  return await until(`${machine.name} to be a member`, poll, PATIENCE)
 }
 
 /** Entries of traces as notices. Those about an agent whose name is not known yet wait for it. */
@@ -100,11 +100,11 @@ function createBoard() {
   const waiting = new Map<string, FleetNotice[]>()
   /** The first that has a name; its own view of its service comes after it has spoken. */
   let speaker: string | undefined
-  const tell = (notice: FleetNotice) => {
+  const notify = (notice: FleetNotice) => {
     for (const listener of listeners) listener(notice)
   }
   return {
-    tell,
+    notify,
     listen(listener: (notice: FleetNotice) => void) {
       listeners.add(listener)
       return () => void listeners.delete(listener)
@@ -112,17 +112,17 @@ function createBoard() {
     name(peer: string, name: string) {
       speaker ??= name
       names.set(peer, name)
-      for (const notice of waiting.get(peer) ?? []) tell({ ...notice, about: name })
+      for (const notice of waiting.get(peer) ?? []) notify({ ...notice, about: name })
       waiting.delete(peer)
     },
     take({ event, peer = '', text }: TraceLine, observer: string) {
       const at = performance.now()
-      const isEvent = event === 'answers' && text.startsWith(`${SPEAKER}:`) && observer !== speaker
-      if (isEvent) tell({ type: 'event', observer, about: SPEAKER, at })
+      const isEvent = event === 'endpoints' && text.startsWith(`${SPEAKER}:`) && observer !== speaker
+      if (isEvent) notify({ type: 'event', observer, about: SPEAKER, at })
       const type = event === 'alive' ? 'joined' : event === 'gone' ? 'dead' : undefined
       if (type === undefined) return
       const about = names.get(peer)
-      if (about !== undefined) tell({ type, observer, about, at })
+      if (about !== undefined) notify({ type, observer, about, at })
       else waiting.set(peer, [...(waiting.get(peer) ?? []), { type, observer, about: peer, at }])
     },
   }

@@ -58,12 +58,12 @@ export async function startRigCoordinator(host: RigHost, folder: string): Promis
 }
 
 async function waitUntilReady(url: string, program: RunningProgram): Promise<void> {
-  const look = async () => {
+  const poll = async () => {
     if (program.child.exitCode !== null)
       throw new Error(`the coordinator ended:\n${program.stdout()}${program.stderr()}`)
-    const answer = await fetch(`${url}/readyz`).catch(() => undefined)
-    await answer?.body?.cancel()
-    return answer?.ok === true ? true : undefined
+    const response = await fetch(`${url}/readyz`).catch(() => undefined)
+    await response?.body?.cancel()
+    return response?.ok === true ? true : undefined
   }
-  await until('the coordinator to be ready', look, { timeoutMs: START_LIMIT_MS })
+  await until('the coordinator to be ready', poll, { timeoutMs: START_LIMIT_MS })
 }

@@ -10,7 +10,7 @@ import type { RigHost } from './rig-host.ts'
 export const DNS_ADDRESS = '127.0.0.53'
 
 /** Where a machine stands in its cluster. */
-export interface RigPlace {
+export interface RigSlot {
   readonly service: string
   readonly cloud: string
   readonly slot: number
@@ -22,7 +22,7 @@ export interface RigMachine {
   readonly name: string
   readonly host: RigHost
   readonly root: string
-  readonly place: RigPlace
+  readonly slot: RigSlot
   program(): RunningProgram
   start(): void
   /** `kill -9`. */
@@ -42,7 +42,7 @@ export interface RigMachine {
 /** What a machine is made from. */
 export interface RigMachineParts {
   readonly host: RigHost
-  readonly place: RigPlace
+  readonly slot: RigSlot
   readonly folder: string
   readonly cluster: string
   /** The `[muster]` section. */
@@ -51,11 +51,11 @@ export interface RigMachineParts {
   readonly agent?: readonly string[]
 }
 
-const ASK_LIMIT_MS = 60_000
+const REQUEST_TIMEOUT_MS = 60_000
 
 /** Writes its join file and starts it. */
 export function createRigMachine(parts: RigMachineParts): RigMachine {
-  const { host, place, folder } = parts
+  const { host, slot, folder } = parts
   const root = join(folder, host.name)
   const stateDirectory = join(root, 'var/lib/muster')
   const at = { runtimeDirectory: join(root, 'run/muster'), stateDirectory }
@@ -67,9 +67,9 @@ export function createRigMachine(parts: RigMachineParts): RigMachine {
   let running = host.start(program, args)
 
   /** The first answer; undefined while the agent starts or stands still. */
-  const first = async <T>(ask: (signal: AbortSignal) => AsyncGenerator<T>): Promise<T | undefined> => {
+  const first = async <T>(request: (signal: AbortSignal) => AsyncGenerator<T>): Promise<T | undefined> => {
     try {
-      for await (const answer of ask(AbortSignal.timeout(ASK_LIMIT_MS))) return answer
+      for await (const response of request(AbortSignal.timeout(REQUEST_TIMEOUT_MS))) return response
     } catch {
       if (running.child.exitCode !== null) throw new Error(`the agent of ${host.name} ended:\n${running.stderr()}`)
     }
@@ -80,7 +80,7 @@ export function createRigMachine(parts: RigMachineParts): RigMachine {
     name: host.name,
     host,
     root,
-    place,
+    slot,
     program: () => running,
     start() {
       running = host.start(program, args)
@@ -91,14 +91,14 @@ export function createRigMachine(parts: RigMachineParts): RigMachine {
     async stop() {
       await running.stop()
     },
-    members: () => first((signal) => askAgent(at, { ask: 'members', follow: 'no' }, signal)),
-    services: () => first((signal) => askAgent(at, { ask: 'services', follow: 'no' }, signal)),
+    members: () => first((signal) => askAgent(at, { command: 'members', follow: 'no' }, signal)),
+    services: () => first((signal) => askAgent(at, { command: 'services', follow: 'no' }, signal)),
     async trace() {
-      const said = await first((signal) => askAgent(at, { ask: 'trace', follow: 'no' }, signal))
-      return said?.entries ?? []
+      const reported = await first((signal) => askAgent(at, { command: 'trace', follow: 'no' }, signal))
+      return reported?.entries ?? []
     },
     async followTrace(listener, signal) {
-      for await (const { entries } of askAgent(at, { ask: 'trace', follow: 'changes' }, signal)) {
+      for await (const { entries } of askAgent(at, { command: 'trace', follow: 'changes' }, signal)) {
         for (const entry of entries) listener(entry)
       }
     },

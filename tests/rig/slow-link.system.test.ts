@@ -64,7 +64,7 @@ describe.skipIf(missing !== undefined)(
         for (const worker of machinesOf(WORKERS)) {
           await sees(worker, machinesOf(FIXED), 'alive')
           await resolves(worker, 'proxy', (found) => found.length === 4)
-          const own = machinesOf(FIXED).filter(({ place }) => place.cloud === worker.place.cloud)
+          const own = machinesOf(FIXED).filter(({ slot }) => slot.cloud === worker.slot.cloud)
           const first = (await resolvedBy(worker, 'proxy')).slice(0, 2)
           expect(
             own.map(({ host }) => host.address),
@@ -93,7 +93,7 @@ describe.skipIf(missing !== undefined)(
         const dead = world.machine('head')
         await dead.kill()
         for (const witness of machinesOf(['proxy-a0', 'proxy-b0'])) await sees(witness, [dead], 'gone')
-        const heir = await world.rig.addMachine(world.lab.addHost('b', 'heir'), 'head', dead.place.slot)
+        const heir = await world.rig.addMachine(world.lab.addHost('b', 'heir'), 'head', dead.slot.slot)
         await world.rig.joined(heir)
         for (const machine of machinesOf(['proxy-a0', 'worker-a0', 'worker-b0'])) {
           await resolves(machine, 'head', startsWith(heir))

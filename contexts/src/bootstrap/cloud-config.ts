@@ -1,10 +1,10 @@
-import { PROGRAM_FILE, UNIT_FILE, UNIT_NAME, UNIT_TEXT, WANTED_FILE, WANTED_TEXT } from './layout.ts'
+import { DROP_IN_FILE, DROP_IN_TEXT, PROGRAM_FILE, UNIT_FILE, UNIT_NAME, UNIT_TEXT } from './layout.ts'
 
 /**
- * The bootstrap for cloud-init: three files, and two commands that spare the first boot a reboot. Written by hand and
- * not by a YAML library, so that what people are asked to trust is easy to read.
+ * Renders the bootstrap as cloud-config: three files, plus two commands that avoid a reboot on first boot. It is
+ * written by hand instead of with a YAML library so that users can easily audit it.
  *
- * @param program - lines of printable ASCII, the first without a blank at its start
+ * @param program - lines of printable ASCII; the first must not be indented
  */
 export function renderCloudConfig(program: string, about: readonly string[]): string {
   return `#cloud-config
@@ -18,10 +18,10 @@ ${indent(program)}
   permissions: '0644'
   content: |
 ${indent(UNIT_TEXT)}
-- path: ${WANTED_FILE}
+- path: ${DROP_IN_FILE}
   permissions: '0644'
   content: |
-${indent(WANTED_TEXT)}
+${indent(DROP_IN_TEXT)}
 runcmd:
 - [systemctl, daemon-reload]
 - [systemctl, start, --no-block, ${UNIT_NAME}]

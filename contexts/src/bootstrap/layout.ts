@@ -1,15 +1,15 @@
-/** Folder of the bootstrap in a machine; removed once the agent is installed. */
+/** Working folder of the bootstrap on the machine. It is removed once the agent is installed. */
 export const WORK_FOLDER = '/var/lib/muster-bootstrap'
 export const PROGRAM_FILE = `${WORK_FOLDER}/bootstrap.sh`
 export const UNIT_NAME = 'muster-bootstrap.service'
 export const UNIT_FILE = `/etc/systemd/system/${UNIT_NAME}`
 /**
- * Starts the unit at every boot. A file, since cloud-init writes files and no links; so nothing but the first start
- * depends on a command.
+ * Drop-in that starts the unit at every boot. It is a file because cloud-init cannot write symlinks, so only the first
+ * start depends on a command.
  */
-export const WANTED_FILE = '/etc/systemd/system/multi-user.target.d/muster-bootstrap.conf'
+export const DROP_IN_FILE = '/etc/systemd/system/multi-user.target.d/muster-bootstrap.conf'
 
-/** Text of the unit. It is of type simple, so that a boot does not wait for the network as long as the unit does. */
+/** The systemd unit. Its type is `simple` so that the boot does not block while the unit waits for the network. */
 export const UNIT_TEXT = `[Unit]
 Description=Install the Muster agent
 Wants=network-online.target
@@ -26,12 +26,12 @@ RestartPreventExitStatus=78
 StandardOutput=journal+console
 `
 
-/** Text of the file that starts the unit at every boot. */
-export const WANTED_TEXT = `[Unit]
+/** Content of the drop-in that starts the unit at every boot. */
+export const DROP_IN_TEXT = `[Unit]
 Wants=${UNIT_NAME}
 `
 
-/** The folder that a file is in. */
+/** Returns the parent folder of a path. */
 export function folderOf(path: string): string {
   return path.slice(0, path.lastIndexOf('/'))
 }

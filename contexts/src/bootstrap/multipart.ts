@@ -1,17 +1,17 @@
 import { digestText } from '../context/digest.ts'
 
-/** One part of user-data for several readers. */
+/** One part of multipart user-data. */
 export interface UserDataPart {
   readonly contentType: string
   readonly fileName: string
   readonly text: string
 }
 
-/** Longest line that goes through mail readers as it is (RFC 5322), without its end. */
+/** Maximum line length that mail readers pass through unchanged (RFC 5322), excluding the line ending. */
 const MAX_LINE = 998
 const BASE64_WIDTH = 76
 
-/** A MIME message as cloud-init and `decodeContext` read it; every part comes out as it went in, byte for byte. */
+/** Renders a MIME message for cloud-init and `decodeContext`. Every part round-trips byte for byte. */
 export function renderMultipart(parts: readonly UserDataPart[]): string {
   const boundary = chooseBoundary(parts)
   const rendered = parts.map((part) => `--${boundary}\n${renderPart(part)}\n`)
@@ -28,7 +28,7 @@ function renderPart({ contentType, fileName, text }: UserDataPart): string {
   return `${head.join('\n')}\n\n${isPlain ? text : wrappedBase64(text)}`
 }
 
-/** Carriage returns and letters of other scripts are not sure to arrive in any other coding. */
+/** Base64 is the only encoding that reliably preserves carriage returns and non-ASCII characters. */
 function wrappedBase64(text: string): string {
   const bytes = new TextEncoder().encode(text)
   const chars = Array.from(bytes, (byte) => String.fromCharCode(byte))
@@ -36,7 +36,7 @@ function wrappedBase64(text: string): string {
   return (encoded.match(new RegExp(`.{1,${BASE64_WIDTH}}`, 'g')) ?? []).join('\n')
 }
 
-/** Made of the content, so that the same input gives the same text; drawn again if the content has it. */
+/** Derives the boundary from the content, so the output is deterministic. Rehashes if the content contains it. */
 function chooseBoundary(parts: readonly UserDataPart[]): string {
   const all = parts.map(({ text }) => text).join('\n')
   for (let seed = digestText(all); ; seed = digestText(seed)) {

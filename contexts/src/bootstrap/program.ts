@@ -1,28 +1,29 @@
 import type { ReleaseFile } from '@muster/protocol/wire/release-manifest.ts'
-import { folderOf, UNIT_FILE, WANTED_FILE, WORK_FOLDER } from './layout.ts'
+import { DROP_IN_FILE, folderOf, UNIT_FILE, WORK_FOLDER } from './layout.ts'
 import { quoteShell } from './shell-quote.ts'
 
-/** Settings of the program in the machine. All are checked; see `checkInput`. */
+/** Settings for the bootstrap program. All are validated by `checkInput`. */
 export interface ProgramSettings {
   readonly coordinatorUrl: string
-  /** Addresses with `sha256/HEX` below them, in the order in which they are asked. */
+  /** Base URLs that serve `sha256/HEX`, in the order in which they are tried. */
   readonly sources: readonly string[]
   readonly version: string
-  /** The agent for each kind of machine. */
+  /** The agent binary for each architecture. */
   readonly files: readonly ReleaseFile[]
   readonly releaseKeys: readonly string[]
 }
 
-/** Output of `uname -m` for each kind of machine. */
-const MACHINE_WORDS: Readonly<Record<ReleaseFile['arch'], string>> = {
+/** Output of `uname -m` for each architecture, as a shell `case` pattern. */
+const UNAME_PATTERNS: Readonly<Record<ReleaseFile['arch'], string>> = {
   x64: 'x86_64 | amd64',
   arm64: 'aarch64 | arm64',
 }
 
 /**
- * The program that fetches the agent and lets it install itself: `sh bootstrap.sh [ROOT [TRIES]]`, for dash, bash and
- * busybox. Everything is in functions, so that the shell has read it whole before the program removes itself. Ends with
- * 0 installed (or there already), 75 given up after TRIES (without: never), 78 no agent for this machine.
+ * Renders the program that downloads the agent and runs its installer: `sh bootstrap.sh [ROOT [TRIES]]`, for dash, bash
+ * and busybox. Everything is in functions so that the shell has parsed the whole file before the program deletes
+ * itself. Exit codes: 0 installed (or already present), 75 gave up after TRIES (default: never), 78 no agent for this
+ * architecture.
  */
 export function renderProgram(settings: ProgramSettings): string {
   const { coordinatorUrl, sources, version, files, releaseKeys } = settings
@@ -36,7 +37,7 @@ sources=${quoteShell(sources.join('\n'))}
 keys=${quoteShell(releaseKeys.join('\n'))}
 choose() {
   case $(uname -m) in
-${files.map(({ arch, sha256, bytes }) => `  ${MACHINE_WORDS[arch]}) sum=${sha256} bytes=${bytes} ;;`).join('\n')}
+${files.map(({ arch, sha256, bytes }) => `  ${UNAME_PATTERNS[arch]}) sum=${sha256} bytes=${bytes} ;;`).join('\n')}
   *)
     say "release $version has no agent for $(uname -m). Next: use another image, or publish an agent for it."
     exit 78
@@ -150,8 +151,8 @@ attempt() {
 }
 
 finish() {
-  rm -rf "$work" "$root${UNIT_FILE}" "$root${WANTED_FILE}"
-  rmdir "$root${folderOf(WANTED_FILE)}" 2>/dev/null || :
+  rm -rf "$work" "$root${UNIT_FILE}" "$root${DROP_IN_FILE}"
+  rmdir "$root${folderOf(DROP_IN_FILE)}" 2>/dev/null || :
   if [ -z "$root" ] && [ -d /run/systemd/system ]; then systemctl daemon-reload || :; fi
   exit 0
 }

@@ -1,12 +1,12 @@
-import { SCRIPT_START } from '../userdata/script-start.ts'
+import { SCRIPT_START } from '../userdata/scripts/script-start.ts'
 import {
+  DROP_IN_FILE,
+  DROP_IN_TEXT,
   folderOf,
   PROGRAM_FILE,
   UNIT_FILE,
   UNIT_NAME,
   UNIT_TEXT,
-  WANTED_FILE,
-  WANTED_TEXT,
   WORK_FOLDER,
 } from './layout.ts'
 import { quoteShell } from './shell-quote.ts'
@@ -14,8 +14,8 @@ import { quoteShell } from './shell-quote.ts'
 const END = 'END_OF_MUSTER_BOOTSTRAP'
 
 /**
- * The bootstrap as a script of its own: `sh FILE [ROOT]`. Where systemd runs it puts the unit there and starts it, as
- * the cloud-config does; elsewhere it does the work itself, a few tries.
+ * Renders the bootstrap as a standalone script: `sh FILE [ROOT]`. With systemd, it installs and starts the unit, as the
+ * cloud-config does. Without systemd, it runs the program directly with a limited number of attempts.
  */
 export function renderScript(program: string, about: readonly string[]): string {
   return `${SCRIPT_START.join('\n')}
@@ -33,9 +33,9 @@ cat >"$root${PROGRAM_FILE}" <<'${END}'
 ${program}${END}
 if [ -z "$root" ] && [ -d /run/systemd/system ]; then
   umask 022
-  mkdir -p ${folderOf(WANTED_FILE)}
+  mkdir -p ${folderOf(DROP_IN_FILE)}
   ${writeLines(UNIT_TEXT, UNIT_FILE)}
-  ${writeLines(WANTED_TEXT, WANTED_FILE)}
+  ${writeLines(DROP_IN_TEXT, DROP_IN_FILE)}
   systemctl daemon-reload
   systemctl start --no-block ${UNIT_NAME}
   echo "muster-bootstrap: the agent is being installed; follow it with: journalctl -fu muster-bootstrap"
@@ -47,6 +47,6 @@ exit 0
 }
 
 function writeLines(text: string, file: string): string {
-  const words = text.trimEnd().split('\n').map(quoteShell)
-  return `printf '%s\\n' ${words.join(' ')} >${file}`
+  const args = text.trimEnd().split('\n').map(quoteShell)
+  return `printf '%s\\n' ${args.join(' ')} >${file}`
 }

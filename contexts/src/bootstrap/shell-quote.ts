@@ -1,11 +1,11 @@
 import { printable } from '@muster/protocol/encoding/printable.ts'
 
-/** A text as one word of a POSIX shell, whatever is in it; a text without NUL characters comes back as it is. */
+/** Quotes any text as a single POSIX shell word. Text without NUL characters round-trips exactly. */
 export function quoteShell(text: string): string {
   return `'${text.replaceAll("'", "'\\''")}'`
 }
 
-/** The same for people to read and copy: plain names stay as they are, and nothing steers the terminal. */
-export function shellWord(text: string): string {
+/** Quotes a shell word for display: simple names stay unquoted, and control characters are made printable. */
+export function quoteForDisplay(text: string): string {
   return /^[\w./@:-]+$/.test(text) ? text : quoteShell(printable(text))
 }

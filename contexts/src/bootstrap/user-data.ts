@@ -8,26 +8,26 @@ import { renderMultipart, type UserDataPart } from './multipart.ts'
 import { type ProgramSettings, renderProgram } from './program.ts'
 import { renderScript } from './script.ts'
 
-/** How the user-data is written: for cloud-init, or as a script that anything can run. */
+/** User-data formats: cloud-config for cloud-init, or a standalone shell script. */
 export const USER_DATA_FORMATS = ['cloud-config', 'script'] as const
 export type UserDataFormat = (typeof USER_DATA_FORMATS)[number]
 
-/** Most bytes of user-data that every cloud takes. */
+/** Maximum user-data size that every cloud accepts, in bytes. */
 export const MAX_USER_DATA_BYTES = 16_384
-/** Most addresses of mirrors. */
+/** Maximum number of mirrors. */
 const MAX_MIRRORS = 8
 
-/** Input of the user-data. */
+/** Input for `renderUserData`. */
 export interface UserDataInput {
-  /** Where the machine finds its coordinator. */
+  /** URL at which the machine reaches its coordinator. */
   readonly coordinatorUrl: string
-  /** Addresses of copies of its dist folder, asked before the coordinator. @default none */
+  /** Mirrors of the coordinator's dist folder, tried before the coordinator. @default none */
   readonly mirrors?: readonly string[]
   readonly release: Release
-  /** Keys to pin in the machine: releases of others are refused there from then on. */
+  /** Keys to pin on the machine. It then rejects releases signed with any other key. */
   readonly releaseKeys: readonly ReleaseKey[]
   readonly format: UserDataFormat
-  /** Text of a context that the machine applies once. */
+  /** Context to apply once on the machine. */
   readonly context?: string
   /** Text with a `[muster]` section, with which the machine joins a cluster. */
   readonly join?: string
@@ -41,8 +41,8 @@ export interface UserData {
 }
 
 /**
- * User-data with which a machine of a stock image gets the agent: pure, the same input gives the same text. It may be
- * above the limit; see `requireFit`. Everything in it can be read by everybody in the machine and at the cloud.
+ * Renders user-data that installs the agent on a stock image. Pure and deterministic. The result may exceed the size
+ * limit; see `checkUserDataSize`. Anyone on the machine or at the cloud provider can read it.
  *
  * @throws {BootstrapError} no-agent, bad-address, bad-join, sealed
  */
@@ -52,7 +52,7 @@ export function renderUserData(input: UserDataInput): UserData {
   const program = renderProgram(settings)
   const isScript = input.format === 'script'
   const bootstrap = isScript ? renderScript(program, about) : renderCloudConfig(program, about)
-  const parts = riders(input)
+  const parts = agentParts(input)
   const first: UserDataPart = isScript
     ? { contentType: 'text/x-shellscript', fileName: 'muster-bootstrap.sh', text: bootstrap }
     : { contentType: 'text/cloud-config', fileName: 'muster-bootstrap.yaml', text: bootstrap }
@@ -61,23 +61,23 @@ export function renderUserData(input: UserDataInput): UserData {
 }
 
 /**
- * Refuses what clouds would refuse.
+ * Checks that user-data is within the cloud size limit.
  *
- * @param isCompressed - whether these are the bytes of gzip
+ * @param isCompressed - whether `sizeBytes` is the size after gzip
  * @throws {BootstrapError} too-large
  */
-export function requireFit(sizeBytes: number, isCompressed: boolean): void {
+export function checkUserDataSize(sizeBytes: number, isCompressed: boolean): void {
   const excess = sizeBytes - MAX_USER_DATA_BYTES
   if (excess <= 0) return
-  const message = `The user-data has ${sizeBytes} bytes${isCompressed ? ' as gzip' : ''}, ${excess} more than the ${MAX_USER_DATA_BYTES} that clouds take`
-  const fewer = 'Leave the context out: the machine shows a PIN, and pairing takes contexts of any size.'
+  const message = `The user-data is ${sizeBytes} bytes${isCompressed ? ' after gzip' : ''}, ${excess} over the cloud limit of ${MAX_USER_DATA_BYTES}`
+  const fewer = 'Leave the context out and pair the machine with its PIN instead. Pairing accepts contexts of any size.'
   throw new BootstrapError('too-large', message, {
-    hint: isCompressed ? fewer : `Compress it with gzip, which cloud-init undoes. Or: ${fewer}`,
+    hint: isCompressed ? fewer : `Compress it with gzip; cloud-init decompresses it. Or: ${fewer}`,
     details: { sizeBytes, limit: MAX_USER_DATA_BYTES, excess },
   })
 }
 
-/** The user-data as gzip, which cloud-init and the agent undo. The same text gives the same bytes. */
+/** Compresses user-data with gzip, deterministically. Both cloud-init and the agent decompress it. */
 export async function compressUserData(text: string): Promise<Uint8Array<ArrayBuffer>> {
   const stream = new Blob([text]).stream().pipeThrough(new CompressionStream('gzip'))
   return new Uint8Array(await new Response(stream).arrayBuffer())
@@ -88,45 +88,45 @@ function checkInput({ coordinatorUrl, mirrors = [], release, releaseKeys }: User
   const byArch = new Map<ReleaseFile['arch'], ReleaseFile>(files.map((file) => [file.arch, file]))
   if (byArch.size === 0) {
     throw new BootstrapError('no-agent', `Release ${release.version} has no muster-agent`, {
-      hint: 'Choose another channel, or publish a release with the agent.',
+      hint: 'Choose another channel, or publish a release that includes the agent.',
     })
   }
   if (mirrors.length > MAX_MIRRORS) {
-    throw new BootstrapError('bad-address', `${mirrors.length} mirrors are named; ${MAX_MIRRORS} are enough`)
+    throw new BootstrapError('bad-address', `Too many mirrors: ${mirrors.length} (the limit is ${MAX_MIRRORS})`)
   }
   const coordinator = checkAddress(coordinatorUrl)
   const sources = [...mirrors.map(checkAddress), `${coordinator}/dist`]
   return { coordinatorUrl: coordinator, sources, version: release.version, files: [...byArch.values()], releaseKeys }
 }
 
-/** An address without a slash at its end, in letters that no shell and no YAML takes for anything else. */
+/** Validates a URL and normalizes it: no trailing slash, and no characters that are special in shell or YAML. */
 function checkAddress(address: string): string {
   const url = URL.parse(address)
   const isWeb = url?.protocol === 'https:' || url?.protocol === 'http:'
   if (url === null || !isWeb || url.username !== '' || url.password !== '' || url.search !== '' || url.hash !== '') {
-    throw new BootstrapError('bad-address', `"${address}" is no address that a machine can fetch from`, {
-      hint: 'Write it as https://muster.example.org, without name, password or query: user-data is no place for secrets.',
+    throw new BootstrapError('bad-address', `"${address}" is not a valid download URL`, {
+      hint: 'Use a URL like https://muster.example.org, without a username, password or query. User-data is not safe for secrets.',
     })
   }
   return (url.origin + url.pathname).replace(/\/+$/, '')
 }
 
-/** Parts of the user-data for the agent. */
-function riders({ context, join }: UserDataInput): readonly UserDataPart[] {
+/** Returns the user-data parts that the agent reads. */
+function agentParts({ context, join }: UserDataInput): readonly UserDataPart[] {
   const contentType = 'text/amiconfig-user-data'
   const parts: UserDataPart[] = []
   if (context !== undefined && context !== '') {
     if (isSealed(context)) {
-      throw new BootstrapError('sealed', 'The context is sealed; a machine could not read it', {
-        hint: 'Open it with its passphrase first. Its text is readable in the user-data then.',
+      throw new BootstrapError('sealed', 'The context is sealed, so a machine could not read it', {
+        hint: 'Unseal it with its passphrase first. It will then appear as plain text in the user-data.',
       })
     }
     parts.push({ contentType, fileName: 'context', text: context })
   }
   if (join !== undefined && join !== '') {
     if (decodeJoinText(join).settings === undefined) {
-      throw new BootstrapError('bad-join', `The text has no usable [${JOIN_SECTION}] section`, {
-        hint: 'Make one with "muster cluster authorize", or on the page of the cluster.',
+      throw new BootstrapError('bad-join', `The text has no valid [${JOIN_SECTION}] section`, {
+        hint: 'Create one with "muster cluster authorize", or on the cluster\'s page.',
       })
     }
     parts.push({ contentType, fileName: 'join', text: join })
@@ -135,12 +135,12 @@ function riders({ context, join }: UserDataInput): readonly UserDataPart[] {
 }
 
 function describe({ release, context, join }: UserDataInput, { coordinatorUrl }: ProgramSettings): readonly string[] {
-  const riding = [...(context ? ['a context'] : []), ...(join ? ['a join token'] : [])].join(' and ')
+  const included = [...(context ? ['a context'] : []), ...(join ? ['a join token'] : [])].join(' and ')
   return [
-    `Installs muster-agent ${release.version} (channel ${release.channel}) from ${coordinatorUrl}, checked by SHA-256.`,
-    riding === ''
-      ? 'Then the machine shows a PIN on its console.'
-      : `The agent then uses ${riding} from this user-data.`,
-    'Does nothing where the agent is installed already. Log: journalctl -u muster-bootstrap',
+    `Installs muster-agent ${release.version} (channel ${release.channel}) from ${coordinatorUrl}, verified by SHA-256.`,
+    included === ''
+      ? 'The machine then shows a PIN on its console.'
+      : `The agent then uses ${included} from this user-data.`,
+    'Does nothing if the agent is already installed. Log: journalctl -u muster-bootstrap',
   ]
 }

@@ -1,7 +1,7 @@
 import { sha256 } from '@noble/hashes/sha2.js'
 import { bytesToHex } from '@noble/hashes/utils.js'
 
-/** SHA-256 of a text in UTF-8, as 64 lower-case hex digits: the identity of a context or script. */
+/** Returns the SHA-256 of a UTF-8 text as 64 lowercase hex digits. It identifies a context or script. */
 export function digestText(text: string): string {
   return bytesToHex(sha256(new TextEncoder().encode(text)))
 }

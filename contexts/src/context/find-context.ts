@@ -5,15 +5,15 @@ import type { Context } from '@muster/protocol/wire/contexts.ts'
 import { findEntry } from './find-entry.ts'
 import { orNone, readableContexts } from './readable-contexts.ts'
 
-/** A context as commands and definitions name it: `NAME` or `OWNER/NAME`, and `@VERSION` where one is meant. */
+/** A reference to a context in commands and definitions: `NAME` or `OWNER/NAME`, optionally with `@VERSION`. */
 export interface ContextName {
-  /** Left out for one's own. */
+  /** Undefined for the current account. */
   readonly owner: string | undefined
   readonly name: string
   readonly version: number | undefined
 }
 
-/** Reads the name of a context; undefined when it is none. */
+/** Parses a context reference. Returns undefined if it is invalid. */
 export function readContextName(text: string): ContextName | undefined {
   const [, owner, name, version] =
     /^(?:([a-z][a-z0-9._-]{1,39})\/)?([^@/]{1,100})(?:@([1-9]\d{0,6}))?$/.exec(text) ?? []
@@ -22,9 +22,9 @@ export function readContextName(text: string): ContextName | undefined {
 }
 
 /**
- * The context that a name means: one's own, one that is shared, one of the market, or one that was withdrawn from there and is on
- * an own machine. Without an owner only one's own is found: a stranger who shares a context with a name that is in use here must not
- * be able to put it in the place of that one.
+ * Resolves a name to a context that is owned, shared, listed in the market, or withdrawn but still on one of the
+ * account's machines. Without an owner, only the account's own contexts match, so that nobody can hijack a name by
+ * sharing a context with the same one.
  */
 export async function findContext(
   api: ApiClient,

@@ -2,19 +2,19 @@ import type { ApiClient } from '@muster/protocol/api/client.ts'
 import type { CallOptions } from '@muster/protocol/api/requester.ts'
 import { isCluster, type MarketEntry, type MarketEntryDetails } from '@muster/protocol/wire/market.ts'
 
-/** An entry by its name. */
-export interface WantedEntry {
-  /** Left out for the account itself. */
+/** Identifies a market entry by name. */
+export interface EntryName {
+  /** Defaults to the current account. */
   readonly owner?: string | undefined
   readonly name: string
-  /** @default either; a context when there are both */
+  /** @default either kind; the context if both exist */
   readonly kind?: 'context' | 'cluster'
 }
 
-/** The entry `OWNER/NAME` of the market; undefined when there is none. */
+/** Finds the market entry `OWNER/NAME`. Returns undefined if it does not exist. */
 export async function findEntry(
   api: ApiClient,
-  { owner, name, kind }: WantedEntry,
+  { owner, name, kind }: EntryName,
   { signal }: CallOptions,
 ): Promise<MarketEntry | undefined> {
   const login = owner ?? (await api.accounts.session({ signal })).account.login
@@ -24,7 +24,7 @@ export async function findEntry(
   return context ?? cluster
 }
 
-/** The entry of an own context or cluster; undefined when it is not in the market. */
+/** Returns the market entry for one of the account's own contexts or clusters, or undefined if it is not listed. */
 export async function readOwnEntry(
   api: ApiClient,
   { id, name }: Pick<MarketEntry, 'id' | 'name'>,

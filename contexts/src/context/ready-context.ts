@@ -1,24 +1,24 @@
 import { decodeContext } from '../userdata/decode.ts'
 import { readHeading, readHeadingDetails } from '../userdata/heading.ts'
 
-/** A context that comes with Muster, to start from. */
+/** A starter context that ships with Muster. */
 export interface ReadyContext {
-  /** Name of its file in `contexts/library`, without the ending. */
+  /** Its file name in `contexts/library`, without the extension. */
   readonly name: string
   readonly title: string
-  /** One sentence that says what it is for. */
+  /** One-sentence description. */
   readonly summary: string
-  /** Paragraphs: how to use it, what it needs, what to change. */
+  /** Paragraphs on usage, requirements and customization. */
   readonly details: readonly string[]
-  /** Words by which it is found in the market. */
+  /** Search tags for the market. */
   readonly tags: readonly string[]
   readonly text: string
 }
 
-/** Last paragraph of its heading. */
+/** Matches the last paragraph of the heading. */
 const TAGS = /^Tags: (.+)$/
 
-/** Describes a ready context by its own heading. */
+/** Reads the metadata of a starter context from its heading comment. */
 export function readReadyContext(name: string, text: string): ReadyContext {
   const document = decodeContext(text)
   const { title = name, description = '' } = readHeading(document) ?? {}

@@ -1,13 +1,13 @@
-import { BOOT_KEY_ALIASES } from '../userdata/boot-keys.ts'
+import { BOOT_KEY_ALIASES } from '../userdata/boot/boot-keys.ts'
 import { decodeContext } from '../userdata/decode.ts'
 import { BOOT_BLOCK_BEGIN, BOOT_BLOCK_END } from '../userdata/known-sections.ts'
 import { endOfLine, inOwnLine, lineEndOf, splice } from './splice.ts'
 
 /**
- * The text with another setting of the boot loader, or without it; every other character stays.
+ * Sets or removes a boot loader setting, preserving all other text.
  *
- * @param value - undefined takes the setting out
- * @returns undefined when the text cannot take it
+ * @param value - undefined removes the setting
+ * @returns the edited text, or undefined if the edit is not possible
  */
 export function setBootSetting(text: string, key: string, value: string | undefined): string | undefined {
   const { bootBlock, lines } = decodeContext(text)
@@ -43,7 +43,7 @@ function keyOf(line: string): string {
   return BOOT_KEY_ALIASES[key] ?? key
 }
 
-/** A setting of the boot loader as it is read. */
+/** Returns the effective value of a boot loader setting. */
 export function settingOf(text: string, key: string): string | undefined {
   return decodeContext(text).bootBlock.settings.get(key.toUpperCase())
 }

@@ -5,32 +5,32 @@ import { SELECTION_SECTION } from '../userdata/known-sections.ts'
 import { entriesOf, setEntry } from './edit-entry.ts'
 import { optionOf, setOption } from './edit-option.ts'
 
-/** Whether a plugin reads its section of this text. */
+/** Whether a plugin is enabled for this text. */
 export function isSelected(text: string, plugin: string): boolean {
   return selectPlugins(decodeContext(text).ini.sections.get(SELECTION_SECTION)).names.includes(plugin)
 }
 
 /**
- * The text with a plugin selected, or not any more; as it is when that is so already.
+ * Enables or disables a plugin in a context text. Idempotent.
  *
- * @returns undefined when the text cannot take it
+ * @returns the edited text, or undefined if the edit is not possible
  */
-export function selectPlugin(text: string, plugin: string, isWanted = true): string | undefined {
-  if (isSelected(text, plugin) === isWanted) return text
-  const without = setName(text, isWanted ? 'disabled_plugins' : 'plugins', plugin, false)
-  if (without === undefined || isSelected(without, plugin) === isWanted) return without
-  return setName(without, isWanted ? 'plugins' : 'disabled_plugins', plugin, true)
+export function selectPlugin(text: string, plugin: string, isEnabled = true): string | undefined {
+  if (isSelected(text, plugin) === isEnabled) return text
+  const without = setName(text, isEnabled ? 'disabled_plugins' : 'plugins', plugin, false)
+  if (without === undefined || isSelected(without, plugin) === isEnabled) return without
+  return setName(without, isEnabled ? 'plugins' : 'disabled_plugins', plugin, true)
 }
 
-function setName(text: string, name: 'plugins' | 'disabled_plugins', plugin: string, isWanted: boolean) {
+function setName(text: string, name: 'plugins' | 'disabled_plugins', plugin: string, isEnabled: boolean) {
   const key = findKey(name, SELECTION_SCHEMA) ?? { key: name }
-  const place = { section: SELECTION_SECTION, key }
-  const value = optionOf(decodeContext(text), place)?.value ?? ''
+  const ref = { section: SELECTION_SECTION, key }
+  const value = optionOf(decodeContext(text), ref)?.value ?? ''
   const names = entriesOf(value, 'list')
   const index = names.findIndex((one) => one.toLowerCase() === plugin)
-  if (isWanted === (index !== -1)) return text
-  // Old agents knew no commas here.
-  const wish = isWanted ? { index: names.length, entry: plugin, separator: ' ' } : { index, entry: undefined }
-  const edited = setEntry(value, 'list', wish)
-  return edited === undefined ? undefined : setOption(text, place, edited === '' ? undefined : edited)
+  if (isEnabled === (index !== -1)) return text
+  // Legacy agents did not accept commas here.
+  const edit = isEnabled ? { index: names.length, entry: plugin, separator: ' ' } : { index, entry: undefined }
+  const edited = setEntry(value, 'list', edit)
+  return edited === undefined ? undefined : setOption(text, ref, edited === '' ? undefined : edited)
 }

@@ -3,13 +3,14 @@ import { readParameters } from '../parameters/declarations.ts'
 import { valueProblem } from '../parameters/value-problem.ts'
 import { decodeContext } from '../userdata/decode.ts'
 
-/** Longest part of a link with values that is read. */
+/** Maximum length of a link fragment that is parsed for values. */
 const MAX_CHARS = 8000
 
 /**
- * Address of an entry for other sites, with values for its parameters. They are behind `#`, so that no server sees them.
+ * Builds a shareable link to a market entry with parameter values. The values go in the fragment, so no server sees
+ * them.
  *
- * @param values - no secrets: links get into histories, chats and pages
+ * @param values - must not contain secrets, because links end up in histories, chats and pages
  */
 export function entryLink(baseUrl: string, owner: string, name: string, values: ParameterRecord): string {
   const filled = new URLSearchParams({ ...values }).toString()
@@ -17,12 +18,12 @@ export function entryLink(baseUrl: string, owner: string, name: string, values: 
   return filled === '' ? address : `${address}#${filled}`
 }
 
-/** Values in the part of such an address behind `#`. */
+/** Parses the parameter values in the fragment of an entry link. */
 export function readLinkedValues(hash: string): ParameterRecord {
   return Object.fromEntries(new URLSearchParams(hash.replace(/^#/, '').slice(0, MAX_CHARS)))
 }
 
-/** Those of the values that a context can take: of the right type, and no secrets, which nobody should have from a link. */
+/** Keeps the linked values that are valid for a context. Secrets are never accepted from a link. */
 export function usableValues(text: string, linked: ParameterRecord): ParameterRecord {
   const { parameters } = readParameters(decodeContext(text))
   const usable = parameters.flatMap((parameter) => {

@@ -2,16 +2,16 @@ import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/cl
 import { isSecretName } from '../plugins/cernvm/environment.ts'
 import { findPrivatePieces, type PrivatePiece } from './private-pieces.ts'
 
-/** A private value in the definition of a cluster. */
+/** A private value in a cluster definition. */
 export interface PrivateInDefinition {
-  /** Left out for its description. */
+  /** Undefined if the value is in the cluster's description. */
   readonly service?: string
   readonly kind: PrivatePiece['kind']
 }
 
 /**
- * Finds secrets and private addresses in what everybody would see of a definition: its description, and the commands, paths, names
- * and values of its services. A definition has no parameters of its own, so they have to go.
+ * Finds secrets and private addresses in the public parts of a definition: its description, and the commands, paths,
+ * names and values of its services. Definitions have no parameters, so such values must be removed.
  */
 export function findPrivateInDefinition({
   description = '',
@@ -20,14 +20,14 @@ export function findPrivateInDefinition({
   return [
     ...findPrivatePieces(description).map(({ kind }) => ({ kind })),
     ...services.flatMap((service) => {
-      // Words of a command as they would stand in a line.
+      // Join command arguments as they would appear on a command line.
       const pieces = findPrivatePieces(textsIn(service).join(' '))
       return [...secretParameters(service), ...pieces].map(({ kind }) => ({ service: service.name, kind }))
     }),
   ]
 }
 
-/** Values for parameters of its context that are secret by their names. */
+/** Finds parameter values whose names suggest a secret. */
 function secretParameters({ parameters = {} }: ClusterService): readonly Pick<PrivatePiece, 'kind'>[] {
   const filled = Object.entries(parameters).filter(([name, value]) => isSecretName(name) && value !== '')
   return filled.map(() => ({ kind: 'secret' }))
@@ -38,8 +38,8 @@ function textsIn(value: unknown): readonly string[] {
   return typeof value === 'object' && value !== null ? Object.values(value).flatMap(textsIn) : []
 }
 
-/** Where such a value is, and what it seems to be. */
-export function privateInDefinitionWords({ service, kind }: PrivateInDefinition): string {
+/** Formats the location and likely kind of a private value in a definition. */
+export function formatPrivateInDefinition({ service, kind }: PrivateInDefinition): string {
   const where = service === undefined ? 'Description' : `Service ${service}`
   return `${where}: ${kind === 'secret' ? 'a secret' : 'a private address'}`
 }

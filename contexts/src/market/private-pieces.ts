@@ -1,25 +1,25 @@
-/** A part of a text that only its author should know. */
+/** A range of a text that should not be made public. */
 export interface PrivatePiece {
   readonly kind: 'secret' | 'address'
   /** Index of its first character. */
   readonly from: number
-  /** Index behind its last one. */
+  /** End index, exclusive. */
   readonly to: number
-  /** What it is, for the name of a parameter: lower-case words with dashes. */
+  /** Suggested parameter name, in kebab-case. */
   readonly name: string
 }
 
 interface Pattern {
   readonly kind: PrivatePiece['kind']
-  /** The piece is its group `value`; `name` says what it is, where the text does. */
+  /** The group `value` captures the private text, and the optional group `name` its name. */
   readonly find: RegExp
   readonly name: string
 }
 
-/** Words in the names of variables and options whose values are secret. */
-const SECRET_WORD = '(?:pass(?:word|wd|phrase)|secret|token|api_?key|credentials?)'
+/** Matches variable and option names that indicate a secret. */
+const SECRET_NAME = '(?:pass(?:word|wd|phrase)|secret|token|api_?key|credentials?)'
 
-/** The first that finds a piece names it. Each needs a start that is rare, so that none looks at a long text twice. */
+/** Detection patterns; the first match wins. Each starts with a rare prefix, to keep matching linear. */
 const PATTERNS: readonly Pattern[] = [
   {
     kind: 'secret',
@@ -35,7 +35,7 @@ const PATTERNS: readonly Pattern[] = [
   {
     kind: 'secret',
     find: new RegExp(
-      `(?<![\\w$])(?<name>\\w{0,40}${SECRET_WORD}\\d{0,3})=(?:'(?<one>[^'\\n]{1,500})'|"(?<two>[^"\\n]{1,500})"|(?<value>[^\\s'"\`;&|()<>]{1,500}))`,
+      `(?<![\\w$])(?<name>\\w{0,40}${SECRET_NAME}\\d{0,3})=(?:'(?<one>[^'\\n]{1,500})'|"(?<two>[^"\\n]{1,500})"|(?<value>[^\\s'"\`;&|()<>]{1,500}))`,
       'dgi',
     ),
     name: 'secret',
@@ -43,7 +43,7 @@ const PATTERNS: readonly Pattern[] = [
   {
     kind: 'secret',
     find: new RegExp(
-      `(?<=\\s)--(?<name>[a-z-]{0,30}${SECRET_WORD})[= ]\\s{0,3}(?:'(?<one>[^'\\n]{1,500})'|"(?<two>[^"\\n]{1,500})"|(?<value>[^\\s'"\`;&|()<>-][^\\s'"\`;&|()<>]{0,500}))`,
+      `(?<=\\s)--(?<name>[a-z-]{0,30}${SECRET_NAME})[= ]\\s{0,3}(?:'(?<one>[^'\\n]{1,500})'|"(?<two>[^"\\n]{1,500})"|(?<value>[^\\s'"\`;&|()<>-][^\\s'"\`;&|()<>]{0,500}))`,
       'dgi',
     ),
     name: 'secret',
@@ -61,24 +61,23 @@ const PATTERNS: readonly Pattern[] = [
   { kind: 'address', find: /(?<![\w.:])(?<value>f[cd][0-9a-f]{2}:[0-9a-f:]{2,34})(?![\w.])/dgi, name: 'address' },
 ]
 
-/** Pieces that are found at once: more come up when these are gone. */
+/** Maximum number of findings per scan. Further ones appear once these are fixed. */
 const MAX_PIECES = 1000
 
-/** Networks of everybody: nobody's own are told by them. */
+/** Whole private address ranges, which reveal nothing about a specific network. */
 const COMMON_NETWORK = /^(?:10\.0\.0\.0\/8|172\.16\.0\.0\/12|192\.168\.0\.0\/16|fc00::\/7|fd00::\/8)(?!\d)/i
 
 /**
- * Finds passwords, keys and private addresses by the way they look, in any text. Values that are variables, placeholders or
- * paths are none.
+ * Finds passwords, keys and private addresses in any text by pattern. Variables, placeholders and paths are ignored.
  */
 export function findPrivatePieces(text: string): readonly PrivatePiece[] {
   const found: PrivatePiece[] = []
   for (const { kind, find, name } of PATTERNS) {
     for (const { groups = {}, indices } of text.matchAll(find)) {
       if (found.length >= MAX_PIECES) break
-      const place = indices?.groups?.['value'] ?? indices?.groups?.['one'] ?? indices?.groups?.['two']
-      if (place === undefined) continue
-      const [from, to] = place
+      const range = indices?.groups?.['value'] ?? indices?.groups?.['one'] ?? indices?.groups?.['two']
+      if (range === undefined) continue
+      const [from, to] = range
       if (isHarmless(text.slice(from, to)) || COMMON_NETWORK.test(text.slice(from, to + 3))) continue
       if (found.some((other) => other.from < to && from < other.to)) continue
       found.push({ kind, from, to, name: parameterName(groups['name'], name) })
@@ -87,11 +86,11 @@ export function findPrivatePieces(text: string): readonly PrivatePiece[] {
   return found.toSorted((one, other) => one.from - other.from)
 }
 
-/** A name as parameters have it, from what somebody has called the thing. @param kind - what it is, unless the name says so */
+/** Derives a valid parameter name from a variable or option name. @param kind - appended unless the name implies it */
 export function parameterName(given: string | undefined, kind: string): string {
-  const words = (given ?? '').toLowerCase().replace(/[^a-z0-9]+/g, '-')
-  const isSaid = words.includes(kind) || new RegExp(SECRET_WORD).test(words.replaceAll('-', '_'))
-  const name = isSaid || words === '' ? words || kind : `${words}-${kind}`
+  const tokens = (given ?? '').toLowerCase().replace(/[^a-z0-9]+/g, '-')
+  const isImplied = tokens.includes(kind) || new RegExp(SECRET_NAME).test(tokens.replaceAll('-', '_'))
+  const name = isImplied || tokens === '' ? tokens || kind : `${tokens}-${kind}`
   return (
     name
       .replace(/^-+/, '')
@@ -100,7 +99,7 @@ export function parameterName(given: string | undefined, kind: string): string {
   )
 }
 
-/** `$NAME`, `{{…}}`, a path, or a word that stands for a value to fill in. */
+/** Whether a value is `$NAME`, `{{…}}`, a path, or an obvious dummy. */
 function isHarmless(value: string): boolean {
   return /^(?:\$|\{\{|\/|~|<|`)/.test(value) || /^(?:yes|no|on|off|true|false|none|null|\*+|x+|\d)$/i.test(value)
 }

@@ -3,33 +3,33 @@ import { LITERAL_SECTIONS } from '../parameters/placeholder-forms.ts'
 import { isSecretName } from '../plugins/cernvm/environment.ts'
 import { keyOf } from '../plugins/registry.ts'
 import { splitEntries } from '../sections/option-values.ts'
+import { SECRET_KEYS } from '../userdata/diagnostics/secret-keys.ts'
 import type { ContextDocument } from '../userdata/document.ts'
-import type { Option } from '../userdata/ini.ts'
+import type { Option } from '../userdata/ini/ini.ts'
 import { PARAMETERS_SECTION } from '../userdata/known-sections.ts'
-import { SECRET_KEYS } from '../userdata/secret-keys.ts'
 import { findPrivatePieces, type PrivatePiece, parameterName } from './private-pieces.ts'
 import { findInScript } from './private-script-values.ts'
 
 /** A value that should not be published with its context. */
 export interface PrivateValue {
   readonly kind: PrivatePiece['kind']
-  /** Line of the text, from 1. */
+  /** Line number, starting at 1. */
   readonly line: number
-  /** Place in the text. */
+  /** Start offset in the text. */
   readonly from: number
   readonly to: number
-  /** A good name for the parameter that takes its place. */
+  /** Suggested name for the parameter that replaces it. */
   readonly name: string
-  /** The text that puts a parameter there; undefined where none can be filled in. */
+  /** Renders a parameter reference for this position. Undefined where parameters are not supported. */
   readonly fill: ((parameter: string) => string) | undefined
 }
 
-/** Where such a value is, and what it seems to be; not the value. */
-export function privateValueWords({ line, kind, name }: Pick<PrivateValue, 'line' | 'kind' | 'name'>): string {
+/** Formats the location and likely kind of a private value, without the value itself. */
+export function formatPrivateValue({ line, kind, name }: Pick<PrivateValue, 'line' | 'kind' | 'name'>): string {
   return `Line ${line}: ${kind === 'secret' ? 'a secret' : 'a private address'} (${name})`
 }
 
-/** Finds the passwords, keys and private addresses in a context, in the order of the text. */
+/** Finds the passwords, keys and private addresses in a context, in text order. */
 export function findPrivateValues(text: string, document: ContextDocument): readonly PrivateValue[] {
   const sections = [...document.ini.sections.values()].filter(({ name }) => name !== PARAMETERS_SECTION)
   const found = [
@@ -68,10 +68,10 @@ function findInBootBlock(text: string, { bootBlock: { span } }: ContextDocument)
   }))
 }
 
-/** Parts for other readers may be encoded: only that there is something can be said. */
+/** Dummy location for findings in foreign parts, which may be encoded. */
 const NOWHERE = { from: 0, to: 0, line: 1 }
 
-/** Private parts of the value of an option, by what the option is for; others by their looks. */
+/** Finds private ranges in an option's value: by the key's schema if known, otherwise by pattern. */
 function piecesOf(section: string, option: Option): readonly PrivatePiece[] {
   const { key, value } = option
   const schema = keyOf(section, key)
@@ -87,7 +87,7 @@ function piecesOf(section: string, option: Option): readonly PrivatePiece[] {
   )
 }
 
-/** Whether a value holds more than placeholders. */
+/** Whether a value contains more than placeholders. */
 function isFilled(value: string): boolean {
   return value.replace(/\{\{[^{}]*\}\}/g, '').trim() !== ''
 }
@@ -103,7 +103,7 @@ function passwordsOf(option: Option): readonly PrivatePiece[] {
   })
 }
 
-/** Values of variables whose names say that they are secret, and what looks private in the others. */
+/** Finds the values of variables with secret-looking names, and private patterns in the other values. */
 function variablesOf(option: Option): readonly PrivatePiece[] {
   return splitEntries(option, 'environment').flatMap(({ text, span }) => {
     const start = span.start.offset - option.valueSpan.start.offset

@@ -1,55 +1,56 @@
-/** One field of the form of an abstract context. */
+/** One field in the form of an abstract context. */
 export interface AbstractField {
   /** Parts of its name: `values[general][shell]` is `general`, `shell`. */
   readonly path: readonly string[]
   readonly kind: 'text' | 'password' | 'checkbox' | 'choice' | 'fixed'
   readonly value: string
   readonly choices: readonly string[]
-  /** The words before it. */
+  /** The text that precedes the field. */
   readonly label: string
 }
 
 interface Tag {
-  /** Lower case; of an end tag with its slash. */
+  /** Lowercase. End tags include their slash. */
   readonly name: string
   readonly attributes: string
-  /** The text between the tag before and this one. */
+  /** The text between the previous tag and this one. */
   readonly before: string
 }
 
 const MAX_LABEL = 200
-/** Their contents are no HTML. */
+/** Elements whose content is not HTML. */
 const OPAQUE: readonly string[] = ['script', 'style']
 
 /**
- * Fields in the HTML that somebody wrote for an abstract context of CernVM Online, in their order. Scripts and everything else of
- * a page are passed over. Linear in the length of the text.
+ * Extracts the form fields, in order, from the HTML of a CernVM Online abstract context. Scripts and other content are
+ * ignored. Runs in linear time.
  */
 export function readAbstractForm(html: string): readonly AbstractField[] {
   const fields: AbstractField[] = []
-  let words = ''
+  let labelText = ''
   let open: { readonly tag: string; readonly field: AbstractField } | undefined
   for (const { name, attributes, before } of visibleTags(html)) {
-    if (open === undefined) words = `${words} ${before}`.slice(-4 * MAX_LABEL)
+    if (open === undefined) labelText = `${labelText} ${before}`.slice(-4 * MAX_LABEL)
     else if (name === 'option') open = { ...open, field: withOption(open.field, attributes) }
-    const ended = endedField(open, name, before) ?? (open === undefined ? fieldOf(name, attributes, words) : undefined)
+    const ended =
+      endedField(open, name, before) ?? (open === undefined ? fieldOf(name, attributes, labelText) : undefined)
     if (ended === undefined) continue
     const isWhole = name === 'input' || name.startsWith('/')
     open = isWhole ? undefined : { tag: name, field: ended }
     if (!isWhole) continue
     fields.push(ended)
-    words = ''
+    labelText = ''
   }
   return fields
 }
 
-/** A choice or text at its end tag; a text has its value between the tags. */
+/** Completes a select or textarea at its end tag. A textarea's value is its content. */
 function endedField(open: { tag: string; field: AbstractField } | undefined, name: string, before: string) {
   if (open === undefined || name !== `/${open.tag}`) return undefined
   return open.tag === 'textarea' ? { ...open.field, value: plain(before) } : open.field
 }
 
-/** Tags that are none in a script or style. */
+/** Yields the tags outside of scripts and styles. */
 function* visibleTags(html: string): Generator<Tag> {
   let inside = ''
   for (const tag of tagsOf(html)) {
@@ -59,7 +60,7 @@ function* visibleTags(html: string): Generator<Tag> {
   }
 }
 
-/** Tags up to the first that has no end. */
+/** Yields tags up to the first unterminated one. */
 function* tagsOf(html: string): Generator<Tag> {
   let last = 0
   for (let start = html.indexOf('<'); start !== -1; start = html.indexOf('<', last)) {
@@ -71,7 +72,7 @@ function* tagsOf(html: string): Generator<Tag> {
   }
 }
 
-/** The `>` outside of quotes. */
+/** Returns the index of the closing `>`, skipping quoted text. */
 function endOfTag(html: string, start: number): number {
   let quote = ''
   for (let at = start; at < html.length; at += 1) {
@@ -83,13 +84,13 @@ function endOfTag(html: string, start: number): number {
   return -1
 }
 
-function fieldOf(tag: string, attributes: string, words: string): AbstractField | undefined {
+function fieldOf(tag: string, attributes: string, labelText: string): AbstractField | undefined {
   const [group, ...path] = Array.from(attributeOf(attributes, 'name').matchAll(/[^[\]]+/g), ([part]) => part)
   if (!['input', 'select', 'textarea'].includes(tag) || group !== 'values' || path.length === 0) return undefined
   const type = attributeOf(attributes, 'type').toLowerCase()
   const kind = tag === 'select' ? 'choice' : (KINDS[type] ?? 'text')
   const isOff = kind === 'checkbox' && !/\schecked\b/i.test(attributes)
-  const label = plain(words).replace(/\s+/g, ' ').trim().replace(/:$/, '')
+  const label = plain(labelText).replace(/\s+/g, ' ').trim().replace(/:$/, '')
   return {
     ...{ path, kind, choices: [], label: label.slice(-MAX_LABEL) },
     value: kind === 'checkbox' ? (isOff ? 'off' : 'on') : attributeOf(attributes, 'value'),
@@ -110,9 +111,9 @@ function withOption(field: AbstractField, attributes: string): AbstractField {
 }
 
 function attributeOf(attributes: string, name: string): string {
-  const [, , double, single, bare] =
+  const [, , weakQuoted, strongQuoted, bare] =
     new RegExp(`(^|\\s)${name}\\s*=\\s*(?:"([^"]*)"|'([^']*)'|([^\\s"'>]+))`, 'i').exec(attributes) ?? []
-  return plain(double ?? single ?? bare ?? '')
+  return plain(weakQuoted ?? strongQuoted ?? bare ?? '')
 }
 
 const ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', '#39': "'", nbsp: ' ' }

@@ -1,40 +1,38 @@
-import type { Diagnostic } from '../userdata/diagnostic.ts'
+import type { Diagnostic } from '../userdata/diagnostics/diagnostic.ts'
+import { problem } from '../userdata/diagnostics/problem.ts'
 import type { ContextDocument } from '../userdata/document.ts'
-import { problem } from '../userdata/problem.ts'
 import { type Line, type Span, START, spanOf, trimBlank } from '../userdata/text.ts'
 import type { FilledParameters } from './fill-in.ts'
 import { parametersIn, replaceParameters } from './references.ts'
 import { valueInOption } from './uses.ts'
 
-/** A value of the boot block that has parameters in it. */
+/** A boot block value that contains parameters. */
 interface OpenSetting {
   readonly value: string
   readonly span: Span
 }
 
-/** The boot block with its parameters filled in, as changes of the text. */
+/** Text edits that substitute the parameters in the boot block. */
 export interface FilledBootBlock {
   readonly edits: readonly { readonly from: number; readonly to: number; readonly text: string }[]
   readonly diagnostics: readonly Diagnostic[]
 }
 
-/** The boot loader of old images has a shell read its settings, as root: nothing but these is put in. */
+/** Characters allowed in substituted values. Legacy boot loaders evaluate their settings in a root shell. */
 const PLAIN = /^[A-Za-z0-9_./:@%+,=-]*$/
-/** The same between quotes, where lists of proxies have to stand. */
+/** Characters allowed inside quotes, which proxy lists need. */
 const QUOTED = /^[A-Za-z0-9_./:@%+,=;| -]*$/
 
-/** One pair of quotes around all, and nothing in between that means something to a shell there. */
+/** Matches a value that is fully quoted and contains no characters that are special inside quotes. */
 const IN_QUOTES = /^(["'])[^"'`$\\]*\1$/
 
-/** Fills in the boot block, for a text that goes to the boot loader. */
+/** Substitutes the parameters in the boot block, for text that is passed to the boot loader. */
 export function fillInBootBlock(document: ContextDocument, filled: FilledParameters): FilledBootBlock {
   const open = openSettings(document)
   const diagnostics = open.flatMap((setting) => problemOf(setting, filled) ?? [])
   if (open.length === 0 && [...document.bootBlock.settings.values()].some(hasParameters)) {
-    const message = 'Parameters in an encoded boot block cannot be filled in here'
-    diagnostics.push(
-      problem('parameter-invalid', document.bootBlock.span ?? START, message, 'Undo the encoding first.'),
-    )
+    const message = 'Parameters cannot be substituted in an encoded boot block'
+    diagnostics.push(problem('parameter-invalid', document.bootBlock.span ?? START, message, 'Decode the text first.'))
   }
   const edits = open.map(({ value, span }) => {
     const text = replaceParameters(value, (name) => filled.values.get(name))
@@ -44,13 +42,13 @@ export function fillInBootBlock(document: ContextDocument, filled: FilledParamet
 }
 
 /**
- * Problems of parameters in the boot block of a context that is planned: its loader has read the text long before, with the
- * placeholders as they stand.
+ * Reports parameters in the boot block at planning time. By then, the boot loader has already read the text with its
+ * placeholders unsubstituted.
  */
 export function checkBootBlock(document: ContextDocument, filled: FilledParameters): readonly Diagnostic[] {
   return openSettings(document).map((setting) => {
-    const message = 'The boot loader knows no parameters: it reads the text as it stands in the user-data'
-    const hint = 'Give the machine the text that "muster context render" prints.'
+    const message = 'The boot loader does not support parameters: it reads the user-data as is'
+    const hint = 'Use the output of "muster context render" as the machine\'s user-data.'
     return unknownIn(setting, filled) ?? problem('parameter-in-boot-block', setting.span, message, hint)
   })
 }
@@ -59,10 +57,11 @@ function problemOf(setting: OpenSetting, filled: FilledParameters): Diagnostic |
   const unknown = unknownIn(setting, filled)
   if (unknown !== undefined) return unknown
   const allowed = IN_QUOTES.test(trimBlank(setting.value)) ? QUOTED : PLAIN
-  const misfit = parametersIn(setting.value).find((name) => !allowed.test(filled.values.get(name) ?? ''))
-  if (misfit === undefined) return undefined
-  const message = `The value of "${misfit}" does not fit into the boot block, which a shell reads`
-  const hint = 'Use letters, digits and . / : @ % + , = _ - only; between quotes also blanks, semicolons and |.'
+  const unsafe = parametersIn(setting.value).find((name) => !allowed.test(filled.values.get(name) ?? ''))
+  if (unsafe === undefined) return undefined
+  const message = `The value of "${unsafe}" is not allowed in the boot block, which is read by a shell`
+  const hint =
+    'Use only letters, digits and . / : @ % + , = _ -. Inside quotes, spaces, semicolons and | are also allowed.'
   return problem('parameter-refused', setting.span, message, hint)
 }
 
@@ -73,7 +72,7 @@ function unknownIn({ value, span }: OpenSetting, filled: FilledParameters): Diag
 
 const hasParameters = (text: string) => parametersIn(text).length > 0
 
-/** Those of an encoded block have no place in the text, and are left out. */
+/** Returns the settings that contain parameters. Those in an encoded block have no text position and are skipped. */
 function openSettings({ bootBlock: { span }, lines }: ContextDocument): readonly OpenSetting[] {
   if (span === undefined) return []
   return lines.slice(span.start.line - 1, span.end.line).flatMap(openSetting)

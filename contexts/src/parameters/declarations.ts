@@ -1,62 +1,62 @@
 import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
 import { parseInteger } from '../sections/option-values.ts'
 import type { KeySchema } from '../sections/schema.ts'
+import { createProblemList, type ProblemList } from '../userdata/diagnostics/problem.ts'
+import { didYouMean } from '../userdata/diagnostics/suggest.ts'
 import type { ContextDocument } from '../userdata/document.ts'
-import type { Option } from '../userdata/ini.ts'
+import type { Option } from '../userdata/ini/ini.ts'
 import { PARAMETERS_SECTION } from '../userdata/known-sections.ts'
-import { createProblemList, type ProblemList } from '../userdata/problem.ts'
-import { didYouMean } from '../userdata/suggest.ts'
 import type { Span } from '../userdata/text.ts'
 import { valueProblem } from './value-problem.ts'
 
-/** A value that a context leaves open. As the key of a plugin has, it has a type, a range, choices and a description. */
+/** A value that the user of a context supplies. Like a plugin key, it has a type, range, choices and description. */
 export interface Parameter extends KeySchema {
-  /** Heading under which forms show it. */
+  /** Form heading under which it is shown. */
   readonly group: string | undefined
-  /** Its line in the section `[parameters]`. */
+  /** Its declaration in the `[parameters]` section. */
   readonly span: Span
 }
 
-/** Most parameters of one context. */
+/** Maximum number of parameters per context. */
 export const MAX_PARAMETERS = 200
 
 interface ParameterType extends Pick<KeySchema, 'type' | 'isSecret'> {
   readonly meaning: string
 }
 
-/** Types of parameters. */
+/** The parameter types, by name. */
 export const PARAMETER_TYPES: Readonly<Record<string, ParameterType>> = {
   text: { type: 'text', meaning: 'A line of text.' },
-  secret: { type: 'text', isSecret: true, meaning: 'A password or key: masked wherever it would be shown.' },
-  integer: { type: 'integer', meaning: 'A whole number, between "minimum" and "maximum".' },
+  secret: { type: 'text', isSecret: true, meaning: 'A password or key. It is masked in all output.' },
+  integer: { type: 'integer', meaning: 'An integer between "minimum" and "maximum".' },
   boolean: { type: 'boolean', meaning: 'on or off.' },
-  choice: { type: 'choice', meaning: 'One of "choices".' },
-  list: { type: 'list', meaning: 'Words separated by commas.' },
-  base64: { type: 'base64', meaning: 'Binary data in base64.' },
+  choice: { type: 'choice', meaning: 'One of the values in "choices".' },
+  list: { type: 'list', meaning: 'A comma-separated list.' },
+  base64: { type: 'base64', meaning: 'Base64-encoded binary data.' },
   'ssh-key': { type: 'ssh-key', meaning: 'An OpenSSH public key.' },
-  'ssh-keys': { type: 'ssh-keys', meaning: 'Keys of accounts, as in "ssh_keys" of [cernvm].' },
+  'ssh-keys': { type: 'ssh-keys', meaning: 'SSH keys for accounts, as in "ssh_keys" of [cernvm].' },
   users: { type: 'users', isSecret: true, meaning: 'Accounts, as in "users" of [cernvm].' },
-  environment: { type: 'environment', meaning: 'Variables, as in "environment" of [cernvm].' },
+  environment: { type: 'environment', meaning: 'Environment variables, as in "environment" of [cernvm].' },
   repositories: { type: 'repositories', meaning: 'Repositories, as in "extra_repositories" of [cernvm].' },
 }
 
-/** Further lines of a parameter: `NAME.ATTRIBUTE = …` */
+/** Attributes of a parameter, written as `NAME.ATTRIBUTE = …`. */
 export const PARAMETER_ATTRIBUTES = {
-  default: 'Value when nobody gives one. Without it, a value is required.',
-  minimum: 'Smallest number.',
-  maximum: 'Largest number.',
-  choices: 'Values to choose from, separated by commas.',
-  help: 'What the value is for; shown to whoever fills it in.',
-  group: 'Heading of the form under which it is asked for.',
-  example: 'Shown in the empty field, and used to check the context.',
+  default: 'Value to use if none is given. Without a default, the parameter is required.',
+  minimum: 'Smallest allowed number.',
+  maximum: 'Largest allowed number.',
+  choices: 'Allowed values, separated by commas.',
+  help: 'Help text for the person who fills in the value.',
+  group: 'Form heading under which the parameter appears.',
+  example: 'Shown as a hint in the empty field, and used to validate the context.',
 } as const
 type Attribute = keyof typeof PARAMETER_ATTRIBUTES
 const ATTRIBUTES = Object.keys(PARAMETER_ATTRIBUTES)
 
 const NAME = /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/
-const FORM = 'Write for example "workers = integer", and below it "workers.default = 4".'
+const FORM = 'For example, write "workers = integer", followed by "workers.default = 4".'
 
-/** Parameters of a context in the order of the text, and what is wrong with their declarations. */
+/** Parses the parameter declarations of a context, in text order, with their diagnostics. */
 export function readParameters({ ini }: Pick<ContextDocument, 'ini'>) {
   const problems = createProblemList()
   const options = [...(ini.sections.get(PARAMETERS_SECTION)?.options.values() ?? [])]
@@ -69,34 +69,34 @@ export function readParameters({ ini }: Pick<ContextDocument, 'ini'>) {
     if (dot === -1) continue
     const [name, attribute] = [key.slice(0, dot), key.slice(dot + 1)]
     if (!names.includes(name)) {
-      const message = `There is no parameter "${shown(name)}" above this`
+      const message = `The parameter "${shown(name)}" is not declared`
       problems.add('parameter-invalid', keySpan, message, () => didYouMean(name, names) ?? FORM)
     } else if (!ATTRIBUTES.includes(attribute)) {
-      const message = `A parameter has no "${shown(attribute)}"`
+      const message = `Unknown parameter attribute "${shown(attribute)}"`
       problems.add('parameter-invalid', keySpan, message, () => didYouMean(attribute, ATTRIBUTES) ?? KNOWN_ATTRIBUTES)
     } else attributes.set(key, option)
   }
   const extra = declared[MAX_PARAMETERS]
   if (extra !== undefined)
-    problems.add('parameter-invalid', extra.keySpan, `A context has at most ${MAX_PARAMETERS} parameters`)
+    problems.add('parameter-invalid', extra.keySpan, `A context can have at most ${MAX_PARAMETERS} parameters`)
   const parameters = declared.slice(0, MAX_PARAMETERS).flatMap((option) => readOne(option, attributes, problems))
   return { parameters, diagnostics: problems.all() }
 }
 
-const KNOWN_ATTRIBUTES = `Known are ${ATTRIBUTES.join(', ')}.`
+const KNOWN_ATTRIBUTES = `Valid attributes are ${ATTRIBUTES.join(', ')}.`
 
 function readOne(option: Option, all: ReadonlyMap<string, Option>, problems: ProblemList): readonly Parameter[] {
   const { key, value, keySpan, valueSpan } = option
   if (!NAME.test(key)) {
-    const hint = 'A name has letters, digits and inner dashes, 63 at most.'
-    problems.add('parameter-invalid', keySpan, `"${shown(key)}" cannot be the name of a parameter`, hint)
+    const hint = 'Use up to 63 letters, digits and dashes, with no dash at the start or end.'
+    problems.add('parameter-invalid', keySpan, `"${shown(key)}" is not a valid parameter name`, hint)
     return []
   }
   const known = PARAMETER_TYPES[value.toLowerCase()]
   if (known === undefined) {
     const types = Object.keys(PARAMETER_TYPES)
-    const hint = () => didYouMean(value, types) ?? `Known are ${types.join(', ')}.`
-    problems.add('parameter-invalid', valueSpan, `"${shown(value)}" is no type of a parameter`, hint)
+    const hint = () => didYouMean(value, types) ?? `Valid types are ${types.join(', ')}.`
+    problems.add('parameter-invalid', valueSpan, `"${shown(value)}" is not a valid parameter type`, hint)
   }
   const attribute = (name: Attribute) => all.get(`${key}.${name}`)
   const choices = listOf(attribute('choices'))
@@ -114,23 +114,23 @@ function readOne(option: Option, all: ReadonlyMap<string, Option>, problems: Pro
   }
   if (schema.type === 'choice' && choices.length === 0) {
     const hint = `Write ${key}.choices = ONE, ANOTHER`
-    problems.add('parameter-invalid', valueSpan, `"${key}" is a choice without choices`, hint)
+    problems.add('parameter-invalid', valueSpan, `"${key}" has the type choice, but lists no choices`, hint)
   }
   return [withDefault(schema, attribute('default'), problems)]
 }
 
-/** Without a default a value is required. */
+/** A parameter without a default is required. */
 function withDefault(parameter: Parameter, option: Option | undefined, problems: ProblemList): Parameter {
   if (option === undefined) return { ...parameter, isRequired: true }
   const { value, valueSpan } = option
   if (parameter.isSecret === true && value !== '') {
-    const hint = 'Everybody who may read the context would know it. Remove the line; each machine gets its own value.'
+    const hint = 'Anyone who can read the context would see it. Remove the line and set the value for each machine.'
     problems.add('parameter-invalid', option.keySpan, `The secret "${parameter.key}" cannot have a default`, hint)
     return { ...parameter, isRequired: true }
   }
   const fault = valueProblem(parameter, value)
   if (fault === undefined) return { ...parameter, default: value }
-  problems.add('parameter-invalid', valueSpan, `The default of "${parameter.key}" cannot be used: ${fault.message}`)
+  problems.add('parameter-invalid', valueSpan, `Invalid default for "${parameter.key}": ${fault.message}`)
   return { ...parameter, isRequired: true }
 }
 
@@ -138,7 +138,7 @@ function limitOf(name: 'minimum' | 'maximum', option: Option | undefined, proble
   if (option === undefined) return {}
   const number = parseInteger(option.value)
   if (number !== undefined) return { [name]: number }
-  problems.add('parameter-invalid', option.valueSpan, `The ${name} is not a whole number`)
+  problems.add('parameter-invalid', option.valueSpan, `The ${name} is not an integer`)
   return {}
 }
 

@@ -1,23 +1,23 @@
 import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
+import { createProblemList } from '../userdata/diagnostics/problem.ts'
+import { didYouMean } from '../userdata/diagnostics/suggest.ts'
 import type { ContextDocument } from '../userdata/document.ts'
-import { createProblemList } from '../userdata/problem.ts'
-import { didYouMean } from '../userdata/suggest.ts'
 import { START } from '../userdata/text.ts'
 import { type Parameter, readParameters } from './declarations.ts'
 import { valueProblem } from './value-problem.ts'
 
-/** Values by name of the parameter. */
+/** Values by parameter name. */
 export type ParameterValues = ReadonlyMap<string, string>
 
-/** Where values come from; what is missing in all of them has its default. */
+/** Sources of parameter values. A parameter that is in neither gets its default. */
 export interface ParameterSources {
-  /** Filled in for this context; a name that it does not have is a mistake. */
+  /** Values given for this context. An undeclared name is an error. */
   readonly given: ParameterValues
-  /** Filled in earlier, for another version perhaps. */
+  /** Values given earlier, possibly for another version. */
   readonly kept: ParameterValues
 }
 
-/** Parameters of a context, each with a value unless `diagnostics` has an error for it. */
+/** The parameters of a context. Each has a value unless `diagnostics` has an error for it. */
 export interface FilledParameters {
   readonly parameters: readonly Parameter[]
   readonly values: ParameterValues
@@ -27,7 +27,7 @@ export interface FilledParameters {
 /** No values. */
 export const NO_VALUES: ParameterValues = new Map()
 
-/** Fills in the parameters of a context. */
+/** Resolves and validates the value of each parameter of a context. */
 export function fillIn(
   document: Pick<ContextDocument, 'ini'>,
   { given, kept }: ParameterSources = withExamples(document),
@@ -43,7 +43,7 @@ export function fillIn(
       const hint = parameter.description === '' ? undefined : printable(shorten(parameter.description, 200))
       problems.add('parameter-missing', span, `The parameter "${key}" needs a value`, hint)
     } else if (fault !== undefined) {
-      problems.add('parameter-refused', span, `The value of "${key}" cannot be used: ${fault.message}`, fault.hint)
+      problems.add('parameter-refused', span, `Invalid value for "${key}": ${fault.message}`, fault.hint)
     } else values.set(key, value)
   }
   const names = parameters.map(({ key }) => key)
@@ -56,28 +56,28 @@ export function fillIn(
 }
 
 function knownNames(names: readonly string[]): string | undefined {
-  return names.length === 0 ? undefined : `It has ${names.join(', ')}.`
+  return names.length === 0 ? undefined : `Its parameters are ${names.join(', ')}.`
 }
 
-/** Values that must not be shown. */
+/** Returns the values of secret parameters. */
 export function secretsOf({ parameters, values }: FilledParameters): readonly string[] {
   const secrets = parameters.flatMap(({ key, isSecret }) => (isSecret === true ? [values.get(key) ?? ''] : []))
   return secrets.filter((secret) => secret !== '')
 }
 
-/** These values, and examples in place of the others: for a look at a context away from any machine. */
+/** Uses the given values and examples for the rest, to preview a context without a machine. */
 export function withExamples(document: Pick<ContextDocument, 'ini'>, given = NO_VALUES): ParameterSources {
   return { given, kept: exampleValues(readParameters(document).parameters) }
 }
 
-/** A value of the right form for each parameter. */
+/** Returns a well-formed example value for each parameter. */
 export function exampleValues(parameters: readonly Parameter[]): ParameterValues {
   return new Map(parameters.map((one) => [one.key, one.default ?? one.example ?? exampleOf(one)]))
 }
 
 function exampleOf({ key, type, isSecret, choices, minimum = 1, maximum = minimum }: Parameter): string {
   if (choices?.[0] !== undefined) return choices[0]
-  // Secrets are masked wherever they stand, so this is no word that stands elsewhere.
+  // Secrets are masked wherever they occur, so the example must not match other text.
   if (type === 'text' && isSecret === true) return `example-of-${key}`
   return type === 'integer' ? `${Math.min(minimum, maximum)}` : EXAMPLES[type]
 }

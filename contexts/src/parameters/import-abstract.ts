@@ -3,26 +3,26 @@ import { Type } from 'typebox'
 import { type AbstractField, readAbstractForm } from './abstract-form.ts'
 
 /*
- * CernVM Online let people write a form in HTML whose fields were put into a context (CONTEXT-SPEC 4.2). Here its fields become
- * parameters, and the form is made of these.
+ * CernVM Online let users write an HTML form whose fields were inserted into a context. The import turns these fields
+ * into parameters, from which Muster generates the form.
  */
 
-/** As `/context/view/ID/json` gave it. */
+/** The JSON format of `/context/view/ID/json`. */
 const Stored = Type.Object({
   values: Type.Object({ name: Type.Optional(Type.Unknown()) }),
   enabled: Type.Optional(Type.Record(Type.String(), Type.Unknown())),
   abstract: Type.Object({ html_body: Type.String({ maxLength: 1_048_576 }) }),
 })
 
-/** An abstract context as a context with parameters. */
+/** An abstract context, converted to a context with parameters. */
 export interface ImportedAbstract {
   readonly name: string
   readonly text: string
-  /** Fields that have no place in a context, for people. */
+  /** Messages about fields that could not be imported. */
   readonly notes: readonly string[]
 }
 
-/** Options of `[cernvm]` by the fields of the old form; `""` is of no use any more. */
+/** Maps legacy form fields to `[cernvm]` options. `""` marks an obsolete field. */
 const GENERAL: Readonly<Record<string, string>> = {
   organisation: 'organisations',
   repositories: 'repositories',
@@ -39,10 +39,10 @@ const GENERAL: Readonly<Record<string, string>> = {
   cvm_version: '',
 }
 const USER_FIELDS = ['name', 'group', 'password']
-/** Sections by the module of their old class, where the names differ. */
+/** Maps legacy plugin modules to section names, where they differ. */
 const SECTIONS: Readonly<Record<string, string>> = { vafsetup: 'vaf-setup' }
 
-/** Reads an abstract context of CernVM Online. @returns undefined for another text */
+/** Imports a CernVM Online abstract context. @returns undefined if the JSON is not one */
 export function importAbstract(json: string): ImportedAbstract | undefined {
   const stored = decodeJson(Stored, json)
   if (stored === undefined) return undefined
@@ -54,7 +54,7 @@ export function importAbstract(json: string): ImportedAbstract | undefined {
     notes: [],
     script: '',
   }
-  for (const field of fields) place(field, work)
+  for (const field of fields) addField(field, work)
   const users = [...work.users.values()].map((user) => USER_FIELDS.map((name) => user.get(name) ?? '').join(':'))
   if (users.length > 0) work.sections.get('cernvm')?.set('users', users.join(','))
   const name = typeof stored.values.name === 'string' ? stored.values.name : 'imported'
@@ -70,7 +70,7 @@ interface Work {
   script: string
 }
 
-function place(field: AbstractField, work: Work): void {
+function addField(field: AbstractField, work: Work): void {
   const [group = '', name = '', entry = '', part = ''] = field.path
   const general = work.sections.get('cernvm')
   if (group === 'general' && name === 'startup_script') {
@@ -85,7 +85,8 @@ function place(field: AbstractField, work: Work): void {
   } else if (group === 'general' && (GENERAL[name] ?? '') !== '') {
     general?.set(GENERAL[name] ?? '', valueFor(field, work))
   } else if (group === 'general' || group === 'custom' || name === '') {
-    if (GENERAL[name] !== '') work.notes.push(`"${field.path.join('.')}" has no place in a context and is left out`)
+    if (GENERAL[name] !== '')
+      work.notes.push(`"${field.path.join('.')}" has no equivalent in a context and was skipped`)
   } else {
     const section = work.sections.get(group) ?? new Map<string, string>()
     work.sections.set(group, section.set(name, valueFor(field, work)))
@@ -132,7 +133,7 @@ function sectionOf(path: string): string {
   return SECTIONS[name] ?? name
 }
 
-/** What a value in a line may hold. */
+/** Normalizes a text so that it is a valid single-line value. */
 function oneLine(text: string): string {
   return text.replace(/\s+/g, ' ').replaceAll(' ;', ';').trim()
 }

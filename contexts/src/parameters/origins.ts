@@ -3,17 +3,17 @@ import type { ContextDocument } from '../userdata/document.ts'
 import { type Parameter, readParameters } from './declarations.ts'
 import type { ParameterSources } from './fill-in.ts'
 
-/** Longer values are not shown. */
+/** Maximum length of a value that is shown. */
 const MAX_SHOWN_CHARS = 1000
 
-/** A parameter with its value, and where that comes from. */
+/** A parameter with its value and the value's source. */
 export interface ParameterOrigin {
   readonly parameter: Parameter
   readonly source: ParameterState['source']
   readonly value: string
 }
 
-/** Where the value of each parameter of a context comes from. */
+/** Returns the source of each parameter's value. */
 export function originsOf(
   document: Pick<ContextDocument, 'ini'>,
   { given, kept }: ParameterSources,
@@ -28,7 +28,7 @@ export function originsOf(
   })
 }
 
-/** As owners see it; without secrets. */
+/** Returns the parameter state that is shown to owners, without secrets. */
 export function stateOf({ parameter, source, value }: ParameterOrigin): ParameterState {
   const isShown = parameter.isSecret !== true && source !== 'missing' && value.length <= MAX_SHOWN_CHARS
   return { name: parameter.key, source, ...(isShown ? { value } : {}) }

@@ -1,18 +1,18 @@
 import { findPlaceholders, PARAMETER_PREFIX } from './placeholder-forms.ts'
 
-/** Names of the parameters in the value of an option, each once. */
+/** Returns the distinct parameter names used in an option's value. */
 export function parametersIn(text: string): readonly string[] {
   const names = findPlaceholders(text).flatMap(({ name }) => nameIn(name) ?? [])
   return [...new Set(names)]
 }
 
-/** The text with other words for its parameters. @param wordFor - undefined leaves one as it is */
-export function replaceParameters(text: string, wordFor: (name: string) => string | undefined): string {
+/** Replaces parameter placeholders in a text. @param valueFor - return undefined to leave one unchanged */
+export function replaceParameters(text: string, valueFor: (name: string) => string | undefined): string {
   let replaced = ''
   let end = 0
   for (const found of findPlaceholders(text)) {
     const name = nameIn(found.name)
-    const value = name === undefined ? undefined : wordFor(name)
+    const value = name === undefined ? undefined : valueFor(name)
     if (value === undefined) continue
     replaced += text.slice(end, found.at) + value
     end = found.at + found.text.length

@@ -1,23 +1,23 @@
 import { keyOf } from '../plugins/registry.ts'
 import { decodeContext } from '../userdata/decode.ts'
-import { type Diagnostic, isError } from '../userdata/diagnostic.ts'
+import { type Diagnostic, isError } from '../userdata/diagnostics/diagnostic.ts'
+import { problem } from '../userdata/diagnostics/problem.ts'
 import type { ContextDocument } from '../userdata/document.ts'
-import type { Option } from '../userdata/ini.ts'
+import type { Option } from '../userdata/ini/ini.ts'
 import { headerName, PARAMETERS_SECTION } from '../userdata/known-sections.ts'
-import { problem } from '../userdata/problem.ts'
 import { isBlank, type Line } from '../userdata/text.ts'
 import { fillInBootBlock } from './boot-settings.ts'
 import { type FilledParameters, fillIn, type ParameterSources } from './fill-in.ts'
-import { describeMisfit, findMisfit } from './misfit.ts'
+import { describeInjection, findInjection } from './injection-check.ts'
 import { LITERAL_SECTIONS } from './placeholder-forms.ts'
 import { parametersIn, replaceParameters } from './references.ts'
 import { assignmentsFor, takesVariables } from './script-variables.ts'
 import { findMisplaced } from './uses.ts'
 
-/** A context without parameters; undefined with an error. */
+/** A context with its parameters substituted. `text` is undefined if there is an error. */
 export interface RenderedContext {
   readonly text: string | undefined
-  /** Of the parameters alone. */
+  /** Parameter diagnostics only. */
   readonly diagnostics: readonly Diagnostic[]
 }
 
@@ -28,9 +28,8 @@ interface Edit {
 }
 
 /**
- * The text of a context with its parameters filled in and their section taken out, for readers that do not know
- * parameters. It means to every reader what the context with these values means to a machine of ours. All else stays as it
- * is, character by character.
+ * Substitutes a context's parameters and removes their section, for programs that do not support parameters. The result
+ * means the same to any reader as the original with these values means to Muster. All other text is preserved exactly.
  */
 export function renderContext(text: string, sources: ParameterSources): RenderedContext {
   const document = decodeContext(text)
@@ -55,8 +54,10 @@ export function renderContext(text: string, sources: ParameterSources): Rendered
     const second = document.lines[script.span.start.line]
     const isOwnText = second !== undefined && script.span.start.line !== script.span.end.line
     if (!isOwnText || !takesVariables(script)) {
-      const message = 'The script cannot be given the values of parameters'
-      diagnostics.push(problem('parameter-in-script', script.span, message, 'Write it for sh or bash, not encoded.'))
+      const message = 'Parameter values cannot be passed to this script'
+      diagnostics.push(
+        problem('parameter-in-script', script.span, message, 'Use an sh or bash script that is not encoded.'),
+      )
     } else edits.push({ from: second.offset, to: second.offset, text: assignments })
   }
   return { text: diagnostics.some(isError) ? undefined : withEdits(text, edits), diagnostics }
@@ -68,14 +69,14 @@ function faultOf(text: string, section: string, option: Option, filled: FilledPa
   if (unknown !== undefined)
     return problem('parameter-unknown', valueSpan, `The context declares no parameter "${unknown}"`)
   if (text.slice(valueSpan.start.offset, valueSpan.end.offset) !== value) {
-    const message = 'Parameters in an encoded part cannot be filled in here'
-    return problem('parameter-invalid', valueSpan, message, 'Undo the encoding first.')
+    const message = 'Parameters cannot be substituted in an encoded part'
+    return problem('parameter-invalid', valueSpan, message, 'Decode the text first.')
   }
-  const misfit = findMisfit(value, keyOf(section, key), filled)
-  return misfit === undefined ? undefined : describeMisfit(misfit, option)
+  const unsafe = findInjection(value, keyOf(section, key), filled)
+  return unsafe === undefined ? undefined : describeInjection(unsafe, option)
 }
 
-/** The lines of the section; comments below its last option belong to what follows. */
+/** Returns edits that remove the `[parameters]` section. Comments after its last option belong to the next section. */
 function declarationLines({ lines, ini }: ContextDocument): readonly Edit[] {
   const section = ini.sections.get(PARAMETERS_SECTION)
   const first = section?.span.start.line

@@ -2,27 +2,27 @@ import type { LeadingScript } from '../userdata/document.ts'
 import type { Parameter } from './declarations.ts'
 import type { ParameterValues } from './fill-in.ts'
 
-/** Shells that assign variables in another way. */
+/** Shells with a different assignment syntax. */
 const OTHER_SHELLS = /(?:^|\/)(?:t?csh|fish)$/
 
-/** Variable by which a script gets a parameter: `PARAMETER_POOL_PASSWORD` for `pool-password`. */
+/** Returns the script variable for a parameter: `PARAMETER_POOL_PASSWORD` for `pool-password`. */
 export function variableOf(parameter: string): string {
   return `PARAMETER_${parameter.toUpperCase().replaceAll('-', '_')}`
 }
 
-/** Variables of parameters that a script mentions, each once. */
+/** Returns the distinct parameter variables that a script mentions. */
 export function variablesIn(script: string): readonly string[] {
   return [...new Set(Array.from(script.matchAll(/\bPARAMETER_[A-Z0-9_]+/g), ([name]) => name))]
 }
 
-/** Whether the shell of a script can be given variables. */
+/** Whether a script's shell supports POSIX variable assignments. */
 export function takesVariables({ interpreter }: Pick<LeadingScript, 'interpreter'>): boolean {
-  return ![interpreter.program, ...(interpreter.flags ?? [])].some((word) => OTHER_SHELLS.test(word))
+  return ![interpreter.program, ...(interpreter.flags ?? [])].some((arg) => OTHER_SHELLS.test(arg))
 }
 
 /**
- * Assignments of the parameters that a script mentions, as lines for the place behind its first one. The values are in
- * single quotes, so that no shell looks into them, and stay within the script: its programs do not inherit them.
+ * Renders assignments for the parameters that a script mentions, to insert after its first line. Values are
+ * single-quoted, so they are never expanded, and are not exported to child processes.
  */
 export function assignmentsFor(script: string, parameters: readonly Parameter[], values: ParameterValues): string {
   const mentioned = variablesIn(script)
@@ -32,7 +32,7 @@ export function assignmentsFor(script: string, parameters: readonly Parameter[],
     .join('')
 }
 
-/** A script with lines behind its first one. */
+/** Inserts lines after the first line of a script. */
 export function behindFirstLine(script: string, lines: string): string {
   const end = script.indexOf('\n') + 1
   return end === 0 ? `${script}\n${lines}` : script.slice(0, end) + lines + script.slice(end)

@@ -1,22 +1,22 @@
 import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
 import { ContextError } from '@muster/protocol/errors/coded-error.ts'
 import { decodeContext } from '../userdata/decode.ts'
-import { didYouMean } from '../userdata/suggest.ts'
+import { didYouMean } from '../userdata/diagnostics/suggest.ts'
 import { readParameters } from './declarations.ts'
 
-/** Values as a command gets them. */
+/** Parameter values as passed to a CLI command. */
 export interface TypedValues {
   /** `NAME=VALUE`, from the command line. */
   readonly set: readonly string[]
-  /** Text of a file with a line `NAME = VALUE` for each. */
+  /** Content of a file with one `NAME = VALUE` per line. */
   readonly file: string | undefined
 }
 
 /**
- * Values for the parameters of a context, by name; those of the command line count more than those of the file.
+ * Parses parameter values for a context. Command-line values override those in the file.
  *
- * @throws {ContextError} invalid - a line without a name, a name that the context does not have, a secret on the command
- *   line, where other users of the machine can read it
+ * @throws {ContextError} invalid - a line without a name, an undeclared name, or a secret on the command line, where
+ * other users could read it
  */
 export function readTypedValues(context: string, { set, file = '' }: TypedValues): Readonly<Record<string, string>> {
   const { parameters } = readParameters(decodeContext(context))
@@ -29,7 +29,7 @@ export function readTypedValues(context: string, { set, file = '' }: TypedValues
       throw new ContextError('invalid', `${where} is not NAME=VALUE`, { hint: 'For example: workers=8' })
     }
     if (!names.includes(name)) {
-      const known = names.length === 0 ? 'It has none.' : `It has ${names.join(', ')}.`
+      const known = names.length === 0 ? 'It has no parameters.' : `Its parameters are ${names.join(', ')}.`
       const message = `${where}: the context has no parameter "${printable(shorten(name, 60))}"`
       throw new ContextError('invalid', message, { hint: didYouMean(name, names) ?? known })
     }
@@ -38,13 +38,13 @@ export function readTypedValues(context: string, { set, file = '' }: TypedValues
   }
   for (const [index, line] of file.split(/\r?\n/).entries()) {
     if (/^\s*(?:#|$)/.test(line)) continue
-    add(line, `Line ${index + 1} of the parameters`)
+    add(line, `Line ${index + 1} of the parameters file`)
   }
   for (const text of set) {
     const name = add(text, `--set ${printable(shorten(text.split('=', 1)[0] ?? '', 60))}`)
     if (parameters.find(({ key }) => key === name)?.isSecret !== true) continue
-    throw new ContextError('invalid', `"${name}" is a secret, and others can read what stands in a command line`, {
-      hint: `Write a line "${name} = …" into a file, and name it with --parameters FILE.`,
+    throw new ContextError('invalid', `"${name}" is a secret, and other users can see command-line arguments`, {
+      hint: `Put the line "${name} = …" in a file and pass it with --parameters FILE.`,
     })
   }
   return values

@@ -1,13 +1,13 @@
 import { MAX_PARAMETER_CHARS } from '@muster/protocol/wire/parameters.ts'
 import { checkSection } from '../sections/check-section.ts'
 import type { KeySchema } from '../sections/schema.ts'
-import { isError } from '../userdata/diagnostic.ts'
+import { isError } from '../userdata/diagnostics/diagnostic.ts'
 import { START } from '../userdata/text.ts'
 
-/** Why a value is not one of this type; undefined when it is, and for an empty one. Secrets are not repeated. */
+/** Validates a value against its schema. Returns undefined if it is valid or empty. Messages never contain secrets. */
 export function valueProblem(schema: KeySchema, value: string): { message: string; hint?: string } | undefined {
   if (value.length > MAX_PARAMETER_CHARS) {
-    return { message: `The value has more than ${MAX_PARAMETER_CHARS} characters` }
+    return { message: `The value is longer than ${MAX_PARAMETER_CHARS} characters` }
   }
   const option = { key: schema.key, value, keySpan: START, valueSpan: START }
   const section = { name: 'parameters', span: START, options: new Map([[schema.key, option]]) }

@@ -1,13 +1,13 @@
 import { describeAddress } from '../resources/describe.ts'
 import type { InstanceFacts } from '../resources/facts.ts'
 import type { Resource } from '../resources/resource.ts'
-import type { Diagnostic } from '../userdata/diagnostic.ts'
-import { createProblemList } from '../userdata/problem.ts'
+import type { Diagnostic } from '../userdata/diagnostics/diagnostic.ts'
+import { createProblemList } from '../userdata/diagnostics/problem.ts'
 import { START } from '../userdata/text.ts'
 
 /**
- * Commands, files and keys of accounts that neither the plan makes nor the machine has, as far as it is known: they are
- * left out when their turn comes, unless a script has made the account by then.
+ * Warns about commands, files and keys whose account is neither created by the plan nor known to exist on the machine.
+ * They are skipped during apply, unless a script has created the account by then.
  */
 export function findMissingAccounts(
   resources: readonly Resource[],
@@ -20,21 +20,21 @@ export function findMissingAccounts(
     const owner = ownerOf(resource)
     if (owner === undefined || present.has(owner)) continue
     if (isOfProgram(resource)) {
-      // Whether the program is there, only the machine knows.
+      // Only the machine knows whether the package is installed.
       if (accounts === undefined) continue
-      const message = `This machine has no account "${owner}": ${describeAddress(resource)} is done only if the script makes it`
+      const message = `This machine has no account "${owner}": ${describeAddress(resource)} is applied only if the script creates the account`
       problems.add('account-missing', resource.origin.span ?? START, message, PROGRAM_HINT)
       continue
     }
-    const where = accounts === undefined ? 'where the machine has it already' : 'if the script makes it'
-    const message = `Nothing here makes the account "${owner}": ${describeAddress(resource)} is done only ${where}`
-    const hint = `Add ${owner} to users in the section [cernvm], for example ${owner}:${owner}:PASSWORD.`
+    const where = accounts === undefined ? 'if the account already exists' : 'if the script creates the account'
+    const message = `This context does not create the account "${owner}": ${describeAddress(resource)} is applied only ${where}`
+    const hint = `Add ${owner} to users in the [cernvm] section, for example ${owner}:${owner}:PASSWORD.`
     problems.add('account-missing', resource.origin.span ?? START, message, hint)
   }
   return problems.all()
 }
 
-const PROGRAM_HINT = 'It comes with a program that the section needs: install that in the image.'
+const PROGRAM_HINT = 'The account is created by a package that this section needs. Install that package in the image.'
 
 function isOfProgram(resource: Resource): boolean {
   return (resource.kind === 'file' || resource.kind === 'directory') && resource.owner.isOfProgram === true

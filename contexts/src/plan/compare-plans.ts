@@ -1,17 +1,17 @@
 import { isEqualResource } from '../resources/equal-resource.ts'
 import { addressOf, type Resource } from '../resources/resource.ts'
 
-/** What one version of a context wants, and another does not. */
+/** One difference between the plans of two context versions. */
 export interface PlanDifference {
-  /** `added` only the second wants it · `removed` only the first does · `changed` both do, each in its way. */
+  /** `added` only in the second plan · `removed` only in the first · `changed` in both, with different content. */
   readonly change: 'added' | 'removed' | 'changed'
-  /** As the second wants it; of what was removed, as the first did. */
+  /** The resource from the second plan, or from the first if it was removed. */
   readonly resource: Resource
 }
 
 /**
- * Compares what two versions of a context want a machine to have: first what is new or different, in the order of the second plan,
- * then what is gone.
+ * Compares the plans of two context versions. Added and changed resources come first, in the order of the second plan,
+ * followed by removed ones.
  */
 export function comparePlans(first: readonly Resource[], second: readonly Resource[]): readonly PlanDifference[] {
   const before = new Map(first.map((resource) => [addressOf(resource), resource]))

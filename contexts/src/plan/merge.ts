@@ -2,79 +2,85 @@ import { describeAddress } from '../resources/describe.ts'
 import { isEqualResource } from '../resources/equal-resource.ts'
 import { addressOf, type EditResource, type Resource, type ServiceResource } from '../resources/resource.ts'
 import type { TextEdit } from '../resources/text-edit.ts'
-import type { Diagnostic } from '../userdata/diagnostic.ts'
-import { problem } from '../userdata/problem.ts'
+import type { Diagnostic } from '../userdata/diagnostics/diagnostic.ts'
+import { problem } from '../userdata/diagnostics/problem.ts'
 import { START } from '../userdata/text.ts'
 
-/** One resource for each address, in the order of the first wish, and the wishes that contradict each other. */
+/** One resource per address, in order of first appearance, and diagnostics for conflicts. */
 export interface MergeResult {
   readonly resources: readonly Resource[]
   readonly diagnostics: readonly Diagnostic[]
 }
 
 /**
- * Joins the wishes of all plugins: equal ones become one, edits of one file are put together, as are the reasons to
- * start a service again, and different wishes for one address are a conflict at the later one.
+ * Merges the resources of all plugins. Equal resources are deduplicated, and edits to the same file and restart
+ * triggers of the same service are combined. Other differences at one address are reported as a conflict at the later
+ * resource.
  */
-export function mergeResources(wishes: readonly Resource[]): MergeResult {
+export function mergeResources(resources: readonly Resource[]): MergeResult {
   const byAddress = new Map<string, Resource>()
   const diagnostics: Diagnostic[] = []
-  for (const wish of wishes) {
-    const address = addressOf(wish)
+  for (const resource of resources) {
+    const address = addressOf(resource)
     const known = byAddress.get(address)
-    if (known === undefined) byAddress.set(address, wish)
-    else if (known.kind === 'edit' && wish.kind === 'edit') {
-      byAddress.set(address, mergeEdits(known, wish, diagnostics))
-    } else if (known.kind === 'service' && wish.kind === 'service') {
-      byAddress.set(address, mergeServices(known, wish))
-    } else if (!isEqualResource(known, wish)) diagnostics.push(conflict(known, wish, describeAddress(known)))
+    if (known === undefined) byAddress.set(address, resource)
+    else if (known.kind === 'edit' && resource.kind === 'edit') {
+      byAddress.set(address, mergeEdits(known, resource, diagnostics))
+    } else if (known.kind === 'service' && resource.kind === 'service') {
+      byAddress.set(address, mergeServices(known, resource))
+    } else if (!isEqualResource(known, resource)) diagnostics.push(conflict(known, resource, describeAddress(known)))
   }
   return { resources: [...byAddress.values()], diagnostics }
 }
 
-/** One wish that needs the service is enough for a warning. */
-function mergeServices(known: ServiceResource, wish: ServiceResource): ServiceResource {
-  const whenMissing = known.whenMissing === 'skip' && wish.whenMissing === 'skip' ? 'skip' : 'tell'
-  const reloadOn = new Set([...(known.reloadOn ?? []), ...(wish.reloadOn ?? [])])
+/** A missing service is reported if any of the merged resources needs it. */
+function mergeServices(known: ServiceResource, resource: ServiceResource): ServiceResource {
+  const whenMissing = known.whenMissing === 'skip' && resource.whenMissing === 'skip' ? 'skip' : 'warn'
+  const reloadOn = new Set([...(known.reloadOn ?? []), ...(resource.reloadOn ?? [])])
   return {
     ...known,
-    restartOn: [...new Set([...known.restartOn, ...wish.restartOn])],
+    restartOn: [...new Set([...known.restartOn, ...resource.restartOn])],
     ...(reloadOn.size === 0 ? {} : { reloadOn: [...reloadOn] }),
     whenMissing,
   }
 }
 
-function mergeEdits(known: EditResource, wish: EditResource, diagnostics: Diagnostic[]): EditResource {
+function mergeEdits(known: EditResource, resource: EditResource, diagnostics: Diagnostic[]): EditResource {
   const edits = [...known.edits]
   const values = new Map<string, string | undefined>()
   for (const edit of known.edits) if (edit.edit === 'set') values.set(edit.key, edit.value)
-  for (const edit of wish.edits) {
+  for (const edit of resource.edits) {
     if (edit.edit !== 'set') {
       if (!edits.some((one) => isEqualEdit(one, edit))) edits.push(edit)
     } else if (!values.has(edit.key)) {
       edits.push(edit)
       values.set(edit.key, edit.value)
     } else if (values.get(edit.key) !== edit.value) {
-      diagnostics.push(conflict(known, wish, `"${edit.key}" in ${known.path}`))
+      diagnostics.push(conflict(known, resource, `"${edit.key}" in ${known.path}`))
     }
   }
-  const whenMissing = WHEN_MISSING.find((one) => one === known.whenMissing || one === wish.whenMissing) ?? 'create'
+  const whenMissing = WHEN_MISSING.find((one) => one === known.whenMissing || one === resource.whenMissing) ?? 'create'
   return { ...known, edits, whenMissing }
 }
 
-/** The strongest first: a file that one wish creates is there for the other. */
-const WHEN_MISSING = ['create', 'fail', 'tell', 'skip'] as const
+/** In order of precedence: if one resource creates the file, it exists for the other. */
+const WHEN_MISSING = ['create', 'fail', 'warn', 'skip'] as const
 
 function isEqualEdit(left: TextEdit, right: TextEdit): boolean {
   return JSON.stringify(left) === JSON.stringify(right)
 }
 
-function conflict(known: Resource, wish: Resource, what: string): Diagnostic {
+function conflict(known: Resource, resource: Resource, what: string): Diagnostic {
   const first = known.origin.span?.start
-  const place = first === undefined ? '' : ` (line ${first.line})`
-  const isSamePlugin = known.origin.plugin === wish.origin.plugin
+  const location = first === undefined ? '' : ` (line ${first.line})`
+  const isSamePlugin = known.origin.plugin === resource.origin.plugin
   const who = isSamePlugin
-    ? `"${wish.origin.plugin}" asks twice, and differently, for ${what}${place}`
-    : `"${wish.origin.plugin}" and "${known.origin.plugin}"${place} ask for different things: ${what}`
-  return problem('conflict', wish.origin.span ?? START, `${who}; the first one counts`, 'Remove one of the two wishes.')
+    ? `"${resource.origin.plugin}" has two conflicting settings for ${what}${location}`
+    : `"${resource.origin.plugin}" and "${known.origin.plugin}"${location} have conflicting settings for ${what}`
+  return problem(
+    'conflict',
+    resource.origin.span ?? START,
+    `${who}; the first one is used`,
+    'Remove one of the two settings.',
+  )
 }

@@ -2,30 +2,30 @@ import { Secret } from '@muster/protocol/secret.ts'
 import { JOIN_SECTION } from '../join/join-section.ts'
 import { checkBootBlock } from '../parameters/boot-settings.ts'
 import { type FilledParameters, fillIn, secretsOf } from '../parameters/fill-in.ts'
-import { describeMisfit, findMisfit } from '../parameters/misfit.ts'
+import { describeInjection, findInjection } from '../parameters/injection-check.ts'
 import {
   exampleOf,
   findPlaceholders,
+  formatPlaceholder,
   LITERAL_SECTIONS,
   PARAMETER_PREFIX,
   type Placeholder,
-  placeholderWords,
   SECRET_PREFIX,
 } from '../parameters/placeholder-forms.ts'
 import { assignmentsFor, behindFirstLine, takesVariables } from '../parameters/script-variables.ts'
-import { findMisplaced, findUnused, notInScripts, type PlacedValue, valueInOption } from '../parameters/uses.ts'
+import { findMisplaced, findUnused, notInScripts, type SubstitutedValue, valueInOption } from '../parameters/uses.ts'
 import { keyOf } from '../plugins/registry.ts'
 import type { InstanceFacts } from '../resources/facts.ts'
-import type { Diagnostic } from '../userdata/diagnostic.ts'
+import type { Diagnostic } from '../userdata/diagnostics/diagnostic.ts'
+import { createProblemList, type ProblemList } from '../userdata/diagnostics/problem.ts'
+import { didYouMean } from '../userdata/diagnostics/suggest.ts'
 import type { ContextDocument, LeadingScript } from '../userdata/document.ts'
-import type { Option, Section } from '../userdata/ini.ts'
-import { createProblemList, type ProblemList } from '../userdata/problem.ts'
-import { didYouMean } from '../userdata/suggest.ts'
+import type { Option, Section } from '../userdata/ini/ini.ts'
 import { type Span, spanWithin } from '../userdata/text.ts'
 
 /**
- * Where the values of placeholders come from: `examples` for a look at a context away from any machine · `no-cluster` a
- * machine that is in none · `cluster` what its directory says now.
+ * Source of placeholder values: `examples` to preview a context without a machine · `no-cluster` for a standalone
+ * machine · `cluster` for the current service directory.
  */
 export type PlaceholderSource =
   | { readonly kind: 'examples' }
@@ -34,46 +34,47 @@ export type PlaceholderSource =
       readonly kind: 'cluster'
       /** By name: `service.head.address`, `cluster.name`, … */
       readonly values: ReadonlyMap<string, string>
-      /** Names that this cluster may come to answer; for suggestions. */
+      /** Names that may get a value in this cluster; used for suggestions. */
       readonly known: readonly string[]
     }
 
-/** A document whose placeholders are replaced. */
-export interface PlacedDocument {
+/** A document with its placeholders substituted. */
+export interface SubstitutedDocument {
   readonly document: ContextDocument
-  /** Inserted values of the cluster, by name. */
+  /** Substituted cluster values, by name. */
   readonly values: ReadonlyMap<string, string>
-  /** Inserted texts that must not be shown: see `hideSecrets`. */
+  /** Substituted values that must be masked; see `hideSecrets`. */
   readonly secrets: readonly Secret[]
-  /** Values that are not known yet, in words. While there is one, the plan has stand-ins and must not be applied. */
+  /** Descriptions of values that are not known yet. If there are any, the plan has dummies and must not be applied. */
   readonly waitingFor: readonly string[]
   readonly diagnostics: readonly Diagnostic[]
 }
 
 /**
- * Values may only be made of these: they come from other machines, and are put into files and scripts.
- * @see findPlaceholders for the forms
+ * Characters allowed in cluster values, which come from other machines and end up in files and scripts.
+ *
+ * @see findPlaceholders for the syntax
  */
 const SAFE_VALUE = /^[A-Za-z0-9.:_[\]-]{1,128}$/
 
 /**
- * Replaces placeholders in the values of options and in the leading script, which gets parameters as variables. Spans go on
- * pointing at the text as written, so what is found later about a value points there. Sections `[amiconfig]` and
- * `[muster]`, names, keys and the boot block are left alone. What was put in is not looked at again.
+ * Substitutes placeholders in option values and in the leading script, which receives parameters as variables. Spans
+ * still refer to the original text, so later diagnostics point there. `[amiconfig]`, `[muster]`, section names, keys
+ * and the boot block are not touched. Substitution is not recursive.
  */
-export function placeValues(
+export function substituteValues(
   document: ContextDocument,
   facts: InstanceFacts,
   source: PlaceholderSource,
   parameters = fillIn(document),
-): PlacedDocument {
+): SubstitutedDocument {
   const problems = createProblemList()
   const work: Work = {
     facts,
     source,
     parameters,
     parameterValue: (name) => valueInOption(name, parameters),
-    misfits: [],
+    injections: [],
     problems,
     values: new Map(),
     secrets: new Set(secretsOf(parameters)),
@@ -82,9 +83,9 @@ export function placeValues(
   }
   const sections = new Map<string, Section>()
   for (const [name, section] of document.ini.sections) {
-    sections.set(name, LITERAL_SECTIONS.includes(name) ? section : placeSection(section, work))
+    sections.set(name, LITERAL_SECTIONS.includes(name) ? section : substituteSection(section, work))
   }
-  const scripts = document.scripts.flatMap((script) => placeScript(script, work))
+  const scripts = document.scripts.flatMap((script) => substituteScript(script, work))
   const uses = [
     ...findUnused(document, parameters.parameters, LITERAL_SECTIONS),
     ...findMisplaced(document, LITERAL_SECTIONS),
@@ -95,7 +96,7 @@ export function placeValues(
     values: work.values,
     secrets: Array.from(work.secrets, (text) => new Secret(text)),
     waitingFor: [...work.waitingFor],
-    diagnostics: [...parameters.diagnostics, ...uses, ...work.misfits, ...problems.all()],
+    diagnostics: [...parameters.diagnostics, ...uses, ...work.injections, ...problems.all()],
   }
 }
 
@@ -103,80 +104,83 @@ interface Work {
   readonly facts: InstanceFacts
   readonly source: PlaceholderSource
   readonly parameters: FilledParameters
-  readonly parameterValue: (name: string) => PlacedValue
-  readonly misfits: Diagnostic[]
+  readonly parameterValue: (name: string) => SubstitutedValue
+  readonly injections: Diagnostic[]
   readonly problems: ProblemList
   readonly values: Map<string, string>
   readonly secrets: Set<string>
   readonly waitingFor: Set<string>
-  /** The context itself brings the machine into a cluster. */
+  /** Whether the context itself joins the machine to a cluster. */
   readonly canJoin: boolean
 }
 
-function placeSection(section: Section, work: Work): Section {
+function substituteSection(section: Section, work: Work): Section {
   const options = new Map<string, Option>()
   for (const [key, option] of section.options) {
     const spanOf = (at: number, length: number) => spanWithin(option.valueSpan, option.value, at, length)
-    const { text, unanswered } = placeText(option.value, spanOf, work)
-    const misfit = findMisfit(option.value, keyOf(section.name, key), work.parameters)
-    if (misfit !== undefined) {
-      // No plugin shall speak of what the value would have become: it may be a secret.
-      work.misfits.push(describeMisfit(misfit, option))
+    const { text, unresolved } = substituteText(option.value, spanOf, work)
+    const unsafe = findInjection(option.value, keyOf(section.name, key), work.parameters)
+    if (unsafe !== undefined) {
+      // Drop the option so that no plugin quotes the substituted value, which may be a secret.
+      work.injections.push(describeInjection(unsafe, option))
       continue
     }
-    options.set(key, { ...option, value: text, ...(unanswered.length === 0 ? {} : { leftOut: unanswered }) })
+    options.set(key, { ...option, value: text, ...(unresolved.length === 0 ? {} : { leftOut: unresolved }) })
   }
   return { ...section, options }
 }
 
-function placeScript(script: LeadingScript, work: Work): readonly LeadingScript[] {
+function substituteScript(script: LeadingScript, work: Work): readonly LeadingScript[] {
   const { parameters, problems } = work
-  const { text, unanswered } = placeText(script.text, placeFinder(script), { ...work, parameterValue: notInScripts })
+  const { text, unresolved } = substituteText(script.text, createSpanFinder(script), {
+    ...work,
+    parameterValue: notInScripts,
+  })
   const assignments = assignmentsFor(script.text, parameters.parameters, parameters.values)
   const canAssign = assignments === '' || takesVariables(script)
   if (!canAssign) {
-    const message = 'This shell cannot be given the values of parameters'
-    problems.add('parameter-in-script', script.span, message, 'Write the script for sh or bash.')
+    const message = 'Parameter values cannot be passed to this shell'
+    problems.add('parameter-in-script', script.span, message, 'Use an sh or bash script.')
   }
-  if (unanswered.length > 0 || !canAssign) return []
+  if (unresolved.length > 0 || !canAssign) return []
   const hasPlaceholders = assignments !== '' || findPlaceholders(script.text).some(({ name }) => name !== undefined)
   return [{ ...script, text: behindFirstLine(text, assignments), ...(hasPlaceholders ? { hasPlaceholders } : {}) }]
 }
 
-interface PlacedText {
+interface SubstitutedText {
   readonly text: string
   /** Positions of placeholders without a value on this machine. */
-  readonly unanswered: readonly { readonly from: number; readonly to: number }[]
+  readonly unresolved: readonly { readonly from: number; readonly to: number }[]
 }
 
-function placeText(text: string, spanOf: (at: number, length: number) => Span, work: Work): PlacedText {
-  const unanswered: { readonly from: number; readonly to: number }[] = []
-  let placed = ''
+function substituteText(text: string, spanOf: (at: number, length: number) => Span, work: Work): SubstitutedText {
+  const unresolved: { readonly from: number; readonly to: number }[] = []
+  let substituted = ''
   let end = 0
   for (const found of findPlaceholders(text)) {
-    placed += text.slice(end, found.at)
+    substituted += text.slice(end, found.at)
     const value = chosenValue(found, () => spanOf(found.at, found.text.length), work)
     if (value !== undefined && found.name?.startsWith(SECRET_PREFIX) === true) work.secrets.add(value)
-    if (value === undefined) unanswered.push({ from: placed.length, to: placed.length + found.text.length })
-    placed += value ?? found.text
+    if (value === undefined) unresolved.push({ from: substituted.length, to: substituted.length + found.text.length })
+    substituted += value ?? found.text
     end = found.at + found.text.length
   }
-  return { text: placed + text.slice(end), unanswered }
+  return { text: substituted + text.slice(end), unresolved }
 }
 
-/** @returns undefined when this machine will never know the value */
+/** @returns undefined if the value can never be resolved on this machine */
 function chosenValue(found: Placeholder, spanOf: () => Span, work: Work): string | undefined {
   const { name } = found
   if (name === undefined) {
     work.problems.add(
       'placeholder-unknown',
       spanOf(),
-      `"${found.text}" is no placeholder and stays as it is`,
+      `"${found.text}" is not a valid placeholder and is left unchanged`,
       found.hint,
     )
     return found.text
   }
-  if (name.startsWith(PARAMETER_PREFIX)) return placedParameter(name.slice(PARAMETER_PREFIX.length), spanOf, work)
+  if (name.startsWith(PARAMETER_PREFIX)) return parameterValueAt(name.slice(PARAMETER_PREFIX.length), spanOf, work)
   const { source, facts, problems } = work
   if (source.kind === 'examples') return exampleOf(name, facts)
   const value = (source.kind === 'cluster' ? source.values.get(name) : undefined) ?? ownFact(name, facts)
@@ -184,27 +188,27 @@ function chosenValue(found: Placeholder, spanOf: () => Span, work: Work): string
     work.values.set(name, value)
     return value
   }
-  const words = placeholderWords(name)
+  const description = formatPlaceholder(name)
   if (source.kind === 'no-cluster' && !work.canJoin) {
-    const hint = 'Apply this context on a machine of a cluster, or write the value itself.'
-    const message = `This machine is in no cluster that could tell ${words}; what needs it is left out`
+    const hint = 'Apply this context to a machine in a cluster, or write the literal value.'
+    const message = `Cannot resolve ${description} because this machine is not in a cluster; whatever uses it is left out`
     problems.add('placeholder-without-cluster', spanOf(), message, hint)
     return undefined
   }
-  work.waitingFor.add(words)
-  problems.add('placeholder-unresolved', spanOf(), `Waiting for ${words}`, () => hintFor(name, source))
-  // Of the right form, so that the rest of the context can be checked; it is not applied.
+  work.waitingFor.add(description)
+  problems.add('placeholder-unresolved', spanOf(), `Waiting for ${description}`, () => hintFor(name, source))
+  // A well-formed dummy lets the rest of the context be checked. It is never applied.
   return exampleOf(name, facts)
 }
 
-/** @returns undefined for one that is not declared, and in scripts */
-function placedParameter(name: string, spanOf: () => Span, { parameterValue, problems }: Work): string | undefined {
+/** @returns undefined for an undeclared parameter, and inside scripts */
+function parameterValueAt(name: string, spanOf: () => Span, { parameterValue, problems }: Work): string | undefined {
   const { value, problem } = parameterValue(name)
   if (problem !== undefined) problems.add(problem.code, spanOf(), problem.message, problem.hint)
   return value
 }
 
-/** Facts of the machine itself, known outside clusters too. */
+/** Resolves placeholders about the machine itself, which work outside clusters too. */
 function ownFact(name: string, facts: InstanceFacts): string | undefined {
   if (name === 'self.address') return facts.address
   return name === 'self.name' ? facts.hostname : undefined
@@ -213,14 +217,14 @@ function ownFact(name: string, facts: InstanceFacts): string | undefined {
 function hintFor(name: string, source: PlaceholderSource): string | undefined {
   if (source.kind !== 'cluster' || source.known.includes(name)) return undefined
   const meant = didYouMean(name, source.known)
-  return `The definition of this cluster has no such thing.${meant === undefined ? '' : ` ${meant}`}`
+  return `The cluster definition does not contain this name.${meant === undefined ? '' : ` ${meant}`}`
 }
 
 /**
- * Finds the place in the context of something in the script; asked from its start to its end, so that each line is
- * counted once. The whole script, when it was encoded in the context.
+ * Returns a function that maps script offsets to spans in the context. Call it with increasing offsets, so that each
+ * line is counted once. For an encoded script, it returns the whole script's span.
  */
-function placeFinder(script: LeadingScript): (at: number, length: number) => Span {
+function createSpanFinder(script: LeadingScript): (at: number, length: number) => Span {
   const { start, end } = script.span
   let { line } = start
   let lineStart = 0

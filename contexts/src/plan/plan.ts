@@ -1,22 +1,22 @@
 import type { Resource } from '../resources/resource.ts'
-import type { Diagnostic } from '../userdata/diagnostic.ts'
+import type { Diagnostic } from '../userdata/diagnostics/diagnostic.ts'
 
-/** Wanted resources of one context for one machine, in the order in which they are to be applied. */
+/** The desired resources of one context on one machine, in apply order. */
 export interface Plan {
-  /** SHA-256 of the context text, hex: scripts and commands run once for each. */
+  /** SHA-256 of the context text, in hex. Scripts and commands run once per digest. */
   readonly contextDigest: string
   readonly resources: readonly Resource[]
 }
 
 /**
- * A plan of all that can be used, or none when that is nothing, with all problems of decoding, selection, plugins and
- * conflicts: each error stands for something that the plan lacks.
+ * A plan of everything usable (undefined if nothing is), with all diagnostics from decoding, selection, plugins and
+ * conflicts. Each error corresponds to something that is missing from the plan.
  */
 export interface PlanResult {
   readonly plan: Plan | undefined
   readonly diagnostics: readonly Diagnostic[]
-  /** Values that the cluster does not know yet, in words. While there is one, the plan only joins the cluster. */
+  /** Descriptions of unresolved cluster values. If there are any, the plan only joins the cluster. */
   readonly waitingFor: readonly string[]
-  /** Values that were put in for placeholders, by name. */
+  /** Substituted placeholder values, by name. */
   readonly values: ReadonlyMap<string, string>
 }

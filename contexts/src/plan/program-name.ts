@@ -1,5 +1,5 @@
-/** A script or command in words, from its address: `script:after:2` is `script 2 after everything else`. */
-export function programName(address: string): string {
+/** Formats the address of a script or command: `script:after:2` becomes `script 2 after everything else`. */
+export function formatProgramAddress(address: string): string {
   const [, phase, number] = /^script:(before|after)(?::(\d+))?$/.exec(address) ?? []
   if (phase === undefined) return address.replace(/^command:/, 'command ')
   return `script ${number === undefined ? '' : `${number} `}${phase} everything else`

@@ -1,92 +1,97 @@
 import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
 import { PLUGIN_ORDER, PLUGINS, REMOVED_PLUGINS } from '../plugins/registry.ts'
 import type { PluginSchema } from '../sections/schema.ts'
-import type { Diagnostic } from '../userdata/diagnostic.ts'
-import type { Option, Section } from '../userdata/ini.ts'
-import { createProblemList, type ProblemList } from '../userdata/problem.ts'
-import { didYouMean } from '../userdata/suggest.ts'
+import type { Diagnostic } from '../userdata/diagnostics/diagnostic.ts'
+import { createProblemList, type ProblemList } from '../userdata/diagnostics/problem.ts'
+import { didYouMean } from '../userdata/diagnostics/suggest.ts'
+import type { Option, Section } from '../userdata/ini/ini.ts'
 import { type Span, spanWithin } from '../userdata/text.ts'
 
-/** Plugin settings of the machine; the context overrides them. */
+/** The machine's plugin settings. A context can override `enabled`. */
 export interface SystemPluginConfig {
   readonly enabled: readonly string[]
-  /** Never run, whatever a context selects. */
+  /** Plugins that never run, even if a context enables them. */
   readonly disabled: readonly string[]
 }
 
-/** Plugins that every image of the family enables. */
+/** Plugins that are enabled by default on every image. */
 export const DEFAULT_SYSTEM_PLUGINS: SystemPluginConfig = { enabled: ['rootsshkeys', 'cernvm'], disabled: [] }
 
 /** Options of `[amiconfig]`. */
 export const SELECTION_SCHEMA: PluginSchema = {
   description:
-    'Selects the plugins that read the other sections. rootsshkeys and cernvm are on by default, and muster where its section is.',
+    'Selects the plugins that read the other sections. rootsshkeys and cernvm are enabled by default; muster is enabled if its section is present.',
   keys: [
     {
       key: 'plugins',
       type: 'text',
-      description: 'Plugins to run besides the default ones, separated by spaces or commas.',
+      description: 'Plugins to run in addition to the default ones, separated by spaces or commas.',
       example: 'cernvm squid',
     },
     {
       key: 'disabled_plugins',
       type: 'text',
-      description: 'Plugins not to run, the default ones included, separated by spaces or commas.',
+      description: 'Plugins to skip, including default ones, separated by spaces or commas.',
       example: 'rootsshkeys',
     },
   ],
 }
 
-/** The selected names in the order of execution, those without a plugin in this version among them. */
+/** The enabled plugin names in execution order, including names that this version has no plugin for. */
 export interface PluginSelection {
   readonly names: readonly string[]
-  /** Those of them that the context itself selects. */
+  /** The names that the context enables explicitly. */
   readonly chosen: readonly string[]
-  /** The context disables a plugin that there is. */
+  /** Whether the context disables a known plugin. */
   readonly isDisabling: boolean
   readonly diagnostics: readonly Diagnostic[]
 }
 
-/** Which plugins run (CONTEXT-SPEC 2.1): the system's and the context's, without those that either one disables. */
+/** Selects the plugins to run: those enabled by the system or the context, minus those disabled by either. */
 export function selectPlugins(
   section: Section | undefined,
   system: SystemPluginConfig = DEFAULT_SYSTEM_PLUGINS,
 ): PluginSelection {
   const problems = createProblemList()
-  const wanted = namesOf(section?.options.get('plugins'))
-  const unwanted = namesOf(section?.options.get('disabled_plugins'))
+  const enabled = namesOf(section?.options.get('plugins'))
+  const disabled = namesOf(section?.options.get('disabled_plugins'))
   const selected = new Set(system.enabled.map((name) => name.toLowerCase()))
-  for (const [name, span] of wanted) if (isKnown(name, span, problems)) selected.add(name)
-  for (const [name, span] of unwanted) if (isKnown(name, span, problems)) selected.delete(name)
+  for (const [name, span] of enabled) if (isKnown(name, span, problems)) selected.add(name)
+  for (const [name, span] of disabled) if (isKnown(name, span, problems)) selected.delete(name)
   for (const written of system.disabled) {
     const name = written.toLowerCase()
-    const span = wanted.get(name)
+    const span = enabled.get(name)
     if (span !== undefined && selected.has(name)) {
-      const hint = 'Its administrator can allow it in the configuration of the agent.'
+      const hint = "The machine's administrator can allow it in the agent configuration."
       problems.add('plugin-disabled-by-system', span, `This machine does not allow the plugin "${name}"`, hint)
     }
     selected.delete(name)
   }
   const names = PLUGIN_ORDER.filter((name) => selected.has(name))
-  warnAboutUnavailable(names, wanted, problems)
+  warnAboutUnavailable(names, enabled, problems)
   return {
     names,
-    chosen: names.filter((name) => wanted.has(name)),
-    isDisabling: PLUGIN_ORDER.some((name) => unwanted.has(name)),
+    chosen: names.filter((name) => enabled.has(name)),
+    isDisabling: PLUGIN_ORDER.some((name) => disabled.has(name)),
     diagnostics: problems.all(),
   }
 }
 
 function warnAboutUnavailable(
   names: readonly string[],
-  wanted: ReadonlyMap<string, Span>,
+  enabled: ReadonlyMap<string, Span>,
   problems: ProblemList,
 ): void {
   for (const name of names) {
-    const span = wanted.get(name)
+    const span = enabled.get(name)
     if (span === undefined || PLUGINS.has(name)) continue
-    const hint = `Everything else is done. Available are: ${[...PLUGINS.keys()].join(', ')}.`
-    problems.add('plugin-not-available', span, `This version has no plugin "${name}" yet; it is left out`, hint)
+    const hint = `The rest of the context is applied. Available plugins: ${[...PLUGINS.keys()].join(', ')}.`
+    problems.add(
+      'plugin-not-available',
+      span,
+      `The plugin "${name}" is not available in this version; it is left out`,
+      hint,
+    )
   }
 }
 
@@ -94,14 +99,14 @@ function isKnown(name: string, span: Span, problems: ProblemList): boolean {
   if (PLUGIN_ORDER.includes(name)) return true
   const shown = printable(shorten(name, 60))
   if (REMOVED_PLUGINS.includes(name)) {
-    problems.add('plugin-not-available', span, `The plugin "${shown}" does not exist any more`, 'Remove its name.')
+    problems.add('plugin-not-available', span, `The plugin "${shown}" no longer exists`, 'Remove it from the list.')
   } else {
-    problems.add('unknown-plugin', span, `There is no plugin "${shown}"`, () => didYouMean(name, PLUGIN_ORDER))
+    problems.add('unknown-plugin', span, `Unknown plugin "${shown}"`, () => didYouMean(name, PLUGIN_ORDER))
   }
   return false
 }
 
-/** Lower-case names between blanks and commas, each with its first place. */
+/** Parses a list of names separated by spaces or commas. Returns each lowercase name with its first span. */
 function namesOf(option: Option | undefined): ReadonlyMap<string, Span> {
   const names = new Map<string, Span>()
   if (option === undefined) return names

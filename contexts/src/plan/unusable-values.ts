@@ -1,6 +1,6 @@
 import { withExamples } from '../parameters/fill-in.ts'
 import type { InstanceFacts } from '../resources/facts.ts'
-import { type Diagnostic, isError } from '../userdata/diagnostic.ts'
+import { type Diagnostic, isError } from '../userdata/diagnostics/diagnostic.ts'
 import type { ContextDocument } from '../userdata/document.ts'
 import { planContext } from './plan-context.ts'
 
@@ -12,12 +12,12 @@ export interface UnusableReason {
 }
 
 /**
- * Finds values that are of the right type, but make the context leave something out: a name that no account can have, for
- * example, which would end in a machine without that account.
+ * Finds parameter values that have the right type but make the plan skip something. For example, an invalid account
+ * name would result in a machine without that account.
  *
- * Each value is tried alone, with examples for the others, so that the reason belongs to this parameter.
+ * Each value is tried alone, with examples for the others, so that the error can be attributed to its parameter.
  *
- * @returns the reasons, by name of the parameter
+ * @returns the reasons, by parameter name
  */
 export function findUnusableValues(
   document: ContextDocument,
@@ -26,12 +26,12 @@ export function findUnusableValues(
 ): ReadonlyMap<string, UnusableReason> {
   const errorsWith = (values?: ReadonlyMap<string, string>) =>
     planContext(document, facts, { parameters: withExamples(document, values) }).diagnostics.filter(isError)
-  const placeOf = ({ code, span }: Diagnostic) => `${code} ${span.start.offset}`
-  const always = new Set(errorsWith().map(placeOf))
+  const locationOf = ({ code, span }: Diagnostic) => `${code} ${span.start.offset}`
+  const always = new Set(errorsWith().map(locationOf))
   const reasons = new Map<string, UnusableReason>()
   for (const [name, value] of given) {
-    const reason = errorsWith(new Map([[name, value]])).find((one) => !always.has(placeOf(one)))
-    // Nothing is left out yet: the value can still be mended.
+    const reason = errorsWith(new Map([[name, value]])).find((one) => !always.has(locationOf(one)))
+    // Nothing has been left out yet, because the value can still be fixed.
     if (reason !== undefined)
       reasons.set(name, { message: reason.message.replace(/; it is left out$/, ''), hint: reason.hint })
   }

@@ -2,7 +2,7 @@ import type { Resource } from '../resources/resource.ts'
 import type { TextEdit } from '../resources/text-edit.ts'
 import { optionFinder, parseBoolean, splitEntries } from '../sections/option-values.ts'
 import type { PluginSchema } from '../sections/schema.ts'
-import { createProblemList } from '../userdata/problem.ts'
+import { createProblemList } from '../userdata/diagnostics/problem.ts'
 import { isSafePath } from './names.ts'
 import { defineContextPlugin } from './plugin.ts'
 
@@ -11,7 +11,7 @@ const DEFAULT_BIND = '/cvmfs'
 
 const schema: PluginSchema = {
   description:
-    'Configures Apptainer, which runs containers without root. It has to be installed; without this section its containers see `/cvmfs`.',
+    'Configures Apptainer, which runs containers without root. Apptainer must be installed. By default, containers can access `/cvmfs`.',
   purpose: 'software',
   keys: [
     {
@@ -19,34 +19,34 @@ const schema: PluginSchema = {
       type: 'list',
       default: DEFAULT_BIND,
       description:
-        'Folders that every container sees besides the home and `/tmp`: PATH, or PATH:PATH-INSIDE. Those that the machine lacks are left out with a warning when a container starts.',
+        'Folders to mount in every container, in addition to the home folder and `/tmp`: PATH or PATH:PATH-INSIDE. Missing folders are skipped with a warning when a container starts.',
       example: '/cvmfs,/data:/mnt/data',
     },
     {
       key: 'mount_home',
       type: 'boolean',
       default: 'on',
-      description: 'Whether containers see the home of the person who starts them.',
+      description: "Whether to mount the user's home folder in containers.",
       example: 'off',
     },
     {
       key: 'user_binds',
       type: 'boolean',
       default: 'on',
-      description: 'Whether people may show their containers other folders with `--bind`.',
+      description: 'Whether users may mount other folders with `--bind`.',
       example: 'off',
     },
     {
       key: 'setuid',
       type: 'boolean',
       description:
-        'Whether Apptainer may use its setuid program, if it was installed. Off, it relies on user namespaces alone.',
+        'Whether Apptainer may use its setuid program, if installed. When off, it uses only user namespaces.',
       example: 'off',
     },
   ],
 }
 
-/** Options that are yes or no in the configuration, and their names there. */
+/** Boolean options and their names in apptainer.conf. */
 const SWITCHES = [
   ['mount_home', 'mount home'],
   ['user_binds', 'user bind control'],
@@ -55,11 +55,11 @@ const SWITCHES = [
 
 interface ApptainerSettings {
   readonly binds: readonly string[]
-  /** By the names of the configuration; those that were not given stay as they are. */
+  /** Keyed by apptainer.conf name. Settings that are not listed stay unchanged. */
   readonly switches: readonly (readonly [name: string, isOn: boolean])[]
 }
 
-/** `[apptainer]`; also without a section, with its defaults. */
+/** The `[apptainer]` plugin. Without a section, it applies its defaults. */
 export const apptainerPlugin = defineContextPlugin<ApptainerSettings>({
   name: 'apptainer',
   section: 'apptainer',
@@ -72,7 +72,7 @@ export const apptainerPlugin = defineContextPlugin<ApptainerSettings>({
     for (const { text, span } of binds) {
       const paths = text.split(':')
       if (paths.length <= 2 && paths.every(isSafePath)) continue
-      problems.add('invalid-value', span, 'This is not an absolute path', 'Write PATH, or PATH:PATH-INSIDE.')
+      problems.add('invalid-value', span, 'This is not an absolute path', 'Write PATH or PATH:PATH-INSIDE.')
     }
     const switches = SWITCHES.flatMap(([key, name]) => {
       const isOn = parseBoolean(find(key)?.value ?? '')
@@ -87,10 +87,10 @@ export const apptainerPlugin = defineContextPlugin<ApptainerSettings>({
 function planApptainer({ binds, switches }: ApptainerSettings): readonly Resource[] {
   const edits: readonly TextEdit[] = [
     ...switches.map(([key, isOn]) => ({ edit: 'set', key, value: isOn ? 'yes' : 'no', separator: ' = ' }) as const),
-    // The file has a line for each folder, among them those that came with it.
+    // The file has one line per folder, including the package's defaults.
     ...binds.map((path) => ({ edit: 'line', line: `bind path = ${path}` }) as const),
   ]
   if (edits.length === 0) return []
-  // With its few lines alone, it would keep a later installation from bringing its own.
-  return [{ kind: 'edit', path: CONFIG, edits, whenMissing: 'tell', mode: 0o644, origin: { plugin: 'apptainer' } }]
+  // Do not create the file: a stub would stop a later installation from adding its own.
+  return [{ kind: 'edit', path: CONFIG, edits, whenMissing: 'warn', mode: 0o644, origin: { plugin: 'apptainer' } }]
 }

@@ -4,18 +4,143 @@ import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js'
 import type { InstanceFacts } from '../resources/facts.ts'
 import type { Resource } from '../resources/resource.ts'
 import { optionFinder, parseInteger, splitEntries } from '../sections/option-values.ts'
-import type { Option, Section } from '../userdata/ini.ts'
-import { createProblemList, type ProblemList } from '../userdata/problem.ts'
-import { condorSchema, DEFAULT_PORTS, DEFAULT_UID_DOMAIN, MIN_SECRET_CHARS } from './condor-schema.ts'
+import type { KeySchema, PluginSchema } from '../sections/schema.ts'
+import { createProblemList, type ProblemList } from '../userdata/diagnostics/problem.ts'
+import type { Option, Section } from '../userdata/ini/ini.ts'
 import { isHostName } from './names.ts'
 import { type Decoded, defineContextPlugin } from './plugin.ts'
 
+/** Minimum length of the pool secret. A shorter one could be brute-forced. */
+const MIN_SECRET_CHARS = 16
+
+/** Default `UID_DOMAIN`. It must be the same on all machines of a pool. */
+const DEFAULT_UID_DOMAIN = 'muster'
+
+/** Default bounds for a port range of which only one end is set. */
+const DEFAULT_PORTS = { low: 9600, high: 9700 }
+
+const KEYS: readonly KeySchema[] = [
+  {
+    key: 'role',
+    type: 'choice',
+    choices: ['head', 'worker'],
+    description:
+      'The head manages the queue, and workers run its jobs. Defaults to worker if "head" is set, and to head otherwise.',
+    example: 'head',
+  },
+  {
+    key: 'head',
+    aliases: ['condor_master'],
+    type: 'text',
+    description:
+      "Address or host name of the head. Required on workers. On the head, it defaults to the machine's own address.",
+    example: '{{service.head.address}}',
+  },
+  {
+    key: 'secret',
+    aliases: ['condor_secret'],
+    type: 'text',
+    isRequired: true,
+    isSecret: true,
+    description: `Shared secret that authenticates the machines of the pool, at least ${MIN_SECRET_CHARS} characters long. The pool password is derived from it.`,
+    example: '{{cluster.secret.condor}}',
+  },
+  {
+    key: 'attributes',
+    type: 'environment',
+    description: 'Worker attributes that jobs can match in their `requirements`, for example `Cloud == "cern"`.',
+    example: 'Cloud={{self.cloud}},Storage=fast',
+  },
+  {
+    key: 'uid_domain',
+    type: 'text',
+    default: DEFAULT_UID_DOMAIN,
+    description:
+      'Domain within which an account name means the same user on every machine. It must be the same across the pool.',
+    example: 'example.org',
+  },
+  {
+    key: 'collector_name',
+    type: 'text',
+    description: 'Display name of the pool.',
+    example: 'Analysis',
+  },
+  {
+    key: 'condor_admin',
+    type: 'text',
+    description: 'Email address to which HTCondor reports problems.',
+    example: 'admin@example.org',
+  },
+  {
+    key: 'allow_write',
+    type: 'list',
+    description: 'Machines that may join the pool, in HTCondor syntax. Defaults to all machines that have the secret.',
+    example: '*.example.org,10.0.0.*',
+  },
+  {
+    key: 'lowport',
+    type: 'integer',
+    minimum: 1024,
+    maximum: 65535,
+    description: `Lowest port that HTCondor may use besides 9618. Defaults to ${DEFAULT_PORTS.low} if only highport is set.`,
+    example: '9600',
+  },
+  {
+    key: 'highport',
+    type: 'integer',
+    minimum: 1024,
+    maximum: 65535,
+    description: `Highest port that HTCondor may use. Defaults to ${DEFAULT_PORTS.high} if only lowport is set.`,
+    example: '9700',
+  },
+  {
+    key: 'extra_vars',
+    type: 'environment',
+    description: 'Additional HTCondor settings. Values cannot contain commas.',
+    example: 'MAX_JOBS_RUNNING=500,CLAIM_WORKLIFE=1200',
+  },
+]
+
+const IGNORED: readonly KeySchema[] = [
+  {
+    key: 'hostname',
+    type: 'text',
+    ignored: 'the host name is set in another section',
+    instead: 'Write plugins=hostname and set the name in the [hostname] section.',
+    description: 'Formerly the host name.',
+  },
+  {
+    key: 'use_ips',
+    type: 'text',
+    ignored: 'the pool always uses IP addresses',
+    description: 'Formerly chose between IP addresses and host names.',
+  },
+  ...['condor_user', 'condor_group', 'condor_dir'].map(
+    (key): KeySchema => ({
+      key,
+      type: 'text',
+      ignored: 'the existing HTCondor installation is used as is',
+      description: 'Formerly an installation setting.',
+    }),
+  ),
+]
+
+/** Schema of the `[condor]` section. */
+const condorSchema: PluginSchema = {
+  description:
+    'Sets up the machine as the head or a worker of an HTCondor pool. Workers register with the head automatically. Requires HTCondor 9 or newer.',
+  keys: [...KEYS, ...IGNORED],
+}
+
 const CONFIG = '/etc/condor/config.d/50-muster'
-/** Apart from the other settings, since a worker goes on with its jobs when its head has moved. */
+/**
+ * Config file with only the head's address. It is separate so that workers reload instead of restarting when the head
+ * moves.
+ */
 const HEAD_CONFIG = '/etc/condor/config.d/49-muster-head'
 const PASSWORD_FILE = '/etc/condor/muster-pool'
 const ORIGIN = { plugin: 'condor' }
-/** The queue has it on whatever machine the head is; with its last character, HTCondor adds none of its own. */
+/** Name of the schedd on any head. The trailing `@` stops HTCondor from appending the host name. */
 const QUEUE_NAME = 'muster@'
 
 /** One line of the configuration, or one attribute. */
@@ -29,17 +154,17 @@ interface CondorSettings {
   readonly head: string | undefined
   readonly secret: Secret
   readonly attributes: readonly Setting[]
-  /** Lines that stand for an option each. */
+  /** Configuration lines derived from options. */
   readonly lines: readonly Setting[]
 }
 
-/** `[condor]`: workers present the password of the pool, so the head needs no list of them. */
+/** The `[condor]` plugin. Workers authenticate with the pool password, so the head needs no list of them. */
 export const condorPlugin = defineContextPlugin<CondorSettings>({
   name: 'condor',
   section: 'condor',
   title: 'HTCondor pool',
   schema: condorSchema,
-  // There is no sense in a default for any of it.
+  // There are no sensible defaults without a section.
   decode: (section) => (section === undefined ? { settings: undefined, diagnostics: [] } : decodeCondor(section)),
   plan: ({ settings, facts }) => planCondor(settings, facts),
 })
@@ -50,7 +175,7 @@ function decodeCondor(section: Section): Decoded<CondorSettings> {
   const head = find('head')?.value || undefined
   const role = find('role')?.value || (head === undefined ? 'head' : 'worker')
   if (head !== undefined && !isHostName(head)) {
-    // Left out, it would make the machine a head of its own.
+    // Only a warning: dropping the value would turn the machine into a head.
     const span = find('head')?.valueSpan ?? section.span
     problems.add('unusual-value', span, 'This is neither a host name nor an IPv4 address')
   }
@@ -60,7 +185,7 @@ function decodeCondor(section: Section): Decoded<CondorSettings> {
   }
   const secret = find('secret')
   if (secret !== undefined && secret.value !== '' && secret.value.length < MIN_SECRET_CHARS) {
-    const message = `The secret has fewer than ${MIN_SECRET_CHARS} characters: it can be guessed by trying`
+    const message = `The secret is shorter than ${MIN_SECRET_CHARS} characters and could be guessed`
     problems.add('unusual-value', secret.valueSpan, message, 'In a cluster, write secret={{cluster.secret.condor}}.')
   }
   const settings: CondorSettings = {
@@ -73,11 +198,11 @@ function decodeCondor(section: Section): Decoded<CondorSettings> {
   return { settings, diagnostics: problems.all() }
 }
 
-/** Options that are one line of the configuration each. */
+/** Reads the options that each map to one configuration line. */
 function readLines(find: (key: string) => Option | undefined, problems: ProblemList): readonly Setting[] {
   const domain = find('uid_domain')
   if (domain !== undefined && domain.value !== '' && domain.value !== '*' && !isHostName(domain.value)) {
-    problems.add('invalid-value', domain.valueSpan, 'This is not the name of a domain')
+    problems.add('invalid-value', domain.valueSpan, 'This is not a valid domain name')
   }
   for (const key of ['collector_name', 'condor_admin']) {
     const option = find(key)
@@ -85,11 +210,11 @@ function readLines(find: (key: string) => Option | undefined, problems: ProblemL
   }
   const machines = splitEntries(find('allow_write'), 'list')
   for (const { text, span } of machines) {
-    if (!/^[\w.*@/:[\]-]+$/.test(text)) problems.add('invalid-value', span, 'This is not a machine or a group of them')
+    if (!/^[\w.*@/:[\]-]+$/.test(text)) problems.add('invalid-value', span, 'This is not a valid host or host pattern')
   }
   const given: readonly (readonly [name: string, value: string | undefined])[] = [
     ['UID_DOMAIN', domain?.value || DEFAULT_UID_DOMAIN],
-    // Accounts of any domain are the same person then.
+    // With `*`, accounts from any domain count as the same user.
     ...(domain?.value === '*'
       ? ([
           ['TRUST_UID_DOMAIN', 'True'],
@@ -113,21 +238,26 @@ function readPorts(
   if (option === undefined || option.value === '') return []
   const from = parseInteger(low?.value ?? '') ?? DEFAULT_PORTS.low
   const to = parseInteger(high?.value ?? '') ?? DEFAULT_PORTS.high
-  if (from > to) problems.add('invalid-value', option.valueSpan, `There are no ports from ${from} to ${to}`)
+  if (from > to) problems.add('invalid-value', option.valueSpan, `lowport (${from}) is greater than highport (${to})`)
   return [
     ['LOWPORT', `${from}`],
     ['HIGHPORT', `${to}`],
   ]
 }
 
-/** Entries `NAME=VALUE`. None of them may go on in the next line, which would become a part of the value. */
+/** Reads `NAME=VALUE` entries. Line continuations are rejected, because they would swallow the next line. */
 function readSettings(option: Option | undefined, problems: ProblemList): readonly Setting[] {
   return splitEntries(option, 'environment').map(({ text, span }) => {
     const at = text.indexOf('=')
     const name = text.slice(0, Math.max(at, 0)).trim()
     const value = text.slice(at + 1).trim()
     if (!/^[A-Za-z_][A-Za-z0-9_.]{0,127}$/.test(name)) {
-      problems.add('invalid-value', span, 'This is not a setting', 'Write NAME=VALUE, entries separated by commas.')
+      problems.add(
+        'invalid-value',
+        span,
+        'This is not a valid setting',
+        'Write NAME=VALUE and separate entries with commas.',
+      )
     } else checkValue(value, span, problems)
     return { name, value }
   })
@@ -172,23 +302,23 @@ function condorConfig({ role, attributes, lines }: CondorSettings, facts: Instan
 
 const HEAD_LINES = [
   `SCHEDD_NAME = ${QUEUE_NAME}`,
-  '# Apart from the queue, of which copies are kept: it may be much larger.',
+  '# Keep the history out of the queue folder, which is backed up: it can be much larger.',
   'HISTORY = $(LOG)/history',
-  '# After a job for several machines, they are free for others so many seconds later.',
+  '# Seconds until the machines of a finished parallel job are released to other jobs.',
   'UNUSED_CLAIM_TIMEOUT = 30',
 ]
 
 function workerLines(given: readonly Setting[]): readonly string[] {
-  // Jobs for several machines at once run on those alone that name the queue.
+  // Parallel jobs only run on workers that name the dedicated scheduler.
   const attributes = [{ name: 'DedicatedScheduler', value: `DedicatedScheduler@${QUEUE_NAME}` }, ...given]
   return [
-    '# One slot, of which each job gets what it asks for.',
+    '# One partitionable slot: each job gets the resources that it requests.',
     'NUM_SLOTS_TYPE_1 = 1',
     'SLOT_TYPE_1 = 100%',
     'SLOT_TYPE_1_PARTITIONABLE = True',
-    '# People need no accounts here: jobs run as nobody, and bring their files.',
+    '# Users need no accounts here: jobs run as nobody and transfer their files.',
     'STARTER_ALLOW_RUNAS_OWNER = False',
-    '# Jobs in containers see the software of the experiments, too, where it is installed.',
+    '# Make experiment software available to jobs in containers, if it is installed.',
     'SINGULARITY_BIND_EXPR = "/cvmfs"',
     ...attributes.map(({ name, value }) => `${name} = ${JSON.stringify(value)}`),
     `STARTD_ATTRS = ${attributes.map(({ name }) => name).join(', ')}`,

@@ -2,8 +2,8 @@ import type { Resource } from '../resources/resource.ts'
 import { shellAssignment } from '../resources/shell-assignment.ts'
 import { optionFinder, parseBoolean, parseInteger } from '../sections/option-values.ts'
 import type { PluginSchema } from '../sections/schema.ts'
-import type { Option } from '../userdata/ini.ts'
-import { createProblemList, type ProblemList } from '../userdata/problem.ts'
+import { createProblemList, type ProblemList } from '../userdata/diagnostics/problem.ts'
+import type { Option } from '../userdata/ini/ini.ts'
 import { spanWithin } from '../userdata/text.ts'
 import {
   type ExtraRepository,
@@ -14,43 +14,42 @@ import {
 import { isHostAndPort, isSafePath } from './names.ts'
 import { defineContextPlugin } from './plugin.ts'
 
-/** Read after the files that come with the client, and never written by it. */
+/** Local configuration file. The client reads it after its own files and never overwrites it. */
 const CONFIG = '/etc/cvmfs/default.local'
-/** The client removes files until half of its quota is free, so a smaller one would hold next to nothing. */
+/** Minimum cache size. The client evicts down to half its quota, so a smaller cache would be useless. */
 const MIN_CACHE_MB = 1000
-/** It makes accounts and files, and reads the configuration of the client. */
+/** Timeout for `cvmfs_config setup`, which creates accounts and files. */
 const SETUP_TIMEOUT_SECONDS = 120
 
 const schema: PluginSchema = {
   description:
-    'Configures the client of CernVM-FS (2.11 and newer), so that software appears below /cvmfs when it is first used. The client has to be installed.',
+    'Configures the CernVM-FS client, which mounts software under /cvmfs on first use. Requires client version 2.11 or newer.',
   purpose: 'software',
   keys: [
     {
       key: 'repositories',
       type: 'list',
-      description:
-        'Repositories that the machine is for, by short or full name. Others can be used as well, unless `unlisted` is off.',
+      description: 'Repositories to use, by short or full name. Other repositories also work unless `unlisted` is off.',
       example: 'atlas,atlas-condb,grid,sft',
     },
     {
       key: 'unlisted',
       type: 'boolean',
       default: 'on',
-      description: 'Whether repositories can be used that are not listed.',
+      description: 'Whether repositories that are not listed can be used.',
       example: 'on',
     },
     {
       key: 'proxy',
       type: 'text',
       description:
-        'Web proxies: `|` between those that share the work, `;` before those that are used when all before them fail. DIRECT is none, `auto` asks the network. Without this option the client looks for a proxy in the network and does without if there is none, which suits single machines. Many machines in one place need a cache: see `[squid]`.',
+        'HTTP proxies. Separate load-balanced proxies with `|` and fallback groups with `;`. DIRECT means no proxy, and `auto` discovers one on the network. By default, the client tries to discover a proxy and connects directly if there is none, which suits single machines. Many machines at one site need a cache: see `[squid]`.',
       example: 'http://squid1.example.org:3128|http://squid2.example.org:3128;DIRECT',
     },
     {
       key: 'cache_dir',
       type: 'text',
-      description: 'Directory of the cache, on a disk of the machine. Without it the client uses `/var/lib/cvmfs`.',
+      description: "Cache directory, on a local disk. The client's default is `/var/lib/cvmfs`.",
       example: '/scratch/cvmfs',
     },
     {
@@ -59,13 +58,14 @@ const schema: PluginSchema = {
       minimum: MIN_CACHE_MB,
       maximum: 100_000_000,
       description:
-        'Size of the cache in MB, for all repositories together. The disk should have a fifth more. Without it the client uses 4000.',
+        "Cache size in MB, shared by all repositories. Allow 20% more disk space. The client's default is 4000.",
       example: '20000',
     },
     {
       key: 'extra_repositories',
       type: 'repositories',
-      description: 'Repositories that the client does not know, with their server and their public key in base64.',
+      description:
+        'Repositories that the client has no configuration for, each with its server and its base64-encoded public key.',
       example: 'repo.example.org|stratum1.example.org|LS0tLS1CRUdJTi...',
     },
   ],
@@ -81,7 +81,7 @@ interface CvmfsSettings {
   readonly extraRepositories: readonly ExtraRepository[]
 }
 
-/** `[cvmfs]`; also without a section, for a single machine with all repositories of the client. */
+/** The `[cvmfs]` plugin. Without a section, it configures a single machine with access to all repositories. */
 export const cvmfsPlugin = defineContextPlugin<CvmfsSettings>({
   name: 'cvmfs',
   section: 'cvmfs',
@@ -94,13 +94,13 @@ export const cvmfsPlugin = defineContextPlugin<CvmfsSettings>({
     const unlisted = find('unlisted')
     const hasUnlisted = parseBoolean(unlisted?.value ?? '') ?? true
     if (unlisted !== undefined && !hasUnlisted && repositories.length === 0) {
-      const hint = 'Name those that may be used in "repositories".'
-      problems.add('invalid-value', unlisted.valueSpan, 'Nothing is listed, so nothing could be used', hint)
+      const hint = 'List the allowed repositories in "repositories".'
+      problems.add('invalid-value', unlisted.valueSpan, 'No repositories are listed, so none could be used', hint)
     }
     checkProxy(find('proxy'), problems)
     const dir = find('cache_dir')
     if (dir !== undefined && dir.value !== '' && !isSafePath(dir.value)) {
-      problems.add('invalid-value', dir.valueSpan, 'This is not an absolute path without blanks and ".."')
+      problems.add('invalid-value', dir.valueSpan, 'This must be an absolute path without spaces or ".."')
     }
     const settings: CvmfsSettings = {
       repositories,
@@ -116,8 +116,8 @@ export const cvmfsPlugin = defineContextPlugin<CvmfsSettings>({
 })
 
 /**
- * Each proxy by itself: with a mistyped one the client would fail over for ever. None has a password in its address, since
- * everybody on the machine can read the file.
+ * Validates each proxy, because a mistyped one makes the client fail over forever. Passwords in URLs are rejected,
+ * since the file is world-readable.
  */
 function checkProxy(option: Option | undefined, problems: ProblemList): void {
   if (option === undefined || option.value === '') return
@@ -125,7 +125,7 @@ function checkProxy(option: Option | undefined, problems: ProblemList): void {
     const host = /^https?:\/\/([^\s@/]+)\/?$/.exec(proxy.trim())?.[1]
     if (/^(?:DIRECT|auto)$/.test(proxy.trim()) || (host !== undefined && isHostAndPort(host))) continue
     const span = spanWithin(option.valueSpan, option.value, index, proxy.length)
-    problems.add('invalid-value', span, 'This is no proxy', 'Write http://HOST:PORT, DIRECT or auto.')
+    problems.add('invalid-value', span, 'This is not a valid proxy', 'Write http://HOST:PORT, DIRECT or auto.')
   }
 }
 
@@ -135,7 +135,7 @@ function planCvmfs(settings: CvmfsSettings): readonly Resource[] {
   const edits = [
     shellAssignment('CVMFS_REPOSITORIES', repositories.join(',')),
     shellAssignment('CVMFS_STRICT_MOUNT', hasUnlisted ? undefined : 'yes'),
-    // The client asks for one of the two.
+    // The client requires one of the next two.
     shellAssignment('CVMFS_HTTP_PROXY', proxy),
     shellAssignment('CVMFS_CLIENT_PROFILE', proxy === undefined ? 'single' : undefined),
     shellAssignment('CVMFS_CACHE_BASE', cacheDir),
@@ -148,7 +148,7 @@ function planCvmfs(settings: CvmfsSettings): readonly Resource[] {
     {
       kind: 'command',
       name: 'cvmfs-setup',
-      // Mounts below /cvmfs are made by autofs, which this tells of them.
+      // Registers /cvmfs with autofs, which mounts the repositories.
       argv: ['cvmfs_config', 'setup', 'nostart'],
       completion: { oncePer: 'context' },
       timeoutSeconds: SETUP_TIMEOUT_SECONDS,

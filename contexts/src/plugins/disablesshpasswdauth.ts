@@ -4,25 +4,25 @@ import { defineContextPlugin } from './plugin.ts'
 
 const schema: PluginSchema = {
   description:
-    'Lets nobody log in over ssh with a password; keys go on working. Has no options. The ssh service is started again when its configuration changed.',
+    'Disables SSH password logins; keys still work. Has no options. The SSH service restarts if its configuration changes.',
   purpose: 'people',
   keys: [],
 }
 
 const PLUGIN = 'disablesshpasswdauth'
 const SSHD_CONFIG = '/etc/ssh/sshd_config'
-/** Read before the main file on cloud images, where the first setting wins. */
+/** Drop-in on cloud images. sshd reads it before the main file, and the first setting wins. */
 const CLOUD_INIT_CONFIG = '/etc/ssh/sshd_config.d/50-cloud-init.conf'
 
-/** Switches password authentication off in the ssh server (CONTEXT-SPEC 2.5), even in a commented line. */
+/** Disables password authentication in sshd, even if the setting is commented out. */
 export const disableSshPasswordPlugin = defineContextPlugin<true>({
   name: PLUGIN,
   section: PLUGIN,
-  title: 'No ssh passwords',
+  title: 'Disable SSH passwords',
   schema,
   decode: () => ({ settings: true, diagnostics: [] }),
   plan({ facts }) {
-    // The unit is called "ssh" on Debian and what is made of it, "sshd" elsewhere.
+    // The unit is called "ssh" on Debian and its derivatives, and "sshd" elsewhere.
     const unit = ['debian', 'ubuntu'].includes(facts.os.id) ? 'ssh' : 'sshd'
     const restartOn = [SSHD_CONFIG, CLOUD_INIT_CONFIG]
     const origin = { plugin: PLUGIN }

@@ -2,11 +2,13 @@ import { JOIN_SCHEMA } from '../join/join-schema.ts'
 import { decodeJoinSection, JOIN_FILE, JOIN_SECTION, type JoinSettings, renderJoinText } from '../join/join-section.ts'
 import { defineContextPlugin } from './plugin.ts'
 
-/** `[muster]`: leaves what the agent joins its cluster with. Without the section it does nothing. */
+/**
+ * The `[muster]` plugin: writes the settings with which the agent joins its cluster. Does nothing without the section.
+ */
 export const musterPlugin = defineContextPlugin<JoinSettings>({
   name: 'muster',
   section: JOIN_SECTION,
-  title: 'Membership in a cluster',
+  title: 'Cluster membership',
   schema: JOIN_SCHEMA,
   decode: (section) => (section === undefined ? { settings: undefined, diagnostics: [] } : decodeJoinSection(section)),
   plan: ({ settings }) => [

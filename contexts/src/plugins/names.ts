@@ -1,24 +1,24 @@
-/** Valid name of an account or group: a word that account files and tools read the same way. */
+/** Whether a name is valid for an account or group, and unambiguous in account files and tools. */
 export function isAccountName(name: string): boolean {
   return /^[A-Za-z_][A-Za-z0-9_.-]{0,31}$/.test(name)
 }
 
-/** Absolute path without `..`, blanks, control characters and doubled slashes. */
+/** Whether a path is absolute and free of `..`, whitespace, control characters and double slashes. */
 export function isSafePath(path: string): boolean {
   return path.length <= 4096 && /^(?:\/[^/\s\p{Cc}]+)+$/u.test(path) && !path.split('/').includes('..')
 }
 
-/** Path of a login shell, in the letters of ASCII; a colon would begin the next field in the file of accounts. */
+/** Whether a path is valid as a login shell: ASCII only, and no colon, which separates fields in `/etc/passwd`. */
 export function isShellPath(path: string): boolean {
   return isSafePath(path) && /^[!-9;-~]+$/.test(path)
 }
 
-/** Name of a CernVM-FS repository, short or full; it becomes a file name. */
+/** Whether a name is a valid CernVM-FS repository name, short or full. It is used as a file name. */
 export function isRepositoryName(name: string): boolean {
   return /^[A-Za-z0-9][A-Za-z0-9_-]*(?:\.[A-Za-z0-9_-]+)*$/.test(name) && name.length <= 253
 }
 
-/** Host name of RFC 1123: labels of letters, digits and inner dashes, 253 characters in all. */
+/** Whether a name is an RFC 1123 host name: labels of letters, digits and inner dashes, at most 253 characters. */
 export function isHostName(name: string): boolean {
   return (
     name.length <= 253 &&
@@ -26,7 +26,7 @@ export function isHostName(name: string): boolean {
   )
 }
 
-/** Host name or address, with a port if need be. */
+/** Whether a text is a host name or IP address with an optional port. */
 export function isHostAndPort(text: string): boolean {
   const match = /^(\[[0-9A-Fa-f:.]{2,45}\]|[^:[\]]+)(?::(\d{1,5}))?$/.exec(text)
   if (match === null) return false
@@ -35,12 +35,12 @@ export function isHostAndPort(text: string): boolean {
   return isPort && (host.startsWith('[') || isHostName(host))
 }
 
-/** Name of a systemd service, without `.service`. */
+/** Whether a name is a valid systemd service name, without `.service`. */
 export function isUnitName(name: string): boolean {
   return /^[A-Za-z0-9_][A-Za-z0-9:_.@\\-]{0,127}$/.test(name)
 }
 
-/** Name of an environment variable. */
+/** Whether a name is a valid environment variable name. */
 export function isVariableName(name: string): boolean {
   return /^[A-Za-z_][A-Za-z0-9_]{0,127}$/.test(name)
 }

@@ -3,13 +3,13 @@ import type { Resource } from '../resources/resource.ts'
 import { checkSection } from '../sections/check-section.ts'
 import { listTypeOf } from '../sections/option-values.ts'
 import { findKey, type PluginSchema } from '../sections/schema.ts'
-import { type Diagnostic, isError } from '../userdata/diagnostic.ts'
-import type { Section } from '../userdata/ini.ts'
+import { type Diagnostic, isError } from '../userdata/diagnostics/diagnostic.ts'
+import type { Section } from '../userdata/ini/ini.ts'
 import { copySection, type SectionCopy, tidySection } from './section-copy.ts'
 
 /**
- * A decoded section: settings, or none after an error, with all problems. Settings beside an error are not used;
- * each error has to point at the value that causes it, or at the entry of a list.
+ * A decoded section with its diagnostics. Settings are ignored if there is an error. Each error must point at the value
+ * or list entry that causes it.
  */
 export interface Decoded<S> {
   readonly settings: S | undefined
@@ -23,24 +23,24 @@ export interface PlanInput<S> {
 }
 
 /**
- * Code for one INI section of a context: total, synchronous and pure. The same input gives the same plan; no file,
- * network, clock or randomness. Every problem carries the span of the text that causes it.
+ * Handles one INI section of a context. A plugin is synchronous, pure and never throws: it uses no files, network,
+ * clock or randomness. Every diagnostic has the span of the text that causes it.
  */
 export interface ContextPlugin<S> {
-  /** Name by which `plugins=` selects it, lower case. */
+  /** Lowercase name, as used in `plugins=`. */
   readonly name: string
-  /** Section that it reads, lower case; some plugins read none. */
+  /** Lowercase name of the section that it reads. Some plugins have no options. */
   readonly section: string
   readonly title: string
   readonly schema: PluginSchema
   /** @param section - the merged section, or undefined when the context has none and the plugin runs by default */
   decode(section: Section | undefined): Decoded<S>
   plan(input: PlanInput<S>): readonly Resource[]
-  /** Problems that show only beside the facts of a machine. */
+  /** Reports problems that depend on the machine's facts. */
   check?(input: PlanInput<S>): readonly Diagnostic[]
 }
 
-/** A plugin whose settings type is hidden, so that one table can hold all. */
+/** A plugin with its settings type erased, so that all plugins fit in one registry. */
 export interface AnyContextPlugin {
   readonly name: string
   readonly section: string
@@ -49,23 +49,23 @@ export interface AnyContextPlugin {
   run(section: Section | undefined, facts: InstanceFacts): PluginResult
 }
 
-/** Result of one plugin for its section; an error stands for a value that was left out, or for the section. */
+/** The result of one plugin. Each error corresponds to a value or section that was left out. */
 export interface PluginResult {
   readonly resources: readonly Resource[]
   readonly diagnostics: readonly Diagnostic[]
-  /** Something that the section says has an effect; an empty one stands for the defaults. */
+  /** Whether the section has any effect. An empty section counts, because it selects the defaults. */
   readonly isUsed: boolean
 }
 
-/** Passes over a section after which whole options are left out instead of parts of their values. */
-const MAX_LOOKS = 8
-/** Most problems that each later look adds. */
+/** Maximum number of passes over a section. Near the limit, whole options are dropped instead of list entries. */
+const MAX_PASSES = 8
+/** Maximum number of diagnostics that each later pass adds. */
 const MAX_LATER = 10
 
 /**
- * Hides the settings type of a plugin, puts the checks of its schema before its own, and decides for all plugins what an
- * error means: the value that it points at is left out, or the entry of a list, and the plugin reads the section again
- * without it. So nothing that has an error ever reaches a plan, and everything else does.
+ * Wraps a plugin: erases its settings type, runs the schema checks before its own, and handles errors uniformly. The
+ * value or list entry with an error is dropped, and the plugin decodes the section again. Invalid input therefore never
+ * reaches a plan, and all valid input does.
  */
 export function defineContextPlugin<S>(plugin: ContextPlugin<S>): AnyContextPlugin {
   const { name, section, title, schema } = plugin
@@ -75,7 +75,7 @@ export function defineContextPlugin<S>(plugin: ContextPlugin<S>): AnyContextPlug
     title,
     schema,
     run: (input, facts) =>
-      input === undefined ? { ...look(plugin, undefined, facts), isUsed: false } : readSection(plugin, input, facts),
+      input === undefined ? { ...runPass(plugin, undefined, facts), isUsed: false } : readSection(plugin, input, facts),
   }
 }
 
@@ -84,17 +84,17 @@ function readSection<S>(plugin: ContextPlugin<S>, input: Section, facts: Instanc
   const diagnostics: Diagnostic[] = []
   const isListOption = (name: string) => isList(name, schema)
   let rest = tidySection(input, isListOption)
-  for (let count = 1; count <= MAX_LOOKS; count += 1) {
+  for (let count = 1; count <= MAX_PASSES; count += 1) {
     const copy = copySection(rest)
-    const found = look(plugin, copy.section, facts)
+    const found = runPass(plugin, copy.section, facts)
     const errors = found.diagnostics.filter(isError)
-    const news = count === 1 ? found.diagnostics : errors.filter(isNews).slice(0, MAX_LATER)
-    diagnostics.push(...news.map(inText(copy)))
+    const added = count === 1 ? found.diagnostics : errors.filter(isUnreported).slice(0, MAX_LATER)
+    diagnostics.push(...added.map(inText(copy)))
     if (errors.length === 0) {
       const isUsed = input.options.size === 0 || hasUse(rest, schema)
       return { resources: found.resources.map(fromText(copy)), diagnostics, isUsed }
     }
-    const isEntry = (name: string) => count < MAX_LOOKS - 1 && isListOption(name)
+    const isEntry = (name: string) => count < MAX_PASSES - 1 && isListOption(name)
     const next = copy.without(
       errors.map(({ span }) => span),
       isEntry,
@@ -105,11 +105,11 @@ function readSection<S>(plugin: ContextPlugin<S>, input: Section, facts: Instanc
   return { resources: [], diagnostics, isUsed: false }
 }
 
-/** One reading of a section; nothing is planned from one with errors. */
-function look<S>(plugin: ContextPlugin<S>, section: Section | undefined, facts: InstanceFacts) {
+/** Runs one pass over a section. Nothing is planned if there are errors. */
+function runPass<S>(plugin: ContextPlugin<S>, section: Section | undefined, facts: InstanceFacts) {
   const decoded = plugin.decode(section)
   const checked = section === undefined ? [] : checkSection(section, plugin.schema)
-  // One problem for a value is enough, and the schema's is the clearer one.
+  // Report one error per value, and prefer the schema's, which is clearer.
   const known = new Set(checked.filter(isError).map(({ span }) => span.start.offset))
   const own = decoded.diagnostics.filter((one) => !isError(one) || !known.has(one.span.start.offset))
   const diagnostics = [...checked, ...own]
@@ -119,12 +119,12 @@ function look<S>(plugin: ContextPlugin<S>, section: Section | undefined, facts: 
   return { resources: plugin.plan(planInput), diagnostics: [...diagnostics, ...found] }
 }
 
-/** That a key is missing because its value was left out has been said by then. */
-function isNews({ code }: Diagnostic): boolean {
+/** A key that is missing because its value was dropped has already been reported. */
+function isUnreported({ code }: Diagnostic): boolean {
   return code !== 'key-missing'
 }
 
-/** Errors whose message says already what becomes of it. */
+/** Errors whose message already states the consequence. */
 const PLAIN: ReadonlySet<string> = new Set(['key-missing', 'key-ended'])
 
 function inText(copy: SectionCopy): (diagnostic: Diagnostic) => Diagnostic {
@@ -137,7 +137,7 @@ function inText(copy: SectionCopy): (diagnostic: Diagnostic) => Diagnostic {
 function fromText(copy: SectionCopy): (resource: Resource) => Resource {
   return (one) => {
     const { span } = one.origin
-    return span === undefined ? one : { ...one, origin: { ...one.origin, span: copy.placeOf(span) } }
+    return span === undefined ? one : { ...one, origin: { ...one.origin, span: copy.originalSpan(span) } }
   }
 }
 
@@ -146,7 +146,7 @@ function isList(name: string, schema: PluginSchema): boolean {
   return found !== undefined && listTypeOf(found) !== undefined
 }
 
-/** Whether the section says anything that has an effect. */
+/** Whether the section has at least one effective key. */
 function hasUse({ options }: Section, schema: PluginSchema): boolean {
   return [...options.keys()].map((name) => findKey(name, schema)).some((key) => key !== undefined && !key.ignored)
 }

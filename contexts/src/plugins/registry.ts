@@ -27,15 +27,15 @@ export const PLUGINS: ReadonlyMap<string, AnyContextPlugin> = new Map(
   ].map((plugin) => [plugin.name, plugin]),
 )
 
-/** Schema of a key by its section, under any of its spellings; undefined for one that no plugin reads. */
+/** Looks up a key's schema by section and name or alias. Returns undefined if no plugin reads it. */
 export function keyOf(section: string, name: string): KeySchema | undefined {
   for (const plugin of PLUGINS.values()) if (plugin.section === section) return findKey(name, plugin.schema)
   return undefined
 }
 
 /**
- * The order in which plugins are planned and applied, whatever the context says (CONTEXT-SPEC 2.1). Names without a
- * plugin in this version are those of the old agent; selecting one is a warning. Joining a cluster comes last.
+ * The fixed order in which plugins are planned and applied. Names without a plugin in this version come from the legacy
+ * agent, and enabling one gives a warning. Joining a cluster comes last.
  */
 export const PLUGIN_ORDER: readonly string[] = [
   'hostname',
@@ -66,5 +66,5 @@ export const PLUGIN_ORDER: readonly string[] = [
   'muster',
 ]
 
-/** Names that old texts select, and that had no plugin even in the last version of the old agent. */
+/** Plugin names that appear in old contexts, but were already gone in the last version of the legacy agent. */
 export const REMOVED_PLUGINS: readonly string[] = ['rapadminpassword', 'cernvm_appliance']

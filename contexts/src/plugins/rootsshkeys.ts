@@ -1,13 +1,13 @@
 import type { Resource } from '../resources/resource.ts'
 import type { PluginSchema } from '../sections/schema.ts'
 import { readSshPublicKey } from '../sections/ssh-public-key.ts'
-import { problem } from '../userdata/problem.ts'
+import { problem } from '../userdata/diagnostics/problem.ts'
 import { type Span, START } from '../userdata/text.ts'
 import { defineContextPlugin } from './plugin.ts'
 
 const schema: PluginSchema = {
   description:
-    'Lets the ssh keys that the cloud knows log in as root. On unless disabled; has no options. Anything that is not an OpenSSH public key is refused.',
+    "Authorizes the SSH keys from the cloud's metadata for root. Enabled by default; has no options. Only OpenSSH public keys are accepted.",
   purpose: 'people',
   keys: [],
 }
@@ -16,11 +16,11 @@ interface RootKeysSettings {
   readonly span: Span
 }
 
-/** The keys of the instance's meta data for root; the old plugin took the first one only, and whatever it was. */
+/** Authorizes all valid keys from the instance metadata for root. The legacy plugin took only the first, unchecked. */
 export const rootSshKeysPlugin = defineContextPlugin<RootKeysSettings>({
   name: 'rootsshkeys',
   section: 'rootsshkeys',
-  title: 'Root ssh keys',
+  title: 'Root SSH keys',
   schema,
   decode: (section) => ({ settings: { span: section?.span ?? START }, diagnostics: [] }),
   check({ settings, facts }) {
@@ -28,8 +28,8 @@ export const rootSshKeysPlugin = defineContextPlugin<RootKeysSettings>({
       (key) => key.trim() !== '' && readSshPublicKey(key) === undefined,
     ).length
     if (count === 0) return []
-    const message = `${count} of the keys that the cloud gives for root ${count === 1 ? 'is' : 'are'} no OpenSSH public key`
-    return [problem('ssh-key-invalid', settings.span, message, 'Correct the key in the cloud.')]
+    const message = `${count} of the root keys from the cloud ${count === 1 ? 'is' : 'are'} not in OpenSSH public key format`
+    return [problem('ssh-key-invalid', settings.span, message, 'Fix the key in the cloud.')]
   },
   plan({ facts }) {
     const keys = new Set(facts.metadata.publicKeys.map(readSshPublicKey).filter((key) => key !== undefined))

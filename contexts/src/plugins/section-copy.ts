@@ -1,43 +1,43 @@
 import { withEncodedLine } from '../userdata/context-parts.ts'
-import type { Diagnostic } from '../userdata/diagnostic.ts'
-import type { Option, Section } from '../userdata/ini.ts'
+import type { Diagnostic } from '../userdata/diagnostics/diagnostic.ts'
+import type { Option, Section } from '../userdata/ini/ini.ts'
 import { type Position, type Span, spanWithin } from '../userdata/text.ts'
 
 /**
- * A section laid out afresh, each option in a line of its own. Places in it tell which option is meant and which part of
- * its value, also where the real ones do not: values of encoded parts all stand at one place, and those with
- * placeholders are longer than what is written.
+ * A copy of a section with synthetic spans, one option per line. These spans always identify an option and a range of
+ * its value. Real spans may not: all values of an encoded part share one span, and substitution changes a value's
+ * length.
  */
 export interface SectionCopy {
   readonly section: Section
-  /** The place in the text that a place in the copy stands for. */
-  placeOf(span: Span): Span
-  /** A problem of the copy as one of the text. */
+  /** Maps a span in the copy to the span in the original text. */
+  originalSpan(span: Span): Span
+  /** Maps a diagnostic for the copy to the original text. */
   inText(problem: Diagnostic): Diagnostic
   /**
-   * The original section without what stands at these places of the copy: parts of lists, and else whole options.
-   * Undefined when there is no option at any of them.
+   * Returns the original section without the list entries or whole options at these spans of the copy. Returns
+   * undefined if no span matches an option.
    */
   without(spans: readonly Span[], isList: (key: string) => boolean): Section | undefined
 }
 
-/** Line of the header; each option has one of the next. */
+/** Line number of the header in the copy. The options follow, one per line. */
 const HEADER_LINE = 1
 
-/** Copies a section. Options keep their order in the text, which decides between two spellings of one key. */
+/** Copies a section. Options keep their text order, which decides between aliases of one key. */
 export function copySection(original: Section): SectionCopy {
   const options = [...original.options.values()].sort((a, b) => a.keySpan.start.offset - b.keySpan.start.offset)
   const copies = new Map<string, Option>()
   let offset = 1
   for (const [index, option] of options.entries()) {
     const line = HEADER_LINE + 1 + index
-    const at = (from: number, length: number) => place({ offset, line, column: 1 }, from, length)
+    const at = (from: number, length: number) => spanAt({ offset, line, column: 1 }, from, length)
     const keySpan = at(0, option.key.length)
     copies.set(option.key, { ...option, keySpan, valueSpan: at(option.key.length + 1, option.value.length) })
     offset += option.key.length + option.value.length + 2
   }
   const optionAt = (span: Span) => options[span.start.line - HEADER_LINE - 1]
-  const placeOf = (span: Span) => {
+  const originalSpan = (span: Span) => {
     const option = optionAt(span)
     if (option === undefined) return original.span
     const from = indexInValue(span, option)
@@ -46,11 +46,11 @@ export function copySection(original: Section): SectionCopy {
     return length === option.value.length ? option.valueSpan : spanWithin(option.valueSpan, option.value, from, length)
   }
   return {
-    section: { ...original, span: place({ offset: 0, line: HEADER_LINE, column: 1 }, 0, 0), options: copies },
-    placeOf,
+    section: { ...original, span: spanAt({ offset: 0, line: HEADER_LINE, column: 1 }, 0, 0), options: copies },
+    originalSpan,
     inText(problem) {
       const message = withEncodedLine(problem.message, optionAt(problem.span)?.encodedLine)
-      return { ...problem, message, span: placeOf(problem.span) }
+      return { ...problem, message, span: originalSpan(problem.span) }
     },
     without(spans, isList) {
       const rest = new Map(original.options)
@@ -71,8 +71,8 @@ export function copySection(original: Section): SectionCopy {
 }
 
 /**
- * The section as plugins read it: without single values that are already known to be of no use, and with one pair of
- * quotes taken from around each value, since people write them and no reader wants them.
+ * Prepares a section for plugins: drops non-list values that are already known to be unusable, and strips one pair of
+ * surrounding quotes from each value.
  */
 export function tidySection(section: Section, isList: (key: string) => boolean): Section {
   const options = new Map<string, Option>()
@@ -91,7 +91,7 @@ function withoutQuotes(option: Option): Option {
   return { ...unquoted, leftOut: leftOut.map(({ from, to }) => ({ from: from - 1, to: to - 1 })) }
 }
 
-/** Where in the value a place of the copy begins; below 0 in the key. */
+/** Returns the index in the value at which a span of the copy starts. Negative if it is in the key. */
 function indexInValue(span: Span, option: Option): number {
   return span.start.column - 1 - (option.key.length + 1)
 }
@@ -100,7 +100,7 @@ function lengthOf({ start, end }: Span): number {
   return end.offset - start.offset
 }
 
-function place(line: Position, from: number, length: number): Span {
+function spanAt(line: Position, from: number, length: number): Span {
   const at = (index: number): Position => ({
     offset: line.offset + index,
     line: line.line,

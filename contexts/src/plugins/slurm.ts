@@ -6,28 +6,97 @@ import type { Ownership, Resource } from '../resources/resource.ts'
 import { shellAssignment } from '../resources/shell-assignment.ts'
 import { optionFinder, splitEntries } from '../sections/option-values.ts'
 import type { PluginSchema } from '../sections/schema.ts'
-import { createProblemList } from '../userdata/problem.ts'
+import { createProblemList } from '../userdata/diagnostics/problem.ts'
 import { isHostName } from './names.ts'
 import { defineContextPlugin } from './plugin.ts'
-import { STATE_FOLDER, slurmConfig, workerOptions } from './slurm-config.ts'
+
+/** Folder in which the head stores its queue. */
+const STATE_FOLDER = '/var/lib/slurm/slurmctld'
+
+/** `MaxNodeCount`. It is larger than any cluster, and costs the head almost nothing. */
+const MAX_WORKERS = 10_000
+/**
+ * Default memory per CPU. Without it, each job would get a worker's whole memory. It is low enough that CPUs limit
+ * scheduling even on the smallest workers, and it is not enforced.
+ */
+const MEMORY_PER_CPU_MIB = 100
+/**
+ * Time after which an unresponsive worker's jobs are requeued. It exceeds the boot timeout of a new machine (15
+ * minutes), so that jobs survive a replacement of the head.
+ */
+const WORKER_TIMEOUT_SECONDS = 1200
+/**
+ * Interval of Slurm's full scheduling pass, which gives a new worker its first job. The default is 60 s, or 30 s for
+ * backfill. Each pass takes at most 2 s, however long the queue is.
+ */
+const SCHEDULER_INTERVAL_SECONDS = 5
+/**
+ * Requeues a job whose launch a worker could not confirm because the head just went down. By default, Slurm would hold
+ * the job until someone releases it.
+ */
+const QUEUE_AFTER_FAILED_LAUNCH = 'nohold_on_prolog_fail'
+/** Fraction of a worker's memory that is available to jobs. The rest is for the system. */
+const MEMORY_FOR_JOBS = 0.9
+
+/**
+ * Renders `slurm.conf` for Slurm 22.05 and newer. It is the same on head and workers except for the head's name, which
+ * workers do not use.
+ */
+function slurmConfig({ name, address }: { readonly name: string; readonly address: string }): string {
+  const lines = [
+    'ClusterName=muster',
+    `SlurmctldHost=${name}(${address})`,
+    'SlurmUser=slurm',
+    `StateSaveLocation=${STATE_FOLDER}`,
+    'SlurmdSpoolDir=/var/lib/slurm/slurmd',
+    '# Workers are dynamic nodes.',
+    `MaxNodeCount=${MAX_WORKERS}`,
+    'PartitionName=main Nodes=ALL Default=YES MaxTime=INFINITE State=UP',
+    'ReturnToService=2',
+    `SlurmdTimeout=${WORKER_TIMEOUT_SECONDS}`,
+    '# Workers in different clouds may not reach each other, so the head contacts each one directly.',
+    'TreeWidth=65533',
+    'DebugFlags=NO_CONF_HASH',
+    `SchedulerParameters=sched_interval=${SCHEDULER_INTERVAL_SECONDS},${QUEUE_AFTER_FAILED_LAUNCH}`,
+    'SelectType=select/cons_tres',
+    'SelectTypeParameters=CR_CPU_Memory',
+    `DefMemPerCPU=${MEMORY_PER_CPU_MIB}`,
+    '# Works in containers, too.',
+    'ProctrackType=proctrack/linuxproc',
+  ]
+  return `${lines.join('\n')}\n`
+}
+
+/**
+ * Returns the `slurmd` options for a dynamic node. Resources are explicit because in a container it would detect the
+ * host's.
+ */
+function workerOptions({ cpus, memoryMiB }: InstanceFacts, features: readonly string[]): string {
+  const node = [
+    `CPUs=${cpus}`,
+    `RealMemory=${Math.floor(memoryMiB * MEMORY_FOR_JOBS)}`,
+    ...(features.length === 0 ? [] : [`Feature=${features.join(',')}`]),
+  ]
+  return `-Z --conf '${node.join(' ')}'`
+}
 
 const MUNGE_KEY = '/etc/munge/munge.key'
 const SLURM_CONFIG = '/etc/slurm/slurm.conf'
-/** Of the head, on its workers. */
+/** Host name under which workers reach the head. */
 const HEAD_NAME = 'slurm-head.muster'
-/** A shorter one could be guessed by trying. */
+/** Minimum length of the MUNGE secret. A shorter one could be brute-forced. */
 const MIN_KEY_CHARS = 16
 
 const schema: PluginSchema = {
   description:
-    'Makes the machine the head of a Slurm cluster, or one of its workers, which the head takes in by themselves. Slurm and MUNGE have to be installed.',
+    'Sets up the machine as the head or a worker of a Slurm cluster. Workers register with the head automatically. Slurm and MUNGE must be installed.',
   keys: [
     {
       key: 'role',
       type: 'choice',
       choices: ['head', 'worker'],
       isRequired: true,
-      description: 'The head keeps the queue; workers run its jobs.',
+      description: 'The head manages the queue, and workers run its jobs.',
       example: 'head',
     },
     {
@@ -35,20 +104,20 @@ const schema: PluginSchema = {
       type: 'text',
       isRequired: true,
       isSecret: true,
-      description: `Text of at least ${MIN_KEY_CHARS} characters by which the machines of the cluster know each other: the key of MUNGE is made of it.`,
+      description: `Shared secret that authenticates the machines of the cluster, at least ${MIN_KEY_CHARS} characters long. The MUNGE key is derived from it.`,
       example: '{{cluster.secret.munge}}',
     },
     {
       key: 'head',
       type: 'text',
       description:
-        'Address or name of the head. Workers need it; the head itself uses its own address when it is not given.',
+        "Address or host name of the head. Required on workers. On the head, it defaults to the machine's own address.",
       example: '{{service.head.address}}',
     },
     {
       key: 'features',
       type: 'list',
-      description: 'Words for which jobs can ask with `--constraint`; for workers.',
+      description: 'Worker features that jobs can request with `--constraint`.',
       example: '{{self.cloud}},fast',
     },
   ],
@@ -61,21 +130,21 @@ interface SlurmSettings {
   readonly features: readonly string[]
 }
 
-/** `[slurm]`: workers are dynamic nodes, so the head needs no list of them. */
+/** The `[slurm]` plugin. Workers are dynamic nodes, so the head needs no list of them. */
 export const slurmPlugin = defineContextPlugin<SlurmSettings>({
   name: 'slurm',
   section: 'slurm',
   title: 'Slurm cluster',
   schema,
   decode(section) {
-    // There is no sense in a default for any of it.
+    // There are no sensible defaults without a section.
     if (section === undefined) return { settings: undefined, diagnostics: [] }
     const find = optionFinder(section, schema)
     const problems = createProblemList()
     const role = find('role')?.value.toLowerCase() === 'worker' ? 'worker' : 'head'
     const key = find('munge_key')
     if (key !== undefined && key.value !== '' && key.value.length < MIN_KEY_CHARS) {
-      problems.add('invalid-value', key.valueSpan, `The key has fewer than ${MIN_KEY_CHARS} characters`, KEY_HINT)
+      problems.add('invalid-value', key.valueSpan, `The key is shorter than ${MIN_KEY_CHARS} characters`, KEY_HINT)
     }
     const head = find('head')
     if (head !== undefined && head.value !== '' && !isHostName(head.value)) {
@@ -92,7 +161,7 @@ export const slurmPlugin = defineContextPlugin<SlurmSettings>({
     }
     const features = splitEntries(find('features'), 'list')
     for (const { text, span } of features) {
-      if (!/^[A-Za-z][\w.-]{0,63}$/.test(text)) problems.add('invalid-value', span, 'This is not the name of a feature')
+      if (!/^[A-Za-z][\w.-]{0,63}$/.test(text)) problems.add('invalid-value', span, 'This is not a valid feature name')
     }
     const diagnostics = problems.all()
     const settings: SlurmSettings = {
@@ -116,7 +185,7 @@ function ownedBy(name: string): Ownership {
   return { user: name, group: name, isOfProgram: true }
 }
 
-/** MUNGE wants 32 bytes or more; this has the same length for every text. */
+/** MUNGE needs a key of at least 32 bytes, so the secret is hashed to a fixed length. */
 function planMunge({ mungeKey }: SlurmSettings): readonly Resource[] {
   const content = new Secret(bytesToHex(sha256(utf8ToBytes(`munge ${mungeKey.reveal()}`))))
   return [
@@ -126,7 +195,7 @@ function planMunge({ mungeKey }: SlurmSettings): readonly Resource[] {
 }
 
 function planHead({ head }: SlurmSettings, facts: InstanceFacts): readonly Resource[] {
-  // slurmctld runs only where the machine has this very name.
+  // slurmctld only starts if this matches the machine's host name exactly.
   const [name = ''] = facts.hostname.split('.')
   const config = slurmConfig({ name, address: head ?? facts.address ?? name })
   return [
@@ -142,7 +211,7 @@ function planWorker({ head = '', features }: SlurmSettings, facts: InstanceFacts
   const isAddress = /^[\d.]+$/.test(head)
   return [
     ...(isAddress ? [headName(head)] : []),
-    // With the address in it, it changes with the head: then slurmd starts again, and tells the new one of itself.
+    // The comment makes the file change when the head moves, so slurmd restarts and registers with the new head.
     configFile(`# The head is at ${head}.\n${slurmConfig({ name: 'head', address: isAddress ? HEAD_NAME : head })}`),
     {
       kind: 'edit',
@@ -157,8 +226,8 @@ function planWorker({ head = '', features }: SlurmSettings, facts: InstanceFacts
 }
 
 /**
- * Gives the head a name on its workers. A job that runs keeps the configuration that it was started with, and looks up
- * the name when it ends: so it finds a head that has moved to another address meanwhile.
+ * Adds the head to a worker's `/etc/hosts`. A running job keeps its original configuration and resolves the name when
+ * it ends, so it finds a head that has moved in the meantime.
  */
 function headName(address: string): Resource {
   const line = `${address} ${HEAD_NAME}`

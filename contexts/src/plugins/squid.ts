@@ -1,23 +1,23 @@
 import type { Resource } from '../resources/resource.ts'
 import { optionFinder, parseInteger, splitEntries } from '../sections/option-values.ts'
 import type { PluginSchema } from '../sections/schema.ts'
-import { createProblemList } from '../userdata/problem.ts'
+import { createProblemList } from '../userdata/diagnostics/problem.ts'
 import { isHostName, isSafePath } from './names.ts'
 import { defineContextPlugin } from './plugin.ts'
 
 const DEFAULT_CACHE_DIR = '/var/spool/squid'
-/** Size of the cache on disk, in MB as squid counts. */
+/** Default disk cache size in MB. */
 const DEFAULT_CACHE_SIZE = 50_000
 const MAX_CACHE_SIZE = 100_000_000
 
 const CONFIG = '/etc/squid/squid.conf'
 const OWN_CONFIG = '/etc/squid/cernvm.conf'
 const SYSCONFIG = '/etc/sysconfig/squid'
-/** Making the directories of a large cache takes a while. */
+/** Timeout for creating the cache directories, which is slow for a large cache. */
 const INITIALIZE_TIMEOUT_SECONDS = 300
 /**
- * Makes the directories of the cache. Squid does not do that while it runs, as it does after its installation, and takes
- * half a minute to end when it is asked to.
+ * Script that creates the cache directories. Squid must be stopped for this; it runs after installation, and is killed
+ * because a graceful stop takes 30 seconds.
  */
 const INITIALIZE = `if [ -d /run/systemd/system ]; then
   systemctl kill --signal=KILL squid.service
@@ -26,19 +26,20 @@ fi
 exec /usr/sbin/squid -z -N`
 
 const schema: PluginSchema = {
-  description: 'Makes the machine a caching web proxy for CernVM-FS. Squid itself has to be installed.',
+  description: 'Sets up the machine as a caching HTTP proxy for CernVM-FS. Squid must be installed.',
   keys: [
     {
       key: 'backends',
       type: 'list',
-      description: 'Servers that clients may reach through the proxy; without any, the rules of squid.conf alone hold.',
+      description:
+        'Servers that clients may reach through the proxy. If none are listed, only the rules in squid.conf apply.',
       example: 'cvmfs-stratum-one.cern.ch,cernvmfs.gridpp.rl.ac.uk',
     },
     {
       key: 'cache_dir',
       type: 'text',
       default: DEFAULT_CACHE_DIR,
-      description: 'Directory of the cache.',
+      description: 'Cache directory.',
       example: '/var/spool/squid',
     },
     {
@@ -47,7 +48,7 @@ const schema: PluginSchema = {
       minimum: 1,
       maximum: MAX_CACHE_SIZE,
       default: `${DEFAULT_CACHE_SIZE}`,
-      description: 'Size of the cache on disk in MB.',
+      description: 'Disk cache size in MB.',
       example: '20000',
     },
   ],
@@ -59,7 +60,7 @@ interface SquidSettings {
   readonly cacheSize: number
 }
 
-/** `[squid]` (CONTEXT-SPEC 2.4); also without a section, with its defaults. */
+/** The `[squid]` plugin. Without a section, it applies its defaults. */
 export const squidPlugin = defineContextPlugin<SquidSettings>({
   name: 'squid',
   section: 'squid',
@@ -70,11 +71,12 @@ export const squidPlugin = defineContextPlugin<SquidSettings>({
     const problems = createProblemList()
     const backends = splitEntries(find('backends'), 'list')
     for (const { text, span } of backends) {
-      if (!isHostName(text)) problems.add('invalid-value', span, 'This is not a host name', 'Separate hosts by commas.')
+      if (!isHostName(text))
+        problems.add('invalid-value', span, 'This is not a valid host name', 'Separate hosts with commas.')
     }
     const dir = find('cache_dir')
     if (dir !== undefined && dir.value !== '' && !isSafePath(dir.value)) {
-      problems.add('invalid-value', dir.valueSpan, 'This is not an absolute path without blanks and ".."')
+      problems.add('invalid-value', dir.valueSpan, 'This must be an absolute path without spaces or ".."')
     }
     const settings: SquidSettings = {
       backends: [...new Set(backends.map(({ text }) => text))],
@@ -96,8 +98,8 @@ function planSquid(settings: SquidSettings): readonly Resource[] {
       kind: 'edit',
       path: CONFIG,
       edits: [{ edit: 'first-line', line: `include ${OWN_CONFIG}` }],
-      // A squid.conf of one line would keep a later installation from bringing its own.
-      whenMissing: 'tell',
+      // Do not create the file: a stub would stop a later installation from adding its own.
+      whenMissing: 'warn',
       mode: 0o644,
       origin,
     },
@@ -140,11 +142,11 @@ function squidConfig({ backends, cacheDir, cacheSize }: SquidSettings): string {
     'maximum_object_size 1024 MB',
     'cache_mem 128 MB',
     'maximum_object_size_in_memory 128 KB',
-    // How long a restart waits for clients, who have no cache meanwhile.
+    // How long a restart waits for clients, which have no cache in the meantime.
     'shutdown_lifetime 3 seconds',
     `cache_dir ufs ${cacheDir} ${cacheSize} 16 256`,
     ...allowed('backend', 'dst', backends.filter(isAddress)),
-    // Not by their addresses, for which squid would ask at its start, and end when nobody answers.
+    // Match by name: with `dst`, squid resolves the hosts at startup and exits if DNS fails.
     ...allowed(
       'backend_name',
       'dstdomain',

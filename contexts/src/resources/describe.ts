@@ -88,7 +88,7 @@ function describeFile(resource: FileResource): string {
 function describeEditResource(resource: EditResource): string {
   const shown = resource.edits.slice(0, MAX_EDITS_SHOWN).map(describeTextEdit)
   if (resource.edits.length > shown.length) shown.push(`and ${resource.edits.length - shown.length} more`)
-  const condition = resource.whenMissing === 'skip' || resource.whenMissing === 'tell' ? ' (if it exists)' : ''
+  const condition = resource.whenMissing === 'skip' || resource.whenMissing === 'warn' ? ' (if it exists)' : ''
   return `edit ${resource.path}${condition}: ${shown.join(', ')}`
 }
 
@@ -128,19 +128,19 @@ function describeSshKey(resource: SshKeyResource): string {
 }
 
 function describeCommand(resource: CommandResource): string {
-  const words = resource.argv.map((word) => (/[\s"']/.test(word) || word === '' ? JSON.stringify(word) : word))
+  const args = resource.argv.map((token) => (/[\s"']/.test(token) || token === '' ? JSON.stringify(token) : token))
   const account = resource.runAs === undefined ? '' : ` as ${resource.runAs}`
   const completion =
     'creates' in resource.completion ? `unless ${resource.completion.creates} exists` : 'once for this context'
-  return `command ${shorten(words.join(' '), 2 * MAX_SHOWN)}${account}, ${completion}`
+  return `command ${shorten(args.join(' '), 2 * MAX_SHOWN)}${account}, ${completion}`
 }
 
 function describeScript(resource: ScriptResource): string {
   const lines = resource.text.reveal().split('\n').length - 1
-  const place = resource.phase === 'before' ? 'before everything else' : 'after everything else'
+  const location = resource.phase === 'before' ? 'before everything else' : 'after everything else'
   const mode = resource.interpreter.posix ? ' (POSIX mode)' : ''
   const { program, flags = [] } = resource.interpreter
-  return `script of ${lines} lines ${place}, by ${[program, ...flags].join(' ')}${mode}, once for this context`
+  return `script of ${lines} lines ${location}, by ${[program, ...flags].join(' ')}${mode}, once for this context`
 }
 
 function restarts({ restartOn, reloadOn = [] }: ServiceResource): string {

@@ -64,8 +64,8 @@ export interface EditResource extends Common {
   readonly kind: 'edit'
   readonly path: string
   readonly edits: readonly TextEdit[]
-  /** Behavior when the file does not exist: `tell` skips the edit as `skip` does, and adds a warning. */
-  readonly whenMissing: 'create' | 'skip' | 'tell' | 'fail'
+  /** Behavior when the file does not exist: `warn` skips the edit as `skip` does, and adds a warning. */
+  readonly whenMissing: 'create' | 'skip' | 'warn' | 'fail'
   /** Permission bits of a file that is created; an existing file keeps its own. */
   readonly mode: number
 }
@@ -141,7 +141,7 @@ export interface ServiceResource extends Common {
   /** Reads its configuration again, and goes on with its work, when only one of these paths changed. @default none */
   readonly reloadOn?: readonly string[]
   /** `skip`: a machine without it is as wanted, and there is no warning. @default 'tell' */
-  readonly whenMissing?: 'tell' | 'skip'
+  readonly whenMissing?: 'warn' | 'skip'
 }
 
 /** The name of the machine, now and after a reboot. */

@@ -4,13 +4,13 @@
  */
 export interface TextChange {
   /** From the top down. */
-  readonly places: readonly ChangedPlace[]
+  readonly ranges: readonly ChangedRange[]
   /** Number of lines before, when the last of them had no line end; undefined when it had one. */
   readonly openEndAfter?: number
 }
 
 /** Lines next to each other that were replaced, added or removed. */
-export interface ChangedPlace {
+export interface ChangedRange {
   /** Number of the first changed line in the text after the edit, from 0. */
   readonly at: number
   /** Mark of the line above it in the text after the edit, or null at the top. */
@@ -22,22 +22,22 @@ export interface ChangedPlace {
 }
 
 /** Gives a line a short name that does not tell what is in it. */
-export type MarkLine = (line: string) => string
+export type ChangeLine = (line: string) => string
 
 /** How far lines that both texts have are looked for after a difference; beyond, the rest counts as one difference. */
 const MAX_SPREAD = 200
 
 /** A text after a change was taken out. An empty text stands for a missing file. */
-export function compareTexts(before: string, after: string, mark: MarkLine): TextChange {
+export function compareTexts(before: string, after: string, marker: ChangeLine): TextChange {
   const [from, to] = [linesOf(before), linesOf(after)]
-  const places = differences(from, to).map(({ at, removed, added }) => ({
+  const ranges = differences(from, to).map(({ at, removed, added }) => ({
     at,
-    above: at === 0 ? null : mark(to[at - 1] ?? ''),
-    added: added.map(mark),
+    above: at === 0 ? null : marker(to[at - 1] ?? ''),
+    added: added.map(marker),
     removed,
   }))
   const isOpen = hasOpenEnd(before) && !hasOpenEnd(after)
-  return isOpen ? { places, openEndAfter: from.length } : { places }
+  return isOpen ? { ranges, openEndAfter: from.length } : { ranges }
 }
 
 /** A text without a change, and whether all of the change was found in it. */
@@ -47,16 +47,16 @@ export interface TakenOut {
 }
 
 /** Takes a change out of a text: its lines go, those that it had replaced come back, and all others stay. */
-export function takeOut(text: string, change: TextChange, mark: MarkLine): TakenOut {
-  let lines: readonly MarkedLine[] = linesOf(text).map((line) => ({ line, mark: mark(line) }))
+export function takeOut(text: string, change: TextChange, marker: ChangeLine): TakenOut {
+  let lines: readonly MarkedLine[] = linesOf(text).map((line) => ({ line, marker: marker(line) }))
   let isWhole = true
-  for (const place of change.places.toReversed()) {
-    const removed = place.removed.map((line) => ({ line, mark: mark(line) }))
-    const start = placeOf(lines, place)
+  for (const location of change.ranges.toReversed()) {
+    const removed = location.removed.map((line) => ({ line, marker: marker(line) }))
+    const start = locationOf(lines, location)
     if (start === undefined) {
       isWhole = false
-      lines = withoutLeftovers(lines, place, removed)
-    } else lines = [...lines.slice(0, start), ...removed, ...lines.slice(start + place.added.length)]
+      lines = withoutLeftovers(lines, location, removed)
+    } else lines = [...lines.slice(0, start), ...removed, ...lines.slice(start + location.added.length)]
   }
   const joined = lines.map(({ line }) => line).join('\n')
   const isOpen = lines.length === 0 || hasOpenEnd(text) || (isWhole && lines.length === change.openEndAfter)
@@ -69,31 +69,31 @@ function hasOpenEnd(text: string): boolean {
 
 interface MarkedLine {
   readonly line: string
-  readonly mark: string
+  readonly marker: string
 }
 
-function placeOf(lines: readonly MarkedLine[], { at, above, added }: ChangedPlace): number | undefined {
+function locationOf(lines: readonly MarkedLine[], { at, above, added }: ChangedRange): number | undefined {
   return added.length === 0
-    ? nearest(lines.length + 1, at, (index) => (lines[index - 1]?.mark ?? null) === above)
-    : nearest(lines.length, at, (index) => added.every((mark, offset) => lines[index + offset]?.mark === mark))
+    ? nearest(lines.length + 1, at, (index) => (lines[index - 1]?.marker ?? null) === above)
+    : nearest(lines.length, at, (index) => added.every((marker, offset) => lines[index + offset]?.marker === marker))
 }
 
 /** Other lines were written between those of an edit, or some were changed: the remaining ones are removed. */
 function withoutLeftovers(
   lines: readonly MarkedLine[],
-  { added }: ChangedPlace,
+  { added }: ChangedRange,
   removed: readonly MarkedLine[],
 ): readonly MarkedLine[] {
   const ours = new Set(added)
-  const first = lines.findIndex((line) => ours.has(line.mark))
+  const first = lines.findIndex((line) => ours.has(line.marker))
   if (first === -1) return lines
-  return [...lines.slice(0, first), ...removed, ...lines.slice(first).filter((line) => !ours.has(line.mark))]
+  return [...lines.slice(0, first), ...removed, ...lines.slice(first).filter((line) => !ours.has(line.marker))]
 }
 
-/** The number from 0 that fits and is nearest to `wanted`. */
-function nearest(count: number, wanted: number, fits: (index: number) => boolean): number | undefined {
-  for (let distance = 0; distance <= Math.max(wanted, count); distance += 1) {
-    for (const index of distance === 0 ? [wanted] : [wanted - distance, wanted + distance]) {
+/** The number from 0 that fits and is nearest to `desired`. */
+function nearest(count: number, desired: number, fits: (index: number) => boolean): number | undefined {
+  for (let distance = 0; distance <= Math.max(desired, count); distance += 1) {
+    for (const index of distance === 0 ? [desired] : [desired - distance, desired + distance]) {
       if (index >= 0 && index < count && fits(index)) return index
     }
   }

@@ -37,9 +37,9 @@ function applySet(lines: readonly string[], edit: Extract<TextEdit, { edit: 'set
   const isOurs = (line: string): boolean => hasKey(line, key, separator)
   if (value === undefined) return lines.filter((line) => !isOurs(line))
   const first = lines.findIndex(isOurs)
-  const wanted = `${key}${separator}${value}`
-  if (first === -1) return [...lines, wanted]
-  return lines.flatMap((line, index) => (index === first ? [wanted] : isOurs(line) ? [] : [line]))
+  const desired = `${key}${separator}${value}`
+  if (first === -1) return [...lines, desired]
+  return lines.flatMap((line, index) => (index === first ? [desired] : isOurs(line) ? [] : [line]))
 }
 
 /** Whether a line sets exactly this key: indentation and blanks around the separator do not matter. */
@@ -47,15 +47,15 @@ function hasKey(line: string, key: string, separator: string): boolean {
   const text = line.trimStart()
   if (!text.startsWith(key)) return false
   const rest = text.slice(key.length)
-  const mark = separator.trim()
-  return mark === '' ? /^[ \t]/.test(rest) : rest.trimStart().startsWith(mark)
+  const marker = separator.trim()
+  return marker === '' ? /^[ \t]/.test(rest) : rest.trimStart().startsWith(marker)
 }
 
-function applyReplaceFirst(lines: readonly string[], pattern: RegExp, wanted: string): readonly string[] {
-  const first = lines.findIndex((line) => line === wanted || pattern.test(line))
-  if (first === -1) return [...lines, wanted]
+function applyReplaceFirst(lines: readonly string[], pattern: RegExp, desired: string): readonly string[] {
+  const first = lines.findIndex((line) => line === desired || pattern.test(line))
+  if (first === -1) return [...lines, desired]
   return lines.map((line, index) => {
-    if (index === first) return wanted
+    if (index === first) return desired
     return pattern.test(line) && !line.trimStart().startsWith('#') ? `# ${line}` : line
   })
 }

@@ -1,8 +1,8 @@
 import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
-import type { Diagnostic } from '../userdata/diagnostic.ts'
-import type { Option, Section } from '../userdata/ini.ts'
-import { createProblemList, type ProblemList } from '../userdata/problem.ts'
-import { didYouMean } from '../userdata/suggest.ts'
+import type { Diagnostic } from '../userdata/diagnostics/diagnostic.ts'
+import { createProblemList, type ProblemList } from '../userdata/diagnostics/problem.ts'
+import { didYouMean } from '../userdata/diagnostics/suggest.ts'
+import type { Option, Section } from '../userdata/ini/ini.ts'
 import {
   findOption,
   type ListType,

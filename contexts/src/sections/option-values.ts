@@ -1,4 +1,4 @@
-import type { Option, Section } from '../userdata/ini.ts'
+import type { Option, Section } from '../userdata/ini/ini.ts'
 import { type Span, spanWithin, trimBlank } from '../userdata/text.ts'
 import type { KeySchema, PluginSchema } from './schema.ts'
 

@@ -1,4 +1,4 @@
-import { decodeBase64 } from '../userdata/base64.ts'
+import { decodeBase64 } from '../userdata/encoding/base64.ts'
 
 const TYPES: ReadonlySet<string> = new Set([
   'ssh-rsa',

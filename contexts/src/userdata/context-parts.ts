@@ -1,22 +1,22 @@
-import { EMPTY_BLOCK } from './boot-block.ts'
-import type { Diagnostic } from './diagnostic.ts'
+import { EMPTY_BLOCK } from './boot/boot-block.ts'
+import type { Diagnostic } from './diagnostics/diagnostic.ts'
+import { createProblemList, problem } from './diagnostics/problem.ts'
 import type { BootBlock, ForeignPart, LeadingScript } from './document.ts'
-import type { IniPart, Option, Section } from './ini.ts'
-import { createProblemList, problem } from './problem.ts'
+import type { IniPart, Option, Section } from './ini/ini.ts'
 import type { Span } from './text.ts'
 
-/** Result of one reader: the parts of one text that is a context as a whole. */
+/** The parsed parts of one complete context text. */
 export interface ContextParts {
   readonly scripts: readonly LeadingScript[]
   readonly ini: IniPart
   readonly bootBlock: BootBlock
   readonly foreignParts: readonly ForeignPart[]
   readonly publicKeys: readonly string[]
-  /** All problems, those of `ini` among them. */
+  /** All diagnostics, including those of `ini`. */
   readonly diagnostics: readonly Diagnostic[]
 }
 
-/** The parts of a text in which there is nothing to read. */
+/** The parts of an empty text. */
 export const NOTHING: ContextParts = {
   scripts: [],
   ini: { sections: new Map(), diagnostics: [] },
@@ -26,7 +26,7 @@ export const NOTHING: ContextParts = {
   diagnostics: [],
 }
 
-/** The same parts, all of them said to stand at one place: for a text that was decoded from an encoded one. */
+/** Points all spans at one location. Used for text that was decoded from an encoded part. */
 export function relocate(parts: ContextParts, span: Span): ContextParts {
   const { scripts, ini, bootBlock, diagnostics } = parts
   return {
@@ -43,12 +43,14 @@ export function relocate(parts: ContextParts, span: Span): ContextParts {
   }
 }
 
-/** Tells the line of something encoded in words, since its place does not. The innermost text counts. */
+/**
+ * Appends the line number within the decoded text to a message, since its span cannot show it. The innermost text wins.
+ */
 export function withEncodedLine(message: string, line: number | undefined): string {
   return line === undefined || message.endsWith(ENCODED) ? message : `${message} (line ${line}${ENCODED}`
 }
 
-const ENCODED = ' of what is encoded)'
+const ENCODED = ' of the decoded text)'
 
 function relocateSection(section: Section, span: Span): Section {
   const options = Array.from(section.options, ([key, option]): [string, Option] => [
@@ -58,16 +60,16 @@ function relocateSection(section: Section, span: Span): Section {
   return { name: section.name, span, options: new Map(options) }
 }
 
-/** Two texts as one: scripts of both, and of equal options the later one. */
+/** Merges two texts. Scripts are concatenated, and later options override earlier ones. */
 export function mergeParts(left: ContextParts, right: ContextParts): ContextParts {
   const problems = createProblemList()
   const [second] = right.scripts
   if (left.scripts.length > 0 && second !== undefined) {
     const hint = 'Other programs may run only one of them.'
-    problems.add('script-repeated', second.span, 'Another script follows the first one; it is run as well', hint)
+    problems.add('script-repeated', second.span, 'The context has more than one script; this one also runs', hint)
   }
   if (left.bootBlock.span !== undefined && right.bootBlock.span !== undefined) {
-    problems.add('boot-block-repeated', right.bootBlock.span, 'A second boot block is ignored', 'Merge the two.')
+    problems.add('boot-block-repeated', right.bootBlock.span, 'A second boot block is ignored', 'Merge the two blocks.')
   }
   return {
     scripts: [...left.scripts, ...right.scripts],
@@ -90,11 +92,11 @@ function mergeIni(left: IniPart, right: IniPart): IniPart {
   return { sections, diagnostics: [...left.diagnostics, ...right.diagnostics] }
 }
 
-/** A part for another reader, with a diagnostic at its place. */
+/** Wraps a part that is meant for another program, with a diagnostic at its location. */
 export function leaveAlone(part: ForeignPart, span: Span, isForCloudInit: boolean): ContextParts {
   const name = part.filename === undefined ? '' : ` ("${part.filename}")`
   const message = isForCloudInit
-    ? `A part of type ${part.contentType}${name} is for cloud-init, and is left to it`
-    : `A part of type ${part.contentType}${name} holds no section that is known, and is not used`
+    ? `A part of type ${part.contentType}${name} is left for cloud-init`
+    : `A part of type ${part.contentType}${name} has no known section and is ignored`
   return { ...NOTHING, foreignParts: [part], diagnostics: [problem('part-not-used', span, message)] }
 }

@@ -6,24 +6,24 @@ export interface ShellVariable {
   readonly span: Span
 }
 
-/** Variables by which a `context.sh` of OpenNebula is known, or a document stored by CernVM Online (CONTEXT-SPEC 4.3). */
-const MARKS =
+/** Variable names that identify an OpenNebula `context.sh` or a document stored by CernVM Online. */
+const TYPICAL_NAMES =
   /^(?:EC2_USER_DATA|USER_?DATA|(?:SSH_)?PUBLIC_KEY|SSH_KEY|ROOT_PUBKEY|DISK_ID|ETH\d+_\w+|ONE_CONTEXT_PATH|VM_CONTEXT_UUID)$/
 
 const NAME = /[ \t]*(?:export[ \t]+)?([A-Za-z_]\w*)=/y
 /**
- * A piece of a shell word: in single or double quotes, one character behind a backslash, or plain. Each text can be divided in
- * one way only, or a quote without its end would be tried in all of them.
+ * Matches one segment of a shell word: single-quoted, double-quoted, escaped or plain. The pattern is unambiguous,
+ * which avoids exponential backtracking on an unterminated quote.
  */
 const PIECE = /'([^']*)'|"([^"\\]*(?:\\[\s\S][^"\\]*)*)"|\\([\s\S])|([^\s'"\\]+)/y
 /** Text that may follow a word, and lines without content. */
 const END = /[ \t\r]*(?:[#;][^\n]*)?(?:\n|$)/y
 
 /**
- * Reads a text that is nothing but `NAME=value` lines in shell quoting, with at least one name that only such files have.
- * Nothing is expanded; quoted values may have several lines. Linear in the length of the text.
+ * Parses a text that consists only of shell-quoted `NAME=value` lines and has at least one name specific to
+ * `context.sh`. Nothing is expanded, and quoted values may span lines. Runs in linear time.
  *
- * @returns the variables by name, or undefined when the text is something else
+ * @returns the variables by name, or undefined if the text is something else
  */
 export function readContextSh(lines: readonly Line[]): ReadonlyMap<string, ShellVariable> | undefined {
   const text = lines.map((line) => line.text).join('\n')
@@ -41,7 +41,7 @@ export function readContextSh(lines: readonly Line[]): ReadonlyMap<string, Shell
     }
     at = end
   }
-  return [...variables.keys()].some((name) => MARKS.test(name)) ? variables : undefined
+  return [...variables.keys()].some((name) => TYPICAL_NAMES.test(name)) ? variables : undefined
 }
 
 function readAssignment(text: string, from: number) {
@@ -50,8 +50,8 @@ function readAssignment(text: string, from: number) {
   let at = from + start[0].length
   let value = ''
   for (let piece = matchAt(PIECE, text, at); piece !== undefined; piece = matchAt(PIECE, text, at)) {
-    const [all, single, double, escaped, plain] = piece
-    value += single ?? double?.replace(/\\(["\\$`])/g, '$1') ?? escaped ?? plain ?? ''
+    const [all, strongQuoted, weakQuoted, escaped, plain] = piece
+    value += strongQuoted ?? weakQuoted?.replace(/\\(["\\$`])/g, '$1') ?? escaped ?? plain ?? ''
     at += all.length
   }
   const end = matchAt(END, text, at)

@@ -1,23 +1,22 @@
-import { decodeBase64Leniently } from './base64.ts'
-import { splitBootBlock } from './boot-block.ts'
+import { splitBootBlock } from './boot/boot-block.ts'
+import { readGlidein } from './boot/glidein.ts'
 import { type ContextParts, leaveAlone, mergeParts, NOTHING, relocate } from './context-parts.ts'
 import { readContextSh, type ShellVariable } from './context-sh.ts'
-import type { Diagnostic } from './diagnostic.ts'
+import type { Diagnostic } from './diagnostics/diagnostic.ts'
+import { createProblemList, problem, sortProblems } from './diagnostics/problem.ts'
 import type { ContextDocument, ForeignPart } from './document.ts'
-import { readGlidein } from './glidein.ts'
-import { withoutIndentation } from './indentation.ts'
-import { readIni } from './ini-reader.ts'
+import { decodeBase64Leniently, undoBase64 } from './encoding/base64.ts'
+import { readBytesAsText } from './encoding/readable-text.ts'
+import { withoutIndentation } from './ini/indentation.ts'
+import { readIni } from './ini/ini-reader.ts'
 import { knownHeader } from './known-sections.ts'
-import { readMessage, textOf } from './message.ts'
-import { isMime } from './mime.ts'
-import { undoBase64 } from './packed-text.ts'
-import { createProblemList, problem, sortProblems } from './problem.ts'
-import { readBytesAsText } from './readable-text.ts'
-import { splitScripts } from './script.ts'
-import { SCRIPT_START } from './script-start.ts'
+import { isMime } from './mime/mime-parser.ts'
+import { readMessage, textOf } from './mime/mime-parts.ts'
+import { splitScripts } from './scripts/script.ts'
+import { SCRIPT_START } from './scripts/script-start.ts'
 import { isBlank, type Line, type Span, START, spanFrom, spanOf, splitLines } from './text.ts'
 
-/** First words of texts that are for cloud-init, and the type of the part they would have in a message. */
+/** Prefixes of texts for cloud-init, with their MIME types. */
 const CLOUD_INIT_STARTS: readonly (readonly [start: string, contentType: string])[] = [
   ['#cloud-config', 'text/cloud-config'],
   ['## template:', 'text/jinja2'],
@@ -25,14 +24,14 @@ const CLOUD_INIT_STARTS: readonly (readonly [start: string, contentType: string]
   ['#include', 'text/x-include-url'],
   ['#part-handler', 'text/part-handler'],
 ]
-/** Texts that are encoded in one another. */
+/** Maximum nesting depth of encoded texts. */
 const MAX_DEPTH = 4
 
 /**
- * Splits a context into its parts; total, pure and linear in the length of the text. Printing the document gives the
- * text back, whatever it is. All problems are in `diagnostics` (those of `ini` among them), in the order of the text.
+ * Parses a context into its parts. Pure, linear in time, and never throws. Printing the document returns the original
+ * text for any input. `diagnostics` has all problems, including those of `ini`, in text order.
  *
- * @param found - what was odd about the bytes of the text; told with the rest, so that all who read it tell the same
+ * @param found - diagnostics from decoding the raw bytes, to report together with the rest
  */
 export function decodeContext(text: string, found: readonly Diagnostic[] = []): ContextDocument {
   const lines = splitLines(text)
@@ -42,9 +41,9 @@ export function decodeContext(text: string, found: readonly Diagnostic[] = []): 
 
 function readText(written: readonly Line[], depth: number): ContextParts {
   const problems = createProblemList()
-  const lines = withoutIndentation(withoutMarks(written, problems), problems)
-  const told: ContextParts = { ...NOTHING, diagnostics: problems.all() }
-  return mergeParts(told, readPlainText(lines, depth))
+  const lines = withoutIndentation(withoutBoms(written, problems), problems)
+  const reported: ContextParts = { ...NOTHING, diagnostics: problems.all() }
+  return mergeParts(reported, readPlainText(lines, depth))
 }
 
 function readPlainText(lines: readonly Line[], depth: number): ContextParts {
@@ -52,7 +51,7 @@ function readPlainText(lines: readonly Line[], depth: number): ContextParts {
   const last = lines.at(-1)
   if (first === undefined || last === undefined) return NOTHING
   if (isSealed(first.text)) {
-    const hint = 'Open it with its passphrase or key first.'
+    const hint = 'Decrypt it with its passphrase or key first.'
     const message = 'The text is encrypted and cannot be read as a context'
     return { ...NOTHING, diagnostics: [problem('sealed', spanOf(first), message, hint)] }
   }
@@ -74,7 +73,7 @@ function readPlainText(lines: readonly Line[], depth: number): ContextParts {
   return readContext(lines)
 }
 
-/** Sections, scripts and boot block of one text, and above them what is for cloud-init. */
+/** Reads the sections, scripts and boot block of one text, and any cloud-init content above them. */
 function readContext(all: readonly Line[]): ContextParts {
   const { foreign, lines } = splitCloudInit(all)
   const problems = createProblemList()
@@ -86,17 +85,17 @@ function readContext(all: readonly Line[]): ContextParts {
   return foreign === undefined ? own : mergeParts(foreign, own)
 }
 
-/** A text that was found encoded in another one; all of it is said to stand at `span`. */
+/** Reads a text that was encoded inside another one. All its spans point at `span`. */
 function readEncoded(bytes: Uint8Array, span: Span, depth: number): ContextParts {
   const found = readBytesAsText(bytes)
   if (found === undefined) {
-    const message = 'The text is the base64 of something that is no text, and nothing of it is used'
-    const hint = 'Undo the encoding first: base64 -d FILE, and gunzip if it is packed.'
+    const message = 'The text is base64-encoded binary data; nothing in it is used'
+    const hint = 'Decode it first: base64 -d FILE, then gunzip if it is compressed.'
     return { ...NOTHING, diagnostics: [problem('nothing-used', span, message, hint)] }
   }
   const inner = readText(splitLines(found.text), depth + 1)
   const parts = relocate({ ...inner, diagnostics: [...found.diagnostics, ...inner.diagnostics] }, span)
-  const message = 'The text is encoded as base64; that is undone'
+  const message = 'The text is base64-encoded and was decoded'
   return { ...parts, diagnostics: [problem('encoded-again', span, message), ...parts.diagnostics] }
 }
 
@@ -104,7 +103,7 @@ const USER_DATA = ['EC2_USER_DATA', 'USER_DATA', 'USERDATA']
 const KEYS = ['PUBLIC_KEY', 'SSH_PUBLIC_KEY', 'SSH_KEY', 'ROOT_PUBKEY']
 const HARMLESS = ['ONE_CONTEXT_PATH', 'USERDATA_ENCODING', 'USER_DATA_ENCODING', 'VM_CONTEXT_UUID', 'VM_CONTEXT_NAME']
 
-/** The context and the ssh keys of a `context.sh`; the rest is for the network scripts of the image. */
+/** Extracts the context and SSH keys from a `context.sh`. The other variables are for the image's network scripts. */
 function readVariables(variables: ReadonlyMap<string, ShellVariable>, depth: number): ContextParts {
   const problems = createProblemList()
   const data = USER_DATA.map((name) => variables.get(name)).find((one) => one !== undefined && !isBlank(one.value))
@@ -112,7 +111,7 @@ function readVariables(variables: ReadonlyMap<string, ShellVariable>, depth: num
   const others = [...variables.keys()].filter((name) => ![...USER_DATA, ...KEYS, ...HARMLESS].includes(name))
   const [firstOther] = others
   if (firstOther !== undefined) {
-    const message = `Only the context and the ssh keys of this context.sh are used, not ${others.slice(0, 10).join(', ')}`
+    const message = `Only the context and the SSH keys in this context.sh are used, not ${others.slice(0, 10).join(', ')}`
     problems.add('variable-not-used', variables.get(firstOther)?.span ?? START, message)
   }
   const own = { ...NOTHING, publicKeys, diagnostics: problems.all() }
@@ -122,7 +121,7 @@ function readVariables(variables: ReadonlyMap<string, ShellVariable>, depth: num
   return mergeParts(own, { ...inner, diagnostics: inner.diagnostics.filter(({ code }) => code !== 'encoded-again') })
 }
 
-/** One key in each line; CernVM Online stored them as base64. */
+/** Splits SSH keys, one per line. CernVM Online stored them as base64. */
 function keysIn(value: string): readonly string[] {
   const text = value.includes(' ') ? value : new TextDecoder().decode(decodeBase64Leniently(value))
   return text.split('\n').filter((line) => line.trim() !== '')
@@ -132,15 +131,15 @@ function isSealed(firstLine: string): boolean {
   return firstLine.startsWith('-----BEGIN AGE ENCRYPTED FILE-----') || firstLine.startsWith('ENCRYPTED:')
 }
 
-/** The lines without byte order marks at their starts, where joined files have them; the document keeps them. */
-function withoutMarks(lines: readonly Line[], problems: ReturnType<typeof createProblemList>): readonly Line[] {
+/** Strips byte order marks from the start of lines, where concatenated files have them. The document keeps them. */
+function withoutBoms(lines: readonly Line[], problems: ReturnType<typeof createProblemList>): readonly Line[] {
   const marked = lines.find(({ text }) => text.startsWith('\ufeff'))
   if (marked === undefined) return lines
   const what = marked.number === 1 ? 'text' : 'line'
-  const place = marked.number === 1 ? START : spanOf(marked, 0, 1)
+  const location = marked.number === 1 ? START : spanOf(marked, 0, 1)
   problems.add(
     'byte-order-mark',
-    place,
+    location,
     `The ${what} starts with a byte order mark, which is skipped`,
     'Save the text without it.',
   )
@@ -149,7 +148,7 @@ function withoutMarks(lines: readonly Line[], problems: ReturnType<typeof create
   )
 }
 
-/** Leaves what stands above the first known section to cloud-init, when the text starts as one for it. */
+/** If the text starts like cloud-init input, splits off everything above the first known section. */
 function splitCloudInit(lines: readonly Line[]): { readonly foreign?: ContextParts; readonly lines: readonly Line[] } {
   const first = lines.find(({ text }) => !isBlank(text) && !/^---\s*$/.test(text))
   const found = CLOUD_INIT_STARTS.find(([start]) => first?.text.startsWith(start) === true)

@@ -1,38 +1,38 @@
-import type { Diagnostic } from './diagnostic.ts'
-import type { IniPart } from './ini.ts'
+import type { Diagnostic } from './diagnostics/diagnostic.ts'
+import type { IniPart } from './ini/ini.ts'
 import type { Line, Span } from './text.ts'
 
-/** Largest context text that is read, in bytes (after decompression). The old limit was 16 kB, never enforced. */
+/** Maximum size of a context in bytes, after decompression. The legacy limit was 16 kB, but was never enforced. */
 export const MAX_CONTEXT_BYTES = 1024 * 1024
 
 /**
- * A context split once into typed parts (CONTEXT-SPEC 1.1): each reader gets its part only.
- * `printDocument(decodeContext(text)) === text` for every text.
+ * A context, parsed once into typed parts so that each consumer sees only its own. `printDocument(decodeContext(text))
+ * === text` for every text.
  */
 export interface ContextDocument {
   /** The lines as read; printing joins them, so nothing is lost. */
   readonly lines: readonly Line[]
-  /** In the order of the text; nearly always one, or none. */
+  /** In text order. There is usually at most one. */
   readonly scripts: readonly LeadingScript[]
   readonly ini: IniPart
   readonly bootBlock: BootBlock
-  /** Parts for cloud-init, or for an unknown reader. */
+  /** Parts for cloud-init or an unknown program. */
   readonly foreignParts: readonly ForeignPart[]
-  /** OpenSSH public keys for root that come beside the context, one line each, unchecked. */
+  /** OpenSSH public keys for root that came with the context, one per entry, not yet validated. */
   readonly publicKeys: readonly string[]
-  /** Problems of the text itself; plugins add theirs when planning. */
+  /** Parse diagnostics. Plugins add theirs during planning. */
   readonly diagnostics: readonly Diagnostic[]
 }
 
-/** The script at the top of a context (CONTEXT-SPEC 1.3). */
+/** The script at the top of a context. */
 export interface LeadingScript {
-  /** Undefined: recognized as a script, but of no phase that is run; a diagnostic says so. */
+  /** Undefined if the script is recognized but will not run. A diagnostic explains why. */
   readonly phase: 'before' | 'after' | undefined
   readonly interpreter: Interpreter
-  /** The text to run: from its first line to its last `exit`, LF line ends. */
+  /** The text to run, from its first line to its last `exit`, with LF line endings. */
   readonly text: string
   readonly span: Span
-  /** Values of the cluster were put into the text. @default false */
+  /** Whether values were substituted into the text. @default false */
   readonly hasPlaceholders?: boolean
 }
 
@@ -43,16 +43,21 @@ export interface Interpreter {
   readonly flags?: readonly string[]
 }
 
-/** The settings of the boot loader (CONTEXT-SPEC 1.5); never evaluated as shell. */
+/** The boot loader's settings. They are never evaluated by a shell. */
 export interface BootBlock {
   /** By upper-case key; booleans as `1` and `0`. */
   readonly settings: ReadonlyMap<string, string>
   readonly span: Span | undefined
 }
 
-/** A part for another reader. */
+/** A part of the user-data that is meant for another program. */
 export interface ForeignPart {
   readonly contentType: string
   readonly filename: string | undefined
   readonly text: string
+}
+
+/** Returns the exact text from which a document was decoded. */
+export function printDocument(document: Pick<ContextDocument, 'lines'>): string {
+  return document.lines.map((line) => line.text + line.terminator).join('')
 }

@@ -8,13 +8,12 @@ export interface ContextHeading {
   readonly description: string
 }
 
-/** Longer texts in a comment are no heading. */
+/** Maximum length of a heading. Longer comments are not treated as headings. */
 const MAX_HEADING = 500
 
 /**
- * Reads the heading of a context: the comment at its top, or right below the `#!` line. It is written like a commit
- * message: a line with the title, an empty comment line, then a paragraph that says what the context is for. Comments
- * of another form are no heading.
+ * Reads a context's heading: the comment at the top, or right below the `#!` line. It has the form of a commit message:
+ * a title, an empty comment line, and a paragraph that describes the context. Other comments are ignored.
  */
 export function readHeading({ lines, foreignParts }: ContextDocument): ContextHeading | undefined {
   if (foreignParts.length > 0) return undefined
@@ -25,7 +24,7 @@ export function readHeading({ lines, foreignParts }: ContextDocument): ContextHe
   return title.length + description.length > MAX_HEADING ? undefined : { title, description }
 }
 
-/** Paragraphs of the heading below its description, which say more than fits a list of contexts. */
+/** Returns the heading's paragraphs after the description, which are too long for lists. */
 export function readHeadingDetails({ lines }: ContextDocument): readonly string[] {
   const paragraphs = firstComment(lines)
     .join('\n')
@@ -33,12 +32,12 @@ export function readHeadingDetails({ lines }: ContextDocument): readonly string[
   return paragraphs.slice(2).map((paragraph) => paragraph.replaceAll('\n', ' '))
 }
 
-/** The heading as one text, for places that have room for one. */
+/** Formats the heading as a single string. */
 export function describeHeading({ title, description }: ContextHeading): string {
   return description === '' ? title : `${title}: ${description}`
 }
 
-/** The comment that the text begins with, line by line, without its marks. */
+/** Returns the lines of the leading comment, without comment characters. */
 function firstComment(lines: ContextDocument['lines']): readonly string[] {
   const texts = lines.map(({ text }) => text)
   const first = texts.findIndex((text) => !isBlank(text) && !text.startsWith('#!'))

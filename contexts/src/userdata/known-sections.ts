@@ -1,11 +1,11 @@
 /** Section that selects plugins. */
 export const SELECTION_SECTION = 'amiconfig'
-/** Section that declares the values which are filled in when a context is applied. */
+/** Section that declares the context's parameters. */
 export const PARAMETERS_SECTION = 'parameters'
 export const BOOT_BLOCK_BEGIN = 'ucernvm-begin'
 export const BOOT_BLOCK_END = 'ucernvm-end'
 
-/** Sections of plugins: those of the old agent (CONTEXT-SPEC 2), whether this version has them or not, and newer ones. */
+/** Plugin sections: all those of the legacy agent, even if unsupported here, and newer ones. */
 const PLUGIN_SECTIONS = [
   'cernvm',
   'hostname',
@@ -35,7 +35,7 @@ const PLUGIN_SECTIONS = [
   'muster',
 ] as const
 
-/** Sections that the old web site wrote and that have no reader any more. */
+/** Sections that the legacy website generated and that nothing reads anymore. */
 export const OTHER_SECTIONS = ['rpath', 'cernvm_appliance'] as const
 
 const KNOWN: ReadonlySet<string> = new Set([
@@ -46,15 +46,15 @@ const KNOWN: ReadonlySet<string> = new Set([
   ...OTHER_SECTIONS,
 ])
 
-/** All names that end a leading script, lower case. */
+/** Returns the lowercase names of all known sections. Any of them ends a leading script. */
 export function knownSections(): ReadonlySet<string> {
   return KNOWN
 }
 
 /**
- * Name inside the brackets of a section header: `[` in the first column, at least one character, the first `]`.
+ * Parses a section header: `[` in the first column, at least one character, then the first `]`.
  *
- * @returns as written, with spaces; undefined when the line is no header
+ * @returns the name as written, including spaces; undefined if the line is not a header
  */
 export function headerName(text: string): string | undefined {
   if (!text.startsWith('[')) return undefined
@@ -62,7 +62,7 @@ export function headerName(text: string): string | undefined {
   return close > 1 ? text.slice(1, close) : undefined
 }
 
-/** Lower-case name of a header that this family of programs knows. */
+/** Returns the lowercase name if the line is the header of a known section. */
 export function knownHeader(text: string): string | undefined {
   const name = headerName(text)?.toLowerCase()
   return name !== undefined && KNOWN.has(name) ? name : undefined

@@ -1,6 +1,6 @@
 import { isBlank, type Line } from './text.ts'
 
-/** Kind of a text that holds no context, and the next step. */
+/** What a text that is not a context appears to be, with a next step. */
 export interface TextKind {
   /** Completes "This is …". */
   readonly what: string
@@ -8,47 +8,51 @@ export interface TextKind {
 }
 
 const CLOUD_INIT =
-  'Give it to cloud-init as user-data; a context has sections such as [cernvm], and may stand beside it.'
-const CONTEXT = 'A context has sections such as [cernvm], with options KEY=VALUE; see docs/reference/contexts.md.'
+  'Pass it to cloud-init as user-data. A context has sections such as [cernvm], and can be combined with it.'
+const CONTEXT = 'A context has sections such as [cernvm] with KEY=VALUE options. See docs/reference/contexts.md.'
 
-/** How texts begin that people take for a context; the first that fits counts. */
+/** Patterns for texts that are commonly mistaken for a context. The first match wins. */
 const STARTS: readonly (readonly [start: RegExp, what: string, hint: string])[] = [
-  [/^#cloud-config-archive/, 'an archive of parts for cloud-init', CLOUD_INIT],
+  [/^#cloud-config-archive/, 'a cloud-config archive for cloud-init', CLOUD_INIT],
   [/^#cloud-config/, 'a cloud-config for cloud-init', CLOUD_INIT],
   [/^## *template:/, 'a template for cloud-init', CLOUD_INIT],
-  [/^#include/, 'a list of addresses for cloud-init', CLOUD_INIT],
+  [/^#include/, 'an include list for cloud-init', CLOUD_INIT],
   [/^#(?:cloud-boothook|part-handler|upstart-job)/, 'a program for cloud-init', CLOUD_INIT],
   [/^#!/, 'a script that is not run', CONTEXT],
-  [/^(?:<!doctype html|<html)/i, 'a web page, perhaps an error in place of a download', 'Fetch the context again.'],
-  [/^(?:<powershell>|<script>|#ps1|rem cmd)/i, 'a script for Windows', CONTEXT],
+  [
+    /^(?:<!doctype html|<html)/i,
+    'a web page, possibly an error page from a failed download',
+    'Download the context again.',
+  ],
+  [/^(?:<powershell>|<script>|#ps1|rem cmd)/i, 'a Windows script', CONTEXT],
   [/^<\?xml|^<[a-z]/i, 'an XML document', CONTEXT],
-  [/^\{\s*"ignition"/, 'a configuration for Ignition', CONTEXT],
+  [/^\{\s*"ignition"/, 'an Ignition configuration', CONTEXT],
   [/^[{[]\s*(?:["{[\]}]|$)/, 'a JSON document', CONTEXT],
   [/^-----BEGIN [A-Z0-9 ]*(?:KEY|CERTIFICATE)/, 'a key or certificate', CONTEXT],
   [
     /^(?:ssh-|ecdsa-|sk-)\S+ AAAA/,
-    'an ssh key',
-    'Add it to your keys in the cloud, or put it into the script of a context.',
+    'an SSH key',
+    'Add it to your keys in the cloud, or install it from the script of a context.',
   ],
-  [/^(?:---|%YAML|[\w-]+:(?:\s|$)|- )/, 'a YAML document', 'For cloud-init its first line has to be #cloud-config.'],
+  [/^(?:---|%YAML|[\w-]+:(?:\s|$)|- )/, 'a YAML document', 'For cloud-init, the first line must be #cloud-config.'],
 ]
-/** So much of the text is enough to know it. */
-const MAX_LOOKED_AT = 4096
+/** Number of characters to inspect. */
+const MAX_INSPECTED_CHARS = 4096
 
-/** Says what a text is in which nothing was understood. */
+/** Guesses the kind of a text in which nothing was recognized. */
 export function describeText(lines: readonly Line[]): TextKind {
   const written = lines.filter(({ text }) => !isBlank(text))
   if (written.length === 0) return { what: 'an empty text', hint: CONTEXT }
-  // A marker of YAML, or a comment, says less than what stands below it.
+  // Skip YAML markers and comments; the content below them is more informative.
   const first = written.find(({ text }) => !/^\s*(?:---\s*$|#(?:[\s#]|$)(?! *template:))/.test(text)) ?? written[0]
   const from = written.indexOf(first ?? written[0] ?? { number: 0, offset: 0, text: '', terminator: '' })
   const start = written
     .slice(from, from + 20)
     .map(({ text }) => text.trim())
     .join('\n')
-    .slice(0, MAX_LOOKED_AT)
+    .slice(0, MAX_INSPECTED_CHARS)
   const found = STARTS.find(([pattern]) => pattern.test(start))
   if (found !== undefined) return { what: found[1], hint: found[2] }
   if (written.every(({ text }) => /^\s*[#;]/.test(text))) return { what: 'nothing but comments', hint: CONTEXT }
-  return { what: 'no context: it has neither a section that is known nor a script', hint: CONTEXT }
+  return { what: 'not a context: it has no known section and no script', hint: CONTEXT }
 }

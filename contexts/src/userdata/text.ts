@@ -1,27 +1,27 @@
-/** A place in a text: `offset` in UTF-16 units from 0, `line` and `column` from 1. */
+/** A position in a text. `offset` is in UTF-16 units from 0; `line` and `column` start at 1. */
 export interface Position {
   readonly offset: number
   readonly line: number
   readonly column: number
 }
 
-/** A piece of a text, `end` exclusive. */
+/** A range of a text, `end` exclusive. */
 export interface Span {
   readonly start: Position
   readonly end: Position
 }
 
-/** One line of a text; `text` without its terminator, which is kept beside it so that printing loses nothing. */
+/** One line of a text. The terminator is stored separately so that printing is lossless. */
 export interface Line {
   readonly number: number
   readonly offset: number
   readonly text: string
   readonly terminator: '' | '\n' | '\r\n'
-  /** Characters that were taken away before `text`. @default 0 */
+  /** Number of characters removed before `text`. @default 0 */
   readonly shift?: number
 }
 
-/** The empty place before the first character: for problems of a text as a whole. */
+/** The empty span at the start of a text, for diagnostics about the whole text. */
 export const START: Span = { start: { offset: 0, line: 1, column: 1 }, end: { offset: 0, line: 1, column: 1 } }
 
 /** Splits at LF; joining `text` and `terminator` of all lines gives the text back. An empty text has no line. */
@@ -50,15 +50,15 @@ export function spanFrom(first: Line, last: Line): Span {
 }
 
 /**
- * Part of a piece that lies in one line and is `text.length` long; the whole piece where it is not so (a value of an
- * encoded part has no places of its own).
+ * Returns a subrange of a single-line span whose length matches `text`. Otherwise returns the whole span, as for values
+ * from an encoded part.
  */
 export function spanWithin(span: Span, text: string, from: number, length: number): Span {
   if (span.end.offset - span.start.offset !== text.length || span.start.line !== span.end.line) return span
   return { start: movedBy(span.start, from), end: movedBy(span.start, from + length) }
 }
 
-/** Removes spaces, tabs and the like at both ends; unlike `trim` only the ASCII ones, as the old readers did. */
+/** Trims ASCII whitespace only, as the legacy parsers did. */
 export function trimBlank(text: string): string {
   let start = 0
   let end = text.length
@@ -67,7 +67,7 @@ export function trimBlank(text: string): string {
   return text.slice(start, end)
 }
 
-/** Whether nothing but ASCII white space is in it. */
+/** Whether a text contains only ASCII whitespace. */
 export function isBlank(text: string): boolean {
   return trimBlank(text) === ''
 }
@@ -77,7 +77,7 @@ export function isBlankChar(unit: number): boolean {
   return unit === 0x20 || (unit >= 0x09 && unit <= 0x0d)
 }
 
-/** Spaces in place of the blanks that web pages and word processors leave, without the marks that have no width. */
+/** Replaces Unicode spaces from web pages and word processors with plain ones, and removes zero-width characters. */
 export function plainBlanks(text: string): string {
   if (!/[^\0-\u007f]/.test(text)) return text
   return text

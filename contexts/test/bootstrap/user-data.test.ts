@@ -3,23 +3,23 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { BootstrapError } from '../../src/bootstrap/bootstrap-error.ts'
-import { UNIT_TEXT, WANTED_TEXT } from '../../src/bootstrap/layout.ts'
+import { DROP_IN_TEXT, UNIT_TEXT } from '../../src/bootstrap/layout.ts'
 import { renderMultipart } from '../../src/bootstrap/multipart.ts'
 import { quoteShell } from '../../src/bootstrap/shell-quote.ts'
 import {
+  checkUserDataSize,
   compressUserData,
   MAX_USER_DATA_BYTES,
   renderUserData,
-  requireFit,
   USER_DATA_FORMATS,
   type UserDataInput,
 } from '../../src/bootstrap/user-data.ts'
 import { decodeContext } from '../../src/userdata/decode.ts'
-import { readMime } from '../../src/userdata/mime.ts'
-import { printDocument } from '../../src/userdata/print.ts'
-import { createProblemList } from '../../src/userdata/problem.ts'
+import { createProblemList } from '../../src/userdata/diagnostics/problem.ts'
+import { printDocument } from '../../src/userdata/document.ts'
+import { readTransport } from '../../src/userdata/encoding/transport.ts'
+import { readMime } from '../../src/userdata/mime/mime-parser.ts'
 import { splitLines } from '../../src/userdata/text.ts'
-import { readTransport } from '../../src/userdata/transport.ts'
 
 const JOIN = `[muster]
 cluster=clu_01jd0000000000000000000000
@@ -127,7 +127,7 @@ describe('user-data', () => {
       write_files: [
         { path: '/var/lib/muster-bootstrap/bootstrap.sh', permissions: '0700' },
         { path: '/etc/systemd/system/muster-bootstrap.service', permissions: '0644', content: UNIT_TEXT },
-        { path: '/etc/systemd/system/multi-user.target.d/muster-bootstrap.conf', content: WANTED_TEXT },
+        { path: '/etc/systemd/system/multi-user.target.d/muster-bootstrap.conf', content: DROP_IN_TEXT },
       ],
       runcmd: [
         ['systemctl', 'daemon-reload'],
@@ -144,11 +144,11 @@ describe('user-data', () => {
   test('above the limit says by how much, and gzip of it can fit and be read', async () => {
     const context = `[cernvm]\n${'environment=A=1\n'.repeat(2000)}`
     const { text, sizeBytes } = renderUserData({ ...INPUT, context })
-    expect(() => requireFit(sizeBytes, false)).toThrow(
+    expect(() => checkUserDataSize(sizeBytes, false)).toThrow(
       expect.objectContaining({ code: 'too-large', details: expect.objectContaining({ excess: sizeBytes - 16_384 }) }),
     )
     const packed = await compressUserData(text)
-    requireFit(packed.length, true)
+    checkUserDataSize(packed.length, true)
     expect((await readTransport(packed)).text).toBe(text)
     expect(await compressUserData(text)).toEqual(packed)
   })
@@ -181,10 +181,10 @@ describe('a quoted word', () => {
       const { text } = renderUserData({ ...INPUT, mirrors: [address] })
       const { write_files: files }: { write_files: { content: string }[] } = parse(text)
       const head = (files[0]?.content ?? '').split('choose()')[0] ?? ''
-      const ask = `${head}\nfor source in $sources; do printf '%s\\n' "$source"; done`
-      const said = execFileSync('/bin/sh', { input: ask, encoding: 'utf8' }).trim().split('\n')
+      const request = `${head}\nfor source in $sources; do printf '%s\\n' "$source"; done`
+      const reported = execFileSync('/bin/sh', { input: request, encoding: 'utf8' }).trim().split('\n')
       const { origin, pathname } = new URL(address)
-      expect(said).toEqual([(origin + pathname).replace(/\/+$/, ''), 'https://muster.example.org/dist'])
+      expect(reported).toEqual([(origin + pathname).replace(/\/+$/, ''), 'https://muster.example.org/dist'])
     }
   })
 })

@@ -26,9 +26,9 @@ describe('an option set by a form', () => {
 
   test('takes out all lines of a key that is given twice, under any of its spellings', () => {
     const text = '[cernvm]\neos-server=a\neos_server=b\nshell=x\neos-server=c\n'
-    const place = { section: 'cernvm', key: { key: 'eos-server', aliases: ['eos_server'] } }
-    expect(setOption(text, place, undefined)).toBe('[cernvm]\nshell=x\n')
-    expect(setOption(text, place, 'd')).toBe(text.replace('=c', '=d'))
+    const location = { section: 'cernvm', key: { key: 'eos-server', aliases: ['eos_server'] } }
+    expect(setOption(text, location, undefined)).toBe('[cernvm]\nshell=x\n')
+    expect(setOption(text, location, 'd')).toBe(text.replace('=c', '=d'))
   })
 
   test('is refused when the text would read another value, or another text', () => {

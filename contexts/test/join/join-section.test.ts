@@ -2,7 +2,7 @@ import { Secret } from '@muster/protocol/secret.ts'
 import { describe, expect, test } from 'vitest'
 import { decodeJoinText, renderAdmission, renderJoinText } from '../../src/join/join-section.ts'
 import { describeResource } from '../../src/resources/describe.ts'
-import { annotate } from '../../src/userdata/annotate.ts'
+import { annotate } from '../../src/userdata/diagnostics/annotate.ts'
 import { planText } from '../plugins/plan-text.ts'
 
 const COORDINATOR = '12D3KooWEMFWm9FDxaHbXGrFXXKtbN7WBvVszyqtdYRCDRKrhRQz'
@@ -81,8 +81,8 @@ address = head
     expect(settings).toBeUndefined()
     const shown = annotate(diagnostics, '', { file: 'x' })
     expect(shown.split('\n').filter((line) => line.startsWith('x:'))).toHaveLength(8)
-    for (const place of ['x:2:11', 'x:3:15', 'x:5:37', 'x:5:58', 'x:6:9', 'x:7:1', 'x:8:9', 'x:9:11']) {
-      expect(shown, place).toContain(`${place}: `)
+    for (const location of ['x:2:11', 'x:3:15', 'x:5:37', 'x:5:58', 'x:6:9', 'x:7:1', 'x:8:9', 'x:9:11']) {
+      expect(shown, location).toContain(`${location}: `)
     }
     expect(shown).toContain('Did you mean "mdns"?')
     expect(shown).not.toContain('bad!')

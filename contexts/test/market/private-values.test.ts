@@ -1,11 +1,11 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { checkPrivateValues, openPrivateValues } from '../../src/market/open-values.ts'
+import { checkPrivateValues, parameterizePrivateValues } from '../../src/market/parameterize-private-values.ts'
 import { renderContext } from '../../src/parameters/render-context.ts'
 import { planContext } from '../../src/plan/plan-context.ts'
 import { PLUGINS } from '../../src/plugins/registry.ts'
 import { decodeContext } from '../../src/userdata/decode.ts'
-import { isError } from '../../src/userdata/diagnostic.ts'
+import { isError } from '../../src/userdata/diagnostics/diagnostic.ts'
 import { FACTS } from '../example-facts.ts'
 
 const ATLAS = `#!/bin/bash
@@ -36,7 +36,7 @@ condor_secret=poolword
 `
 
 test('passwords, keys and private addresses become parameters, wherever they stand', () => {
-  const { text, parameters, left } = openPrivateValues(ATLAS)
+  const { text, parameters, left } = parameterizePrivateValues(ATLAS)
   for (const value of [
     'hunter2',
     'sesame',
@@ -71,7 +71,7 @@ test('passwords, keys and private addresses become parameters, wherever they sta
 })
 
 test('with the old values, the new text is the old one again', () => {
-  const { text, parameters } = openPrivateValues(ATLAS)
+  const { text, parameters } = parameterizePrivateValues(ATLAS)
   const values = [
     'hunter2',
     '192.168.7.9',
@@ -100,7 +100,7 @@ test('each secret of each plugin can be left open, and the context still works w
       if (isSecret !== true || example === undefined) continue
       const value = example.includes('{{') ? 'x'.repeat(40) : example
       const text = `[amiconfig]\nplugins=${name}\n\n[${section}]\n${key}=${value}\n`
-      const opened = openPrivateValues(text)
+      const opened = parameterizePrivateValues(text)
       expect(opened.parameters, `${section}.${key}`).not.toEqual([])
       expect(opened.left, `${section}.${key}`).toEqual([])
       const errors = (one: string) => planContext(decodeContext(one), FACTS).diagnostics.filter(isError)
@@ -123,13 +123,13 @@ test('a text that takes no section keeps its values, to be taken out by hand', (
     '--b--',
     '',
   ].join('\n')
-  expect(openPrivateValues(text)).toMatchObject({ text, parameters: [], left: [{ line: 7, fill: undefined }] })
+  expect(parameterizePrivateValues(text)).toMatchObject({ text, parameters: [], left: [{ line: 7, fill: undefined }] })
 })
 
 test('the token of a cluster cannot be left open: it has to go', () => {
   const text = '[muster]\njoin-token=eyJhbGciOi.abcdefghijkl\n'
   expect(checkPrivateValues(text)).toMatchObject([{ kind: 'secret', line: 2, fill: undefined }])
-  expect(openPrivateValues(text)).toMatchObject({ text, parameters: [] })
+  expect(parameterizePrivateValues(text)).toMatchObject({ text, parameters: [] })
 })
 
 test('variables, parameters, paths and networks of everybody are nobody’s secret', () => {

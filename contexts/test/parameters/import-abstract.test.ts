@@ -28,7 +28,7 @@ const STORED = {
 
 test('the form of an abstract context becomes parameters, and its hidden fields values', () => {
   const imported = importAbstract(JSON.stringify(STORED))
-  expect(imported?.notes).toEqual(['"custom.text" has no place in a context and is left out'])
+  expect(imported?.notes).toEqual(['"custom.text" has no equivalent in a context and was skipped'])
   expect(imported?.text).toBe(`[amiconfig]
 plugins=cernvm squid
 

@@ -61,8 +61,8 @@ describe('the parameters of a context', () => {
   })
 
   test('have examples in a look at the context', () => {
-    const { plan: looked, problems } = plan(POOL)
-    expect(looked).toBeDefined()
+    const { plan: previewed, problems } = plan(POOL)
+    expect(previewed).toBeDefined()
     expect(problems).toEqual([])
   })
 
@@ -127,8 +127,10 @@ describe('a declaration', () => {
       .map(({ span, message, hint = '' }) => `${span.start.line}:${span.start.column} ${message}. ${hint}`)
 
   test('has a known type, and attributes that fit to it', () => {
-    expect(problemsOf('a = integr')).toEqual(['2:5 "integr" is no type of a parameter. Did you mean "integer"?'])
-    expect(problemsOf('a = integer\na.maximun = 3')[0]).toContain('3:1 A parameter has no "maximun". Did you mean')
+    expect(problemsOf('a = integr')).toEqual(['2:5 "integr" is not a valid parameter type. Did you mean "integer"?'])
+    expect(problemsOf('a = integer\na.maximun = 3')[0]).toContain(
+      '3:1 Unknown parameter attribute "maximun". Did you mean',
+    )
     expect(problemsOf('a = integer\na.maximum = x')[0]).toContain('3:13 The maximum is not a whole number')
     expect(problemsOf('a = integer\na.default = x')[0]).toContain('3:13 The default of "a" cannot be used')
     expect(problemsOf('a = choice')[0]).toContain('Write a.choices = ')

@@ -12,5 +12,5 @@ test('values come from a file and from the command line, which counts more', () 
 test('a secret is not taken from the command line, and what the context does not know from nowhere', () => {
   expect(() => read(['key=hunter2'])).toThrow(/"key" is a secret/)
   expect(() => read(['wrokers=1'])).toThrow(/no parameter "wrokers"/)
-  expect(() => read([], 'workers\n')).toThrow('Line 1 of the parameters is not NAME=VALUE')
+  expect(() => read([], 'workers\n')).toThrow('Line 1 of the parameters file is not NAME=VALUE')
 })

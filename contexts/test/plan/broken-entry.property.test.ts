@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { planContext } from '../../src/plan/plan-context.ts'
 import type { Resource } from '../../src/resources/resource.ts'
 import { decodeContext } from '../../src/userdata/decode.ts'
-import { readTransport } from '../../src/userdata/transport.ts'
+import { readTransport } from '../../src/userdata/encoding/transport.ts'
 import { FACTS } from '../example-facts.ts'
 
 const KEY = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIG0Bd3Bn4oL6J4bXk0TgkqUuGSqGRZUjJ9CLyzDGnYXf mia@example.org'
@@ -96,11 +96,11 @@ async function accountsIn(bytes: Uint8Array): Promise<readonly string[]> {
   return accountsOf(planContext(decodeContext(text, diagnostics), CLOUD).plan?.resources ?? [])
 }
 
-async function holds(text: string): Promise<void> {
+async function contains(text: string): Promise<void> {
   const whole = await accountsIn(Buffer.from(text))
   expect(whole.length).toBeGreaterThan(0)
   const entries = entriesOf(text)
-  const place = fc.record({
+  const location = fc.record({
     entry: fc.constantFrom(...entries),
     at: fc.nat({ max: 40 }),
     length: fc.nat({ max: 40 }),
@@ -108,7 +108,7 @@ async function holds(text: string): Promise<void> {
     isLatin1: fc.boolean(),
   })
   await fc.assert(
-    fc.asyncProperty(place, async ({ entry, at, length, wrong, isLatin1 }) => {
+    fc.asyncProperty(location, async ({ entry, at, length, wrong, isLatin1 }) => {
       const from = Math.min(entry.to, entry.from + at)
       const to = Math.min(entry.to, from + length)
       const bytes = [text.slice(0, from), wrong, text.slice(to)].map((piece) => Buffer.from(piece))
@@ -124,11 +124,11 @@ async function holds(text: string): Promise<void> {
 }
 
 describe('one entry that is broken at random', () => {
-  test('leaves the users and keys that are not concerned, in a context of the usual shape', () => holds(OWN))
+  test('leaves the users and keys that are not concerned, in a context of the usual shape', () => contains(OWN))
 
   test.skipIf(!existsSync(SHARED))('leaves them in every public context', async () => {
     const names = readdirSync(SHARED)
     expect(names.length).toBeGreaterThan(0)
-    for (const name of names) await holds(readFileSync(new URL(name, SHARED), 'utf8'))
+    for (const name of names) await contains(readFileSync(new URL(name, SHARED), 'utf8'))
   })
 })

@@ -13,8 +13,8 @@ test('two versions differ in what they want of a machine, not in how they say it
   expect(comparePlans(resourcesOf(first), resourcesOf(same))).toEqual([])
   const second = '[cernvm]\nenvironment=A=1,B=3\nusers=eve:eve:secret\n'
   const differences = comparePlans(resourcesOf(first), resourcesOf(second))
-  const words = differences.map(({ change, resource }) => `${change} ${describeResource(resource)}`)
-  expect(words.join('\n')).toMatch(/^added .*user eve/m)
-  expect(words.join('\n')).toMatch(/^changed .*B=3/m)
-  expect(words.join('\n')).not.toContain('secret')
+  const tokens = differences.map(({ change, resource }) => `${change} ${describeResource(resource)}`)
+  expect(tokens.join('\n')).toMatch(/^added .*user eve/m)
+  expect(tokens.join('\n')).toMatch(/^changed .*B=3/m)
+  expect(tokens.join('\n')).not.toContain('secret')
 })

@@ -21,8 +21,8 @@ function set(key: string, value: string): TextEdit {
   return { edit: 'set', key, value, separator: '=' }
 }
 
-function merged(...wishes: readonly Resource[]): { resources: readonly Resource[]; messages: readonly string[] } {
-  const { resources, diagnostics } = mergeResources(wishes)
+function merged(...desired: readonly Resource[]): { resources: readonly Resource[]; messages: readonly string[] } {
+  const { resources, diagnostics } = mergeResources(desired)
   return { resources, messages: diagnostics.map((one) => `${one.code}: ${one.message}`) }
 }
 
@@ -35,7 +35,7 @@ describe('wishes of several plugins', () => {
 
   it('that differ at one address are a conflict, which names both and no content', () => {
     const { messages } = merged(file('a', new Secret('hunter2')), file('b', new Secret('swordfish')))
-    expect(messages).toEqual(['conflict: "b" and "a" ask for different things: /etc/f; the first one counts'])
+    expect(messages).toEqual(['conflict: "b" and "a" have conflicting settings for /etc/f; the first one is used'])
     expect(merged(file('a', 'x'), file('a', 'y')).messages).toHaveLength(1)
     expect(merged(file('a', 'x'), edit('b', [])).messages).toHaveLength(1)
   })
@@ -55,7 +55,7 @@ describe('wishes of several plugins', () => {
     expect(messages).toEqual([])
     expect(resources).toMatchObject([{ edits: [set('A', '1'), line, set('B', '2')], whenMissing: 'create' }])
     expect(merged(edit('a', [set('A', '1')]), edit('b', [set('A', '2')])).messages).toEqual([
-      'conflict: "b" and "a" ask for different things: "A" in /etc/f; the first one counts',
+      'conflict: "b" and "a" have conflicting settings for "A" in /etc/f; the first one is used',
     ])
   })
 

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { findPlaceholders } from '../../src/parameters/placeholder-forms.ts'
-import { placeValues } from '../../src/plan/placeholders.ts'
+import { substituteValues } from '../../src/plan/placeholders.ts'
 import { decodeContext } from '../../src/userdata/decode.ts'
 import { FACTS } from '../example-facts.ts'
 
@@ -33,7 +33,7 @@ describe('replacing placeholders in any text', () => {
           const values = new Map(NAMES.map((name, index) => [name, given[index] ?? '']))
           const written = decodeContext(text)
           const source = { kind: 'cluster', values, known: [] } as const
-          const placed = placeValues(written, FACTS, source)
+          const placed = substituteValues(written, FACTS, source)
           const before = written.scripts[0]?.text ?? ''
           let expected = ''
           let end = 0
@@ -55,8 +55,8 @@ describe('replacing placeholders in any text', () => {
       fc.property(fc.string(), (text) => {
         const written = decodeContext(text)
         const source = { kind: 'cluster', values: new Map(), known: [] } as const
-        const once = placeValues(written, FACTS, source)
-        expect(placeValues(written, FACTS, source)).toEqual(once)
+        const once = substituteValues(written, FACTS, source)
+        expect(substituteValues(written, FACTS, source)).toEqual(once)
         if (findPlaceholders(text).length === 0) expect(once.document).toEqual(written)
       }),
     )
@@ -64,7 +64,7 @@ describe('replacing placeholders in any text', () => {
 
   test('is fast on a long text of openings', () => {
     const text = `#!/bin/sh\n${'{{service.'.repeat(100_000)}\n${'{{self.no}}\n'.repeat(20_000)}exit\n`
-    const { diagnostics } = placeValues(decodeContext(text), FACTS, { kind: 'no-cluster' })
+    const { diagnostics } = substituteValues(decodeContext(text), FACTS, { kind: 'no-cluster' })
     expect(diagnostics.at(-1)?.code).toBe('too-many-problems')
   })
 })

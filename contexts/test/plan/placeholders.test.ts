@@ -147,7 +147,7 @@ describe('a script', () => {
       [2, 43],
       [2, 55],
     ])
-    expect(diagnostics[1]?.hint).toBe('Write {{self.name}}, without blanks.')
+    expect(diagnostics[1]?.hint).toBe('Write {{self.name}} without spaces.')
   })
 
   test('is planned only when all is known', () => {
@@ -177,7 +177,7 @@ describe('a secret of the cluster', () => {
 
   test('is in no problem that quotes the value it stands in', () => {
     const { diagnostics } = planWith('[cernvm]\nswap_size={{cluster.secret.pool}}\n', source)
-    expect(diagnostics.map(({ message }) => message)).toEqual(['"••••••" is no size of a swap file; it is left out'])
+    expect(diagnostics.map(({ message }) => message)).toEqual(['"••••••" is not a valid swap size; it is left out'])
     expect(JSON.stringify(diagnostics)).not.toContain(VALUE.slice(0, 4))
   })
 

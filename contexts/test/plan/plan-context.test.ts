@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { digestText } from '../../src/context/digest.ts'
 import { MAX_RESOURCES, planContext } from '../../src/plan/plan-context.ts'
 import { decodeContext } from '../../src/userdata/decode.ts'
-import { isError } from '../../src/userdata/diagnostic.ts'
+import { isError } from '../../src/userdata/diagnostics/diagnostic.ts'
 import { FACTS } from '../example-facts.ts'
 import { planText } from '../plugins/plan-text.ts'
 
@@ -62,7 +62,7 @@ describe('the plan of a context', () => {
 
   it('warns about sections that nobody reads', () => {
     const rows: readonly (readonly [text: string, code: string | undefined, hint?: string])[] = [
-      ['[squid]\ncache_dir_size=1\n', 'section-not-used', 'Write plugins=squid in the section [amiconfig].'],
+      ['[squid]\ncache_dir_size=1\n', 'section-not-used', 'Add plugins=squid to the [amiconfig] section.'],
       ['[ganglia]\nx=1\n', 'section-not-used'],
       ['[rpath]\nrap-password=x\n', 'section-not-used'],
       ['[cernmv]\nx=1\n', 'unknown-section', 'Did you mean "cernvm"?'],

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
-import { programName } from '../../src/plan/program-name.ts'
+import { formatProgramAddress } from '../../src/plan/program-name.ts'
 
 test.each([
   ['script:after', 'script after everything else'],
   ['script:before:2', 'script 2 before everything else'],
   ['command:squid-cache', 'command squid-cache'],
 ])('%s is the %s', (address, name) => {
-  expect(programName(address)).toBe(name)
+  expect(formatProgramAddress(address)).toBe(name)
 })

@@ -3,8 +3,8 @@ import { gzipSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
 import { planContext } from '../../src/plan/plan-context.ts'
 import { decodeContext } from '../../src/userdata/decode.ts'
-import { isError } from '../../src/userdata/diagnostic.ts'
-import { readTransport } from '../../src/userdata/transport.ts'
+import { isError } from '../../src/userdata/diagnostics/diagnostic.ts'
+import { readTransport } from '../../src/userdata/encoding/transport.ts'
 import { FACTS } from '../example-facts.ts'
 
 const SCRIPT = '#!/bin/sh\necho made > /etc/made\nexit 0\n'
@@ -20,7 +20,7 @@ interface Row {
   /** What runs each script. @default none */
   readonly scripts?: readonly string[]
   /** Line and code of each problem. */
-  readonly told: readonly string[]
+  readonly reported: readonly string[]
 }
 
 function part(type: string, body: string, encoding = '7bit'): string {
@@ -46,7 +46,7 @@ async function planned(input: string | Uint8Array) {
     scripts: resources.flatMap((one) => {
       return one.kind === 'script' ? [[one.phase, ...(one.interpreter.flags ?? [])].join(' ')] : []
     }),
-    told: result.diagnostics.map(({ span, code }) => `${span.start.line}:${code}`),
+    reported: result.diagnostics.map(({ span, code }) => `${span.start.line}:${code}`),
   }
 }
 
@@ -56,87 +56,87 @@ const PARTS: readonly Row[] = [
     input: message(part('text/cloud-config', '#cloud-config\npackages: [vim]'), part('text/amiconfig', CONTEXT)),
     users: ['mia'],
     scripts: ['after'],
-    told: ['8:part-not-used'],
+    reported: ['8:part-not-used'],
   },
   {
     name: 'a part of plain text, whose script cloud-init runs',
     input: message(part('text/plain; charset=utf-8', CONTEXT)),
     users: ['mia'],
-    told: ['8:part-not-used'],
+    reported: ['8:part-not-used'],
   },
-  { name: 'a part of an unknown type', input: message(part('text/x-site', INI)), users: ['mia'], told: [] },
+  { name: 'a part of an unknown type', input: message(part('text/x-site', INI)), users: ['mia'], reported: [] },
   {
     name: 'an encoded part with a bad entry, whose line is told in words',
     input: message(part('text/x-amiconfig', INI.replace('users=', 'users=x:y,'), 'base64')),
     users: ['mia'],
-    told: ['8:invalid-value'],
+    reported: ['8:invalid-value'],
   },
   {
     name: 'a part for nobody',
     input: message(part('text/html', '<p>hello</p>'), part('text/amiconfig', INI)),
     users: ['mia'],
-    told: ['8:part-not-used'],
+    reported: ['8:part-not-used'],
   },
   {
     name: 'a message whose header names no boundary',
     input: message(part('text/amiconfig', INI)).replace('; boundary="cut"', ''),
     users: ['mia'],
-    told: [],
+    reported: [],
   },
 ]
 
 const VALUES: readonly Row[] = [
-  { name: 'tabs around everything', input: INI.replace(/=/g, '\t=\t'), users: ['mia'], told: [] },
+  { name: 'tabs around everything', input: INI.replace(/=/g, '\t=\t'), users: ['mia'], reported: [] },
   {
     name: 'blanks of a web page',
     input: INI.replace('users=', 'users=\u00a0').replace('keyboard=', '\u200bkeyboard\u3000=\u00a0'),
     users: ['mia'],
-    told: ['4:odd-blank', '5:odd-blank'],
+    reported: ['4:odd-blank', '5:odd-blank'],
   },
   {
     name: 'Latin-1 in a comment',
     input: Buffer.from(`# gr\xfc\xdfe\n${INI}`, 'latin1'),
     users: ['mia'],
-    told: ['1:not-utf8'],
+    reported: ['1:not-utf8'],
   },
   {
     name: 'a zero byte and a filled medium',
     input: `${INI}#\0\n${'\0'.repeat(600)}`,
     users: ['mia'],
-    told: ['6:zero-byte'],
+    reported: ['6:zero-byte'],
   },
-  { name: 'UTF-16', input: Buffer.from(`\ufeff${INI}`, 'utf16le'), users: ['mia'], told: ['1:not-utf8'] },
-  { name: 'CR LF everywhere', input: INI.replaceAll('\n', '\r\n'), users: ['mia'], told: [] },
+  { name: 'UTF-16', input: Buffer.from(`\ufeff${INI}`, 'utf16le'), users: ['mia'], reported: ['1:not-utf8'] },
+  { name: 'CR LF everywhere', input: INI.replaceAll('\n', '\r\n'), users: ['mia'], reported: [] },
   {
     name: 'one user without a password field',
     input: INI.replace('users=', 'users=tom:lab,'),
     users: ['mia'],
-    told: ['4:invalid-value'],
+    reported: ['4:invalid-value'],
   },
   {
     name: 'a user that is listed twice',
     input: INI.replace('users=', 'users=mia:lab:$6$a$b,'),
     users: ['mia'],
-    told: ['4:invalid-value'],
+    reported: ['4:invalid-value'],
   },
   {
     name: 'users and services between blanks',
     input: `${INI.replace('users=', 'users=tom:lab:$6$a$b  ')}services=sshd docker\n`,
     users: ['tom', 'mia'],
-    told: ['4:list-blanks', '6:list-blanks'],
+    reported: ['4:list-blanks', '6:list-blanks'],
   },
-  { name: 'quotes around values', input: INI.replace(/=(.*)$/gm, '="$1"'), users: ['mia'], told: [] },
+  { name: 'quotes around values', input: INI.replace(/=(.*)$/gm, '="$1"'), users: ['mia'], reported: [] },
   {
     name: 'a control character, a bad switch, a bad number, a bad path and a bad size',
     input: `${INI}services=a,b\u0007,c\nauto_login=perhaps\neos-readcachesize=-1\nshell=bash\nswap_size=much\n`,
     users: ['mia'],
-    told: ['6:invalid-value', '7:invalid-value', '8:invalid-value', '9:invalid-value', '10:invalid-value'],
+    reported: ['6:invalid-value', '7:invalid-value', '8:invalid-value', '9:invalid-value', '10:invalid-value'],
   },
   {
     name: 'a command of an account that nothing makes',
     input: `${INI}contextualization_command=tom:/bin/true\n`,
     users: ['mia'],
-    told: ['6:account-missing'],
+    reported: ['6:account-missing'],
   },
 ]
 
@@ -146,34 +146,34 @@ const SCRIPTS: readonly Row[] = [
     input: CONTEXT.replace('#!/bin/sh', first),
     users: ['mia'],
     scripts: [first.includes('-ex') ? 'after -ex' : 'after -e -x'],
-    told: [],
+    reported: [],
   })),
   {
     name: 'variables for env',
     input: CONTEXT.replace('#!/bin/sh', '#!/usr/bin/env -S LANG=C bash -e'),
     users: ['mia'],
     scripts: ['after LANG=C /bin/bash -e'],
-    told: [],
+    reported: [],
   },
   {
     name: 'a section in a quoted text',
     input: `#!/bin/bash\nprintf '%s\\n' '\n[cernvm]\nusers=eve:eve:\n' > /etc/copy\nexit 0\n${INI}`,
     users: ['mia'],
     scripts: ['after'],
-    told: ['3:section-in-script'],
+    reported: ['3:section-in-script'],
   },
   {
     name: 'two scripts',
     input: `#!/bin/sh.before\necho 1\nexit 0\n\n#!/bin/sh\necho 2\nexit 0\n${INI}`,
     users: ['mia'],
     scripts: ['before', 'after'],
-    told: ['5:script-repeated'],
+    reported: ['5:script-repeated'],
   },
   {
     name: 'another language',
     input: `#!/usr/bin/python3\nprint(1)\nexit\n${INI}`,
     users: ['mia'],
-    told: ['1:script-not-run'],
+    reported: ['1:script-not-run'],
   },
 ]
 
@@ -183,47 +183,47 @@ const WRAPPED: readonly Row[] = [
     input: indented(CONTEXT, blanks),
     users: ['mia'],
     scripts: ['after'],
-    told: ['1:text-indented'],
+    reported: ['1:text-indented'],
   })),
   {
     name: 'a script whose first line alone is not indented',
     input: indented(CONTEXT, '    ').trimStart(),
     users: ['mia'],
     scripts: ['after'],
-    told: ['2:text-indented'],
+    reported: ['2:text-indented'],
   },
   {
     name: 'options that are indented below their section',
     input: INI.replace(/^(?=\w)/gm, '  '),
     users: ['mia'],
-    told: ['1:section-indented'],
+    reported: ['1:section-indented'],
   },
   {
     name: 'base64 of base64',
     input: Buffer.from(Buffer.from(CONTEXT).toString('base64')).toString('base64'),
     users: ['mia'],
     scripts: ['after'],
-    told: ['1:encoded-again'],
+    reported: ['1:encoded-again'],
   },
   {
     name: 'base64 of gzip',
     input: gzipSync(CONTEXT).toString('base64'),
     users: ['mia'],
     scripts: ['after'],
-    told: ['1:encoded-again'],
+    reported: ['1:encoded-again'],
   },
   {
     name: 'the context.sh of OpenNebula',
     input: `NAME='vm 7'\nSSH_PUBLIC_KEY="${KEY}\n"\nUSER_DATA='${CONTEXT}'\n`,
     users: ['mia'],
     scripts: ['after'],
-    told: ['1:variable-not-used'],
+    reported: ['1:variable-not-used'],
   },
   {
     name: 'a document stored by CernVM Online',
     input: `VM_CONTEXT_UUID=0\nEC2_USER_DATA=${Buffer.from(INI).toString('base64')}\nROOT_PUBKEY=${Buffer.from(KEY).toString('base64')}\n`,
     users: ['mia'],
-    told: [],
+    reported: [],
   },
 ]
 
@@ -234,8 +234,12 @@ describe.each([
   ['a text that came wrapped', WRAPPED],
 ])('%s', (_, rows) => {
   test.each(rows)('is used as far as it goes, and what is odd has its line: $name', async (row) => {
-    const { users, scripts, told } = await planned(row.input)
-    expect({ users, scripts, told }).toEqual({ users: row.users, scripts: row.scripts ?? [], told: row.told })
+    const { users, scripts, reported } = await planned(row.input)
+    expect({ users, scripts, reported }).toEqual({
+      users: row.users,
+      scripts: row.scripts ?? [],
+      reported: row.reported,
+    })
   })
 })
 
@@ -250,7 +254,7 @@ describe('a text that holds no context', () => {
     ['users:\n  - name: mia\n', 'a YAML document'],
     ['{"users": ["mia"]}\n', 'a JSON document'],
     ['<!DOCTYPE html>\n<html><body>502</body></html>\n', 'a web page'],
-    ['<powershell>\nGet-Date\n</powershell>\n', 'a script for Windows'],
+    ['<powershell>\nGet-Date\n</powershell>\n', 'a Windows script'],
     [`${KEY}\n`, 'an ssh key'],
     ['echo hello\n', 'no context'],
   ])('is refused with one message that says what it is: %j', async (text, what) => {
@@ -273,12 +277,12 @@ describe('a text that holds no context', () => {
 })
 
 test('a strict plan is none as soon as anything is left out or odd', async () => {
-  for (const { input, told } of [...VALUES, ...SCRIPTS]) {
+  for (const { input, reported } of [...VALUES, ...SCRIPTS]) {
     const { text, diagnostics } = await planned(input)
     const isClean = diagnostics.every(({ severity }) => severity === 'info')
     const strict = planContext(decodeContext(text), FACTS, { isStrict: true })
-    if (isClean) expect(strict.plan, told.join()).toBeDefined()
-    else if (!told.some((one) => /byte|utf8/.test(one))) expect(strict.plan, told.join()).toBeUndefined()
+    if (isClean) expect(strict.plan, reported.join()).toBeDefined()
+    else if (!reported.some((one) => /byte|utf8/.test(one))) expect(strict.plan, reported.join()).toBeUndefined()
   }
 })
 
@@ -293,9 +297,9 @@ test('the administrator is who stands first in the list, and nobody else when th
 
 test('a certificate whose owner cannot be is given to nobody', async () => {
   const text = `${INI}x509-user=no/body\nx509-cert=${Buffer.from('PEM\n').toString('base64')}\n`
-  const { plan, told } = await planned(text)
+  const { plan, reported } = await planned(text)
   expect(plan?.resources.filter((one) => one.kind === 'file')).toEqual([])
-  expect(told).toEqual(['6:invalid-value', '7:invalid-value'])
+  expect(reported).toEqual(['6:invalid-value', '7:invalid-value'])
 })
 
 const TRIALS = new URL('../../../../shared/data/trials/', import.meta.url)

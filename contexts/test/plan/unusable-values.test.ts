@@ -14,7 +14,7 @@ function reasons(values: Readonly<Record<string, string>>) {
 
 test('a name that no account can have is a reason not to go on, and belongs to its parameter', () => {
   expect(reasons({ user: 'Anna Müller', password: 'four quiet penguins' })).toEqual({
-    user: 'This cannot be the name of a user',
+    user: 'This is not a valid username',
   })
 })
 

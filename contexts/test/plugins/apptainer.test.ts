@@ -37,7 +37,7 @@ describe('apptainer', () => {
       planText(SELECT)
         .of('edit')
         .find(({ path }) => path === CONFIG)?.whenMissing,
-    ).toBe('tell')
+    ).toBe('warn')
   })
 
   it.each(['bind=data', 'bind=/a:/b:/c', 'bind=/a/../b', 'mount_home=maybe'])('refuses %s', (line) => {

@@ -184,8 +184,8 @@ describe('the environment', () => {
   it('points at an entry that is none', () => {
     const text = '[cernvm]\nenvironment=A=1,B,2C=x\n'
     const { diagnostics } = planText(text)
-    const places = diagnostics.map((one) => text.slice(one.span.start.offset, one.span.end.offset))
-    expect(places).toEqual(['B', '2C=x'])
+    const ranges = diagnostics.map((one) => text.slice(one.span.start.offset, one.span.end.offset))
+    expect(ranges).toEqual(['B', '2C=x'])
   })
 })
 

@@ -4,7 +4,7 @@ import type { InstanceFacts } from '../../src/resources/facts.ts'
 import type { FileResource, Resource, ResourceKind } from '../../src/resources/resource.ts'
 import { applyTextEdits } from '../../src/resources/text-edit-apply.ts'
 import { decodeContext } from '../../src/userdata/decode.ts'
-import type { Diagnostic } from '../../src/userdata/diagnostic.ts'
+import type { Diagnostic } from '../../src/userdata/diagnostics/diagnostic.ts'
 import { FACTS } from '../example-facts.ts'
 
 /** What a context plans, made easy to compare. */

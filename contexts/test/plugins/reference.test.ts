@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
 import { PLUGINS } from '../../src/plugins/registry.ts'
-import { DIAGNOSTIC_CODES } from '../../src/userdata/diagnostic-codes.ts'
+import { DIAGNOSTIC_CODES } from '../../src/userdata/diagnostics/diagnostic-codes.ts'
 import { planText } from './plan-text.ts'
 import { renderDiagnosticReference, renderPluginReference } from './reference.ts'
 

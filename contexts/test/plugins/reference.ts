@@ -1,8 +1,8 @@
 import { SELECTION_SCHEMA } from '../../src/plan/select-plugins.ts'
 import { PLUGIN_ORDER, PLUGINS } from '../../src/plugins/registry.ts'
 import type { KeySchema, PluginSchema } from '../../src/sections/schema.ts'
-import { BOOT_KEY_ALIASES, BOOT_KEYS } from '../../src/userdata/boot-keys.ts'
-import { DIAGNOSTIC_CODES } from '../../src/userdata/diagnostic-codes.ts'
+import { BOOT_KEY_ALIASES, BOOT_KEYS } from '../../src/userdata/boot/boot-keys.ts'
+import { DIAGNOSTIC_CODES } from '../../src/userdata/diagnostics/diagnostic-codes.ts'
 
 /** How the types of options are called, and what is written for them. */
 const TYPE_NAMES: Readonly<Record<KeySchema['type'], string>> = {

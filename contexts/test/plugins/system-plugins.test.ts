@@ -89,7 +89,7 @@ describe('disablesshpasswdauth', () => {
     const restartOn = ['/etc/ssh/sshd_config', '/etc/ssh/sshd_config.d/50-cloud-init.conf']
     expect(planText(SELECT).of('service')).toMatchObject([{ unit: 'ssh', restartOn, whenMissing: 'skip' }])
     const needed = planText(`${SELECT.replace('=', '=cernvm ')}[cernvm]\nservices=ssh\n`)
-    expect(needed.of('service')).toMatchObject([{ unit: 'ssh', restartOn, whenMissing: 'tell' }])
+    expect(needed.of('service')).toMatchObject([{ unit: 'ssh', restartOn, whenMissing: 'warn' }])
     const os = { ...FACTS.os, id: 'almalinux' }
     expect(planText(SELECT, { os }).of('service')).toMatchObject([{ unit: 'sshd', restartOn }])
   })

@@ -103,10 +103,10 @@ describe('users', () => {
   it('that are written wrong are pointed at one by one', () => {
     const text = '[cernvm]\nusers=a:b, 0x:g:p,a:g:p,a:g:q,x:../y:p,root:wheel:p, toor:toor:p:q\n'
     const planned = planText(text)
-    const places = planned.diagnostics
+    const ranges = planned.diagnostics
       .filter((one) => one.severity === 'error')
       .map((one) => text.slice(one.span.start.offset, one.span.end.offset))
-    expect(places).toEqual(['a:b', '0x:g:p', 'a:g:q', 'x:../y:p', 'root:wheel:p', 'toor:toor:p:q'])
+    expect(ranges).toEqual(['a:b', '0x:g:p', 'a:g:q', 'x:../y:p', 'root:wheel:p', 'toor:toor:p:q'])
     expect(planned.of('user')).toMatchObject([{ name: 'a', group: 'g', groupsWhenCreated: [] }])
     expect(JSON.stringify(planned.diagnostics)).not.toContain('q"')
   })

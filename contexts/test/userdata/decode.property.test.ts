@@ -1,8 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { decodeContext } from '../../src/userdata/decode.ts'
-import { MAX_CONTEXT_BYTES } from '../../src/userdata/document.ts'
-import { printDocument } from '../../src/userdata/print.ts'
+import { MAX_CONTEXT_BYTES, printDocument } from '../../src/userdata/document.ts'
 
 /** Pieces of which hostile and ordinary contexts are made. */
 const piece = fc.constantFrom(

@@ -11,7 +11,7 @@ export interface Instance {
   readonly payload: ServicePayload
   /** Of the owner. Two owners with the same slot are the old and the new machine. */
   readonly slot: SlotGeneration | undefined
-  readonly heardAt: number
+  readonly lastSeenAt: number
 }
 
 /** A slot of the service in a cloud; the machine with the highest generation is the current one. */

@@ -64,12 +64,12 @@ function onStated(
   const key = instanceKey(service, owner)
   const known = state.instances.get(key)
   if (known !== undefined && compareVersions(version, known.version) <= 0) return state
-  if (known === undefined && !hasRoom(state, service)) return state
-  const instance: Instance = { owner, service, version, payload, slot: slot ?? known?.slot, heardAt: now }
+  if (known === undefined && !hasCapacity(state, service)) return state
+  const instance: Instance = { owner, service, version, payload, slot: slot ?? known?.slot, lastSeenAt: now }
   return { ...state, instances: withEntry(state.instances, key, instance) }
 }
 
-function hasRoom(state: DirectoryState, service: string): boolean {
+function hasCapacity(state: DirectoryState, service: string): boolean {
   const { maxInstances, maxPerService } = state.options
   if (state.instances.size >= maxInstances) return false
   let count = 0
@@ -124,7 +124,7 @@ function onMeasured(state: DirectoryState, peer: PeerId, rttMs: number): Directo
 export function directoryDueAt({ experiences, instances, options }: DirectoryState): number {
   let at = Number.POSITIVE_INFINITY
   for (const [, { failedAt }] of experiences) at = Math.min(at, (failedAt.at(-1) ?? at) + options.goodMs)
-  for (const [, { heardAt }] of instances) at = Math.min(at, heardAt + options.keepMs)
+  for (const [, { lastSeenAt }] of instances) at = Math.min(at, lastSeenAt + options.keepMs)
   return at
 }
 
@@ -132,7 +132,7 @@ function onTick(state: DirectoryState, now: number): DirectoryState {
   if (now < directoryDueAt(state)) return state
   const { goodMs, keepMs } = state.options
   const isOver = (one: Experience) => now >= (one.failedAt.at(-1) ?? now) + goodMs
-  const isOld = (one: Instance) => now >= one.heardAt + keepMs
+  const isOld = (one: Instance) => now >= one.lastSeenAt + keepMs
   const instances = new Map([...state.instances].filter(([, one]) => !isOld(one)))
   const experiences = new Map([...state.experiences].filter(([key, one]) => instances.has(key) && !isOver(one)))
   return { ...state, instances, experiences }

@@ -31,11 +31,11 @@ export interface ProbeRun {
 
 /** Settings of the schedule. */
 export interface ProbeOptions {
-  readonly everyMs: number
+  readonly intervalMs: number
   /** After a failure: short enough that the directory's `failures` fall within its window. */
-  readonly failedEveryMs: number
+  readonly failedIntervalMs: number
   /** After a pass while the target is not `passing` yet: a service that just came up is found soon. */
-  readonly confirmEveryMs: number
+  readonly confirmIntervalMs: number
   readonly timeoutMs: number
   /** Consecutive passes that make a target `passing`. */
   readonly passes: number
@@ -46,9 +46,9 @@ export interface ProbeOptions {
 }
 
 export const DEFAULT_PROBE_OPTIONS: ProbeOptions = {
-  everyMs: 10_000,
-  failedEveryMs: 5_000,
-  confirmEveryMs: 1_000,
+  intervalMs: 10_000,
+  failedIntervalMs: 5_000,
+  confirmIntervalMs: 1_000,
   timeoutMs: 5_000,
   passes: 2,
   failures: 2,
@@ -139,8 +139,8 @@ function onEnded(state: ProbeState, id: string, number: number, isOk: boolean, n
 }
 
 function pauseMs(options: ProbeOptions, isOk: boolean, health: ProbeRun['health']): number {
-  if (!isOk) return options.failedEveryMs
-  return health === 'passing' ? options.everyMs : options.confirmEveryMs
+  if (!isOk) return options.failedIntervalMs
+  return health === 'passing' ? options.intervalMs : options.confirmIntervalMs
 }
 
 function onTick(state: ProbeState, now: number): ProbeStep {

@@ -1,4 +1,4 @@
-import type { Answer } from './resolve.ts'
+import type { Endpoint } from './resolve.ts'
 
 /** Limit of services in the file. */
 const MAX_RENDERED_SERVICES = 256
@@ -6,7 +6,7 @@ const MAX_RENDERED_SERVICES = 256
 const ADDRESS = /^[A-Za-z0-9.:_-]{1,64}$/
 
 /** Services with their answers, best first. */
-export type ServiceList = readonly { readonly service: string; readonly answers: readonly Answer[] }[]
+export type ServiceList = readonly { readonly service: string; readonly endpoints: readonly Endpoint[] }[]
 
 /**
  * Renders the best answer of each service as an environment file: `MUSTER_SERVICE_NAME_ADDRESS`, and for each port
@@ -15,8 +15,8 @@ export type ServiceList = readonly { readonly service: string; readonly answers:
  */
 export function renderEnvironment(services: ServiceList): string {
   const lines: string[] = []
-  for (const { service, answers } of services.slice(0, MAX_RENDERED_SERVICES)) {
-    const best = answers.find(({ address }) => ADDRESS.test(address))
+  for (const { service, endpoints } of services.slice(0, MAX_RENDERED_SERVICES)) {
+    const best = endpoints.find(({ address }) => ADDRESS.test(address))
     if (best === undefined) continue
     const prefix = `MUSTER_SERVICE_${variableName(service)}`
     lines.push(`${prefix}_ADDRESS=${best.address}`)

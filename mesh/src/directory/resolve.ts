@@ -6,7 +6,7 @@ import type { PeerId } from '../trust/membership.ts'
 import { type DirectoryState, type Instance, instanceKey } from './directory-state.ts'
 
 /** One instance of a service, as programs see it. */
-export interface Answer {
+export interface Endpoint {
   readonly service: string
   readonly owner: PeerId
   readonly cloud: string
@@ -27,17 +27,19 @@ export interface Answer {
  * before others, near before far. Equal ones are ordered by a hash of both names, so that members spread over them and
  * each keeps its choice. Members that left and machines whose slot has been refilled are not included.
  */
-export function resolve(state: DirectoryState, service: string, now: number): readonly Answer[] {
-  const found: { readonly answer: Answer; readonly rank: readonly number[] }[] = []
+export function resolve(state: DirectoryState, service: string, now: number): readonly Endpoint[] {
+  const found: { readonly respond: Endpoint; readonly rank: readonly number[] }[] = []
   const instances = [...state.instances.values()].filter((one) => one.service === service)
   for (const one of instances) {
     if (state.statuses.get(one.owner) === 'left' || isSuperseded(one, instances)) continue
-    const answer = answerOf(state, one, now)
-    found.push({ answer, rank: rankOf(state, answer) })
+    const endpoint = toEndpoint(state, one, now)
+    found.push({ respond: endpoint, rank: rankOf(state, endpoint) })
   }
   return found
-    .sort((left, right) => compareRanks(left.rank, right.rank) || compareStrings(left.answer.owner, right.answer.owner))
-    .map(({ answer }) => answer)
+    .sort(
+      (left, right) => compareRanks(left.rank, right.rank) || compareStrings(left.respond.owner, right.respond.owner),
+    )
+    .map(({ respond: endpoint }) => endpoint)
 }
 
 /** Sorted names of all services with an instance. */
@@ -56,7 +58,7 @@ function isSuperseded(one: Instance, others: readonly Instance[]): boolean {
   )
 }
 
-function answerOf(state: DirectoryState, one: Instance, now: number): Answer {
+function toEndpoint(state: DirectoryState, one: Instance, now: number): Endpoint {
   const { cloud, address, ports, health } = one.payload
   return {
     service: one.service,
@@ -67,23 +69,23 @@ function answerOf(state: DirectoryState, one: Instance, now: number): Answer {
     health,
     status: state.statuses.get(one.owner) ?? 'alive',
     isDemoted: state.experiences.get(instanceKey(one.service, one.owner))?.demotedAt !== undefined,
-    ageMs: Math.max(0, now - one.heardAt),
+    ageMs: Math.max(0, now - one.lastSeenAt),
   }
 }
 
 const DOUBT: Readonly<Record<MemberStatus, number>> = { alive: 0, suspect: 1, gone: 3, left: 4 }
 
-function rankOf(state: DirectoryState, answer: Answer): readonly number[] {
-  const draining = state.draining.has(answer.owner) ? 1 : 0
-  const failing = answer.isDemoted || answer.health === 'failing' ? 2 : 0
+function rankOf(state: DirectoryState, endpoint: Endpoint): readonly number[] {
+  const draining = state.draining.has(endpoint.owner) ? 1 : 0
+  const failing = endpoint.isDemoted || endpoint.health === 'failing' ? 2 : 0
   // An unknown round trip time counts as a long one.
-  const rtt = state.rtts.get(answer.owner) ?? 1_000
+  const rtt = state.rtts.get(endpoint.owner) ?? 1_000
   return [
-    Math.max(DOUBT[answer.status], failing, draining),
-    answer.cloud === state.cloud ? 0 : 1,
-    answer.health === 'passing' ? 0 : 1,
-    answer.cloud === state.cloud ? 0 : Math.floor(rtt / state.options.rttStepMs),
-    hashFraction(state.self, answer.service, answer.owner),
+    Math.max(DOUBT[endpoint.status], failing, draining),
+    endpoint.cloud === state.cloud ? 0 : 1,
+    endpoint.health === 'passing' ? 0 : 1,
+    endpoint.cloud === state.cloud ? 0 : Math.floor(rtt / state.options.rttStepMs),
+    hashFraction(state.self, endpoint.service, endpoint.owner),
   ]
 }
 

@@ -1,5 +1,5 @@
 import { decode, encode, rfc8949EncodeOptions } from 'cborg'
-import { MeshError } from '../fault.ts'
+import { MeshError } from '../mesh-error.ts'
 
 /** Encodes a value in the canonical form of RFC 8949, 4.2.1: equal values give equal bytes. */
 export function encodeCanonical(value: unknown): Uint8Array {

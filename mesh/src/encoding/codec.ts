@@ -1,4 +1,4 @@
-import { MeshError } from '../fault.ts'
+import { MeshError } from '../mesh-error.ts'
 
 /** Encodes and decodes one type of value as CBOR, within bounds. */
 export interface Codec<T> {
@@ -44,9 +44,9 @@ export const flag: Codec<boolean> = checked((value) => typeof value === 'boolean
 export function oneOf<const T extends string>(names: readonly T[]): Codec<T> {
   return {
     encode(value) {
-      const place = names.indexOf(value)
-      if (place < 0) throw malformed()
-      return place
+      const index = names.indexOf(value)
+      if (index < 0) throw malformed()
+      return index
     },
     decode(value) {
       const name = typeof value === 'number' ? names[value] : undefined

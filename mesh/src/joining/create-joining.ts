@@ -3,12 +3,11 @@ import type { ServiceScope } from '@muster/runtime/lifecycle/service.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
-import { MeshError } from '../fault.ts'
+import { MeshError } from '../mesh-error.ts'
 import type { MeshStorage } from '../storage/mesh-storage.ts'
 import { StorageError } from '../storage/storage-error.ts'
 import { newerDefinition, type SignedDefinition } from '../trust/definition.ts'
 import type { Joined } from '../trust/join-messages.ts'
-import { type AskDeps, askIssuer, issuersFor, type JoinRight } from './ask-issuer.ts'
 import type { Credentials, IssuerAddress, Joining } from './joining.ts'
 import {
   type JoiningEffect,
@@ -20,20 +19,26 @@ import {
   phaseOf,
   startJoining,
 } from './next-joining.ts'
+import {
+  type CertificateRequestDeps,
+  issuersFor,
+  type JoinCredential,
+  requestCertificate,
+} from './request-certificate.ts'
 import { mergeRevocations, restoreCredentials } from './restore-credentials.ts'
 
 /** Longest sleep between two looks at the wall clock, which may jump. */
-const LONGEST_SLEEP_MS = 60_000
+const MAX_SLEEP_MS = 60_000
 
 /** Dependencies of `createJoining`. */
-export interface JoiningDeps extends AskDeps {
+export interface JoiningDeps extends CertificateRequestDeps {
   readonly clock: Clock
   readonly random: Random
   readonly log: Log
-  readonly keeping: Pick<MeshStorage, 'documents' | 'saveDocuments' | 'token' | 'isTokenUsed' | 'forgetToken'>
+  readonly storage: Pick<MeshStorage, 'documents' | 'saveDocuments' | 'token' | 'isTokenUsed' | 'forgetToken'>
   /** The configured issuer. */
   readonly issuer: IssuerAddress
-  /** The machine's token, used or not. @default the one in `keeping` */
+  /** The machine's token, used or not. @default the one in `storage` */
   readonly token?: Secret
 }
 
@@ -41,7 +46,7 @@ export interface JoiningDeps extends AskDeps {
 interface JoiningProgress {
   state: JoiningState
   /** The request that is due now. */
-  asking: JoiningEffect | undefined
+  pendingRequest: JoiningEffect | undefined
   credentials: Credentials | undefined
   /** The newest known definition; older ones from issuers are ignored. */
   definition: SignedDefinition | undefined
@@ -54,18 +59,18 @@ interface JoiningProgress {
  * the network. New credentials are stored before they are announced; then the token is deleted.
  */
 export async function createJoining(deps: JoiningDeps): Promise<Joining> {
-  const { clock, random, identity, trust, log, keeping } = deps
+  const { clock, random, identity, trust, log, storage } = deps
   const context = { trust, self: identity.peer, now: clock.now(), log }
-  const restored = await restoreCredentials(keeping.documents(), context)
+  const restored = await restoreCredentials(storage.documents(), context)
   const credentials = restored.outcome === 'restored' ? restored.credentials : undefined
   const cause = restored.outcome === 'restored' ? {} : { cause: restored.cause }
-  const token = deps.token ?? keeping.token()
+  const token = deps.token ?? storage.token()
   // Without a certificate a used token is sent again: the issuer repeats its answer to the same key for a while.
-  const hasToken = token !== undefined && (credentials === undefined || !keeping.isTokenUsed(token))
+  const hasToken = token !== undefined && (credentials === undefined || !storage.isTokenUsed(token))
   const start = { validity: credentials?.membership, hasToken, ...cause }
   const { state, effects } = startJoining(start, clock.now(), random.fraction())
   const definition = restored.outcome === 'restored' ? restored.credentials.definition : restored.definition
-  const progress: JoiningProgress = { state, asking: effects[0], credentials, definition, tries: 0 }
+  const progress: JoiningProgress = { state, pendingRequest: effects[0], credentials, definition, tries: 0 }
   const listeners = new Set<() => void>()
   const notify = () => {
     for (const listener of [...listeners]) listener()
@@ -73,8 +78,8 @@ export async function createJoining(deps: JoiningDeps): Promise<Joining> {
   return {
     phase: () => phaseOf(progress.state),
     credentials: () => progress.credentials,
-    acceptDefinition(offered) {
-      progress.definition = newerOf(progress.definition, offered)
+    acceptDefinition(incoming) {
+      progress.definition = newerOf(progress.definition, incoming)
     },
     onChange(listener) {
       listeners.add(listener)
@@ -97,21 +102,21 @@ async function runJoining(
     const before = phaseOf(progress.state)
     const step: JoiningStep = nextJoining(progress.state, event, clock.now(), random.fraction())
     progress.state = step.state
-    progress.asking = step.effects[0]
+    progress.pendingRequest = step.effects[0]
     const after = phaseOf(progress.state)
-    const isTroubleNew = after.trouble !== undefined && before.trouble !== after.trouble
-    if (isTroubleNew) log.warn({ trouble: after.trouble, phase: after.phase }, 'cannot join the cluster yet; retrying')
+    const isNewProblem = after.problem !== undefined && before.problem !== after.problem
+    if (isNewProblem) log.warn({ problem: after.problem, phase: after.phase }, 'cannot join the cluster yet; retrying')
     if (event.type === 'admitted') log.info({ cluster: deps.trust.cluster }, 'certificate received and saved')
-    if (event.type === 'admitted' || before.phase !== after.phase || before.trouble !== after.trouble) notify()
+    if (event.type === 'admitted' || before.phase !== after.phase || before.problem !== after.problem) notify()
   }
   try {
     while (!signal.aborted) {
-      if (progress.asking !== undefined) {
-        take(await ask(deps, token, progress, progress.asking, signal))
+      if (progress.pendingRequest !== undefined) {
+        take(await request(deps, token, progress, progress.pendingRequest, signal))
         continue
       }
       const waitMs = joiningDueAt(progress.state) - clock.now()
-      if (waitMs > 0) await clock.sleep(Math.min(waitMs, LONGEST_SLEEP_MS), signal)
+      if (waitMs > 0) await clock.sleep(Math.min(waitMs, MAX_SLEEP_MS), signal)
       take({ type: 'time' })
     }
   } catch (error) {
@@ -119,23 +124,27 @@ async function runJoining(
   }
 }
 
-async function ask(
+async function request(
   deps: JoiningDeps,
   token: Secret | undefined,
   progress: JoiningProgress,
   effect: JoiningEffect,
   signal: AbortSignal,
 ): Promise<JoiningEvent> {
-  const right = rightFor(effect, token, progress)
+  const right = credentialFor(effect, token, progress)
   const issuers = effect === 'join' ? [deps.issuer] : issuersFor(deps.issuer, progress.credentials, progress.definition)
   const issuer = issuers[progress.tries % issuers.length]
   if (right === undefined || issuer === undefined) return { type: 'refused', cause: 'no-certificate' }
-  const result = await askIssuer(issuer, right, deps, signal)
+  const result = await requestCertificate(issuer, right, deps, signal)
   progress.tries = result.type === 'failed' ? progress.tries + 1 : 0
   return result.type === 'joined' ? saveCredentials(deps, token, progress, result.joined) : result
 }
 
-function rightFor(effect: JoiningEffect, token: Secret | undefined, progress: JoiningProgress): JoinRight | undefined {
+function credentialFor(
+  effect: JoiningEffect,
+  token: Secret | undefined,
+  progress: JoiningProgress,
+): JoinCredential | undefined {
   if (effect === 'join') return token === undefined ? undefined : { kind: 'join', token }
   return progress.credentials === undefined
     ? undefined
@@ -152,23 +161,23 @@ async function saveCredentials(
   const { membership, certificate } = joined
   try {
     const definition = newerOf(progress.definition, joined.definition)
-    const known = deps.keeping.documents().revocations
+    const known = deps.storage.documents().revocations
     const revocations = await mergeRevocations(joined.revocations, known, definition)
     const lists = [...revocations.values()].map((list) => list.token)
-    await deps.keeping.saveDocuments({ certificate, definition: definition.token, revocations: lists })
-    if (token !== undefined) await deps.keeping.forgetToken(token)
+    await deps.storage.saveDocuments({ certificate, definition: definition.token, revocations: lists })
+    if (token !== undefined) await deps.storage.forgetToken(token)
     progress.definition = definition
     progress.credentials = { membership, certificate, definition, revocations }
     return { type: 'admitted', validity: membership }
   } catch (error) {
     if (!(error instanceof StorageError) && !(error instanceof MeshError)) throw error
     deps.log.error({ error }, 'certificate received, but not saved')
-    return { type: 'failed', trouble: `${error.message}. ${error.hint ?? ''}`.trim() }
+    return { type: 'failed', problem: `${error.message}. ${error.hint ?? ''}`.trim() }
   }
 }
 
-function newerOf(known: SignedDefinition | undefined, offered: SignedDefinition): SignedDefinition {
-  if (known === undefined || offered.version > known.version) return offered
+function newerOf(known: SignedDefinition | undefined, incoming: SignedDefinition): SignedDefinition {
+  if (known === undefined || incoming.version > known.version) return incoming
   // The same version with another content is an error that people must see; an older version is only late.
-  return offered.version === known.version ? newerDefinition(known, offered) : known
+  return incoming.version === known.version ? newerDefinition(known, incoming) : known
 }

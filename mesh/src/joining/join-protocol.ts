@@ -1,7 +1,7 @@
-import { MeshError } from '../fault.ts'
-import { answerInFrames, exchangeFrames } from '../transport/frame-exchange.ts'
+import { MeshError } from '../mesh-error.ts'
+import { exchangeFrames, respondInFrames } from '../transport/frame-exchange.ts'
 import type { FrameProtocol, FrameStream } from '../transport/streams.ts'
-import { MAX_JOIN_ANSWER_BYTES, MAX_JOIN_REQUEST_BYTES } from '../trust/join-messages.ts'
+import { MAX_JOIN_REQUEST_BYTES, MAX_JOIN_RESPONSE_BYTES } from '../trust/join-messages.ts'
 
 /**
  * Protocol for joining and renewing: one frame asks, the answer takes as many frames as it needs, then the stream is
@@ -17,7 +17,7 @@ export const JOIN_PROTOCOL: FrameProtocol = {
 
 /** Sends a request and receives the answer. @throws {MeshError} unreachable, too-large, malformed */
 export function exchangeJoin(stream: FrameStream, request: Uint8Array): Promise<Uint8Array> {
-  return exchangeFrames(stream, request, MAX_JOIN_ANSWER_BYTES)
+  return exchangeFrames(stream, request, MAX_JOIN_RESPONSE_BYTES)
 }
 
 /**
@@ -35,6 +35,6 @@ export async function receiveJoinRequest(stream: FrameStream): Promise<Uint8Arra
 }
 
 /** @throws {MeshError} unreachable - the other side did not wait for the answer */
-export function sendJoinAnswer(stream: FrameStream, answer: Uint8Array): Promise<void> {
-  return answerInFrames(stream, answer, JOIN_PROTOCOL.maxFrameBytes)
+export function sendJoinResponse(stream: FrameStream, response: Uint8Array): Promise<void> {
+  return respondInFrames(stream, response, JOIN_PROTOCOL.maxFrameBytes)
 }

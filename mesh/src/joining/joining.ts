@@ -2,7 +2,7 @@ import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import type { SignedDefinition } from '../trust/definition.ts'
 import type { Membership, PeerId } from '../trust/membership.ts'
 import type { RefusalCause } from '../trust/refusals.ts'
-import type { RevocationBook } from '../trust/revocation.ts'
+import type { RevocationLists } from '../trust/revocation.ts'
 
 /** An issuer and its addresses. */
 export interface IssuerAddress {
@@ -12,16 +12,16 @@ export interface IssuerAddress {
 }
 
 /**
- * State of joining. `trouble` is one line for people about a current problem.
+ * State of joining. `problem` is one line for people about a current problem.
  *
  * `joining` no certificate yet · `member` · `lapsed` the certificate has expired; renewal is still tried · `refused`
  * for good
  */
 export type JoiningPhase =
-  | { readonly phase: 'joining'; readonly trouble: string | undefined }
-  | { readonly phase: 'member'; readonly trouble: string | undefined }
-  | { readonly phase: 'lapsed'; readonly trouble: string | undefined }
-  | { readonly phase: 'refused'; readonly cause: RefusalCause; readonly trouble: string }
+  | { readonly phase: 'joining'; readonly problem: string | undefined }
+  | { readonly phase: 'member'; readonly problem: string | undefined }
+  | { readonly phase: 'lapsed'; readonly problem: string | undefined }
+  | { readonly phase: 'refused'; readonly cause: RefusalCause; readonly problem: string }
 
 /** Credentials of a member; always stored before they are announced. */
 export interface Credentials {
@@ -29,7 +29,7 @@ export interface Credentials {
   /** Compact JWS, shown to other members. */
   readonly certificate: string
   readonly definition: SignedDefinition
-  readonly revocations: RevocationBook
+  readonly revocations: RevocationLists
 }
 
 /** Joining a cluster and staying in it. */

@@ -1,14 +1,14 @@
+import { backoffMs, withJitter } from '@muster/protocol/time/backoff.ts'
 import type { Step } from '../state-machine.ts'
 import type { Membership } from '../trust/membership.ts'
 import type { RefusalCause } from '../trust/refusals.ts'
 import { nextRenewal, type RenewalState, renewalDueAt, startRenewal } from '../trust/renewal.ts'
+import { formatRefusal } from './format-refusal.ts'
 import type { JoiningPhase } from './joining.ts'
-import { refusalText } from './refusal-texts.ts'
 
 const FIRST_RETRY_MS = 2000
 /** Short, as a booting machine may wait for an agent that restarts. */
 const MAX_RETRY_MS = 60_000
-const MAX_DOUBLINGS = 10
 /** Upper limit of all waits, whatever an issuer or the clock says. */
 export const MAX_WAIT_MS = 60 * 60_000
 
@@ -38,29 +38,29 @@ export type Validity = Pick<Membership, 'issuedAt' | 'expiresAt'>
  *   │        │               ▼  └─────────────────┘  ▼
  *   └─certificate kept──► holding (expired one)    ended
  * ```
- * `trouble` is one line for people about a current problem.
+ * `problem` is one line for people about a current problem.
  */
 export type JoiningState =
   | {
-      readonly phase: 'asking'
+      readonly phase: 'requesting'
       readonly failures: number
       /** Validity of an expired certificate, which is renewed if the token is refused. */
       readonly expired: Validity | undefined
-      readonly trouble: string | undefined
+      readonly problem: string | undefined
     }
   | {
       readonly phase: 'waiting'
       readonly failures: number
       readonly retryAt: number
       readonly expired: Validity | undefined
-      readonly trouble: string | undefined
+      readonly problem: string | undefined
     }
   | {
-      readonly phase: 'holding'
+      readonly phase: 'certified'
       readonly renewal: RenewalState
       /** A token is left in case the renewal is refused for good. */
       readonly hasToken: boolean
-      readonly trouble: string | undefined
+      readonly problem: string | undefined
     }
   | { readonly phase: 'ended'; readonly cause: RefusalCause }
 
@@ -68,7 +68,7 @@ export type JoiningState =
 export type JoiningEvent =
   | { readonly type: 'time' }
   | { readonly type: 'admitted'; readonly validity: Validity }
-  | { readonly type: 'failed'; readonly trouble: string }
+  | { readonly type: 'failed'; readonly problem: string }
   | { readonly type: 'refused'; readonly cause: RefusalCause; readonly retryAfterMs?: number }
 
 /** The next request: with the token, or for a renewal. Its result is the next event except `time`. */
@@ -92,9 +92,9 @@ export interface JoiningStart {
  */
 export function startJoining(start: JoiningStart, now: number, fraction: number): JoiningStep {
   const { validity, hasToken, cause = 'no-certificate' } = start
-  if (hasToken && (validity === undefined || validity.expiresAt <= now)) return askWithToken(validity)
+  if (hasToken && (validity === undefined || validity.expiresAt <= now)) return requestWithToken(validity)
   if (validity === undefined) return { state: { phase: 'ended', cause }, effects: [] }
-  return afterRenewal(holding(validity, hasToken, fraction), { type: 'time' }, now, fraction)
+  return afterRenewal(certified(validity, hasToken, fraction), { type: 'time' }, now, fraction)
 }
 
 /** The next step. @param fraction - a draw from 0 up to 1, for spread and backoff */
@@ -102,13 +102,13 @@ export function nextJoining(state: JoiningState, event: JoiningEvent, now: numbe
   switch (state.phase) {
     case 'ended':
       return { state, effects: [] }
-    case 'holding':
+    case 'certified':
       return afterRenewal(state, event, now, fraction)
     case 'waiting':
       if (event.type !== 'time' || !isDue(state.retryAt, now)) return { state, effects: [] }
-      return { state: { ...state, phase: 'asking' }, effects: ['join'] }
-    case 'asking':
-      return afterAsking(state, event, now, fraction)
+      return { state: { ...state, phase: 'requesting' }, effects: ['join'] }
+    case 'requesting':
+      return afterRequest(state, event, now, fraction)
   }
 }
 
@@ -117,31 +117,31 @@ export function joiningDueAt(state: JoiningState): number {
   switch (state.phase) {
     case 'waiting':
       return state.retryAt
-    case 'holding':
+    case 'certified':
       return renewalDueAt(state.renewal)
     default:
       return Number.POSITIVE_INFINITY
   }
 }
 
-type Asking = Extract<JoiningState, { readonly phase: 'asking' }>
-type Holding = Extract<JoiningState, { readonly phase: 'holding' }>
+type Requesting = Extract<JoiningState, { readonly phase: 'requesting' }>
+type Certified = Extract<JoiningState, { readonly phase: 'certified' }>
 
-function askWithToken(expired: Validity | undefined): JoiningStep {
-  return { state: { phase: 'asking', failures: 0, expired, trouble: undefined }, effects: ['join'] }
+function requestWithToken(expired: Validity | undefined): JoiningStep {
+  return { state: { phase: 'requesting', failures: 0, expired, problem: undefined }, effects: ['join'] }
 }
 
-function holding(validity: Validity, hasToken: boolean, fraction: number): Holding {
-  return { phase: 'holding', renewal: startRenewal(validity, fraction), hasToken, trouble: undefined }
+function certified(validity: Validity, hasToken: boolean, fraction: number): Certified {
+  return { phase: 'certified', renewal: startRenewal(validity, fraction), hasToken, problem: undefined }
 }
 
-function afterAsking(state: Asking, event: JoiningEvent, now: number, fraction: number): JoiningStep {
+function afterRequest(state: Requesting, event: JoiningEvent, now: number, fraction: number): JoiningStep {
   const { failures, expired } = state
-  const wait = (trouble: string, leastMs: number): JoiningStep => {
-    const backoffMs = Math.min(MAX_RETRY_MS, FIRST_RETRY_MS * 2 ** Math.min(MAX_DOUBLINGS, failures))
-    const waitMs = Math.max(Math.round(backoffMs * (0.8 + 0.4 * fraction)), Math.min(leastMs, MAX_WAIT_MS))
+  const wait = (problem: string, leastMs: number): JoiningStep => {
+    const delayMs = backoffMs(failures, FIRST_RETRY_MS, MAX_RETRY_MS)
+    const waitMs = Math.max(withJitter(delayMs, fraction), Math.min(leastMs, MAX_WAIT_MS))
     return {
-      state: { phase: 'waiting', failures: failures + 1, retryAt: now + waitMs, expired, trouble },
+      state: { phase: 'waiting', failures: failures + 1, retryAt: now + waitMs, expired, problem },
       effects: [],
     }
   }
@@ -149,29 +149,29 @@ function afterAsking(state: Asking, event: JoiningEvent, now: number, fraction: 
     case 'time':
       return { state, effects: [] }
     case 'admitted':
-      return { state: holding(event.validity, false, fraction), effects: [] }
+      return { state: certified(event.validity, false, fraction), effects: [] }
     case 'failed':
-      return wait(event.trouble, 0)
+      return wait(event.problem, 0)
     case 'refused':
-      if (!FINAL.has(event.cause)) return wait(refusalText(event.cause), event.retryAfterMs ?? 0)
+      if (!FINAL.has(event.cause)) return wait(formatRefusal(event.cause), event.retryAfterMs ?? 0)
       if (expired === undefined) return { state: { phase: 'ended', cause: event.cause }, effects: [] }
-      return afterRenewal(holding(expired, false, fraction), { type: 'time' }, now, fraction)
+      return afterRenewal(certified(expired, false, fraction), { type: 'time' }, now, fraction)
   }
 }
 
-function afterRenewal(before: Holding, event: JoiningEvent, now: number, fraction: number): JoiningStep {
-  if (event.type === 'admitted') return { state: holding(event.validity, false, fraction), effects: [] }
+function afterRenewal(before: Certified, event: JoiningEvent, now: number, fraction: number): JoiningStep {
+  if (event.type === 'admitted') return { state: certified(event.validity, false, fraction), effects: [] }
   const { state: renewal, effects } = nextRenewal(woken(before.renewal, now), event, now, fraction)
-  const isTokenWanted = renewal.phase === 'ended' || (event.type === 'refused' && event.cause === 'certificate-expired')
-  if (before.hasToken && isTokenWanted) return askWithToken(undefined)
+  const needsToken = renewal.phase === 'ended' || (event.type === 'refused' && event.cause === 'certificate-expired')
+  if (before.hasToken && needsToken) return requestWithToken(undefined)
   if (renewal.phase === 'ended') return { state: { phase: 'ended', cause: renewal.cause }, effects: [] }
-  const state = { ...before, renewal: postponed(renewal, event, now), trouble: troubleAfter(before, event) }
-  return { state, effects: effects.includes('ask') ? ['renew'] : [] }
+  const state = { ...before, renewal: postponed(renewal, event, now), problem: problemAfter(before, event) }
+  return { state, effects: effects.includes('request') ? ['renew'] : [] }
 }
 
-function troubleAfter(before: Holding, event: JoiningEvent): string | undefined {
-  if (event.type === 'failed') return event.trouble
-  return event.type === 'refused' ? refusalText(event.cause) : before.trouble
+function problemAfter(before: Certified, event: JoiningEvent): string | undefined {
+  if (event.type === 'failed') return event.problem
+  return event.type === 'refused' ? formatRefusal(event.cause) : before.problem
 }
 
 /** An issuer may ask for a longer wait than the backoff. */
@@ -193,13 +193,13 @@ function isDue(at: number, now: number): boolean {
 export function phaseOf(state: JoiningState): JoiningPhase {
   switch (state.phase) {
     case 'ended':
-      return { phase: 'refused', cause: state.cause, trouble: refusalText(state.cause) }
-    case 'holding': {
-      const { renewal, trouble } = state
-      const hasLapsed = renewal.phase !== 'resting' && renewal.phase !== 'ended' && renewal.hasLapsed
-      return { phase: hasLapsed ? 'lapsed' : 'member', trouble }
+      return { phase: 'refused', cause: state.cause, problem: formatRefusal(state.cause) }
+    case 'certified': {
+      const { renewal, problem } = state
+      const hasLapsed = renewal.phase !== 'idle' && renewal.phase !== 'ended' && renewal.hasLapsed
+      return { phase: hasLapsed ? 'lapsed' : 'member', problem }
     }
     default:
-      return { phase: state.expired === undefined ? 'joining' : 'lapsed', trouble: state.trouble }
+      return { phase: state.expired === undefined ? 'joining' : 'lapsed', problem: state.problem }
   }
 }

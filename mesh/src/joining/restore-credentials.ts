@@ -1,12 +1,12 @@
 import type { Log } from '@muster/runtime/logging/log.ts'
-import { MeshError } from '../fault.ts'
+import { MeshError } from '../mesh-error.ts'
 import type { StoredDocuments } from '../storage/mesh-storage.ts'
 import { verifyCertificate } from '../trust/certificate.ts'
 import { type SignedDefinition, type Trust, verifyDefinition } from '../trust/definition.ts'
 import type { PeerId } from '../trust/membership.ts'
 import { RENEWAL_GRACE_MS } from '../trust/membership.ts'
 import { causeOf, type RefusalCause } from '../trust/refusals.ts'
-import { addRevocations, NO_REVOCATIONS, type RevocationBook, verifyRevocations } from '../trust/revocation.ts'
+import { addRevocations, NO_REVOCATIONS, type RevocationLists, verifyRevocations } from '../trust/revocation.ts'
 import type { Credentials } from './joining.ts'
 
 /** Everything stored documents are checked against. */
@@ -46,11 +46,11 @@ export async function restoreCredentials(kept: StoredDocuments, context: Restore
 
 /** Adds revocation lists that are valid and newer; ignores the others. */
 export async function mergeRevocations(
-  book: RevocationBook,
+  lists: RevocationLists,
   tokens: readonly string[],
   definition: SignedDefinition,
-): Promise<RevocationBook> {
-  let merged = book
+): Promise<RevocationLists> {
+  let merged = lists
   for (const token of tokens) {
     try {
       merged = addRevocations(merged, await verifyRevocations(token, definition))

@@ -1,14 +1,14 @@
 import type { Rate } from '@muster/runtime/async/token-bucket.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
-import { MeshError } from '../fault.ts'
+import { MeshError } from '../mesh-error.ts'
 import { createPeerRates } from '../transport/peer-rates.ts'
 import type { Streams } from '../transport/streams.ts'
 import type { Issuer } from '../trust/issuer.ts'
-import { encodeJoinAnswer } from '../trust/join-messages.ts'
+import { encodeJoinResponse } from '../trust/join-messages.ts'
 import type { PeerId } from '../trust/membership.ts'
 import type { RefusalCause, RefusalCounter } from '../trust/refusals.ts'
-import { JOIN_PROTOCOL, receiveJoinRequest, sendJoinAnswer } from './join-protocol.ts'
+import { JOIN_PROTOCOL, receiveJoinRequest, sendJoinResponse } from './join-protocol.ts'
 
 /** Requests of one peer: a machine asks once, and again when the answer was lost. */
 const PEER_RATE: Rate = { perSecond: 0.2, burst: 10 }
@@ -18,7 +18,7 @@ const MAX_CONVERSATIONS = 512
 
 /** Dependencies of `serveJoin`. */
 export interface ServeJoinDeps {
-  readonly issuer: Pick<Issuer, 'answer'>
+  readonly issuer: Pick<Issuer, 'respond'>
   readonly clock: Pick<Clock, 'monotonic'>
   readonly log: Log
   /** The issuer's counter. */
@@ -31,14 +31,14 @@ export function serveJoin(streams: Pick<Streams, 'serve'>, deps: ServeJoinDeps):
   const isWithinRate = createPeerRates(clock, PEER_RATE)
   let conversations = 0
 
-  const answerTo = async (request: Uint8Array, peer: PeerId): Promise<Uint8Array> => {
+  const respondTo = async (request: Uint8Array, peer: PeerId): Promise<Uint8Array> => {
     const refuse = (cause: RefusalCause) => {
       refusals.count(cause, { peer })
-      return encodeJoinAnswer({ outcome: 'refused', cause, retryAfterMs: RETRY_AFTER_MS })
+      return encodeJoinResponse({ outcome: 'refused', cause, retryAfterMs: RETRY_AFTER_MS })
     }
     if (!isWithinRate(peer)) return refuse('rate-limited')
     if (conversations > MAX_CONVERSATIONS) return refuse('try-later')
-    return issuer.answer(request, peer)
+    return issuer.respond(request, peer)
   }
 
   streams.serve(JOIN_PROTOCOL, async (stream) => {
@@ -46,7 +46,7 @@ export function serveJoin(streams: Pick<Streams, 'serve'>, deps: ServeJoinDeps):
     try {
       const request = await receiveJoinRequest(stream)
       if (request === undefined) return
-      await sendJoinAnswer(stream, await answerTo(request, stream.peer))
+      await sendJoinResponse(stream, await respondTo(request, stream.peer))
     } catch (error) {
       // Errors of the peer or the connection are expected; others are bugs.
       if (!(error instanceof MeshError)) log.error({ error, peer: stream.peer }, 'cannot answer a join request')

@@ -1,6 +1,6 @@
 import { nextRefresh } from '../records/own-records.ts'
 import type { SignedRecord } from '../records/record.ts'
-import type { Offered } from '../records/record-store.ts'
+import type { InsertResult } from '../records/record-store.ts'
 import { isSameTopic, type Topic, topicOf } from '../records/topics.ts'
 import type { TransportEvent } from '../transport/transport.ts'
 import type { PeerId } from '../trust/membership.ts'
@@ -8,8 +8,8 @@ import { peersToShare } from './dialing/peer-exchange.ts'
 import {
   MAX_EXCHANGED_PEERS,
   type MemberEffect,
-  type MeshAnswer,
   type MeshRequest,
+  type MeshResponse,
   type Times,
 } from './member-messages.ts'
 import { type MemberState, publish, updateDetector, updateDialing, updateDirectory } from './member-state.ts'
@@ -17,9 +17,9 @@ import { eventsOfRecord } from './record-events.ts'
 import { isMissed, syncSoon } from './sync-schedule.ts'
 
 /** Handles events of the network. */
-export function takeTransport(
+export function handleTransportEvent(
   state: MemberState,
-  event: TransportEvent<MeshRequest, MeshAnswer, SignedRecord>,
+  event: TransportEvent<MeshRequest, MeshResponse, SignedRecord>,
   at: Times,
   effects: MemberEffect[],
 ): void {
@@ -29,7 +29,7 @@ export function takeTransport(
       updateDialing(state, event, at, effects)
       updateDetector(state, event, at, effects)
       effects.push({ type: 'sync', peer: event.peer })
-      askForPeers(state, event.peer, effects)
+      requestPeers(state, event.peer, effects)
       return
     case 'disconnected':
       updateDialing(state, event, at, effects)
@@ -43,17 +43,17 @@ export function takeTransport(
       updateDialing(state, { type: 'learned', peer: event.peer, addresses: event.addresses }, at, effects)
       return
     case 'requested':
-      takeRequest(state, event.peer, event.id, event.body, at, effects)
+      handleRequest(state, event.peer, event.id, event.body, at, effects)
       return
-    case 'answered':
-      takeAnswer(state, event.id, event.body, at, effects)
+    case 'responded':
+      handleResponse(state, event.id, event.body, at, effects)
       return
     case 'request-failed':
-      takeAnswer(state, event.id, undefined, at, effects)
+      handleResponse(state, event.id, undefined, at, effects)
       return
     case 'message': {
       const membership = state.deps.membershipOf(event.message.record.owner)
-      if (membership !== undefined) takeRecord(state, event.message, topicOf(membership), true, at, effects)
+      if (membership !== undefined) ingestRecord(state, event.message, topicOf(membership), true, at, effects)
       return
     }
   }
@@ -71,7 +71,7 @@ function introduce(state: MemberState, peer: PeerId, at: Times, effects: MemberE
 }
 
 /** Asks a new neighbor for more peers while there are too few connections. */
-function askForPeers(state: MemberState, peer: PeerId, effects: MemberEffect[]): void {
+function requestPeers(state: MemberState, peer: PeerId, effects: MemberEffect[]): void {
   if (state.dialing.connected.size >= state.dialing.options.target) return
   const id = state.requests.open({ type: 'peers' })
   effects.push({
@@ -83,7 +83,7 @@ function askForPeers(state: MemberState, peer: PeerId, effects: MemberEffect[]):
   })
 }
 
-function takeRequest(
+function handleRequest(
   state: MemberState,
   peer: PeerId,
   id: number,
@@ -93,7 +93,7 @@ function takeRequest(
 ): void {
   switch (body.type) {
     case 'probe':
-      effects.push({ type: 'answer', peer, id, body: { type: 'here' } })
+      effects.push({ type: 'respond', peer, id, body: { type: 'here' } })
       if (body.suspected === undefined) return
       updateDetector(
         state,
@@ -115,15 +115,15 @@ function takeRequest(
       const cloud = state.deps.membershipOf(peer)?.slot.cloud
       const isNear = (one: PeerId) => one !== peer && state.deps.membershipOf(one)?.slot.cloud === cloud
       const peers = peersToShare(state.dialing, peer, MAX_EXCHANGED_PEERS, isNear)
-      effects.push({ type: 'answer', peer, id, body: { type: 'peers', peers } })
+      effects.push({ type: 'respond', peer, id, body: { type: 'peers', peers } })
     }
   }
 }
 
-function takeAnswer(
+function handleResponse(
   state: MemberState,
   id: number,
-  body: MeshAnswer | undefined,
+  body: MeshResponse | undefined,
   at: Times,
   effects: MemberEffect[],
 ): void {
@@ -136,32 +136,37 @@ function takeAnswer(
   }
   const { peer, probe } = about
   if (about.type === 'probe') {
-    updateDetector(state, { type: body?.type === 'here' ? 'probe-answered' : 'probe-failed', peer, probe }, at, effects)
+    updateDetector(
+      state,
+      { type: body?.type === 'here' ? 'probe-succeeded' : 'probe-failed', peer, probe },
+      at,
+      effects,
+    )
     return
   }
   const isReachable = body?.type === 'reach' ? body.isReachable : undefined
-  updateDetector(state, { type: 'indirect-probe-answered', peer, probe, isReachable }, at, effects)
+  updateDetector(state, { type: 'indirect-probe-result', peer, probe, isReachable }, at, effects)
 }
 
 /**
  * Stores a verified record if it is new, and passes it to the failure detector, the directory and dialing. All records
  * of others are stored here.
  */
-export function takeRecord(
+export function ingestRecord(
   state: MemberState,
   signed: SignedRecord,
   topic: Topic,
   isLive: boolean,
   at: Times,
   effects: MemberEffect[],
-): Offered {
+): InsertResult {
   const { record } = signed
   // Own records, perhaps from before a restart, are known.
   if (record.owner === state.self) return { outcome: 'duplicate' }
   const membership = state.deps.membershipOf(record.owner)
   if (membership === undefined) return { outcome: 'refused', cause: 'no-certificate' }
-  const offered = state.store.offer(signed, topic, at.wall)
-  if (offered.outcome !== 'accepted') return offered
+  const result = state.store.insert(signed, topic, at.wall)
+  if (result.outcome !== 'accepted') return result
   const isFollowed = state.topics.some((one) => isSameTopic(one, topic))
   if (!isLive && isFollowed && isMissed(record, at.wall)) {
     state.syncSchedule = syncSoon(state.syncSchedule, state.self, at.monotonic)
@@ -170,5 +175,5 @@ export function takeRecord(
   for (const event of learned.detector) updateDetector(state, event, at, effects)
   for (const event of learned.directory) updateDirectory(state, event, at)
   for (const event of learned.dialing) updateDialing(state, event, at, effects)
-  return offered
+  return result
 }

@@ -1,4 +1,4 @@
-import type { AnswerDifference } from '../directory/answer-difference.ts'
+import type { EndpointDiff } from '../directory/endpoint-diff.ts'
 import type { Payload } from '../records/payloads.ts'
 import type { RecordKind, SignedRecord } from '../records/record.ts'
 import type { Topic } from '../records/topics.ts'
@@ -17,7 +17,7 @@ export type MeshRequest =
   /** Asks for peers to connect with. */
   | { readonly type: 'peers' }
 
-export type MeshAnswer =
+export type MeshResponse =
   | { readonly type: 'here' }
   | { readonly type: 'reach'; readonly isReachable: boolean }
   /** At most `MAX_EXCHANGED_PEERS`. */
@@ -41,12 +41,11 @@ export type MemberStatement = {
 
 /** Input of a member. Records and messages in it are verified. */
 export type MemberEvent =
-  | TransportEvent<MeshRequest, MeshAnswer, SignedRecord>
+  | TransportEvent<MeshRequest, MeshResponse, SignedRecord>
   /** Records from a sync with a peer, verified but not stored; see also `Member.take`. */
   | { readonly type: 'synced'; readonly records: readonly { readonly signed: SignedRecord; readonly topic: Topic }[] }
   /** Publishes a statement, and repeats it until it is withdrawn. */
   | { readonly type: 'state'; readonly statement: MemberStatement }
-  | { readonly type: 'withdraw'; readonly kind: RecordKind; readonly subject: string }
   | { readonly type: 'used'; readonly owner: PeerId; readonly service: string; readonly isOk: boolean }
   | { readonly type: 'measured'; readonly peer: PeerId; readonly rttMs: number }
   /** The cloud confirms that the machine is deleted. */
@@ -68,12 +67,12 @@ export type MemberEffect =
       readonly body: MeshRequest
       readonly timeoutMs: number
     }
-  | { readonly type: 'answer'; readonly peer: PeerId; readonly id: number; readonly body: MeshAnswer }
+  | { readonly type: 'respond'; readonly peer: PeerId; readonly id: number; readonly body: MeshResponse }
   | { readonly type: 'publish'; readonly topic: Topic; readonly signed: SignedRecord }
   /** Exchange records with a peer in both directions; new ones come back as `synced`. */
   | { readonly type: 'sync'; readonly peer: PeerId }
   | { readonly type: 'persist'; readonly peers: readonly RememberedPeer[] }
-  | { readonly type: 'answers-changed'; readonly difference: AnswerDifference }
+  | { readonly type: 'endpoints-changed'; readonly difference: EndpointDiff }
   | Extract<DetectorEffect, { type: 'status-changed' | 'isolated' | 'recovered' | 'resumed' }>
 
 /** Identity of this member, and the memberships that it trusts. */

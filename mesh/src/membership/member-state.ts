@@ -1,7 +1,7 @@
 import type { Random } from '@muster/runtime/time/random.ts'
 import { type DirectoryState, initialDirectory } from '../directory/directory-state.ts'
 import { type DirectoryEvent, nextDirectory } from '../directory/next-directory.ts'
-import type { Answer } from '../directory/resolve.ts'
+import type { Endpoint } from '../directory/resolve.ts'
 import {
   nextPublication,
   nextRefresh,
@@ -10,7 +10,7 @@ import {
   type OwnRecords,
   startOwnRecords,
 } from '../records/own-records.ts'
-import { DEFAULT_PACE, DIRECTORY_PACE, type MeshRecord, type SignedRecord } from '../records/record.ts'
+import { DEFAULT_REFRESH, DIRECTORY_REFRESH, type MeshRecord, type SignedRecord } from '../records/record.ts'
 import { createRecordStore, type RecordStore, type RecordStoreLimits } from '../records/record-store.ts'
 import { subscriptionsOf, type Topic, topicOf } from '../records/topics.ts'
 import { compareVersions } from '../records/version.ts'
@@ -52,7 +52,7 @@ export interface MemberState {
   dialing: DialingState
   directory: DirectoryState
   own: OwnRecords
-  answers: ReadonlyMap<string, readonly Answer[]>
+  endpoints: ReadonlyMap<string, readonly Endpoint[]>
   syncSchedule: SyncSchedule
   refutedAt: number
   /** Time at which the failure detector is due, cached for the state it was computed from. */
@@ -83,8 +83,8 @@ export function initialMember(deps: MemberDeps, at: Times): MemberState {
     detector: initialDetector(self, membership.slot.cloud, at.monotonic, deps.detector),
     dialing: initialDialing({ self, ...deps.dialing }, at.wall),
     directory: initialDirectory(self, membership.slot.cloud),
-    own: startOwnRecords(self, bootId, topicOf(membership).name === 'directory' ? DIRECTORY_PACE : DEFAULT_PACE),
-    answers: new Map(),
+    own: startOwnRecords(self, bootId, topicOf(membership).name === 'directory' ? DIRECTORY_REFRESH : DEFAULT_REFRESH),
+    endpoints: new Map(),
     syncSchedule: startSyncSchedule(self, at.monotonic),
     wake: undefined,
     lastTickAt: Number.NEGATIVE_INFINITY,
@@ -133,9 +133,9 @@ function performDetectorEffect(state: MemberState, effect: DetectorEffect, at: T
       effects.push({ type: 'request', peer: proxy, id, body: { type: 'indirect-probe', peer }, timeoutMs })
       return
     }
-    case 'answer-indirect-probe': {
+    case 'respond-indirect-probe': {
       const { requester: peer, requestId: id, isReachable } = effect
-      effects.push({ type: 'answer', peer, id, body: { type: 'reach', isReachable } })
+      effects.push({ type: 'respond', peer, id, body: { type: 'reach', isReachable } })
       return
     }
     case 'suspect': {
@@ -198,7 +198,7 @@ export function publish(state: MemberState, at: Times, effects: MemberEffect[]):
   state.own = own
   for (const record of records) {
     const signed = state.deps.sign(record)
-    state.store.offer(signed, state.topic, at.wall)
+    state.store.insert(signed, state.topic, at.wall)
     effects.push({ type: 'publish', topic: state.topic, signed })
   }
 }

@@ -1,16 +1,16 @@
-import { diffAnswers } from '../directory/answer-difference.ts'
-import { type Answer, resolve, serviceNames } from '../directory/resolve.ts'
+import { diffEndpoints } from '../directory/endpoint-diff.ts'
+import { type Endpoint, resolve, serviceNames } from '../directory/resolve.ts'
 import { hashFraction } from '../hash-fraction.ts'
-import { nextWithdrawal, publicationDueAt } from '../records/own-records.ts'
+import { publicationDueAt } from '../records/own-records.ts'
 import type { SignedRecord } from '../records/record.ts'
-import type { Offered, RecordStore } from '../records/record-store.ts'
+import type { InsertResult, RecordStore } from '../records/record-store.ts'
 import type { Topic } from '../records/topics.ts'
 import type { PeerId } from '../trust/membership.ts'
 import { detectorIdleUntil } from './failure-detector/detector-idle.ts'
 import { type MemberStatus, statusOf } from './failure-detector/detector-state.ts'
 import { wakeAt } from './failure-detector/member-status.ts'
 import { idleUntil, isIdle } from './idle.ts'
-import { takeRecord, takeTransport } from './inbound.ts'
+import { handleTransportEvent, ingestRecord } from './inbound.ts'
 import type { MemberEffect, MemberEvent, Times } from './member-messages.ts'
 import {
   addStatement,
@@ -47,18 +47,18 @@ export interface Member {
   idleUntil(at: Times): number
   /** Stands for idle ticks that were skipped. @param lastAt - monotonic milliseconds of the last one */
   skipTicks(lastAt: number): void
-  resolve(service: string, at: Times): readonly Answer[]
+  resolve(service: string, at: Times): readonly Endpoint[]
   services(): readonly string[]
   statusOf(peer: PeerId): MemberStatus | undefined
   /** Monotonic milliseconds of its last sign of life. */
-  heardAt(peer: PeerId): number | undefined
+  lastSeenAt(peer: PeerId): number | undefined
   /** Status of each known member. */
   statuses(): ReadonlyMap<PeerId, MemberStatus>
 }
 
 /** Result of storing a record. */
 export interface Taken {
-  readonly offered: Offered
+  readonly result: InsertResult
   readonly effects: readonly MemberEffect[]
 }
 
@@ -74,7 +74,7 @@ export function createMember(deps: MemberDeps, at: Times): Member {
     const before = state.directory
     const effects: MemberEffect[] = []
     if (!state.hasLeft) run(effects)
-    if (state.directory !== before) effects.push(...compareAnswers(state, now))
+    if (state.directory !== before) effects.push(...compareEndpoints(state, now))
     return effects
   }
   return {
@@ -91,11 +91,11 @@ export function createMember(deps: MemberDeps, at: Times): Member {
       return NOTHING
     },
     take(signed, topic, isLive, now) {
-      let offered: Offered = { outcome: 'duplicate' }
+      let result: InsertResult = { outcome: 'duplicate' }
       const effects = during(now, (into) => {
-        offered = takeRecord(state, signed, topic, isLive, now, into)
+        result = ingestRecord(state, signed, topic, isLive, now, into)
       })
-      return { offered, effects }
+      return { result, effects }
     },
     wakeAt: (now) => {
       const publishAt = now.monotonic + Math.max(0, publicationDueAt(state.own) - now.wall)
@@ -109,7 +109,7 @@ export function createMember(deps: MemberDeps, at: Times): Member {
     resolve: (service, now) => resolve(state.directory, service, now.monotonic),
     services: () => serviceNames(state.directory),
     statusOf: (peer) => statusOf(state.detector, peer),
-    heardAt: (peer) => state.detector.peers.get(peer)?.heardAt,
+    lastSeenAt: (peer) => state.detector.peers.get(peer)?.lastSeenAt,
     statuses: () => new Map([...state.detector.peers].map(([peer, { status }]) => [peer, status])),
   }
 }
@@ -134,20 +134,17 @@ function take(state: MemberState, event: MemberEvent, at: Times, effects: Member
     case 'dial-failed':
     case 'discovered':
     case 'requested':
-    case 'answered':
+    case 'responded':
     case 'request-failed':
     case 'message':
-      takeTransport(state, event, at, effects)
+      handleTransportEvent(state, event, at, effects)
       return
     case 'synced':
-      for (const { signed, topic } of event.records) takeRecord(state, signed, topic, false, at, effects)
+      for (const { signed, topic } of event.records) ingestRecord(state, signed, topic, false, at, effects)
       return
     case 'state':
       addStatement(state, event.statement, at)
       publish(state, at, effects)
-      return
-    case 'withdraw':
-      state.own = nextWithdrawal(state.own, event.kind, event.subject)
       return
     case 'used':
       updateDirectory(state, event, at)
@@ -197,14 +194,14 @@ function tick(state: MemberState, at: Times, effects: MemberEffect[]): void {
   if (peer !== undefined) effects.push({ type: 'sync', peer })
 }
 
-function compareAnswers(state: MemberState, at: Times): readonly MemberEffect[] {
-  const before = state.answers
+function compareEndpoints(state: MemberState, at: Times): readonly MemberEffect[] {
+  const before = state.endpoints
   const services = serviceNames(state.directory)
-  state.answers = new Map(services.map((service) => [service, resolve(state.directory, service, at.monotonic)]))
+  state.endpoints = new Map(services.map((service) => [service, resolve(state.directory, service, at.monotonic)]))
   const effects: MemberEffect[] = []
   for (const service of new Set([...before.keys(), ...services])) {
-    const difference = diffAnswers(service, before.get(service) ?? [], state.answers.get(service) ?? [])
-    if (difference !== undefined) effects.push({ type: 'answers-changed', difference })
+    const difference = diffEndpoints(service, before.get(service) ?? [], state.endpoints.get(service) ?? [])
+    if (difference !== undefined) effects.push({ type: 'endpoints-changed', difference })
   }
   return effects
 }

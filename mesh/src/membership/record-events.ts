@@ -28,8 +28,8 @@ export function eventsOfRecord(
   const { owner: peer, bootId, sequence, ttlMs, subject } = record
   const version = { bootId, sequence }
   const { cloud } = membership.slot
-  const heard: DetectorEvent = { type: 'heard', peer, cloud, version, ttlMs, isFollowed }
-  const detector: DetectorEvent[] = [heard]
+  const seen: DetectorEvent = { type: 'seen', peer, cloud, version, ttlMs, isFollowed }
+  const detector: DetectorEvent[] = [seen]
   const directory: DirectoryEvent[] = []
   const dialing: DialingEvent[] = []
   if (isKind(record, 'service')) {

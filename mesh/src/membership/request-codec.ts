@@ -3,7 +3,7 @@ import { field, flag, listOf, optional, struct, text, uint } from '../encoding/c
 import { peerIdCodec } from '../trust/peer-id.ts'
 import { refusal } from '../trust/refusals.ts'
 import { MAX_ADDRESSES } from './dialing/dialing-state.ts'
-import { MAX_EXCHANGED_PEERS, type MeshAnswer, type MeshRequest } from './member-messages.ts'
+import { MAX_EXCHANGED_PEERS, type MeshRequest, type MeshResponse } from './member-messages.ts'
 
 /** Version of `/muster/member/1`; others are refused. */
 const MEMBER_VERSION = 1
@@ -53,19 +53,19 @@ export function decodeRequest(encoded: Uint8Array): MeshRequest {
 }
 
 /** Encodes an answer: CBOR array of version, type and body. @throws {MeshError} malformed - outside the bounds */
-export function encodeAnswer(answer: MeshAnswer): Uint8Array {
-  switch (answer.type) {
+export function encodeResponse(response: MeshResponse): Uint8Array {
+  switch (response.type) {
     case 'here':
       return encodeCanonical([MEMBER_VERSION, 0, new Map()])
     case 'reach':
-      return encodeCanonical([MEMBER_VERSION, 1, reach.encode(answer)])
+      return encodeCanonical([MEMBER_VERSION, 1, reach.encode(response)])
     case 'peers':
-      return encodeCanonical([MEMBER_VERSION, 2, peers.encode(answer)])
+      return encodeCanonical([MEMBER_VERSION, 2, peers.encode(response)])
   }
 }
 
 /** @throws {MeshError} too-large, malformed; version-mismatch - of another version or an unknown type */
-export function decodeAnswer(encoded: Uint8Array): MeshAnswer {
+export function decodeResponse(encoded: Uint8Array): MeshResponse {
   const { type, body } = open(encoded)
   switch (type) {
     case 0:

@@ -9,20 +9,20 @@ export interface SyncSchedule {
 }
 
 /** Interval after the start, and after a sync that brought records which gossip had missed. */
-const SOONEST_MS = 10_000
+const MIN_INTERVAL_MS = 10_000
 /** Interval while gossip misses nothing. At twice this pace, syncs are a tenth of what an idle member receives. */
-const LATEST_MS = 120_000
+const MAX_INTERVAL_MS = 120_000
 /** Gossip crosses a mesh in a second; a record that is older when a sync brings it was missed. */
 const MISSED_MS = 10_000
 
 /** Schedule of a member that has just started: it knows little, and gossip brings only new records. */
 export function startSyncSchedule(self: PeerId, now: number): SyncSchedule {
-  return { dueAt: now + jittered(SOONEST_MS, 0.5, self), waitMs: SOONEST_MS }
+  return { dueAt: now + jittered(MIN_INTERVAL_MS, 0.5, self), waitMs: MIN_INTERVAL_MS }
 }
 
 /** A sync has begun. The interval doubles while syncs bring no missed records. */
 export function afterSync({ waitMs }: SyncSchedule, self: PeerId, now: number): SyncSchedule {
-  return { dueAt: now + jittered(waitMs, 0.2, self, now), waitMs: Math.min(LATEST_MS, 2 * waitMs) }
+  return { dueAt: now + jittered(waitMs, 0.2, self, now), waitMs: Math.min(MAX_INTERVAL_MS, 2 * waitMs) }
 }
 
 /** A new record that a sync brought should have come by gossip before. */
@@ -32,6 +32,6 @@ export function isMissed({ issuedAt }: { readonly issuedAt: number }, wall: numb
 
 /** Gossip has missed a record; there may be more. */
 export function syncSoon(schedule: SyncSchedule, self: PeerId, now: number): SyncSchedule {
-  const soonest = now + jittered(SOONEST_MS, 0.2, self, now)
-  return { dueAt: Math.min(schedule.dueAt, soonest), waitMs: SOONEST_MS }
+  const soonest = now + jittered(MIN_INTERVAL_MS, 0.2, self, now)
+  return { dueAt: Math.min(schedule.dueAt, soonest), waitMs: MIN_INTERVAL_MS }
 }

@@ -2,10 +2,10 @@ import type { Clock } from '@muster/runtime/time/clock.ts'
 
 /** A wait that can be shortened while it lasts. */
 export interface Alarm {
-  /** Resolves at that monotonic time, or earlier after `hasten`. @throws `signal.reason` */
+  /** Resolves at that monotonic time, or earlier after `advanceTo`. @throws `signal.reason` */
   wait(until: number, signal: AbortSignal): Promise<void>
   /** Ends the current wait at that time if it is earlier. */
-  hasten(until: number): void
+  advanceTo(until: number): void
 }
 
 /** Creates an alarm without a pending wait. */
@@ -28,7 +28,7 @@ export function createAlarm(clock: Pick<Clock, 'monotonic' | 'sleep'>): Alarm {
       }
       signal.throwIfAborted()
     },
-    hasten(until) {
+    advanceTo(until) {
       if (until >= due) return
       due = until
       shortened?.abort()

@@ -5,7 +5,7 @@ import type { PeerId } from '../trust/membership.ts'
 /** Owners whose certificates are awaited, in all requests together. */
 const MAX_WAITING = 512
 /** Time to gather owners into one request. */
-const GATHER_MS = 20
+const BATCH_WINDOW_MS = 20
 
 /** Requests certificates of unknown owners from the neighbors that pass on their records. */
 export interface CertificateRequests {
@@ -15,7 +15,7 @@ export interface CertificateRequests {
 
 interface Batch {
   readonly owners: Set<PeerId>
-  readonly answered: Promise<boolean>
+  readonly responded: Promise<boolean>
 }
 
 /**
@@ -31,7 +31,7 @@ export function createCertificateRequests(
   const begin = (from: PeerId): Batch => {
     const owners = new Set<PeerId>()
     const run = async () => {
-      await clock.sleep(GATHER_MS)
+      await clock.sleep(BATCH_WINDOW_MS)
       gathering.delete(from)
       try {
         return await fetch(from, [...owners])
@@ -39,7 +39,7 @@ export function createCertificateRequests(
         waiting -= owners.size
       }
     }
-    return { owners, answered: run() }
+    return { owners, responded: run() }
   }
   return {
     async request(from, owner) {
@@ -50,7 +50,7 @@ export function createCertificateRequests(
         batch.owners.add(owner)
         waiting += 1
       }
-      return batch.answered
+      return batch.responded
     },
   }
 }

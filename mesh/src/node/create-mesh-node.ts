@@ -1,5 +1,6 @@
 import { aborted } from '@muster/runtime/async/aborted.ts'
-import { MeshError } from '../fault.ts'
+import { MeshError } from '../mesh-error.ts'
+import { createProgramRequests } from '../rpc/program-requests.ts'
 import type { Issuer } from '../trust/issuer.ts'
 import { createAdmissionGate } from './admission-gate.ts'
 import { createCertificateRequests } from './certificate-requests.ts'
@@ -12,7 +13,6 @@ import type { MeshNode, MeshNodeDeps } from './mesh-node.ts'
 import { createNodeState, type NodeState } from './node-state.ts'
 import { createOwnProber } from './own-service.ts'
 import { createOwnStatements, type OwnStatements } from './own-statements.ts'
-import { createProgramRequests } from './program-requests.ts'
 import { type NodeServices, onTransportEvent, openIssuer, runNode } from './run-node.ts'
 import { fetchCertificates, serveSync } from './sync.ts'
 import { createUserProber } from './user-probes.ts'
@@ -72,14 +72,6 @@ function attach(node: NodeState) {
 
 function createControls(node: NodeState, statements: OwnStatements) {
   return {
-    publish(statement) {
-      node.own.statements.set(`${statement.kind}/${statement.subject}`, statement)
-      statements.refresh()
-    },
-    withdraw(kind, subject) {
-      node.own.statements.delete(`${kind}/${subject}`)
-      dispatch(node, { type: 'withdraw', kind, subject })
-    },
     setState(state) {
       node.own.state = state
       statements.refresh()

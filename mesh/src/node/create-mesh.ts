@@ -57,7 +57,7 @@ function viewMember(node: NodeState, peer: PeerId, connections: Connections): Me
     slot: membership.slot,
     status: statusOf(node, peer, isSelf),
     isDraining: presence?.state === 'draining',
-    heardAgoMs: isSelf ? 0 : heardAgo(node, peer, connection),
+    lastSeenAgoMs: isSelf ? 0 : lastSeenAgo(node, peer, connection),
     connection,
     address: presence?.address,
     program: presence?.program,
@@ -66,9 +66,13 @@ function viewMember(node: NodeState, peer: PeerId, connections: Connections): Me
 }
 
 /** Workers publish a record only every few minutes; until then an open connection shows that they are alive. */
-function heardAgo({ member, deps }: NodeState, peer: PeerId, connection: MemberView['connection']): number | undefined {
-  const heardAt = member?.heardAt(peer)
-  const ages = [heardAt === undefined ? undefined : deps.clock.monotonic() - heardAt, connection?.silentMs]
+function lastSeenAgo(
+  { member, deps }: NodeState,
+  peer: PeerId,
+  connection: MemberView['connection'],
+): number | undefined {
+  const lastSeenAt = member?.lastSeenAt(peer)
+  const ages = [lastSeenAt === undefined ? undefined : deps.clock.monotonic() - lastSeenAt, connection?.silentMs]
   const known = ages.filter((age) => age !== undefined)
   return known.length === 0 ? undefined : Math.max(0, Math.round(Math.min(...known)))
 }

@@ -1,7 +1,7 @@
 import type { Member } from '../membership/member.ts'
 import type { MemberEffect, MemberEvent } from '../membership/member-messages.ts'
 import type { SignedRecord } from '../records/record.ts'
-import type { Offered } from '../records/record-store.ts'
+import type { InsertResult } from '../records/record-store.ts'
 import { type Topic, topicName } from '../records/topics.ts'
 import { type NodeState, timesOf } from './node-state.ts'
 
@@ -18,21 +18,21 @@ export function storeRecord(
   signed: SignedRecord,
   topic: Topic,
   isLive: boolean,
-): Offered {
+): InsertResult {
   const { kind, owner, subject, payload } = signed.record
   const before = member.store.get(owner, kind, subject)?.record.payload
-  const { offered, effects } = member.take(signed, topic, isLive, timesOf(node))
+  const { result, effects } = member.take(signed, topic, isLive, timesOf(node))
   // Refreshes of unchanged records would fill the trace.
-  if (offered.outcome === 'accepted' && JSON.stringify(before) !== JSON.stringify(payload)) {
+  if (result.outcome === 'accepted' && JSON.stringify(before) !== JSON.stringify(payload)) {
     node.monitor.trace('record', subject === '' ? kind : `${kind} ${subject}`, { peer: owner, kind })
   }
   performAll(node, member, effects)
-  return offered
+  return result
 }
 
 function performAll(node: NodeState, member: Member, effects: readonly MemberEffect[]): void {
   for (const effect of effects) perform(node, effect)
-  node.alarm.hasten(member.wakeAt(timesOf(node)))
+  node.alarm.advanceTo(member.wakeAt(timesOf(node)))
 }
 
 /** Performs one effect of the member. */
@@ -49,8 +49,8 @@ export function perform(node: NodeState, effect: MemberEffect): void {
     case 'request':
       transport?.request(effect.peer, effect.id, effect.body, effect.timeoutMs)
       return
-    case 'answer':
-      transport?.answer(effect.peer, effect.id, effect.body)
+    case 'respond':
+      transport?.respond(effect.peer, effect.id, effect.body)
       return
     case 'publish':
       transport?.publish(topicName(node.deps.trust.cluster, effect.topic), effect.signed)
@@ -59,15 +59,15 @@ export function perform(node: NodeState, effect: MemberEffect): void {
       node.syncQueue.add(effect.peer, 'all')
       return
     case 'persist':
-      node.deps.keeping.saveRemembered(effect.peers).catch((error: unknown) => {
+      node.deps.storage.saveRemembered(effect.peers).catch((error: unknown) => {
         node.deps.log.warn(
           { error },
           'cannot store the list of peers; after a restart the rendezvous points are dialed',
         )
       })
       return
-    case 'answers-changed':
-      node.monitor.trace('answers', describe(effect))
+    case 'endpoints-changed':
+      node.monitor.trace('endpoints', describe(effect))
       node.monitor.changed()
       return
     default:
@@ -102,10 +102,10 @@ function reportNotice(node: NodeState, effect: Notice): void {
   node.monitor.changed()
 }
 
-function describe({ difference }: Extract<MemberEffect, { type: 'answers-changed' }>): string {
-  const { service, answers, added, removed, isFirstChanged } = difference
-  const first = answers[0]
-  const where = first === undefined ? 'nowhere' : `${first.address}, ${answers.length} in all`
+function describe({ difference }: Extract<MemberEffect, { type: 'endpoints-changed' }>): string {
+  const { service, endpoints, added, removed, isFirstChanged } = difference
+  const first = endpoints[0]
+  const where = first === undefined ? 'nowhere' : `${first.address}, ${endpoints.length} in all`
   const counts = `${added.length} more, ${removed.length} fewer`
   return `${service}: ${isFirstChanged ? 'now at' : 'still at'} ${where} (${counts})`
 }

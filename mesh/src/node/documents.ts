@@ -1,4 +1,4 @@
-import { MAX_OWN_RECORDS, type News, type NewsDocument } from '../records/sync-messages.ts'
+import { type Announcement, MAX_OWN_RECORDS, type SyncDocument } from '../records/sync-messages.ts'
 import { topicName } from '../records/topics.ts'
 import type { PeerId } from '../trust/membership.ts'
 import { refusal } from '../trust/refusals.ts'
@@ -25,7 +25,7 @@ export async function acceptDefinition(node: NodeState, token: string): Promise<
   dispatch(node, { type: 'redefined', clouds: cloudsOf(definition), rendezvous: rendezvousOf(node, definition) })
   subscribeAll(node)
   onDocumentsChanged(node)
-  await node.deps.keeping.saveDocuments({ definition: token })
+  await node.deps.storage.saveDocuments({ definition: token })
 }
 
 /**
@@ -42,7 +42,7 @@ export async function acceptRevocations(node: NodeState, token: string): Promise
   const lists = [...roster.revocations().values()]
   node.monitor.trace('revocations', `${lists.reduce((sum, list) => sum + list.peers.size, 0)} peers`)
   onDocumentsChanged(node)
-  await node.deps.keeping.saveDocuments({ revocations: lists.map((list) => list.token) })
+  await node.deps.storage.saveDocuments({ revocations: lists.map((list) => list.token) })
 }
 
 /** Subscribes to the topics of this node's role. */
@@ -56,7 +56,7 @@ export function subscribeAll(node: NodeState): void {
  *
  * @param isWhole - include all own records, received or not
  */
-export function newsFor(node: NodeState, peer: PeerId, isWhole: boolean): News {
+export function announcementFor(node: NodeState, peer: PeerId, isWhole: boolean): Announcement {
   const roster = rosterOf(node)
   const certificate = roster.certificateOf(node.deps.identity.peer)
   const revocations = [...roster.revocations().values()].map(({ issuer, version }) => ({ issuer, version }))
@@ -73,21 +73,23 @@ export function newsFor(node: NodeState, peer: PeerId, isWhole: boolean): News {
   }
 }
 
-/** The peer has received the certificate in the last `news`. */
-export function markReceived(node: NodeState, peer: PeerId): void {
+/** The peer has received the certificate in the last `announcement`. */
+export function recordDelivery(node: NodeState, peer: PeerId): void {
   const connection = node.connections.get(peer)
   if (connection === undefined) return
   connection.received = { certificate: node.roster?.certificateOf(node.deps.identity.peer) }
 }
 
 /** Documents that the other side lacks; the definition first, as revocation lists are verified against it. */
-export function documentsFor(node: NodeState, news: News): readonly NewsDocument[] {
+export function documentsFor(node: NodeState, announcement: Announcement): readonly SyncDocument[] {
   const roster = rosterOf(node)
   const definition = roster.definition()
-  const known = new Map(news.revocations.map(({ issuer, version }) => [issuer, version]))
+  const known = new Map(announcement.revocations.map(({ issuer, version }) => [issuer, version]))
   const lists = [...roster.revocations().values()].filter(({ issuer, version }) => version > (known.get(issuer) ?? -1))
   return [
-    ...(definition.version > news.definitionVersion ? [{ kind: 'definition', token: definition.token } as const] : []),
+    ...(definition.version > announcement.definitionVersion
+      ? [{ kind: 'definition', token: definition.token } as const]
+      : []),
     ...lists.map(({ token }) => ({ kind: 'revocations', token }) as const),
   ]
 }
@@ -101,6 +103,6 @@ export function rosterOf(node: NodeState): Roster {
 function onDocumentsChanged(node: NodeState): void {
   removeExpelled(node)
   node.link?.recheck()
-  for (const peer of node.connections.keys()) node.syncQueue.add(peer, 'news')
+  for (const peer of node.connections.keys()) node.syncQueue.add(peer, 'announcement')
   node.monitor.changed()
 }

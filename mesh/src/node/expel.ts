@@ -12,9 +12,9 @@ const MAX_LISTED = 1000
 
 /** Revokes members that this node has admitted, one after the other, since each list contains the one before. */
 export function createExpelling(node: NodeState): (peer: PeerId) => Promise<void> {
-  const inTurn = createMutex()
+  const mutex = createMutex()
   return (peer) =>
-    inTurn(async () => {
+    mutex(async () => {
       const { identity, clock, trust } = node.deps
       const own = rosterOf(node).revocations().get(identity.peer)
       if (own?.peers.has(peer) === true) return

@@ -6,7 +6,7 @@ import { perform } from './dispatch.ts'
 import { type NodeState, timesOf } from './node-state.ts'
 import { isMember } from './phase.ts'
 import type { NodeServices } from './run-node.ts'
-import { exchangeNews } from './sync.ts'
+import { exchangeAnnouncements } from './sync.ts'
 
 /** Neighbors that are notified one by one, in case the published departure is lost. */
 const NOTIFIED_PEERS = 3
@@ -61,7 +61,7 @@ async function announceDeparture(
 /** Resolves when the peer was notified, or at the timeout. */
 async function notifyPeer(node: NodeState, { link }: NodeServices, peer: PeerId): Promise<void> {
   const deadline = timeoutSignal(node.deps.clock, NOTIFY_TIMEOUT_MS)
-  const notified = exchangeNews(node, link.streams, peer, true).catch(() => {
+  const notified = exchangeAnnouncements(node, link.streams, peer, true).catch(() => {
     // A peer that cannot be reached learns of it from the others.
   })
   await Promise.race([notified, aborted(deadline.signal)])

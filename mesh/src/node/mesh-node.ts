@@ -5,17 +5,15 @@ import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import type { ProbeSpec } from '../directory/probes.ts'
 import type { RememberedPeer } from '../membership/dialing/dialing-state.ts'
-import type { MemberStatement } from '../membership/member-messages.ts'
 import type { Mesh } from '../mesh.ts'
 import type { DeparturePayload, PresencePayload } from '../records/payloads.ts'
-import type { RecordKind } from '../records/record.ts'
+import type { ProgramRequests } from '../rpc/program-requests.ts'
 import type { MeshStorage } from '../storage/mesh-storage.ts'
 import type { NetworkHost } from '../transport/network-host.ts'
 import type { Trust } from '../trust/definition.ts'
 import type { Identity } from '../trust/identity.ts'
 import type { Issuer, IssuerDeps } from '../trust/issuer.ts'
 import type { PeerId } from '../trust/membership.ts'
-import type { ProgramRequests } from './program-requests.ts'
 
 /** Way into the cluster. */
 export type NodeAdmission =
@@ -34,7 +32,7 @@ export type NodeAdmission =
    */
   | { readonly kind: 'named'; readonly definition: string }
 
-/** Options of an issuer; its journal is in `keeping`. */
+/** Options of an issuer; its journal is in `storage`. */
 export type NodeIssuer = Pick<IssuerDeps, 'approve'>
 
 /** Dependencies of a node. */
@@ -45,7 +43,7 @@ export interface MeshNodeDeps {
   readonly host: NetworkHost
   /** Must have the same key as the host. */
   readonly identity: Identity
-  readonly keeping: MeshStorage
+  readonly storage: MeshStorage
   readonly trust: Trust
   readonly admission: NodeAdmission
   /** Peers to dial first and in every round, besides those in the definition. */
@@ -68,14 +66,8 @@ export interface MeshNode {
   readonly programs: ProgramRequests
   /** Only with `deps.issuer`, from the moment the service is ready. */
   readonly issuer: () => Issuer | undefined
-  /**
-   * Publishes a statement until it is withdrawn: demand, worker or cloud. The node publishes its presence and service
-   * itself.
-   */
-  publish(statement: MemberStatement): void
-  withdraw(kind: RecordKind, subject: string): void
   /** Sets the state in this member's presence record. @default ready */
-  setState(publish: PresencePayload['state']): void
+  setState(state: PresencePayload['state']): void
   /**
    * Accepts a definition or revocation list that this program has signed or received, and passes it on.
    *

@@ -1,6 +1,6 @@
 import type { Joining } from '../joining/joining.ts'
 import type { Member } from '../membership/member.ts'
-import type { MemberStatement, Times } from '../membership/member-messages.ts'
+import type { Times } from '../membership/member-messages.ts'
 import type { PresencePayload, ServicePayload } from '../records/payloads.ts'
 import type { ClusterLink } from '../transport/network-host.ts'
 import type { Membership, PeerId } from '../trust/membership.ts'
@@ -14,14 +14,12 @@ import { createSyncQueue, type SyncQueue } from './sync-queue.ts'
 export interface PeerConnection {
   /** The peer is reachable only through a relay. */
   isRelayed: boolean
-  /** This node's certificate in the last `news` that the peer has received; undefined before the first. */
+  /** This node's certificate in the last `announcement` that the peer has received; undefined before the first. */
   received: { readonly certificate: string | undefined } | undefined
 }
 
 /** Everything that this node publishes about itself. */
 export interface OwnStatus {
-  /** Statements of the program, until it withdraws them; by kind and subject. */
-  readonly statements: Map<string, MemberStatement>
   state: PresencePayload['state']
   /** Result of the probes of the own service. */
   health: ServicePayload['health']
@@ -60,7 +58,7 @@ export function createNodeState(deps: MeshNodeDeps): NodeState {
     deps,
     monitor: createNodeMonitor(clock, log),
     connections: new Map(),
-    own: { statements: new Map(), state: 'ready', health: 'unknown' },
+    own: { state: 'ready', health: 'unknown' },
     alarm: createAlarm(clock),
     syncQueue: createSyncQueue(),
     link: undefined,

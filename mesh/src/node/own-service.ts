@@ -1,12 +1,12 @@
+import { createProber, type Prober } from '../directory/prober.ts'
 import type { ProbeSpec, ProbeTarget } from '../directory/probes.ts'
 import type { DefinedPort, DefinedService } from '../trust/definition.ts'
 import type { NodeState } from './node-state.ts'
 import { ownMembership } from './phase.ts'
-import { createProber, type Prober } from './prober.ts'
 
-const OWN_PROBES_MS = 10_000
+const PROBE_INTERVAL_MS = 10_000
 /** Probing itself costs the other members nothing, and a service that starts is found within seconds. */
-const OWN_FAILED_PROBES_MS = 2_000
+const FAILED_PROBE_INTERVAL_MS = 2_000
 const LOOPBACK = '127.0.0.1'
 
 /** This node's service by the definition, if it has ports for others and the role may publish it. */
@@ -27,8 +27,8 @@ export function createOwnProber(node: NodeState, onHealth: () => void): Prober {
   const { clock, performProbe } = node.deps
   const prober: Prober = createProber({
     clock,
-    everyMs: OWN_PROBES_MS,
-    failedEveryMs: OWN_FAILED_PROBES_MS,
+    intervalMs: PROBE_INTERVAL_MS,
+    failedIntervalMs: FAILED_PROBE_INTERVAL_MS,
     async perform(spec, signal) {
       if (await performProbe(spec, signal).catch(() => false)) return true
       const address = addressOf(node)

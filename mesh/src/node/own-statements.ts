@@ -1,5 +1,5 @@
-import { MeshError } from '../fault.ts'
 import type { MemberStatement } from '../membership/member-messages.ts'
+import { MeshError } from '../mesh-error.ts'
 import { MAX_ADDRESSES, type PresencePayload, type ServicePayload } from '../records/payloads.ts'
 import { dispatch } from './dispatch.ts'
 import type { NodeState } from './node-state.ts'
@@ -9,7 +9,7 @@ import { ownMembership } from './phase.ts'
 const MAX_ADDRESS_BYTES = 128
 const MAX_PROGRAM_BYTES = 24
 
-/** Publishes this node's presence, its service and the statements of the program. */
+/** Publishes this node's presence and service records. */
 export interface OwnStatements {
   /** Call it whenever something may have changed; unchanged statements are not published again. */
   refresh(): void
@@ -17,7 +17,7 @@ export interface OwnStatements {
 
 /** Creates the publisher without publishing anything. */
 export function createOwnStatements(node: NodeState): OwnStatements {
-  const say = (statement: MemberStatement) => {
+  const publish = (statement: MemberStatement) => {
     try {
       dispatch(node, { type: 'state', statement })
     } catch (error) {
@@ -30,14 +30,13 @@ export function createOwnStatements(node: NodeState): OwnStatements {
       const own = ownMembership(node)
       if (own === undefined || node.member === undefined || node.hasLeft) return
       const { cloud } = own.slot
-      say({ kind: 'presence', subject: '', payload: presenceOf(node, cloud) })
+      publish({ kind: 'presence', subject: '', payload: presenceOf(node, cloud) })
       const service = ownService(node)
       const address = addressOf(node)
       if (service !== undefined && address !== undefined) {
         const payload = { cloud, address, ports: portsOf(service.provides ?? []), health: node.own.health }
-        say({ kind: 'service', subject: service.name, payload })
+        publish({ kind: 'service', subject: service.name, payload })
       }
-      for (const statement of node.own.statements.values()) say(statement)
     },
   }
 }

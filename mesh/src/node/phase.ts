@@ -13,10 +13,10 @@ export function phaseOf(node: NodeState): MeshPhase {
   if (joining?.phase === 'refused') return { phase: 'refused', cause: joining.cause }
   if (joining !== undefined && joining.phase !== 'member') return joining
   const own = node.roster?.membershipOf(node.deps.identity.peer, node.deps.clock.now())
-  if (own === undefined) return { phase: 'joining', trouble: undefined }
+  if (own === undefined) return { phase: 'joining', problem: undefined }
   if (typeof own !== 'string') return { phase: 'member' }
   if (FINAL.has(own) || node.joining === undefined) return { phase: 'refused', cause: own }
-  return { phase: 'lapsed', trouble: undefined }
+  return { phase: 'lapsed', problem: undefined }
 }
 
 /** This node is a member: it may talk to the others. */

@@ -1,7 +1,7 @@
 import type { DialingStart } from '../membership/dialing/dialing-state.ts'
+import type { MemberStatus } from '../membership/failure-detector/detector-state.ts'
 import type { SignedDefinition } from '../trust/definition.ts'
-import type { PeerId } from '../trust/membership.ts'
-import { demandOwnersToMeet } from './demand-owners.ts'
+import type { Membership, PeerId } from '../trust/membership.ts'
 import type { NodeState } from './node-state.ts'
 import { membershipOf, ownMembership } from './phase.ts'
 
@@ -10,11 +10,11 @@ export function cloudsOf(definition: SignedDefinition): readonly string[] {
   return definition.clouds.map((cloud) => cloud.name)
 }
 
-/** Demand owners that this node must connect to; see `demandOwnersToMeet`. */
+/** Demand owners that this node must connect to; see `demandOwnersToDial`. */
 export function demandOwnersOf(node: NodeState, definition: SignedDefinition): readonly PeerId[] {
   const statuses = node.member?.statuses() ?? []
   const others = Array.from(statuses, ([peer, status]) => [peer, membershipOf(node, peer), status] as const)
-  return demandOwnersToMeet(ownMembership(node), definition, others)
+  return demandOwnersToDial(ownMembership(node), definition, others)
 }
 
 /**
@@ -34,4 +34,30 @@ export function rendezvousOf(node: NodeState, definition: SignedDefinition): Dia
     merged.set(peer, new Set([...(merged.get(peer) ?? []), ...addresses]))
   }
   return [...merged].map(([peer, addresses]) => ({ peer, addresses: [...addresses] }))
+}
+
+/** Demand owners that one worker connects to; a cluster has one or two. */
+const MAX_DEMAND_OWNERS = 4
+
+/**
+ * Demand owners that a worker must connect to, because otherwise its records reach no member. They travel among the
+ * subscribers of its cloud's `workers` topic: the agents of that cloud and all demand owners. Agents are rendezvous
+ * points anyway, so this matters in clouds without agents.
+ *
+ * @param own - of this node
+ * @param others - with their status, as far as this node knows them
+ */
+export function demandOwnersToDial(
+  own: Pick<Membership, 'role' | 'slot'> | undefined,
+  definition: Pick<SignedDefinition, 'clouds'>,
+  others: Iterable<readonly [PeerId, Pick<Membership, 'role'> | undefined, MemberStatus]>,
+): readonly PeerId[] {
+  if (own?.role !== 'worker') return []
+  const cloud = definition.clouds.find(({ name }) => name === own.slot.cloud)
+  if (cloud === undefined || cloud.agents.length > 0) return []
+  const owners: PeerId[] = []
+  for (const [peer, membership, status] of others) {
+    if (membership?.role === 'demand-owner' && (status === 'alive' || status === 'suspect')) owners.push(peer)
+  }
+  return owners.toSorted().slice(0, MAX_DEMAND_OWNERS)
 }

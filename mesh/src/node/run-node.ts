@@ -1,8 +1,9 @@
 import { createMutex } from '@muster/runtime/async/mutex.ts'
-import { MeshError } from '../fault.ts'
+import type { Prober } from '../directory/prober.ts'
 import { createJoining } from '../joining/create-joining.ts'
 import { serveJoin } from '../joining/serve-join.ts'
 import { TICK_MS } from '../membership/member.ts'
+import { MeshError } from '../mesh-error.ts'
 import type { ClusterLink, MemberTransportEvent } from '../transport/network-host.ts'
 import { verifySignature } from '../trust/identity.ts'
 import { createIssuer, type Issuer } from '../trust/issuer.ts'
@@ -12,7 +13,6 @@ import { type NodeState, timesOf } from './node-state.ts'
 import { ownTargets } from './own-service.ts'
 import type { OwnStatements } from './own-statements.ts'
 import { phaseOf } from './phase.ts'
-import type { Prober } from './prober.ts'
 import { removeExpelled } from './remove-expelled.ts'
 import { cloudsOf, demandOwnersOf, rendezvousOf } from './rendezvous.ts'
 import { applyCredentials, isStartDue, openNamedRoster, startMember } from './start-member.ts'
@@ -20,7 +20,7 @@ import { syncWith } from './sync.ts'
 import { userTargets } from './user-probes.ts'
 
 /** Interval of checks that do not depend on events. */
-const UPKEEP_MS = 10_000
+const MAINTENANCE_INTERVAL_MS = 10_000
 
 /** Services of a running node. */
 export interface NodeServices {
@@ -44,7 +44,7 @@ export function onTransportEvent(node: NodeState, event: MemberTransportEvent): 
       break
     case 'disconnected':
       node.connections.delete(event.peer)
-      node.monitor.trace('disconnected', event.isAsked ? 'on purpose' : 'lost', { peer: event.peer })
+      node.monitor.trace('disconnected', event.isGraceful ? 'on purpose' : 'lost', { peer: event.peer })
       node.monitor.changed()
       break
     case 'routed': {
@@ -72,7 +72,7 @@ export async function runNode(
   const { admission, log } = node.deps
   if (admission.kind === 'named') await openNamedRoster(node, admission.definition)
   else node.joining = await createJoining(joiningDeps(node, services))
-  const inTurn = createMutex()
+  const mutex = createMutex()
   const update = async () => {
     await applyJoining(node)
     await startIfDue(node)
@@ -81,13 +81,13 @@ export async function runNode(
     node.monitor.changed()
   }
   const stop = node.joining?.onChange(() => {
-    inTurn(update).catch((error: unknown) => log.error({ error }, 'cannot apply new credentials'))
+    mutex(update).catch((error: unknown) => log.error({ error }, 'cannot apply new credentials'))
   })
   try {
-    await inTurn(update)
+    await mutex(update)
     node.syncQueue.start((peer, scope) => runSync(node, services.link, peer, scope))
     begun()
-    const work = { ...services, update: () => inTurn(update) }
+    const work = { ...services, update: () => mutex(update) }
     await Promise.all([runTicks(node, work, signal), node.joining?.service.run({ signal, ready: () => undefined })])
   } finally {
     stop?.()
@@ -96,14 +96,14 @@ export async function runNode(
 
 /** Opens the issuer, if this node has one. */
 export async function openIssuer(node: NodeState, link: ClusterLink): Promise<Issuer | undefined> {
-  const { issuer: own, identity, keeping, clock, random, log } = node.deps
+  const { issuer: own, identity, storage, clock, random, log } = node.deps
   if (own === undefined) return undefined
   const { refusals } = node.monitor
   const issuer = await createIssuer({
     ...own,
     identity,
     verify: verifySignature,
-    journal: await keeping.journal(),
+    journal: await storage.journal(),
     clock,
     random,
     refusals,
@@ -115,17 +115,17 @@ export async function openIssuer(node: NodeState, link: ClusterLink): Promise<Is
 }
 
 function joiningDeps(node: NodeState, { link }: NodeServices) {
-  const { clock, random, log, identity, trust, keeping, admission } = node.deps
+  const { clock, random, log, identity, trust, storage, admission } = node.deps
   if (admission.kind !== 'join') throw new TypeError('this node does not join by an issuer')
   const { issuer: peer, addresses, token, instance } = admission
   const issuer = { peer, addresses }
-  const shared = { clock, random, log, identity, trust, keeping, streams: link.streams, issuer, token }
+  const shared = { clock, random, log, identity, trust, storage, streams: link.streams, issuer, token }
   return instance === undefined ? shared : { ...shared, instance }
 }
 
 async function startIfDue(node: NodeState): Promise<void> {
-  const { keeping, clock } = node.deps
-  if (isStartDue(node)) startMember(node, await keeping.nextBootId(clock.now()))
+  const { storage, clock } = node.deps
+  if (isStartDue(node)) startMember(node, await storage.nextBootId(clock.now()))
 }
 
 /** Applies credentials from joining; peers that have the old certificate get the new one. */
@@ -137,10 +137,10 @@ async function applyJoining(node: NodeState): Promise<void> {
   await applyCredentials(node, credentials)
   if (before === undefined) return
   node.monitor.trace('renewed', 'a new certificate')
-  for (const peer of node.connections.keys()) node.syncQueue.add(peer, 'news')
+  for (const peer of node.connections.keys()) node.syncQueue.add(peer, 'announcement')
 }
 
-async function runSync(node: NodeState, link: ClusterLink, peer: string, scope: 'news' | 'all'): Promise<void> {
+async function runSync(node: NodeState, link: ClusterLink, peer: string, scope: 'announcement' | 'all'): Promise<void> {
   try {
     await syncWith(node, link.streams, peer, scope)
     node.monitor.counts.syncs += 1
@@ -158,7 +158,7 @@ async function runTicks(
   signal: AbortSignal,
 ): Promise<void> {
   const { clock } = node.deps
-  let upkeepAt = clock.monotonic()
+  let maintenanceAt = clock.monotonic()
   const updateRendezvous = createRendezvousUpdate(node)
   let phase = phaseOf(node).phase
   for (;;) {
@@ -173,9 +173,9 @@ async function runTicks(
     // A new definition names this node, or its certificate is valid again.
     if (isStartDue(node)) await services.update()
     dispatch(node, { type: 'tick' })
-    if (clock.monotonic() >= upkeepAt) {
-      upkeepAt = clock.monotonic() + UPKEEP_MS
-      upkeep(node, services)
+    if (clock.monotonic() >= maintenanceAt) {
+      maintenanceAt = clock.monotonic() + MAINTENANCE_INTERVAL_MS
+      runMaintenance(node, services)
       updateRendezvous()
     }
     services.ownProber.tick()
@@ -183,7 +183,7 @@ async function runTicks(
   }
 }
 
-function upkeep(node: NodeState, services: NodeServices): void {
+function runMaintenance(node: NodeState, services: NodeServices): void {
   removeExpelled(node)
   for (const { peer, rttMs } of node.deps.host.connections()) {
     if (rttMs !== undefined && node.connections.has(peer)) dispatch(node, { type: 'measured', peer, rttMs })

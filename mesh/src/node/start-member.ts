@@ -1,6 +1,6 @@
-import { MeshError } from '../fault.ts'
 import type { Credentials } from '../joining/joining.ts'
 import { createMember } from '../membership/member.ts'
+import { MeshError } from '../mesh-error.ts'
 import { signRecord } from '../records/record-codec.ts'
 import { newerDefinition, type SignedDefinition, verifyDefinition } from '../trust/definition.ts'
 import type { Slot } from '../trust/membership.ts'
@@ -14,11 +14,11 @@ import { cloudsOf, rendezvousOf } from './rendezvous.ts'
 
 /** Creates the roster of a node that the definition names, from the newer of the given and the stored definition. */
 export async function openNamedRoster(node: NodeState, token: string): Promise<void> {
-  const { trust, keeping, identity } = node.deps
+  const { trust, storage, identity } = node.deps
   const given = await verifyDefinition(token, trust)
-  const kept = keeping.documents()
+  const kept = storage.documents()
   node.roster = await rosterFrom(node, await newest(node, given, kept.definition), kept.revocations)
-  await keeping.saveDocuments({ definition: node.roster.definition().token })
+  await storage.saveDocuments({ definition: node.roster.definition().token })
   if (membershipOf(node, identity.peer) === undefined) {
     node.deps.log.error({ cluster: trust.cluster }, "the definition does not name this node's key")
   }
@@ -49,7 +49,7 @@ export function startMember(node: NodeState, bootId: number): void {
       bootId,
       clouds: cloudsOf(definition),
       membershipOf: (peer) => membershipOf(node, peer),
-      dialing: { remembered: deps.keeping.remembered(), rendezvous: rendezvousOf(node, definition) },
+      dialing: { remembered: deps.storage.remembered(), rendezvous: rendezvousOf(node, definition) },
       sign: (record) => signRecord(record, deps.trust.cluster, deps.identity),
       random: deps.random,
     },

@@ -1,7 +1,7 @@
 import type { PeerId } from '../trust/membership.ts'
 
-/** `news` signed documents and own records · `all` also the records of shared topics */
-export type SyncScope = 'news' | 'all'
+/** `announcement` signed documents and own records · `all` also the records of shared topics */
+export type SyncScope = 'announcement' | 'all'
 
 /** Peers that wait for an exchange. */
 const MAX_WAITING = 256

@@ -1,4 +1,4 @@
-import { MeshError } from '../fault.ts'
+import { MeshError } from '../mesh-error.ts'
 import type { SignedRecord } from '../records/record.ts'
 import {
   nextSync,
@@ -9,11 +9,11 @@ import {
   startSync,
 } from '../records/sync-exchange.ts'
 import {
+  type Announcement,
   decodeSyncMessage,
   encodeSyncMessage,
   MAX_SYNC_BYTES,
-  type News,
-  type NewsDocument,
+  type SyncDocument,
   type SyncMessage,
 } from '../records/sync-messages.ts'
 import { isSameTopic, subscriptionsOf, type Topic } from '../records/topics.ts'
@@ -21,7 +21,14 @@ import { StorageError } from '../storage/storage-error.ts'
 import type { FrameProtocol, FrameStream, Streams } from '../transport/streams.ts'
 import type { PeerId } from '../trust/membership.ts'
 import { refusal } from '../trust/refusals.ts'
-import { acceptDefinition, acceptRevocations, documentsFor, markReceived, newsFor, rosterOf } from './documents.ts'
+import {
+  acceptDefinition,
+  acceptRevocations,
+  announcementFor,
+  documentsFor,
+  recordDelivery,
+  rosterOf,
+} from './documents.ts'
 import { countRefusal } from './monitor.ts'
 import type { NodeState } from './node-state.ts'
 import { membershipOf } from './phase.ts'
@@ -45,21 +52,21 @@ export function serveSync(node: NodeState, streams: Streams): void {
     guarded(node, stream, async () => {
       const first = await receiveMessage(stream)
       if (first === undefined) return
-      if (first.type === 'news') await answerNews(node, stream, first)
-      else await converse(node, stream, nextSync({ phase: 'idle' }, first, sourceOf(node)))
+      if (first.type === 'announcement') await handleAnnouncement(node, stream, first)
+      else await runExchange(node, stream, nextSync({ phase: 'idle' }, first, sourceOf(node)))
     }),
   )
 }
 
 /** Syncs with a peer. @throws {MeshError} unreachable, refused; malformed, too-large - the peer breaks the protocol */
 export async function syncWith(node: NodeState, streams: Streams, peer: PeerId, scope: SyncScope): Promise<void> {
-  await exchangeNews(node, streams, peer, false)
-  if (scope === 'news') return
+  await exchangeAnnouncements(node, streams, peer, false)
+  if (scope === 'announcement') return
   for (const topic of sharedTopics(node, peer)) {
     const source = sourceOf(node)
     const isEmpty = source.recordsOf(topic).every(({ record }) => record.owner === node.deps.identity.peer)
     await opened(node, streams, peer, (stream) =>
-      converse(node, stream, isEmpty ? startSnapshot(topic) : startSync(topic, source)),
+      runExchange(node, stream, isEmpty ? startSnapshot(topic) : startSync(topic, source)),
     )
   }
 }
@@ -71,28 +78,33 @@ export async function fetchCertificates(
   peer: PeerId,
   owners: readonly PeerId[],
 ): Promise<void> {
-  await opened(node, streams, peer, (stream) => converse(node, stream, startCertificateRequest(owners)))
+  await opened(node, streams, peer, (stream) => runExchange(node, stream, startCertificateRequest(owners)))
 }
 
 /**
  * Exchanges news with a peer. When it resolves, the peer has received everything.
  *
- * @param isWhole - as `newsFor`
+ * @param isWhole - as `announcementFor`
  * @throws {MeshError} as `syncWith`
  */
-export async function exchangeNews(node: NodeState, streams: Streams, peer: PeerId, isWhole: boolean): Promise<void> {
+export async function exchangeAnnouncements(
+  node: NodeState,
+  streams: Streams,
+  peer: PeerId,
+  isWhole: boolean,
+): Promise<void> {
   await opened(node, streams, peer, async (stream) => {
-    await sendMessage(stream, { type: 'news', ...newsFor(node, peer, isWhole) })
+    await sendMessage(stream, { type: 'announcement', ...announcementFor(node, peer, isWhole) })
     for (let count = 0; count < MAX_MESSAGES; count++) {
       const message = await receiveMessage(stream)
-      if (message?.type === 'document') await takeDocument(node, message, peer)
-      else if (message?.type === 'news') {
-        await takeNews(node, message, peer)
+      if (message?.type === 'document') await applyDocument(node, message, peer)
+      else if (message?.type === 'announcement') {
+        await applyAnnouncement(node, message, peer)
         for (const each of documentsFor(node, message)) await sendMessage(stream, { type: 'document', ...each })
         await stream.close()
         // The other side closes once it has handled everything.
         await stream.receive()
-        markReceived(node, peer)
+        recordDelivery(node, peer)
         return
       } else throw refusal('malformed', 'The exchange of news ended early')
     }
@@ -100,25 +112,26 @@ export async function exchangeNews(node: NodeState, streams: Streams, peer: Peer
   })
 }
 
-async function answerNews(node: NodeState, stream: FrameStream, theirs: News): Promise<void> {
-  await takeNews(node, theirs, stream.peer)
+async function handleAnnouncement(node: NodeState, stream: FrameStream, theirs: Announcement): Promise<void> {
+  await applyAnnouncement(node, theirs, stream.peer)
   for (const each of documentsFor(node, theirs)) await sendMessage(stream, { type: 'document', ...each })
-  await sendMessage(stream, { type: 'news', ...newsFor(node, stream.peer, false) })
+  await sendMessage(stream, { type: 'announcement', ...announcementFor(node, stream.peer, false) })
   for (let count = 0; count < MAX_MESSAGES; count++) {
     const message = await receiveMessage(stream)
-    if (message === undefined) return markReceived(node, stream.peer)
+    if (message === undefined) return recordDelivery(node, stream.peer)
     if (message.type !== 'document') throw refusal('malformed', `Expected a document, received ${message.type}`)
-    await takeDocument(node, message, stream.peer)
+    await applyDocument(node, message, stream.peer)
   }
 }
 
-async function takeNews(node: NodeState, news: News, peer: PeerId): Promise<void> {
+async function applyAnnouncement(node: NodeState, announcement: Announcement, peer: PeerId): Promise<void> {
   const known = rosterOf(node).certificateOf(peer)
-  if (news.certificate !== undefined && news.certificate !== known) await admitCertificate(node, news.certificate, peer)
-  for (const bytes of news.records) acceptRecord(node, bytes, { isCertificateRequested: true }, peer)
+  if (announcement.certificate !== undefined && announcement.certificate !== known)
+    await admitCertificate(node, announcement.certificate, peer)
+  for (const bytes of announcement.records) acceptRecord(node, bytes, { isCertificateRequested: true }, peer)
 }
 
-async function takeDocument(node: NodeState, { kind, token }: NewsDocument, peer: PeerId): Promise<void> {
+async function applyDocument(node: NodeState, { kind, token }: SyncDocument, peer: PeerId): Promise<void> {
   try {
     await (kind === 'definition' ? acceptDefinition(node, token) : acceptRevocations(node, token))
   } catch (error) {
@@ -128,7 +141,7 @@ async function takeDocument(node: NodeState, { kind, token }: NewsDocument, peer
 }
 
 /** Runs an exchange to its end. */
-async function converse(node: NodeState, stream: FrameStream, first: SyncStep): Promise<void> {
+async function runExchange(node: NodeState, stream: FrameStream, first: SyncStep): Promise<void> {
   let step = first
   for (let count = 0; count < MAX_MESSAGES; count++) {
     for (const message of step.send) await sendMessage(stream, message)
@@ -183,12 +196,12 @@ function sourceOf(node: NodeState): SyncSource {
 function recordsOf(node: NodeState, topic: Topic): readonly SignedRecord[] {
   const isMember = new Map<PeerId, boolean>()
   const found: SignedRecord[] = []
-  for (const held of node.member?.store.all() ?? []) {
-    if (!isSameTopic(held.topic, topic)) continue
-    const { owner } = held.record
+  for (const stored of node.member?.store.all() ?? []) {
+    if (!isSameTopic(stored.topic, topic)) continue
+    const { owner } = stored.record
     const isKnown = isMember.get(owner) ?? membershipOf(node, owner) !== undefined
     isMember.set(owner, isKnown)
-    if (isKnown) found.push(held)
+    if (isKnown) found.push(stored)
   }
   return found
 }

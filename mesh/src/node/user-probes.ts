@@ -1,19 +1,19 @@
+import { createProber, type Prober } from '../directory/prober.ts'
 import type { ProbeTarget } from '../directory/probes.ts'
 import type { PeerId } from '../trust/membership.ts'
 import { dispatch } from './dispatch.ts'
 import type { NodeState } from './node-state.ts'
 import { timesOf } from './node-state.ts'
 import { probeSpecOf } from './own-service.ts'
-import { createProber, type Prober } from './prober.ts'
 
-const USER_PROBES_MS = 20_000
+const PROBE_INTERVAL_MS = 20_000
 const MAX_SERVICES = 32
 
 /** Probes services that this machine may use, so that instances which do not work from here are ranked last. */
 export function createUserProber(node: NodeState): Prober {
   return createProber({
     clock: node.deps.clock,
-    everyMs: USER_PROBES_MS,
+    intervalMs: PROBE_INTERVAL_MS,
     perform: node.deps.performProbe,
     onResult(target, isOk) {
       const about = readId(target.id)
@@ -32,9 +32,9 @@ export function userTargets(node: NodeState): readonly ProbeTarget[] {
     .slice(0, MAX_SERVICES)
     .flatMap((service) => {
       const ports = services.find((each) => each.name === service)?.provides ?? []
-      const answers = member.resolve(service, timesOf(node)).slice(0, 1)
+      const endpoints = member.resolve(service, timesOf(node)).slice(0, 1)
       return (
-        answers
+        endpoints
           // Failing instances are ranked last anyway; counting their failures here would outlast the repair.
           .filter(({ owner, health }) => owner !== member.self && health !== 'failing')
           .flatMap(({ owner, address, ports: stated }) => {

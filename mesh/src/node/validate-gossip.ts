@@ -17,7 +17,7 @@ export async function validateGossip(
 ): Promise<GossipVerdict> {
   node.monitor.counts.recordsReceived += 1
   const first = acceptRecord(node, bytes, { topic, isCertificateRequested: false }, from)
-  if (first?.verdict !== 'ask') return verdictOf(first)
+  if (first?.verdict !== 'fetch-certificate') return verdictOf(first)
   // The neighbor may be busy, or the certificate on its way: neither is to blame.
   if (!(await requests.request(from, first.owner))) {
     node.monitor.refusals.count('no-certificate', { peer: from })
@@ -44,7 +44,7 @@ export function acceptRecord(
       membershipOf: roster.membershipOf,
       store: {
         check: member.store.check,
-        offer: (signed, topic) => storeRecord(node, member, signed, topic, arrival.topic !== undefined),
+        insert: (signed, topic) => storeRecord(node, member, signed, topic, arrival.topic !== undefined),
       },
     },
   )
@@ -67,7 +67,7 @@ export async function admitCertificate(node: NodeState, certificate: string, fro
 function verdictOf(verdict: Verdict | undefined): GossipVerdict {
   switch (verdict?.verdict) {
     case 'accept':
-      return { verdict: 'accept', message: verdict.held }
+      return { verdict: 'accept', message: verdict.stored }
     case 'reject':
       return { verdict: 'reject' }
     default:

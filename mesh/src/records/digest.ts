@@ -5,7 +5,7 @@ import type { SignedRecord } from './record.ts'
 import { compareVersions, recordKey, type Version } from './version.ts'
 
 /** Bytes of a bucket, of a record's key and of its print (a shortened SHA-256). */
-export const PRINT_BYTES = 8
+export const FINGERPRINT_BYTES = 8
 /** Buckets of a digest; a power of two. */
 export const MIN_BUCKETS = 8
 export const MAX_BUCKETS = 1024
@@ -26,7 +26,7 @@ export interface Summary extends Version {
   /** Hash of owner, kind and subject. */
   readonly keyHash: Uint8Array
   /** Hash of its bytes. */
-  readonly print: Uint8Array
+  readonly fingerprint: Uint8Array
 }
 
 /** The records in the buckets that differ. */
@@ -42,28 +42,28 @@ export interface Difference {
   /** Records that the other side lacks or has in an older version. */
   readonly records: readonly Uint8Array[]
   /** Keys of records that the other side has in a newer version. */
-  readonly wanted: readonly Uint8Array[]
+  readonly missing: readonly Uint8Array[]
 }
 
 /** The records of a topic that two stores compare. */
 export type RecordSet = readonly SignedRecord[]
 
-interface Prints {
+interface Fingerprints {
   readonly keyHash: Uint8Array
-  readonly print: Uint8Array
+  readonly fingerprint: Uint8Array
 }
 
 /** Hashes by the bytes of a record: hashing is the most expensive part of an exchange, and records do not change. */
-const known = new WeakMap<Uint8Array, Prints>()
+const known = new WeakMap<Uint8Array, Fingerprints>()
 
 /** Digest of a set. @param bucketCount - a power of two @default by the size of the set */
 export function digestOf(set: RecordSet, bucketCount: number = bucketCountFor(set.length)): Digest {
-  const buckets = Array.from({ length: bucketCount }, () => new Uint8Array(PRINT_BYTES))
+  const buckets = Array.from({ length: bucketCount }, () => new Uint8Array(FINGERPRINT_BYTES))
   for (const signed of set) {
-    const { keyHash, print } = printsOf(signed)
+    const { keyHash, fingerprint } = fingerprintsOf(signed)
     const bucket = buckets[bucketOf(keyHash, bucketCount)]
-    for (let index = 0; bucket !== undefined && index < PRINT_BYTES; index++) {
-      bucket[index] = (bucket[index] ?? 0) ^ (print[index] ?? 0)
+    for (let index = 0; bucket !== undefined && index < FINGERPRINT_BYTES; index++) {
+      bucket[index] = (bucket[index] ?? 0) ^ (fingerprint[index] ?? 0)
     }
   }
   return { buckets }
@@ -73,9 +73,9 @@ export function digestOf(set: RecordSet, bucketCount: number = bucketCountFor(se
 export function summariesFor(set: RecordSet, theirs: Digest): Summaries {
   const bucketCount = theirs.buckets.length
   const ours = digestOf(set, bucketCount)
-  const differing = theirs.buckets.flatMap((print, bucket) => {
+  const differing = theirs.buckets.flatMap((fingerprint, bucket) => {
     const own = ours.buckets[bucket]
-    return own !== undefined && equalBytes(own, print) ? [] : [bucket]
+    return own !== undefined && equalBytes(own, fingerprint) ? [] : [bucket]
   })
   if (differing.length === 0) return { bucketCount, buckets: [], entries: [] }
   const byBucket = groupByBucket(set, bucketCount)
@@ -99,25 +99,25 @@ export function differenceTo(set: RecordSet, theirs: Summaries): Difference {
   const unseen = new Map(theirs.entries.map((entry) => [keyOf(entry.keyHash), entry]))
   const records: SignedRecord[] = []
   for (const signed of set) {
-    const { keyHash, print } = printsOf(signed)
+    const { keyHash, fingerprint } = fingerprintsOf(signed)
     if (!differing.has(bucketOf(keyHash, theirs.bucketCount))) continue
     const key = keyOf(keyHash)
     const entry = unseen.get(key)
     const order = entry === undefined ? 1 : compareVersions(signed.record, entry)
-    const isContradiction = order === 0 && entry !== undefined && keyOf(print) !== keyOf(entry.print)
+    const isContradiction = order === 0 && entry !== undefined && keyOf(fingerprint) !== keyOf(entry.fingerprint)
     if (order > 0 || isContradiction) records.push(signed)
     // When two records have the same version, both sides need both to detect the contradiction and to choose the same
     // one.
     if (order >= 0 && !isContradiction) unseen.delete(key)
   }
-  const wanted = [...unseen.values()].map((entry) => entry.keyHash)
-  return { records: firstOf(records), wanted: wanted.slice(0, MAX_RECORDS_PER_MESSAGE) }
+  const missing = [...unseen.values()].map((entry) => entry.keyHash)
+  return { records: firstOf(records), missing: missing.slice(0, MAX_RECORDS_PER_MESSAGE) }
 }
 
 /** Records that the other side has asked for. */
-export function wantedFrom(set: RecordSet, wanted: readonly Uint8Array[]): readonly Uint8Array[] {
-  const places = new Set(wanted.slice(0, MAX_RECORDS_PER_MESSAGE).map(keyOf))
-  return firstOf(set.filter((signed) => places.has(keyOf(printsOf(signed).keyHash))))
+export function requestedRecords(set: RecordSet, missing: readonly Uint8Array[]): readonly Uint8Array[] {
+  const keys = new Set(missing.slice(0, MAX_RECORDS_PER_MESSAGE).map(keyOf))
+  return firstOf(set.filter((signed) => keys.has(keyOf(fingerprintsOf(signed).keyHash))))
 }
 
 function firstOf(records: readonly SignedRecord[]): readonly Uint8Array[] {
@@ -126,26 +126,29 @@ function firstOf(records: readonly SignedRecord[]): readonly Uint8Array[] {
 }
 
 function bucketCountFor(size: number): number {
-  const wanted = 2 ** Math.ceil(Math.log2(Math.max(1, size / RECORDS_PER_BUCKET)))
-  return Math.min(MAX_BUCKETS, Math.max(MIN_BUCKETS, wanted))
+  const missing = 2 ** Math.ceil(Math.log2(Math.max(1, size / RECORDS_PER_BUCKET)))
+  return Math.min(MAX_BUCKETS, Math.max(MIN_BUCKETS, missing))
 }
 
-function printsOf(signed: SignedRecord): Prints {
+function fingerprintsOf(signed: SignedRecord): Fingerprints {
   const found = known.get(signed.bytes)
   if (found !== undefined) return found
-  const keyHash = sha256(utf8ToBytes(`${signed.record.owner}/${recordKey(signed.record)}`)).subarray(0, PRINT_BYTES)
-  const prints = { keyHash, print: sha256(signed.bytes).subarray(0, PRINT_BYTES) }
+  const keyHash = sha256(utf8ToBytes(`${signed.record.owner}/${recordKey(signed.record)}`)).subarray(
+    0,
+    FINGERPRINT_BYTES,
+  )
+  const prints = { keyHash, fingerprint: sha256(signed.bytes).subarray(0, FINGERPRINT_BYTES) }
   known.set(signed.bytes, prints)
   return prints
 }
 
 function summaryOf(signed: SignedRecord): Summary {
   const { bootId, sequence } = signed.record
-  return { bootId, sequence, ...printsOf(signed) }
+  return { bootId, sequence, ...fingerprintsOf(signed) }
 }
 
 function groupByBucket(set: RecordSet, bucketCount: number): ReadonlyMap<number, readonly SignedRecord[]> {
-  return Map.groupBy(set, (signed) => bucketOf(printsOf(signed).keyHash, bucketCount))
+  return Map.groupBy(set, (signed) => bucketOf(fingerprintsOf(signed).keyHash, bucketCount))
 }
 
 function bucketOf(keyHash: Uint8Array, bucketCount: number): number {

@@ -2,19 +2,13 @@ import { compareBytes, encodeCanonical } from '../encoding/cbor.ts'
 import type { Codec } from '../encoding/codec.ts'
 import type { PeerId } from '../trust/membership.ts'
 import { PAYLOADS, type Payload } from './payloads.ts'
-import { DEFAULT_PACE, type MeshRecord, type Pace, type RecordKind } from './record.ts'
+import { DEFAULT_REFRESH, type MeshRecord, type RecordKind, type RefreshPolicy } from './record.ts'
 import { recordKey } from './version.ts'
 
 /** Faster changes of one statement are published together. */
 const MIN_PUBLISH_INTERVAL_MS = 1000
 /** Share by which refresh intervals vary, so that members do not publish in step. */
 const REFRESH_JITTER = 0.2
-
-/**
- * Refreshed often by all members: suspicions are soon refuted or confirmed, and machines are created only for fresh
- * demand.
- */
-const SHORT_LIVED_KINDS: ReadonlySet<RecordKind> = new Set<RecordKind>(['suspicion', 'demand'])
 
 /** One statement of this member. */
 interface Statement {
@@ -30,7 +24,7 @@ interface Statement {
 export interface OwnRecords {
   readonly owner: PeerId
   readonly bootId: number
-  readonly pace: Pace
+  readonly refresh: RefreshPolicy
   /** Of the next record. */
   readonly sequence: number
   readonly statements: ReadonlyMap<string, Statement>
@@ -56,9 +50,9 @@ export function nextBootId(now: number, last: number | undefined): number {
   return last === undefined ? now : Math.max(now, last + 1)
 }
 
-/** State without statements. @param pace - of all kinds but the short-lived ones */
-export function startOwnRecords(owner: PeerId, bootId: number, pace: Pace = DEFAULT_PACE): OwnRecords {
-  return { owner, bootId, pace, sequence: 0, statements: new Map(), quiet: NOTHING_STATED }
+/** State without statements. @param pace - of all kinds except suspicions */
+export function startOwnRecords(owner: PeerId, bootId: number, refresh: RefreshPolicy = DEFAULT_REFRESH): OwnRecords {
+  return { owner, bootId, refresh, sequence: 0, statements: new Map(), quiet: NOTHING_STATED }
 }
 
 /**
@@ -112,7 +106,7 @@ export function nextPublication(
   const publish: MeshRecord[] = []
   const statements = new Map(own.statements)
   for (const [key, statement] of own.statements) {
-    const { ttlMs, refreshMs } = paceOf(own, statement)
+    const { ttlMs, refreshMs } = refreshPolicyOf(own, statement)
     if (!isDue(statement, now, refreshMs)) continue
     const { kind, subject, payload } = statement
     const sequence = own.sequence + publish.length
@@ -124,8 +118,9 @@ export function nextPublication(
   return { own: withStatements({ ...own, sequence: own.sequence + publish.length }, statements), publish }
 }
 
-function paceOf(own: OwnRecords, { kind }: Statement): Pace {
-  return SHORT_LIVED_KINDS.has(kind) ? DEFAULT_PACE : own.pace
+/** Suspicions are always short-lived, because they are soon refuted or confirmed. */
+function refreshPolicyOf(own: OwnRecords, { kind }: Statement): RefreshPolicy {
+  return kind === 'suspicion' ? DEFAULT_REFRESH : own.refresh
 }
 
 /** A clock that was set back must not silence this member until it catches up. */
@@ -136,7 +131,7 @@ function isDue({ dueAt }: Statement, now: number, refreshMs: number): boolean {
 function withStatements(own: OwnRecords, statements: OwnRecords['statements']): OwnRecords {
   let { from, until } = NOTHING_STATED
   for (const statement of statements.values()) {
-    from = Math.max(from, statement.dueAt - 2 * paceOf(own, statement).refreshMs)
+    from = Math.max(from, statement.dueAt - 2 * refreshPolicyOf(own, statement).refreshMs)
     until = Math.min(until, statement.dueAt)
   }
   return { ...own, statements, quiet: { from, until } }

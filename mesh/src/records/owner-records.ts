@@ -3,7 +3,7 @@ import type { Topic } from './topics.ts'
 import { compareRecords, compareVersions, recordKey, type Version } from './version.ts'
 
 /** A stored record. */
-export interface HeldRecord extends SignedRecord {
+export interface StoredRecord extends SignedRecord {
   readonly topic: Topic
   readonly receivedAt: number
   /** Epoch milliseconds by this node's clock. */
@@ -16,7 +16,7 @@ export type Freshness = 'new' | 'newer' | 'duplicate' | 'stale' | 'contradicts-a
 /** The newest version of one kind and subject, and its record unless that has expired. */
 interface Entry {
   readonly version: Version
-  readonly held: HeldRecord | undefined
+  readonly stored: StoredRecord | undefined
   readonly touchedAt: number
 }
 
@@ -31,11 +31,11 @@ export class OwnerRecords {
   #floor: Version | undefined
   #liveCount = 0
   #expiresAt = Number.POSITIVE_INFINITY
-  #heardAt: number
+  #lastSeenAt: number
 
   constructor(maxFloors: number, now: number) {
     this.#maxFloors = maxFloors
-    this.#heardAt = now
+    this.#lastSeenAt = now
   }
 
   /** Number of records that have not expired. */
@@ -44,28 +44,28 @@ export class OwnerRecords {
   }
 
   /** Epoch milliseconds of the last accepted record. */
-  get heardAt(): number {
-    return this.#heardAt
+  get lastSeenAt(): number {
+    return this.#lastSeenAt
   }
 
   /** The record, if accepted, adds to the live ones. One of a later boot replaces all. */
   isGrownBy(record: MeshRecord): boolean {
-    return record.bootId <= this.#bootId && this.held(recordKey(record)) === undefined
+    return record.bootId <= this.#bootId && this.stored(recordKey(record)) === undefined
   }
 
-  held(key: string): HeldRecord | undefined {
-    return this.#entries.get(key)?.held
+  stored(key: string): StoredRecord | undefined {
+    return this.#entries.get(key)?.stored
   }
 
-  live(): readonly HeldRecord[] {
-    const found: HeldRecord[] = []
+  live(): readonly StoredRecord[] {
+    const found: StoredRecord[] = []
     this.addLive(found)
     return found
   }
 
   /** Appends the live records to a list: whole stores are listed often. */
-  addLive(to: HeldRecord[]): void {
-    for (const { held } of this.#entries.values()) if (held !== undefined) to.push(held)
+  addLive(to: StoredRecord[]): void {
+    for (const { stored } of this.#entries.values()) if (stored !== undefined) to.push(stored)
   }
 
   /** Epoch milliseconds at which the first live record expires; infinite without any. */
@@ -73,8 +73,8 @@ export class OwnerRecords {
     return this.#expiresAt
   }
 
-  freshnessOf(offered: SignedRecord): Freshness {
-    const { record } = offered
+  freshnessOf(incoming: SignedRecord): Freshness {
+    const { record } = incoming
     if (record.bootId < this.#bootId) return 'stale'
     const entry = this.#entries.get(recordKey(record))
     if (entry === undefined) {
@@ -82,33 +82,33 @@ export class OwnerRecords {
     }
     const order = compareVersions(record, entry.version)
     if (order !== 0) return order < 0 ? 'stale' : 'newer'
-    if (entry.held === undefined) return 'stale'
-    const tie = compareRecords(offered, entry.held)
+    if (entry.stored === undefined) return 'stale'
+    const tie = compareRecords(incoming, entry.stored)
     if (tie === 0) return 'duplicate'
     return tie > 0 ? 'contradicts-and-wins' : 'contradicts-and-loses'
   }
 
   /** Stores a record that is newer. @returns the stored records that it replaces */
-  put(held: HeldRecord): readonly HeldRecord[] {
-    const { bootId, sequence } = held.record
+  put(stored: StoredRecord): readonly StoredRecord[] {
+    const { bootId, sequence } = stored.record
     const outdated = bootId > this.#bootId ? this.#restart(bootId) : []
-    const key = recordKey(held.record)
-    const before = this.#entries.get(key)?.held
+    const key = recordKey(stored.record)
+    const before = this.#entries.get(key)?.stored
     if (before === undefined) this.#liveCount += 1
-    this.#entries.set(key, { version: { bootId, sequence }, held, touchedAt: held.receivedAt })
-    this.#heardAt = held.receivedAt
+    this.#entries.set(key, { version: { bootId, sequence }, stored, touchedAt: stored.receivedAt })
+    this.#lastSeenAt = stored.receivedAt
     const isFirstReplaced = before?.expiresAt === this.#expiresAt
-    this.#expiresAt = isFirstReplaced ? this.#earliestExpiry() : Math.min(this.#expiresAt, held.expiresAt)
+    this.#expiresAt = isFirstReplaced ? this.#earliestExpiry() : Math.min(this.#expiresAt, stored.expiresAt)
     return before === undefined ? outdated : [...outdated, before]
   }
 
   /** Removes expired records and keeps their versions as floors. */
-  expire(now: number): readonly HeldRecord[] {
+  expire(now: number): readonly StoredRecord[] {
     if (this.#expiresAt > now) return []
-    const expired = this.live().filter((held) => held.expiresAt <= now)
+    const expired = this.live().filter((stored) => stored.expiresAt <= now)
     for (const { record } of expired) {
       const { bootId, sequence } = record
-      this.#entries.set(recordKey(record), { version: { bootId, sequence }, held: undefined, touchedAt: now })
+      this.#entries.set(recordKey(record), { version: { bootId, sequence }, stored: undefined, touchedAt: now })
     }
     this.#liveCount -= expired.length
     this.#expiresAt = this.#earliestExpiry()
@@ -117,7 +117,7 @@ export class OwnerRecords {
   }
 
   /** A restart of the owner outdates all its earlier records, so its bootId replaces every floor. */
-  #restart(bootId: number): readonly HeldRecord[] {
+  #restart(bootId: number): readonly StoredRecord[] {
     const outdated = this.live()
     this.#entries.clear()
     this.#floor = undefined
@@ -129,14 +129,14 @@ export class OwnerRecords {
 
   #earliestExpiry(): number {
     let earliest = Number.POSITIVE_INFINITY
-    for (const { held } of this.#entries.values()) {
-      if (held !== undefined && held.expiresAt < earliest) earliest = held.expiresAt
+    for (const { stored } of this.#entries.values()) {
+      if (stored !== undefined && stored.expiresAt < earliest) earliest = stored.expiresAt
     }
     return earliest
   }
 
   #mergeFloors(): void {
-    const floors = [...this.#entries].filter(([, entry]) => entry.held === undefined)
+    const floors = [...this.#entries].filter(([, entry]) => entry.stored === undefined)
     floors.sort(([, a], [, b]) => a.touchedAt - b.touchedAt)
     for (const [key, { version }] of floors.slice(0, Math.max(0, floors.length - this.#maxFloors))) {
       this.#entries.delete(key)

@@ -1,15 +1,4 @@
-import {
-  type Codec,
-  type Decoded,
-  field,
-  flag,
-  listOf,
-  oneOf,
-  optional,
-  struct,
-  text,
-  uint,
-} from '../encoding/codec.ts'
+import { type Codec, type Decoded, field, listOf, oneOf, optional, struct, text, uint } from '../encoding/codec.ts'
 import type { RecordKind } from './record.ts'
 
 /** Bytes of a name: a DNS label. */
@@ -17,14 +6,9 @@ const MAX_NAME_BYTES = 63
 /** Addresses in one record; a node with more publishes the most reachable ones. */
 export const MAX_ADDRESSES = 4
 const MAX_PORT = 65_535
-const MAX_JOBS = 2 ** 31 - 1
-const MAX_DURATION_MS = 400 * 24 * 60 * 60_000
 
 const name = text(MAX_NAME_BYTES, /^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/)
-/** Names chosen elsewhere: flavors of a cloud, classes of jobs. */
-const freeName = text(32)
 const cloudName = text(MAX_NAME_BYTES, /^([a-z0-9]([a-z0-9-]*[a-z0-9])?)?$/)
-const durationMs = uint(MAX_DURATION_MS)
 const time = uint()
 
 /** This member is present. `cloud` is empty for the coordinator, which is in none. */
@@ -51,52 +35,6 @@ const service = struct({
   // Key 4 was the time of that probe.
 })
 
-/** A machine that runs jobs. */
-const worker = struct({
-  cloud: field(0, cloudName),
-  state: field(1, oneOf(['starting', 'idle', 'busy', 'draining', 'evicting'])),
-  slots: field(2, uint(4096)),
-  free: field(3, uint(4096)),
-  /** Epoch milliseconds at which the last running job is expected to end. */
-  expectedEndAt: optional(4, time),
-  /** Asks for a replacement elsewhere before it drains. */
-  wantsReplacement: optional(5, flag),
-})
-
-const flavorState = struct({
-  flavor: field(0, freeName),
-  state: field(1, oneOf(['unknown', 'ok', 'full', 'backoff'])),
-})
-
-/** A cloud as its agent sees it; the subject is its name. */
-const cloud = struct({
-  phase: field(0, oneOf(['absent', 'fixed-starting', 'ready', 'open', 'closing'])),
-  flavors: field(1, listOf(flavorState, 8)),
-  /** Instances that the quota still allows. */
-  quotaLeft: optional(2, uint(MAX_JOBS)),
-  booting: field(3, uint(MAX_JOBS)),
-  live: field(4, uint(MAX_JOBS)),
-  draining: field(5, uint(MAX_JOBS)),
-  /** Instances whose existence the cloud has not confirmed. */
-  uncertain: field(6, uint(MAX_JOBS)),
-  bootP50Ms: optional(7, durationMs),
-  bootP90Ms: optional(8, durationMs),
-  failureStreak: optional(9, uint(MAX_JOBS)),
-})
-
-const jobClass = struct({ name: field(0, freeName), idle: field(1, uint(MAX_JOBS)) })
-
-/** Demand of a queue for a scalable service, from one query; the subject is the service's name. */
-const demand = struct({
-  classes: field(0, listOf(jobClass, 8)),
-  running: field(1, uint(MAX_JOBS)),
-  /** Slots without work. */
-  freeSlots: field(2, uint(MAX_JOBS)),
-  /** Waiting time of the oldest idle job. */
-  oldestIdleMs: optional(3, durationMs),
-  meanLengthMs: optional(4, durationMs),
-})
-
 /** This member cannot reach another one; the subject is the other's PeerId. */
 const suspicion = struct({
   reason: field(0, oneOf(['closed', 'silent', 'expired'])),
@@ -109,7 +47,7 @@ const suspicion = struct({
 const departure = struct({ reason: field(0, oneOf(['stopped', 'drained', 'evicted', 'superseded'])) })
 
 /** Codecs of the payloads by kind: the published schema, field numbers included. */
-export const PAYLOADS = { presence, service, worker, cloud, demand, suspicion, departure } as const satisfies {
+export const PAYLOADS = { presence, service, suspicion, departure } as const satisfies {
   readonly [K in RecordKind]: Codec<never> | Codec<unknown>
 }
 

@@ -11,16 +11,11 @@ import { MAX_RECORD_BYTES, type MeshRecord, type RecordKind, type SignedRecord }
 const RECORD_VERSION = 1
 /** Longest lifetime of a record. */
 const MAX_TTL_MS = 10 * 60_000
-/** Kinds in the order of their numbers on the wire. */
-export const RECORD_KINDS = [
-  'presence',
-  'service',
-  'worker',
-  'cloud',
-  'demand',
-  'suspicion',
-  'departure',
-] as const satisfies readonly RecordKind[]
+/** Wire number of each record kind. Numbers 2, 3 and 4 belonged to removed kinds and are reserved: never reuse them. */
+const KIND_NUMBERS: Readonly<Record<RecordKind, number>> = { presence: 0, service: 1, suspicion: 5, departure: 6 }
+
+/** All record kinds. */
+export const RECORD_KINDS = Object.keys(KIND_NUMBERS) as readonly RecordKind[]
 
 const SIGNATURE_BYTES = 64
 const PURPOSE = 'muster-record-1'
@@ -49,7 +44,7 @@ const envelopeBody = bytes(1, MAX_RECORD_BYTES)
 export function signRecord(record: MeshRecord, cluster: string, identity: Pick<Identity, 'sign'>): SignedRecord {
   // The payload was made for the codec of its kind; TypeScript cannot see that.
   const codec: Codec<unknown> = PAYLOADS[record.kind]
-  const kind = RECORD_KINDS.indexOf(record.kind)
+  const kind = KIND_NUMBERS[record.kind]
   const encoded = encodeCanonical(body.encode({ ...record, kind, payload: codec.encode(record.payload) }))
   const signed = identity.sign(signedBytes(PURPOSE, cluster, encoded))
   const whole = encodeCanonical([RECORD_VERSION, encoded, signed])
@@ -82,7 +77,7 @@ export function readRecord(whole: Uint8Array): ReadRecord {
   const encoded = envelopeBody.decode(parts[1])
   const signed = signature.decode(parts[2])
   const fields = body.decode(decodeCanonical(encoded, MAX_RECORD_BYTES))
-  const kind = RECORD_KINDS[fields.kind]
+  const kind = RECORD_KINDS.find((each) => KIND_NUMBERS[each] === fields.kind)
   if (kind === undefined) throw refusal('version-mismatch', 'Unknown kind of record')
   const record: MeshRecord = { ...fields, kind, payload: PAYLOADS[kind].decode(fields.payload) }
   return {

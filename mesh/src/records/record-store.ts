@@ -1,7 +1,7 @@
 import { type Bucket, fullBucket, type Rate, takeFrom } from '@muster/runtime/async/token-bucket.ts'
 import { MAX_CLOCK_SKEW_MS, type PeerId } from '../trust/membership.ts'
 import type { RefusalCause } from '../trust/refusals.ts'
-import { type Freshness, type HeldRecord, OwnerRecords } from './owner-records.ts'
+import { type Freshness, OwnerRecords, type StoredRecord } from './owner-records.ts'
 import type { MeshRecord, RecordKind, SignedRecord } from './record.ts'
 import type { Topic } from './topics.ts'
 import { recordKey } from './version.ts'
@@ -10,7 +10,7 @@ import { recordKey } from './version.ts'
 export interface RecordStoreLimits {
   /** Live records in total. @default 20,000: several times a cluster of 1000 */
   readonly maxRecords: number
-  /** Live records of one owner. @default 24: presence, service or worker, and 20 suspicions */
+  /** Live records of one owner. @default 24: presence, service, departure and 20 suspicions */
   readonly maxPerOwner: number
   /** Known owners. @default 10,000 */
   readonly maxOwners: number
@@ -29,12 +29,12 @@ export const DEFAULT_STORE_LIMITS: RecordStoreLimits = {
 }
 
 /** Result of offering a record. */
-export type Offered =
+export type InsertResult =
   | {
       readonly outcome: 'accepted'
-      readonly held: HeldRecord
+      readonly stored: StoredRecord
       /** Records that it replaces. */
-      readonly outdated: readonly HeldRecord[]
+      readonly outdated: readonly StoredRecord[]
       /** The owner has signed two different records with the same version. */
       readonly isContradiction: boolean
     }
@@ -47,16 +47,16 @@ export type Offered =
  * the order and number of copies, except for limits and expiry. Signatures and roles are checked before.
  */
 export interface RecordStore {
-  /** Result of `offer` without its limits. Needs no signature check, so call it before one. */
-  readonly check: (offered: SignedRecord, now: number) => Freshness | RefusalCause
-  readonly offer: (offered: SignedRecord, topic: Topic, now: number) => Offered
+  /** Result of `insert` without its limits. Needs no signature check, so call it before one. */
+  readonly check: (incoming: SignedRecord, now: number) => Freshness | RefusalCause
+  readonly insert: (incoming: SignedRecord, topic: Topic, now: number) => InsertResult
   /** Removes expired records; call it at least once a second and before reading. @returns the removed ones */
-  readonly expire: (now: number) => readonly HeldRecord[]
+  readonly expire: (now: number) => readonly StoredRecord[]
   /** Epoch milliseconds before which `expire` has nothing to do. */
   readonly expiresAt: () => number
-  readonly get: (owner: PeerId, kind: RecordKind, subject: string) => HeldRecord | undefined
-  readonly ofOwner: (owner: PeerId) => readonly HeldRecord[]
-  readonly all: () => readonly HeldRecord[]
+  readonly get: (owner: PeerId, kind: RecordKind, subject: string) => StoredRecord | undefined
+  readonly ofOwner: (owner: PeerId) => readonly StoredRecord[]
+  readonly all: () => readonly StoredRecord[]
   readonly size: () => number
 }
 
@@ -73,39 +73,45 @@ export function createRecordStore(options: Partial<RecordStoreLimits> = {}): Rec
   /** Time before which nothing expires; may be too early, never too late. */
   let nextExpiryAt = Number.POSITIVE_INFINITY
 
-  const freshnessOf = (offered: SignedRecord): Freshness =>
-    owners.get(offered.record.owner)?.records.freshnessOf(offered) ?? 'new'
-  const check = (offered: SignedRecord, now: number) => causeOfTime(offered.record, now) ?? freshnessOf(offered)
+  const freshnessOf = (incoming: SignedRecord): Freshness =>
+    owners.get(incoming.record.owner)?.records.freshnessOf(incoming) ?? 'new'
+  const check = (incoming: SignedRecord, now: number) => causeOfTime(incoming.record, now) ?? freshnessOf(incoming)
 
-  const put = (owner: Owner, offered: SignedRecord, topic: Topic, now: number, isContradiction: boolean): Offered => {
+  const put = (
+    owner: Owner,
+    incoming: SignedRecord,
+    topic: Topic,
+    now: number,
+    isContradiction: boolean,
+  ): InsertResult => {
     const bucket = takeFrom(owner.bucket, limits.rate, now)
     if (bucket === undefined) return { outcome: 'refused', cause: 'rate-limited' }
     owner.bucket = bucket
-    const held = holdRecord(offered, topic, now)
+    const stored = toStoredRecord(incoming, topic, now)
     const before = owner.records.liveCount
-    const outdated = owner.records.put(held)
+    const outdated = owner.records.put(stored)
     size += owner.records.liveCount - before
-    nextExpiryAt = Math.min(nextExpiryAt, held.expiresAt)
-    return { outcome: 'accepted', held, outdated, isContradiction }
+    nextExpiryAt = Math.min(nextExpiryAt, stored.expiresAt)
+    return { outcome: 'accepted', stored, outdated, isContradiction }
   }
 
   return {
     check,
-    offer(offered, topic, now) {
-      const freshness = check(offered, now)
+    insert(incoming, topic, now) {
+      const freshness = check(incoming, now)
       if (freshness === 'duplicate') return { outcome: 'duplicate' }
       if (freshness === 'stale') return { outcome: 'stale', isContradiction: false }
       if (freshness === 'contradicts-and-loses') return { outcome: 'stale', isContradiction: true }
       if (!isWinning(freshness)) return { outcome: 'refused', cause: freshness }
-      const owner = owners.get(offered.record.owner) ?? addOwner(owners, limits, now, offered.record.owner)
+      const owner = owners.get(incoming.record.owner) ?? addOwner(owners, limits, now, incoming.record.owner)
       if (owner === undefined) return { outcome: 'refused', cause: 'store-full' }
-      const cause = causeOfSize(owner, offered.record, size, limits)
+      const cause = causeOfSize(owner, incoming.record, size, limits)
       if (cause !== undefined) return { outcome: 'refused', cause }
-      return put(owner, offered, topic, now, freshness === 'contradicts-and-wins')
+      return put(owner, incoming, topic, now, freshness === 'contradicts-and-wins')
     },
     expire(now) {
       if (now < nextExpiryAt) return []
-      const expired: HeldRecord[] = []
+      const expired: StoredRecord[] = []
       for (const { records } of owners.values()) {
         if (records.expiresAt <= now) expired.push(...records.expire(now))
       }
@@ -115,10 +121,10 @@ export function createRecordStore(options: Partial<RecordStoreLimits> = {}): Rec
       return expired
     },
     expiresAt: () => nextExpiryAt,
-    get: (owner, kind, subject) => owners.get(owner)?.records.held(recordKey({ kind, subject })),
+    get: (owner, kind, subject) => owners.get(owner)?.records.stored(recordKey({ kind, subject })),
     ofOwner: (owner) => owners.get(owner)?.records.live() ?? [],
     all() {
-      const found: HeldRecord[] = []
+      const found: StoredRecord[] = []
       for (const { records } of owners.values()) records.addLive(found)
       return found
     },
@@ -126,7 +132,7 @@ export function createRecordStore(options: Partial<RecordStoreLimits> = {}): Rec
   }
 }
 
-function holdRecord({ record, bytes }: SignedRecord, topic: Topic, now: number): HeldRecord {
+function toStoredRecord({ record, bytes }: SignedRecord, topic: Topic, now: number): StoredRecord {
   return { record, bytes, topic, receivedAt: now, expiresAt: endOf(record, now) }
 }
 
@@ -167,14 +173,14 @@ function addOwner(owners: Map<PeerId, Owner>, limits: RecordStoreLimits, now: nu
 }
 
 function forgetOwners(owners: Map<PeerId, Owner>, before: number): void {
-  const isOver = ({ records }: Owner) => records.liveCount === 0 && records.heardAt < before
+  const isOver = ({ records }: Owner) => records.liveCount === 0 && records.lastSeenAt < before
   for (const [peer, owner] of owners) if (isOver(owner)) owners.delete(peer)
 }
 
 /** Makes room by removing the owner without live records that was silent for longest. */
 function evictQuietestOwner(owners: Map<PeerId, Owner>): boolean {
   const quiet = [...owners].filter(([, { records }]) => records.liveCount === 0)
-  const [first] = quiet.sort(([, a], [, b]) => a.records.heardAt - b.records.heardAt)
+  const [first] = quiet.sort(([, a], [, b]) => a.records.lastSeenAt - b.records.lastSeenAt)
   return first !== undefined && owners.delete(first[0])
 }
 

@@ -3,11 +3,10 @@ import type { PeerId } from '../trust/membership.ts'
 /**
  * Kinds of records. `role-rules.ts` says which role may publish which kind.
  *
- * `presence` the member is here, with its addresses · `service` a fixed service and its health · `worker` slots, free
- * slots, state · `cloud` state of a cloud, by its agent · `demand` waiting jobs, by the demand owner · `suspicion`
+ * `presence` the member is here, with its addresses · `service` a fixed service and its health · `suspicion`
  * another member is unreachable · `departure` the member has left on purpose
  */
-export type RecordKind = 'presence' | 'service' | 'worker' | 'cloud' | 'demand' | 'suspicion' | 'departure'
+export type RecordKind = 'presence' | 'service' | 'suspicion' | 'departure'
 
 /**
  * A signed statement of one member. For each (owner, kind, subject) the highest (bootId, sequence) wins everywhere, so
@@ -39,7 +38,7 @@ export interface SignedRecord {
 
 export const MAX_RECORD_BYTES = 512
 /** Lifetime of records and their refresh interval. */
-export interface Pace {
+export interface RefreshPolicy {
   readonly ttlMs: number
   readonly refreshMs: number
 }
@@ -47,10 +46,10 @@ export interface Pace {
 export const DEFAULT_TTL_MS = 90_000
 export const REFRESH_INTERVAL_MS = 30_000
 /** For topics with few subscribers, and for suspicions; it takes three lost refreshes for a record to expire. */
-export const DEFAULT_PACE: Pace = { ttlMs: DEFAULT_TTL_MS, refreshMs: REFRESH_INTERVAL_MS }
+export const DEFAULT_REFRESH: RefreshPolicy = { ttlMs: DEFAULT_TTL_MS, refreshMs: REFRESH_INTERVAL_MS }
 /**
  * For the topic that all members follow. Each refresh reaches each member once per neighbor, which is most of the
  * traffic of an idle worker. Deaths are found by suspicions, not by expiry, and changes are published at once. A refresh
  * that is lost comes with the next sync, before the record expires.
  */
-export const DIRECTORY_PACE: Pace = { ttlMs: 600_000, refreshMs: 300_000 }
+export const DIRECTORY_REFRESH: RefreshPolicy = { ttlMs: 600_000, refreshMs: 300_000 }

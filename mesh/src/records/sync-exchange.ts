@@ -1,6 +1,13 @@
 import type { PeerId } from '../trust/membership.ts'
 import { refusal } from '../trust/refusals.ts'
-import { differenceTo, digestOf, MAX_RECORDS_PER_MESSAGE, type RecordSet, summariesFor, wantedFrom } from './digest.ts'
+import {
+  differenceTo,
+  digestOf,
+  MAX_RECORDS_PER_MESSAGE,
+  type RecordSet,
+  requestedRecords,
+  summariesFor,
+} from './digest.ts'
 import { readRecord } from './record-codec.ts'
 import { MAX_CERTIFICATES_PER_MESSAGE, type SyncMessage } from './sync-messages.ts'
 import type { Topic } from './topics.ts'
@@ -16,9 +23,9 @@ export interface SyncSource {
 /** State of an exchange: `idle` answers; the others wait for the next message of the other side. */
 export type SyncState =
   | { readonly phase: 'idle' }
-  | { readonly phase: 'wants-summaries'; readonly topic: Topic }
-  | { readonly phase: 'wants-difference'; readonly topic: Topic }
-  | { readonly phase: 'wants-records' }
+  | { readonly phase: 'awaiting-summaries'; readonly topic: Topic }
+  | { readonly phase: 'awaiting-difference'; readonly topic: Topic }
+  | { readonly phase: 'awaiting-records' }
   | { readonly phase: 'done' }
 
 /** One step of an exchange. */
@@ -35,18 +42,18 @@ const NOTHING = { send: [], certificates: [], records: [] } as const
 /** Starts the periodic exchange of one topic by digest. */
 export function startSync(topic: Topic, source: SyncSource): SyncStep {
   const digest = digestOf(source.recordsOf(topic))
-  return { ...NOTHING, state: { phase: 'wants-summaries', topic }, send: [{ type: 'digest', topic, digest }] }
+  return { ...NOTHING, state: { phase: 'awaiting-summaries', topic }, send: [{ type: 'digest', topic, digest }] }
 }
 
 /** Requests all records of one topic: on joining, and after a network split. */
 export function startSnapshot(topic: Topic): SyncStep {
-  return { ...NOTHING, state: { phase: 'wants-records' }, send: [{ type: 'snapshot-request', topic }] }
+  return { ...NOTHING, state: { phase: 'awaiting-records' }, send: [{ type: 'snapshot-request', topic }] }
 }
 
 /** Requests certificates. @param peers - at most 128 are sent */
 export function startCertificateRequest(peers: readonly PeerId[]): SyncStep {
-  const asked = peers.slice(0, MAX_CERTIFICATES_PER_MESSAGE)
-  return { ...NOTHING, state: { phase: 'wants-records' }, send: [{ type: 'certificate-request', peers: asked }] }
+  const requested = peers.slice(0, MAX_CERTIFICATES_PER_MESSAGE)
+  return { ...NOTHING, state: { phase: 'awaiting-records' }, send: [{ type: 'certificate-request', peers: requested }] }
 }
 
 /**
@@ -64,18 +71,20 @@ export function startCertificateRequest(peers: readonly PeerId[]): SyncStep {
 export function nextSync(state: SyncState, message: SyncMessage, source: SyncSource): SyncStep {
   switch (message.type) {
     case 'summaries':
-      if (state.phase !== 'wants-summaries') throw unexpected(message)
+      if (state.phase !== 'awaiting-summaries') throw unexpected(message)
       return afterSummaries(source.recordsOf(state.topic), message, source)
     case 'difference':
-      if (state.phase !== 'wants-difference') throw unexpected(message)
+      if (state.phase !== 'awaiting-difference') throw unexpected(message)
       return {
         state: { phase: 'done' },
-        send: [recordsMessage(wantedFrom(source.recordsOf(state.topic), message.difference.wanted), source, true)],
+        send: [
+          recordsMessage(requestedRecords(source.recordsOf(state.topic), message.difference.missing), source, true),
+        ],
         certificates: message.certificates,
         records: message.difference.records,
       }
     case 'records':
-      if (state.phase !== 'wants-records') throw unexpected(message)
+      if (state.phase !== 'awaiting-records') throw unexpected(message)
       return {
         state: message.isLast ? { phase: 'done' } : state,
         send: [],
@@ -86,7 +95,7 @@ export function nextSync(state: SyncState, message: SyncMessage, source: SyncSou
     case 'snapshot-request':
     case 'certificate-request':
       if (state.phase !== 'idle') throw unexpected(message)
-      return answerOpening(message, source)
+      return handleOpening(message, source)
     default:
       throw unexpected(message)
   }
@@ -94,14 +103,14 @@ export function nextSync(state: SyncState, message: SyncMessage, source: SyncSou
 
 type Opening = Extract<SyncMessage, { readonly type: 'digest' | 'snapshot-request' | 'certificate-request' }>
 
-function answerOpening(message: Opening, source: SyncSource): SyncStep {
+function handleOpening(message: Opening, source: SyncSource): SyncStep {
   switch (message.type) {
     case 'digest': {
       const summaries = summariesFor(source.recordsOf(message.topic), message.digest)
       const isEqual = summaries.buckets.length === 0
       return {
         ...NOTHING,
-        state: isEqual ? { phase: 'done' } : { phase: 'wants-difference', topic: message.topic },
+        state: isEqual ? { phase: 'done' } : { phase: 'awaiting-difference', topic: message.topic },
         send: [{ type: 'summaries', summaries }],
       }
     }
@@ -126,7 +135,7 @@ function afterSummaries(
   if (message.summaries.buckets.length === 0) return { ...NOTHING, state: { phase: 'done' } }
   const difference = differenceTo(set, message.summaries)
   const certificates = certificatesFor(difference.records, source)
-  return { ...NOTHING, state: { phase: 'wants-records' }, send: [{ type: 'difference', difference, certificates }] }
+  return { ...NOTHING, state: { phase: 'awaiting-records' }, send: [{ type: 'difference', difference, certificates }] }
 }
 
 /** All records of a topic, in messages that carry the certificates of their owners. */

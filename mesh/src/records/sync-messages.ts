@@ -8,11 +8,11 @@ import { MAX_LABEL_CHARS } from '../trust/schemas.ts'
 import {
   type Difference,
   type Digest,
+  FINGERPRINT_BYTES,
   MAX_BUCKETS,
   MAX_RECORDS_PER_MESSAGE,
   MAX_SUMMARIES,
   MIN_BUCKETS,
-  PRINT_BYTES,
   type Summaries,
 } from './digest.ts'
 import { MAX_RECORD_BYTES } from './record.ts'
@@ -24,15 +24,15 @@ const SYNC_VERSION = 1
 export const MAX_CERTIFICATES_PER_MESSAGE = 128
 /** Largest message: a revocation list of full length. */
 export const MAX_SYNC_BYTES = 576 * 1024
-/** Issuers in one `news`: more than a definition can name. */
+/** Issuers in one `announcement`: more than a definition can name. */
 const MAX_ISSUERS = 513
 /** Largest definition or revocation list. */
 const MAX_DOCUMENT_BYTES = 512 * 1024
-/** Records in one `news`: the most that one owner may have. */
+/** Records in one `announcement`: the most that one owner may have. */
 export const MAX_OWN_RECORDS = 32
 
 /** Versions of the signed documents that a node has, and its own certificate and records. */
-export interface News {
+export interface Announcement {
   readonly definitionVersion: number
   /** Version of the newest list of each issuer. */
   readonly revocations: readonly { readonly issuer: PeerId; readonly version: number }[]
@@ -43,7 +43,7 @@ export interface News {
 }
 
 /** A signed document to pass on. */
-export interface NewsDocument {
+export interface SyncDocument {
   readonly kind: 'definition' | 'revocations'
   /** Compact JWS. */
   readonly token: string
@@ -53,7 +53,7 @@ export interface NewsDocument {
  * A message of a sync exchange. One side starts with `digest` (periodic) or `snapshot-request` (after joining or a
  * network split). `summaries` answers a digest, `difference` answers summaries, `records` answers a difference or a
  * snapshot request. `certificate-request` asks for certificates of unknown owners; `records` without records answers
- * it. `news` starts an exchange of definition and revocations: each side sends the `document`s that the other lacks.
+ * it. `announcement` starts an exchange of definition and revocations: each side sends the `document`s that the other lacks.
  */
 export type SyncMessage =
   | { readonly type: 'digest'; readonly topic: Topic; readonly digest: Digest }
@@ -67,18 +67,18 @@ export type SyncMessage =
       readonly certificates: readonly string[]
       readonly isLast: boolean
     }
-  | ({ readonly type: 'news' } & News)
-  | ({ readonly type: 'document' } & NewsDocument)
+  | ({ readonly type: 'announcement' } & Announcement)
+  | ({ readonly type: 'document' } & SyncDocument)
 
-const print = bytes(PRINT_BYTES)
+const fingerprint = bytes(FINGERPRINT_BYTES)
 const cloudName = text(MAX_LABEL_CHARS)
 const recordBytes = bytes(1, MAX_RECORD_BYTES)
 const recordList = listOf(recordBytes, MAX_RECORDS_PER_MESSAGE)
 const certificates = listOf(text(MAX_CERTIFICATE_BYTES), MAX_CERTIFICATES_PER_MESSAGE)
-const bucketList = listOf(print, MAX_BUCKETS)
+const bucketList = listOf(fingerprint, MAX_BUCKETS)
 const summary = struct({
-  keyHash: field(0, print),
-  print: field(1, print),
+  keyHash: field(0, fingerprint),
+  fingerprint: field(1, fingerprint),
   bootId: field(2, uint()),
   sequence: field(3, uint()),
 })
@@ -105,7 +105,7 @@ const summaries = struct({
 const difference = struct({
   difference: field(
     0,
-    struct({ records: field(0, recordList), wanted: field(1, listOf(print, MAX_RECORDS_PER_MESSAGE)) }),
+    struct({ records: field(0, recordList), missing: field(1, listOf(fingerprint, MAX_RECORDS_PER_MESSAGE)) }),
   ),
   certificates: field(1, certificates),
 })
@@ -117,7 +117,7 @@ const records = struct({
   isLast: field(2, flag),
 })
 
-const news = struct({
+const announcement = struct({
   definitionVersion: field(0, uint()),
   revocations: field(1, listOf(struct({ issuer: field(0, peerIdCodec), version: field(1, uint()) }), MAX_ISSUERS)),
   certificate: optional(2, text(MAX_CERTIFICATE_BYTES)),
@@ -157,7 +157,7 @@ export function decodeSyncMessage(encoded: Uint8Array): SyncMessage {
     case 5:
       return { type: 'records', ...records.decode(body) }
     case 6:
-      return { type: 'news', ...news.decode(body) }
+      return { type: 'announcement', ...announcement.decode(body) }
     case 7:
       return { type: 'document', ...document.decode(body) }
     default:
@@ -179,8 +179,8 @@ function bodyOf(message: SyncMessage): readonly [number, unknown] {
       return [4, certificateRequest.encode(message)]
     case 'records':
       return [5, records.encode(message)]
-    case 'news':
-      return [6, news.encode(message)]
+    case 'announcement':
+      return [6, announcement.encode(message)]
     case 'document':
       return [7, document.encode(message)]
   }

@@ -1,11 +1,11 @@
-import { MeshError } from '../fault.ts'
+import { MeshError } from '../mesh-error.ts'
 import type { Membership, PeerId } from '../trust/membership.ts'
 import { causeOf, type RefusalCause } from '../trust/refusals.ts'
 import type { VerifySignature } from '../trust/verifier.ts'
-import type { HeldRecord } from './owner-records.ts'
+import type { StoredRecord } from './owner-records.ts'
 import { type ReadRecord, readRecord } from './record-codec.ts'
-import type { Offered, RecordStore } from './record-store.ts'
-import { mayState } from './role-rules.ts'
+import type { InsertResult, RecordStore } from './record-store.ts'
+import { mayPublish } from './role-rules.ts'
 import { topicName, topicOf } from './topics.ts'
 
 /** Everything a record is validated against. */
@@ -15,19 +15,19 @@ export interface RecordContext {
   /** The owner's membership, or the reason why it has none; see `Roster`. */
   readonly membershipOf: (peer: PeerId, now: number) => Membership | RefusalCause
   /** Valid records are stored here. */
-  readonly store: Pick<RecordStore, 'check' | 'offer'>
+  readonly store: Pick<RecordStore, 'check' | 'insert'>
 }
 
 /**
  * Result of validating a record. `accept` stored; pass it on · `ignore` do not pass it on; the sender is not to blame ·
- * `reject` do not pass it on and lower the sender's score · `ask` the sender for the owner's certificate, then validate
+ * `reject` do not pass it on and lower the sender's score · `request` the sender for the owner's certificate, then validate
  * again with `isCertificateRequested`
  */
 export type Verdict =
-  | { readonly verdict: 'accept'; readonly held: HeldRecord; readonly isContradiction: boolean }
+  | { readonly verdict: 'accept'; readonly stored: StoredRecord; readonly isContradiction: boolean }
   | { readonly verdict: 'ignore'; readonly cause: RefusalCause | 'duplicate'; readonly isContradiction: boolean }
   | { readonly verdict: 'reject'; readonly cause: RefusalCause }
-  | { readonly verdict: 'ask'; readonly owner: PeerId }
+  | { readonly verdict: 'fetch-certificate'; readonly owner: PeerId }
 
 /** Circumstances of a record's arrival. */
 export interface Arrival {
@@ -61,28 +61,30 @@ export function validateRecord(bytes: Uint8Array, arrival: Arrival, context: Rec
   if (typeof member === 'string') {
     // An expired certificate may have been renewed; then the sender of the record has the new one.
     const isMissing = member === 'no-certificate' || member === 'certificate-expired'
-    return isMissing && !arrival.isCertificateRequested ? { verdict: 'ask', owner: record.owner } : refuse(member)
+    return isMissing && !arrival.isCertificateRequested
+      ? { verdict: 'fetch-certificate', owner: record.owner }
+      : refuse(member)
   }
-  if (!mayState(member, record)) return refuse('wrong-role')
+  if (!mayPublish(member, record)) return refuse('wrong-role')
   const topic = topicOf(member)
   if (arrival.topic !== undefined && arrival.topic !== topicName(context.cluster, topic)) return refuse('wrong-topic')
   const freshness = context.store.check(read, arrival.now)
   if (freshness === 'duplicate') return { verdict: 'ignore', cause: 'duplicate', isContradiction: false }
   if (freshness === 'stale') return refuse('record-stale')
   if (!read.isSigned(context.cluster, context.verify)) return refuse('record-forged')
-  return verdictOf(context.store.offer(read, topic, arrival.now))
+  return verdictOf(context.store.insert(read, topic, arrival.now))
 }
 
-function verdictOf(offered: Offered): Verdict {
-  switch (offered.outcome) {
+function verdictOf(result: InsertResult): Verdict {
+  switch (result.outcome) {
     case 'accepted':
-      return { verdict: 'accept', held: offered.held, isContradiction: offered.isContradiction }
+      return { verdict: 'accept', stored: result.stored, isContradiction: result.isContradiction }
     case 'duplicate':
       return { verdict: 'ignore', cause: 'duplicate', isContradiction: false }
     case 'stale':
-      return { verdict: 'ignore', cause: 'record-stale', isContradiction: offered.isContradiction }
+      return { verdict: 'ignore', cause: 'record-stale', isContradiction: result.isContradiction }
     case 'refused':
-      return refuse(offered.cause)
+      return refuse(result.cause)
   }
 }
 

@@ -29,9 +29,6 @@ export function recordKey({ kind, subject }: Pick<MeshRecord, 'kind' | 'subject'
 const WITHOUT_SUBJECT: Readonly<Record<RecordKind, string>> = {
   presence: 'presence/',
   service: 'service/',
-  cloud: 'cloud/',
-  worker: 'worker/',
   suspicion: 'suspicion/',
   departure: 'departure/',
-  demand: 'demand/',
 }

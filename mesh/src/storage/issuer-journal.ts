@@ -6,7 +6,7 @@ import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { Type } from 'typebox'
 import { Value } from 'typebox/value'
-import { compactEntries, ledgerOf, type TokenEntry } from '../trust/join-token.ts'
+import { compactEntries, type TokenEntry, tokenTableOf } from '../trust/join-token.ts'
 import { ClusterId, Counter, Label, PeerIdText, ROLES } from '../trust/schemas.ts'
 import type { IssuerJournal } from '../trust/token-registry.ts'
 import { readPrivateFile, withStorageErrors, writePrivateFile } from './private-file.ts'
@@ -42,7 +42,7 @@ interface FileState {
  * the file; unusable.
  */
 export function createIssuerJournal(path: string, deps: IssuerJournalDeps): IssuerJournal {
-  const inTurn = createMutex()
+  const mutex = createMutex()
   /** Undefined before the first `load` and after a failed write, which may have left an incomplete line. */
   let fileState: FileState | undefined
   /** A failed write may look complete without being on disk, so the file is rewritten. */
@@ -59,7 +59,7 @@ export function createIssuerJournal(path: string, deps: IssuerJournalDeps): Issu
   }
   const compact = async (): Promise<FileState> => {
     const { entries } = await readJournal(path)
-    const needed = compactEntries(ledgerOf(entries), deps.clock.now() - KEEP_EXPIRED_MS)
+    const needed = compactEntries(tokenTableOf(entries), deps.clock.now() - KEEP_EXPIRED_MS)
     const text = encodeAll(needed)
     await writePrivateFile(path, text)
     const rewriteAt = Math.max(MIN_LINES_TO_COMPACT, 2 * needed.length)
@@ -86,8 +86,8 @@ export function createIssuerJournal(path: string, deps: IssuerJournalDeps): Issu
   }
 
   return {
-    load: () => inTurn(async () => (await reopen()).entries),
-    append: (entry) => inTurn(() => append(entry)),
+    load: () => mutex(async () => (await reopen()).entries),
+    append: (entry) => mutex(() => append(entry)),
   }
 }
 

@@ -32,7 +32,7 @@ export interface MeshStorage {
   /** Returns the join token that was not used yet. */
   token(): Secret | undefined
   /** Stores a join token, unless it was already used here. */
-  keepToken(token: Secret): Promise<void>
+  saveToken(token: Secret): Promise<void>
   /** Whether this node has already joined with this token. */
   isTokenUsed(token: Secret): boolean
   /** Deletes a used token; only its hash remains. */

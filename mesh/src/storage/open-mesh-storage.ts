@@ -74,23 +74,23 @@ export async function openMeshStorage(folder: string, deps: MeshStorageDeps): Pr
   await withStorageErrors(folder, 'used', () => clearTemporaryFiles(folder))
   const content = await readContent(folder, deps.log)
   const pathOf = (name: keyof typeof FILES) => join(folder, FILES[name])
-  const inTurn = createMutex()
+  const mutex = createMutex()
   const journal = createIssuerJournal(pathOf('journal'), deps)
   return {
     folder,
-    seed: () => inTurn(() => readOrDrawSeed(folder, deps.random)),
+    seed: () => mutex(() => readOrCreateSeed(folder, deps.random)),
     documents: () => content.documents,
-    saveDocuments: (changes) => inTurn(() => saveDocuments(folder, content, changes)),
+    saveDocuments: (changes) => mutex(() => saveDocuments(folder, content, changes)),
     remembered: () => content.remembered,
     saveRemembered: (peers) =>
-      inTurn(async () => {
+      mutex(async () => {
         const trimmed = trimRemembered(peers)
         await writePrivateFile(pathOf('remembered'), encodeRemembered(trimmed))
         content.remembered = trimmed
       }),
-    ...tokenStorage(content, pathOf, inTurn),
+    ...tokenStorage(content, pathOf, mutex),
     nextBootId: (now) =>
-      inTurn(async () => {
+      mutex(async () => {
         const bootId = Math.max(Math.trunc(now), (content.bootId ?? 0) + 1)
         await writePrivateFile(pathOf('bootId'), encodeLines([bootId]))
         content.bootId = bootId
@@ -103,20 +103,20 @@ export async function openMeshStorage(folder: string, deps: MeshStorageDeps): Pr
 function tokenStorage(
   content: Content,
   pathOf: (name: keyof typeof FILES) => string,
-  inTurn: Mutex,
-): Pick<MeshStorage, 'token' | 'keepToken' | 'isTokenUsed' | 'forgetToken'> {
+  mutex: Mutex,
+): Pick<MeshStorage, 'token' | 'saveToken' | 'isTokenUsed' | 'forgetToken'> {
   const isTokenUsed = (token: Secret) => content.used.includes(hashToken(token.reveal()))
   return {
     token: () => content.token,
-    keepToken: (token) =>
-      inTurn(async () => {
+    saveToken: (token) =>
+      mutex(async () => {
         if (isTokenUsed(token) || content.token?.equals(token) === true) return
         await writePrivateFile(pathOf('token'), encodeLines([token.reveal()]))
         content.token = token
       }),
     isTokenUsed,
     forgetToken: (token) =>
-      inTurn(async () => {
+      mutex(async () => {
         if (!isTokenUsed(token)) {
           const used = [...content.used, hashToken(token.reveal())].slice(-MAX_USED_TOKENS)
           await writePrivateFile(pathOf('usedTokens'), encodeLines(used))
@@ -143,23 +143,23 @@ async function saveDocuments(folder: string, content: Content, changes: Partial<
 }
 
 async function readContent(folder: string, log: Log): Promise<Content> {
-  const need = <T>(reading: Reading<T>, hint: string) => readNeeded(folder, reading, hint)
-  const spare = <T>(reading: Reading<T>) => readSpared(folder, reading, log)
-  const token = await spare({ name: 'token', decode: decodeToken })
+  const required = <T>(reading: Reading<T>, hint: string) => readRequired(folder, reading, hint)
+  const optional = <T>(reading: Reading<T>) => readOptional(folder, reading, log)
+  const token = await optional({ name: 'token', decode: decodeToken })
   return {
     documents: {
-      certificate: await need({ name: 'certificate', decode: decodeDocument }, NEW_CERTIFICATE),
-      definition: await need({ name: 'definition', decode: decodeDocument }, NEW_DEFINITION),
-      revocations: (await spare({ name: 'revocations', decode: decodeDocuments })) ?? [],
+      certificate: await required({ name: 'certificate', decode: decodeDocument }, NEW_CERTIFICATE),
+      definition: await required({ name: 'definition', decode: decodeDocument }, NEW_DEFINITION),
+      revocations: (await optional({ name: 'revocations', decode: decodeDocuments })) ?? [],
     },
-    remembered: (await spare({ name: 'remembered', decode: decodeRemembered })) ?? [],
-    bootId: await spare({ name: 'bootId', decode: decodeBootId }),
+    remembered: (await optional({ name: 'remembered', decode: decodeRemembered })) ?? [],
+    bootId: await optional({ name: 'bootId', decode: decodeBootId }),
     token: token === undefined ? undefined : new Secret(token),
-    used: (await spare({ name: 'usedTokens', decode: decodeUsedTokens })) ?? [],
+    used: (await optional({ name: 'usedTokens', decode: decodeUsedTokens })) ?? [],
   }
 }
 
-async function readNeeded<T>(folder: string, { name, decode }: Reading<T>, hint: string): Promise<T | undefined> {
+async function readRequired<T>(folder: string, { name, decode }: Reading<T>, hint: string): Promise<T | undefined> {
   const path = join(folder, FILES[name])
   const bytes = await readPrivateFile(path, MAX_BYTES[name])
   if (bytes === undefined) return undefined
@@ -168,10 +168,10 @@ async function readNeeded<T>(folder: string, { name, decode }: Reading<T>, hint:
   return value
 }
 
-async function readSpared<T>(folder: string, reading: Reading<T>, log: Log): Promise<T | undefined> {
+async function readOptional<T>(folder: string, reading: Reading<T>, log: Log): Promise<T | undefined> {
   const path = join(folder, FILES[reading.name])
   try {
-    return await readNeeded(folder, reading, '')
+    return await readRequired(folder, reading, '')
   } catch (error) {
     if (!(error instanceof StorageError) || error.code !== 'damaged') throw error
     log.warn({ error, path }, 'renamed a damaged file; continuing without it')
@@ -180,9 +180,9 @@ async function readSpared<T>(folder: string, reading: Reading<T>, log: Log): Pro
   }
 }
 
-async function readOrDrawSeed(folder: string, random: Pick<Random, 'bytes'>): Promise<Uint8Array> {
+async function readOrCreateSeed(folder: string, random: Pick<Random, 'bytes'>): Promise<Uint8Array> {
   const path = join(folder, FILES.seed)
-  const read = () => readNeeded(folder, { name: 'seed', decode: decodeSeed }, NEW_KEY)
+  const read = () => readRequired(folder, { name: 'seed', decode: decodeSeed }, NEW_KEY)
   const content = await read()
   if (content !== undefined) return content
   await createPrivateFile(path, encodeSeed(random.bytes(SEED_BYTES)))

@@ -1,4 +1,4 @@
-import { MeshError } from '../fault.ts'
+import { MeshError } from '../mesh-error.ts'
 import type { FrameStream } from './streams.ts'
 
 /*
@@ -10,7 +10,7 @@ import type { FrameStream } from './streams.ts'
 export async function exchangeFrames(
   stream: FrameStream,
   request: Uint8Array,
-  maxAnswerBytes: number,
+  maxResponseBytes: number,
 ): Promise<Uint8Array> {
   await stream.send(request)
   await stream.close()
@@ -18,9 +18,9 @@ export async function exchangeFrames(
   let length = 0
   for (let piece = await stream.receive(); piece !== undefined; piece = await stream.receive()) {
     length += piece.length
-    if (piece.length === 0 || length > maxAnswerBytes) {
+    if (piece.length === 0 || length > maxResponseBytes) {
       stream.reset()
-      throw new MeshError('too-large', `The answer has an empty frame or more than ${maxAnswerBytes} bytes`)
+      throw new MeshError('too-large', `The answer has an empty frame or more than ${maxResponseBytes} bytes`)
     }
     pieces.push(piece)
   }
@@ -29,9 +29,9 @@ export async function exchangeFrames(
 }
 
 /** @throws {MeshError} unreachable - the other side did not wait for the answer */
-export async function answerInFrames(stream: FrameStream, answer: Uint8Array, maxFrameBytes: number): Promise<void> {
-  for (let start = 0; start < answer.length; start += maxFrameBytes) {
-    await stream.send(answer.subarray(start, start + maxFrameBytes))
+export async function respondInFrames(stream: FrameStream, response: Uint8Array, maxFrameBytes: number): Promise<void> {
+  for (let start = 0; start < response.length; start += maxFrameBytes) {
+    await stream.send(response.subarray(start, start + maxFrameBytes))
   }
   await stream.close()
 }

@@ -1,4 +1,4 @@
-import type { MeshAnswer, MeshRequest } from '../membership/member-messages.ts'
+import type { MeshRequest, MeshResponse } from '../membership/member-messages.ts'
 import type { SignedRecord } from '../records/record.ts'
 import type { PeerId } from '../trust/membership.ts'
 import type { Streams } from './streams.ts'
@@ -34,8 +34,8 @@ export type GossipVerdict =
   | { readonly verdict: 'ignore' | 'reject' }
 
 /** Transport of a member: its requests and answers, and records on topics. */
-export type MemberTransport = Transport<MeshRequest, MeshAnswer, SignedRecord>
-export type MemberTransportEvent = TransportEvent<MeshRequest, MeshAnswer, SignedRecord>
+export type MemberTransport = Transport<MeshRequest, MeshResponse, SignedRecord>
+export type MemberTransportEvent = TransportEvent<MeshRequest, MeshResponse, SignedRecord>
 
 /** One cluster on a host. */
 export interface ClusterLink {

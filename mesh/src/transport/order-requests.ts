@@ -1,8 +1,8 @@
 import type { Rate } from '@muster/runtime/async/token-bucket.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
-import { MeshError } from '../fault.ts'
+import { MeshError } from '../mesh-error.ts'
 import type { PeerId } from '../trust/membership.ts'
-import { answerInFrames, exchangeFrames } from './frame-exchange.ts'
+import { exchangeFrames, respondInFrames } from './frame-exchange.ts'
 import type { AdmissionGate, NetworkHost } from './network-host.ts'
 import { createPeerRates } from './peer-rates.ts'
 import { resetOnAbort } from './reset-on-abort.ts'
@@ -23,7 +23,7 @@ const PROTOCOL: FrameProtocol = {
   isOpenToNonMembers: true,
 }
 /** Several clouds of 2000 machines each. */
-const MAX_ANSWER_BYTES = 16 * 1024 * 1024
+const MAX_RESPONSE_BYTES = 16 * 1024 * 1024
 /** Requests of one peer: a command asks a few times, or watches every other second. */
 const PEER_RATE: Rate = { perSecond: 2, burst: 20 }
 /** Requests that are answered at the same time. */
@@ -49,16 +49,16 @@ export interface OrderClient {
    * @param addresses - multiaddrs at which it may be reached
    * @throws {MeshError} unreachable, too-large; the reason of the signal
    */
-  ask(peer: PeerId, addresses: readonly string[], request: Uint8Array, signal: AbortSignal): Promise<Uint8Array>
+  send(peer: PeerId, addresses: readonly string[], request: Uint8Array, signal: AbortSignal): Promise<Uint8Array>
 }
 
 /** Creates the client on a host that has no other use for orders. */
 export function createOrderClient(host: Pick<NetworkHost, 'attach'>): OrderClient {
   const { streams } = host.attach(NAME, NO_MEMBERS, () => undefined)
   return {
-    async ask(peer, addresses, request, signal) {
+    async send(peer, addresses, request, signal) {
       const stream = await streams.open(peer, PROTOCOL, { addresses, signal })
-      return await resetOnAbort(stream, signal, () => exchangeFrames(stream, request, MAX_ANSWER_BYTES))
+      return await resetOnAbort(stream, signal, () => exchangeFrames(stream, request, MAX_RESPONSE_BYTES))
     },
   }
 }
@@ -72,7 +72,7 @@ export function createOrderClient(host: Pick<NetworkHost, 'attach'>): OrderClien
 export function serveOrders(
   host: Pick<NetworkHost, 'attach'>,
   clock: Pick<Clock, 'monotonic'>,
-  answer: (request: Uint8Array) => Promise<Uint8Array>,
+  handler: (request: Uint8Array) => Promise<Uint8Array>,
 ): void {
   const isWithinRate = createPeerRates(clock, PEER_RATE)
   let requests = 0
@@ -83,7 +83,7 @@ export function serveOrders(
       requests += 1
       try {
         const request = await stream.receive()
-        if (request !== undefined) await answerInFrames(stream, await answer(request), PROTOCOL.maxFrameBytes)
+        if (request !== undefined) await respondInFrames(stream, await handler(request), PROTOCOL.maxFrameBytes)
       } finally {
         requests -= 1
       }

@@ -53,6 +53,6 @@ export interface Streams {
     protocol: FrameProtocol,
     options?: { readonly addresses?: readonly string[]; readonly signal?: AbortSignal },
   ): Promise<FrameStream>
-  /** Serves the streams that peers open. A stream is closed when `answer` resolves, and reset when it rejects. */
-  serve(protocol: FrameProtocol, answer: (stream: FrameStream) => Promise<void>): void
+  /** Serves the streams that peers open. A stream is closed when `respond` resolves, and reset when it rejects. */
+  serve(protocol: FrameProtocol, handler: (stream: FrameStream) => Promise<void>): void
 }

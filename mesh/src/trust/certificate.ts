@@ -2,9 +2,9 @@ import { Type } from 'typebox'
 import { mayAdmit, roleOf, type SignedDefinition } from './definition.ts'
 import type { Identity } from './identity.ts'
 import { type DocumentKind, readClaims, verifyClaims } from './jws.ts'
-import { CERTIFICATE_LIFE_MS, MAX_CLOCK_SKEW_MS, type Membership, type PeerId } from './membership.ts'
+import { CERTIFICATE_TTL_MS, MAX_CLOCK_SKEW_MS, type Membership, type PeerId } from './membership.ts'
 import { refusal } from './refusals.ts'
-import { isRevoked, type RevocationBook } from './revocation.ts'
+import { isRevoked, type RevocationLists } from './revocation.ts'
 import { ClusterId, Counter, Label, PeerIdText, ROLES, Seconds } from './schemas.ts'
 
 const CERTIFICATE_VERSION = 1
@@ -32,21 +32,21 @@ const KIND: DocumentKind<typeof Claims> = {
 /** Documents and time that a certificate is checked against. */
 export interface CertificateContext {
   readonly definition: SignedDefinition
-  readonly revocations: RevocationBook
+  readonly revocations: RevocationLists
   /** Epoch milliseconds. */
   readonly now: number
   /** Also accepts certificates that expired up to this many milliseconds ago; for renewal only. @default 0 */
   readonly expiredForMs?: number
 }
 
-/** Signs a certificate. Times are truncated to whole seconds. @param lifeMs - at most 24 h, which is the default */
+/** Signs a certificate. Times are truncated to whole seconds. @param ttlMs - at most 24 h, which is the default */
 export function issueCertificate(
   member: Omit<Membership, 'issuer' | 'issuedAt' | 'expiresAt'>,
   issuer: Identity,
-  options: { readonly now: number; readonly lifeMs?: number },
+  options: { readonly now: number; readonly ttlMs?: number },
 ): Promise<string> {
   const iat = Math.floor(options.now / 1000)
-  const exp = iat + Math.floor((options.lifeMs ?? CERTIFICATE_LIFE_MS) / 1000)
+  const exp = iat + Math.floor((options.ttlMs ?? CERTIFICATE_TTL_MS) / 1000)
   const { cluster, peer, role, slot } = member
   return issuer.signJws(
     { v: CERTIFICATE_VERSION, iss: issuer.peer, sub: peer, aud: cluster, iat, exp, role, slot },
@@ -99,7 +99,7 @@ function checkIssuer(member: Membership, definition: SignedDefinition): PeerId {
 }
 
 function checkTime(member: Membership, { now, expiredForMs = 0 }: CertificateContext): void {
-  if (member.expiresAt - member.issuedAt > CERTIFICATE_LIFE_MS || member.expiresAt <= member.issuedAt) {
+  if (member.expiresAt - member.issuedAt > CERTIFICATE_TTL_MS || member.expiresAt <= member.issuedAt) {
     throw refusal('certificate-too-long', 'The certificate is valid for more than 24 hours, or ends before it begins')
   }
   if (member.issuedAt > now + MAX_CLOCK_SKEW_MS) {

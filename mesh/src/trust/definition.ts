@@ -130,17 +130,18 @@ export async function verifyDefinition(token: string, trust: Trust): Promise<Sig
 /**
  * Returns the offered definition if it is not older, so that all members end up with the highest version.
  *
- * @throws {MeshError} stale-record - `offered` is older
+ * @throws {MeshError} stale-record - `incoming` is older
  * @throws {MeshError} bad-certificate - the same version with another content: the coordinator's key signed twice
  */
-export function newerDefinition(current: SignedDefinition, offered: SignedDefinition): SignedDefinition {
-  if (offered.version < current.version) throw refusal('definition-stale', 'The definition is older than the known one')
-  if (offered.version === current.version && offered.token !== current.token) {
-    throw refusal('definition-conflict', `Two different definitions have version ${offered.version}`, {
+export function newerDefinition(current: SignedDefinition, incoming: SignedDefinition): SignedDefinition {
+  if (incoming.version < current.version)
+    throw refusal('definition-stale', 'The definition is older than the known one')
+  if (incoming.version === current.version && incoming.token !== current.token) {
+    throw refusal('definition-conflict', `Two different definitions have version ${incoming.version}`, {
       hint: 'Publish the definition again; look for a second coordinator with the same key.',
     })
   }
-  return offered
+  return incoming
 }
 
 /** Returns the role of a service's members, or undefined if the definition has no such service. */
@@ -169,12 +170,12 @@ export function namedMembership(definition: SignedDefinition, peer: PeerId): Mem
     return { ...shared, role: 'coordinator', slot: { service: 'coordinator', cloud: '', slot: 0, generation: 0 } }
   }
   for (const cloud of definition.clouds) {
-    const place = cloud.agents.findIndex((agent) => agent.peer === peer)
-    if (place < 0) continue
+    const index = cloud.agents.findIndex((agent) => agent.peer === peer)
+    if (index < 0) continue
     return {
       ...shared,
       role: 'cloud-agent',
-      slot: { service: 'cloud-agent', cloud: cloud.name, slot: place, generation: 0 },
+      slot: { service: 'cloud-agent', cloud: cloud.name, slot: index, generation: 0 },
     }
   }
   return undefined

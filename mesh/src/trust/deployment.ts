@@ -46,7 +46,7 @@ const Claims = Type.Object({
   /** The cloud where workers of a queue start first. */
   destination: Type.Optional(Label),
   /** SHA-256 in hex of the sealed contexts and secrets. */
-  parcel: Type.Optional(Digest),
+  bundle: Type.Optional(Digest),
   /** Who may give orders for the owner, as one of his clients has signed it; see `protocol/src/orders/keyring.ts`. */
   keyring: Type.Optional(Type.String({ maxLength: 40_000 })),
 })

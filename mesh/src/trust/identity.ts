@@ -1,7 +1,8 @@
 import { createPrivateKey, createPublicKey, sign } from 'node:crypto'
+import { encodeJson } from '@muster/protocol/encoding/json.ts'
 import { concatBytes, utf8ToBytes } from '@noble/hashes/utils.js'
 import { CompactSign } from 'jose'
-import { MeshError } from '../fault.ts'
+import { MeshError } from '../mesh-error.ts'
 import type { PeerId } from './membership.ts'
 import { peerIdOf } from './peer-id.ts'
 import { createVerifier, type VerifySignature } from './verifier.ts'
@@ -33,7 +34,7 @@ export function createIdentity(seed: Uint8Array): Identity {
     peer: peerIdOf(Buffer.from(x, 'base64url')),
     sign: (message) => new Uint8Array(sign(null, message, secret)),
     async signJws(claims, typ) {
-      const payload = new TextEncoder().encode(JSON.stringify(claims))
+      const payload = encodeJson(claims)
       return new CompactSign(payload).setProtectedHeader({ alg: 'EdDSA', typ }).sign(secret)
     },
   }

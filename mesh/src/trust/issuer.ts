@@ -1,26 +1,26 @@
 import type { Secret } from '@muster/protocol/secret.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
-import { MeshError } from '../fault.ts'
+import { MeshError } from '../mesh-error.ts'
 import { issueCertificate, verifyCertificate } from './certificate.ts'
 import { mayAdmit, roleOf, type SignedDefinition } from './definition.ts'
 import type { Identity } from './identity.ts'
 import {
   decodeJoinRequest,
-  encodeJoinAnswer,
+  encodeJoinResponse,
   isProven,
   JOIN_VERSIONS,
-  type JoinAnswer,
   type JoinRequest,
+  type JoinResponse,
 } from './join-messages.ts'
 import {
   compactEntries,
-  drawToken,
+  generateToken,
   hashToken,
   holderOf,
-  TOKEN_LIFE_MS,
+  TOKEN_TTL_MS,
   type TokenEntry,
-  type TokenLedger,
+  type TokenTable,
 } from './join-token.ts'
 import {
   MAX_CLOCK_SKEW_MS,
@@ -31,7 +31,7 @@ import {
   type Slot,
 } from './membership.ts'
 import { causeOf, type RefusalCause, type RefusalCounter, refusal } from './refusals.ts'
-import type { RevocationBook } from './revocation.ts'
+import type { RevocationLists } from './revocation.ts'
 import { type IssuerJournal, openTokenRegistry, type TokenRegistry } from './token-registry.ts'
 import type { VerifySignature } from './verifier.ts'
 
@@ -60,7 +60,7 @@ export interface IssuerDeps {
   readonly refusals: RefusalCounter
   /** Returns the newest known definition. */
   readonly definition: () => SignedDefinition
-  readonly revocations: () => RevocationBook
+  readonly revocations: () => RevocationLists
   /**
    * An additional check: a cloud agent looks for the applicant in its list of instances. @returns the reason for a
    * refusal, or undefined to admit
@@ -83,7 +83,7 @@ export interface Issuer {
    *
    * @param remote - PeerId proven by the connection
    */
-  readonly answer: (encoded: Uint8Array, remote: PeerId) => Promise<Uint8Array>
+  readonly respond: (encoded: Uint8Array, remote: PeerId) => Promise<Uint8Array>
   /** Returns the compacted content of the journal. */
   readonly entries: () => readonly TokenEntry[]
 }
@@ -96,27 +96,27 @@ export async function createIssuer(deps: IssuerDeps): Promise<Issuer> {
   return {
     async issueToken(slot) {
       const role = roleToIssue(slot, definition(), identity.peer)
-      const token = drawToken(deps.random)
+      const token = generateToken(deps.random)
       const { cluster } = definition()
-      const expiresAt = clock.now() + TOKEN_LIFE_MS
+      const expiresAt = clock.now() + TOKEN_TTL_MS
       const issued = { hash: hashToken(token.reveal()), cluster, role, slot, expiresAt }
       await registry.issue(issued)
       return token
     },
-    async answer(encoded, remote) {
+    async respond(encoded, remote) {
       inFlight += 1
       try {
         if (inFlight > MAX_IN_FLIGHT) throw refusal('try-later', 'Too many concurrent join requests')
         const join = checkRequest(encoded, remote, deps)
-        return encodeJoinAnswer(await admit(join, await grantOf(join, registry, deps), deps))
+        return encodeJoinResponse(await admit(join, await grantOf(join, registry, deps), deps))
       } catch (error) {
         if (!(error instanceof MeshError)) throw error
-        return encodeJoinAnswer(refuse(error, remote, deps.refusals))
+        return encodeJoinResponse(refuse(error, remote, deps.refusals))
       } finally {
         inFlight -= 1
       }
     },
-    entries: () => compactEntries(registry.ledger(), clock.now()),
+    entries: () => compactEntries(registry.table(), clock.now()),
   }
 }
 
@@ -126,17 +126,17 @@ async function grantOf(join: JoinRequest, registry: TokenRegistry, deps: IssuerD
   if (join.kind === 'renew') {
     const member = await checkCertificate(join, deps)
     await approve(deps, { peer, role: member.role, slot: member.slot, instance })
-    checkHolder(member, registry.ledger(), deps.clock.now())
+    checkHolder(member, registry.table(), deps.clock.now())
     return member
   }
-  const shown = { token: join.right, cluster, peer }
-  const { role, slot } = registry.look(shown, deps.clock.now())
+  const presented = { token: join.right, cluster, peer }
+  const { role, slot } = registry.check(presented, deps.clock.now())
   await approve(deps, { peer, role, slot, instance })
-  await registry.use(shown, deps.clock.now())
+  await registry.use(presented, deps.clock.now())
   return { role, slot }
 }
 
-async function admit(join: JoinRequest, grant: Grant, deps: IssuerDeps): Promise<JoinAnswer> {
+async function admit(join: JoinRequest, grant: Grant, deps: IssuerDeps): Promise<JoinResponse> {
   const { peer, cluster, nonce } = join
   const [definition, revocations, now] = [deps.definition(), deps.revocations(), deps.clock.now()]
   const certificate = await issueCertificate({ cluster, peer, role: grant.role, slot: grant.slot }, deps.identity, {
@@ -155,11 +155,11 @@ async function admit(join: JoinRequest, grant: Grant, deps: IssuerDeps): Promise
   }
 }
 
-function refuse(error: MeshError, peer: PeerId, refusals: RefusalCounter): JoinAnswer {
+function refuse(error: MeshError, peer: PeerId, refusals: RefusalCounter): JoinResponse {
   const cause = causeOf(error)
   refusals.count(cause, { peer, error: error.message })
-  const answer = { outcome: 'refused', cause } as const
-  return cause === 'try-later' ? { ...answer, retryAfterMs: RETRY_AFTER_MS } : answer
+  const response = { outcome: 'refused', cause } as const
+  return cause === 'try-later' ? { ...response, retryAfterMs: RETRY_AFTER_MS } : response
 }
 
 function checkRequest(encoded: Uint8Array, remote: PeerId, { identity, verify, definition }: IssuerDeps): JoinRequest {
@@ -196,8 +196,8 @@ async function checkCertificate(join: JoinRequest, deps: IssuerDeps): Promise<Me
  * Only the holder of a slot can renew an expired certificate. A valid one is also renewed if the slot's holder is
  * unknown here.
  */
-function checkHolder(member: Membership, ledger: TokenLedger, now: number): void {
-  const holder = holderOf(ledger, member.slot)
+function checkHolder(member: Membership, table: TokenTable, now: number): void {
+  const holder = holderOf(table, member.slot)
   const isHolder = holder?.use?.peer === member.peer && holder.slot.generation === member.slot.generation
   if (holder !== undefined && !isHolder) throw refusal('slot-superseded', 'Another member has taken the slot')
   if (holder === undefined && member.expiresAt + MAX_CLOCK_SKEW_MS <= now) {

@@ -8,7 +8,7 @@ import { TOKEN_CHARS } from './join-token.ts'
 import type { Membership, PeerId } from './membership.ts'
 import { peerIdCodec } from './peer-id.ts'
 import { REFUSAL_CAUSES, type RefusalCause, refusal } from './refusals.ts'
-import { addRevocations, NO_REVOCATIONS, type RevocationBook, verifyRevocations } from './revocation.ts'
+import { addRevocations, NO_REVOCATIONS, type RevocationLists, verifyRevocations } from './revocation.ts'
 import type { VerifySignature } from './verifier.ts'
 
 /** Supported versions of `/muster/join/1`. */
@@ -16,7 +16,7 @@ export const JOIN_VERSIONS = { min: 1, max: 1 } as const
 /** Largest request. */
 export const MAX_JOIN_REQUEST_BYTES = 4096
 /** Largest answer; it contains a certificate, the definition and revocation lists. */
-export const MAX_JOIN_ANSWER_BYTES = 1024 * 1024
+export const MAX_JOIN_RESPONSE_BYTES = 1024 * 1024
 export const JOIN_NONCE_BYTES = 16
 
 const PURPOSE = 'muster-join-1'
@@ -51,12 +51,12 @@ const refused = struct({
 export type JoinRequest = Decoded<typeof request>
 
 /** The issuer's answer. */
-export type JoinAnswer =
+export type JoinResponse =
   | ({ readonly outcome: 'admitted' } & Decoded<typeof admitted>)
   | { readonly outcome: 'refused'; readonly cause: RefusalCause; readonly retryAfterMs?: number }
 
 /** Content of a join request, before it is signed. */
-export interface JoinWish {
+export interface JoinRequestInput {
   readonly cluster: string
   /** Issuer that is asked; the request is invalid at any other. */
   readonly issuer: PeerId
@@ -69,8 +69,8 @@ export interface JoinWish {
 }
 
 /** Creates a signed request. @throws {MeshError} malformed - out of bounds */
-export function createJoinRequest(wish: JoinWish, identity: Identity): JoinRequest {
-  const { issuer, ...rest } = wish
+export function createJoinRequest(input: JoinRequestInput, identity: Identity): JoinRequest {
+  const { issuer, ...rest } = input
   const unsigned = { ...rest, versions: JOIN_VERSIONS, peer: identity.peer }
   return { ...unsigned, proof: identity.sign(provenBytes(unsigned, issuer)) }
 }
@@ -108,26 +108,26 @@ export function decodeJoinRequest(encoded: Uint8Array): JoinRequest {
 }
 
 /** @throws {MeshError} too-large - the definition and revocations exceed the limit */
-export function encodeJoinAnswer(answer: JoinAnswer): Uint8Array {
+export function encodeJoinResponse(response: JoinResponse): Uint8Array {
   const encoded = encodeCanonical(
-    answer.outcome === 'admitted' ? [0, admitted.encode(answer)] : [1, encodeRefusal(answer)],
+    response.outcome === 'admitted' ? [0, admitted.encode(response)] : [1, encodeRefusal(response)],
   )
-  if (encoded.length > MAX_JOIN_ANSWER_BYTES)
-    throw refusal('too-large', `The join answer exceeds ${MAX_JOIN_ANSWER_BYTES} bytes`)
+  if (encoded.length > MAX_JOIN_RESPONSE_BYTES)
+    throw refusal('too-large', `The join answer exceeds ${MAX_JOIN_RESPONSE_BYTES} bytes`)
   return encoded
 }
 
 /** @throws {MeshError} too-large, malformed, version-mismatch */
-export function decodeJoinAnswer(encoded: Uint8Array): JoinAnswer {
-  const value = decodeCanonical(encoded, MAX_JOIN_ANSWER_BYTES)
+export function decodeJoinResponse(encoded: Uint8Array): JoinResponse {
+  const value = decodeCanonical(encoded, MAX_JOIN_RESPONSE_BYTES)
   if (!Array.isArray(value)) throw refusal('malformed', 'Not a join answer')
   const [type, body]: readonly unknown[] = value
   if (type === 0) {
-    const answer = admitted.decode(body)
-    if (answer.version < JOIN_VERSIONS.min || answer.version > JOIN_VERSIONS.max) {
-      throw refusal('version-mismatch', `The issuer answered with join version ${answer.version}`)
+    const response = admitted.decode(body)
+    if (response.version < JOIN_VERSIONS.min || response.version > JOIN_VERSIONS.max) {
+      throw refusal('version-mismatch', `The issuer answered with join version ${response.version}`)
     }
-    return { outcome: 'admitted', ...answer }
+    return { outcome: 'admitted', ...response }
   }
   if (type !== 1) throw refusal('malformed', 'Not a join answer')
   const { cause, ...rest } = refused.decode(body)
@@ -140,7 +140,7 @@ export interface Joined {
   readonly membership: Membership
   readonly certificate: string
   readonly definition: SignedDefinition
-  readonly revocations: RevocationBook
+  readonly revocations: RevocationLists
 }
 
 /**
@@ -149,26 +149,28 @@ export interface Joined {
  * @throws {MeshError} refused, bad-token, … - the issuer refused; `details.cause` has the reason
  * @throws {MeshError} bad-signature, bad-certificate - the chain is invalid, or the answer belongs to another request
  */
-export async function openJoinAnswer(
-  answer: JoinAnswer,
-  asked: { readonly trust: Trust; readonly peer: PeerId; readonly nonce: Uint8Array; readonly now: number },
+export async function verifyJoinResponse(
+  response: JoinResponse,
+  expected: { readonly trust: Trust; readonly peer: PeerId; readonly nonce: Uint8Array; readonly now: number },
 ): Promise<Joined> {
-  if (answer.outcome === 'refused') {
-    throw refusal(answer.cause, `The issuer refused to admit this machine: ${answer.cause}`)
+  if (response.outcome === 'refused') {
+    throw refusal(response.cause, `The issuer refused to admit this machine: ${response.cause}`)
   }
-  if (!equalBytes(answer.nonce, asked.nonce)) throw refusal('bad-proof', 'The answer belongs to another join request')
-  const definition = await verifyDefinition(answer.definition, asked.trust)
+  if (!equalBytes(response.nonce, expected.nonce))
+    throw refusal('bad-proof', 'The answer belongs to another join request')
+  const definition = await verifyDefinition(response.definition, expected.trust)
   let revocations = NO_REVOCATIONS
-  for (const token of answer.revocations) {
+  for (const token of response.revocations) {
     revocations = addRevocations(revocations, await verifyRevocations(token, definition))
   }
-  const membership = await verifyCertificate(answer.certificate, { definition, revocations, now: asked.now })
-  if (membership.peer !== asked.peer) throw refusal('certificate-other-peer', 'The certificate belongs to another peer')
-  return { membership, certificate: answer.certificate, definition, revocations }
+  const membership = await verifyCertificate(response.certificate, { definition, revocations, now: expected.now })
+  if (membership.peer !== expected.peer)
+    throw refusal('certificate-other-peer', 'The certificate belongs to another peer')
+  return { membership, certificate: response.certificate, definition, revocations }
 }
 
-function encodeRefusal(answer: Extract<JoinAnswer, { readonly outcome: 'refused' }>): unknown {
-  return refused.encode({ ...answer, cause: REFUSAL_CAUSES.indexOf(answer.cause) })
+function encodeRefusal(response: Extract<JoinResponse, { readonly outcome: 'refused' }>): unknown {
+  return refused.encode({ ...response, cause: REFUSAL_CAUSES.indexOf(response.cause) })
 }
 
 function provenBytes(join: Omit<JoinRequest, 'proof'>, issuer: PeerId): Uint8Array {

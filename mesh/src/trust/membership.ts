@@ -34,7 +34,7 @@ export interface Membership {
 }
 
 /** Life of a certificate; it is renewed after two thirds. */
-export const CERTIFICATE_LIFE_MS = 24 * 60 * 60_000
+export const CERTIFICATE_TTL_MS = 24 * 60 * 60_000
 /**
  * Largest accepted difference between two clocks. Machines that reach no time server are often a minute or two off. A larger
  * value lets the records of a dead member look fresh for longer to one that has just started.

@@ -1,7 +1,7 @@
 import { base58btc } from 'multiformats/bases/base58'
 import { compareBytes } from '../encoding/cbor.ts'
 import { bytes, type Codec, mapped } from '../encoding/codec.ts'
-import { MeshError } from '../fault.ts'
+import { MeshError } from '../mesh-error.ts'
 import type { PeerId } from './membership.ts'
 
 /** Identity multihash (0x00) of 36 bytes: a protobuf public key of type Ed25519 with 32 bytes. @see libp2p peer-ids.md */

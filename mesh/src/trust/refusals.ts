@@ -1,5 +1,5 @@
 import type { Log } from '@muster/runtime/logging/log.ts'
-import { MeshError, type MeshErrorCode } from '../fault.ts'
+import { MeshError, type MeshErrorCode } from '../mesh-error.ts'
 
 /** Causes of refusals with the code of their error. The causes are labels of a metric. */
 const CODES = {

@@ -1,3 +1,4 @@
+import { backoffMs, withJitter } from '@muster/protocol/time/backoff.ts'
 import type { Membership } from './membership.ts'
 import type { RefusalCause } from './refusals.ts'
 
@@ -7,8 +8,6 @@ const RENEW_AFTER = 2 / 3
 const SPREAD = 0.1
 const FIRST_RETRY_MS = 5000
 const MAX_RETRY_MS = 10 * 60_000
-/** Limits the exponent of the backoff. */
-const MAX_DOUBLINGS = 10
 
 /** Causes for which a retry is pointless. */
 const FINAL: ReadonlySet<RefusalCause> = new Set<RefusalCause>([
@@ -32,8 +31,8 @@ type Term = Pick<Membership, 'issuedAt' | 'expiresAt'>
  * `hasLapsed`: the certificate has expired. Requests go on, as the issuer also renews expired certificates for a while.
  */
 export type RenewalState =
-  | { readonly phase: 'resting'; readonly expiresAt: number; readonly renewAt: number }
-  | { readonly phase: 'asking'; readonly expiresAt: number; readonly failures: number; readonly hasLapsed: boolean }
+  | { readonly phase: 'idle'; readonly expiresAt: number; readonly renewAt: number }
+  | { readonly phase: 'requesting'; readonly expiresAt: number; readonly failures: number; readonly hasLapsed: boolean }
   | {
       readonly phase: 'waiting'
       readonly expiresAt: number
@@ -50,8 +49,8 @@ export type RenewalEvent =
   | { readonly type: 'failed' }
   | { readonly type: 'refused'; readonly cause: RefusalCause }
 
-/** `ask` ask the issuer · `lapsed` the membership has expired · `restored` it is valid again · `ended` for good */
-export type RenewalEffect = 'ask' | 'lapsed' | 'restored' | 'ended'
+/** `request` ask the issuer · `lapsed` the membership has expired · `restored` it is valid again · `ended` for good */
+export type RenewalEffect = 'request' | 'lapsed' | 'restored' | 'ended'
 
 /** The new state and the effects to perform. */
 export interface RenewalStep {
@@ -61,9 +60,9 @@ export interface RenewalStep {
 
 /** Returns the state for a new certificate. @param fraction - a random number from 0 up to 1, for jitter */
 export function startRenewal(term: Term, fraction: number): RenewalState {
-  const lifeMs = term.expiresAt - term.issuedAt
-  const renewAt = term.issuedAt + Math.round(lifeMs * (RENEW_AFTER + SPREAD * (fraction - 0.5)))
-  return { phase: 'resting', expiresAt: term.expiresAt, renewAt }
+  const ttlMs = term.expiresAt - term.issuedAt
+  const renewAt = term.issuedAt + Math.round(ttlMs * (RENEW_AFTER + SPREAD * (fraction - 0.5)))
+  return { phase: 'idle', expiresAt: term.expiresAt, renewAt }
 }
 
 /** Returns the next state. @param fraction - a random number from 0 up to 1, for jitter */
@@ -75,7 +74,7 @@ export function nextRenewal(state: RenewalState, event: RenewalEvent, now: numbe
     case 'renewed':
       return {
         state: startRenewal(event.term, fraction),
-        effects: state.phase !== 'resting' && state.hasLapsed ? ['restored'] : [],
+        effects: state.phase !== 'idle' && state.hasLapsed ? ['restored'] : [],
       }
     case 'refused':
       if (FINAL.has(event.cause)) return { state: { phase: 'ended', cause: event.cause }, effects: ['ended'] }
@@ -88,9 +87,9 @@ export function nextRenewal(state: RenewalState, event: RenewalEvent, now: numbe
 /** Returns the time of the next `time` event; infinite if there is none. */
 export function renewalDueAt(state: RenewalState): number {
   switch (state.phase) {
-    case 'resting':
+    case 'idle':
       return state.renewAt
-    case 'asking':
+    case 'requesting':
       return state.hasLapsed ? Number.POSITIVE_INFINITY : state.expiresAt
     case 'waiting':
       return state.hasLapsed ? state.retryAt : Math.min(state.retryAt, state.expiresAt)
@@ -102,29 +101,29 @@ export function renewalDueAt(state: RenewalState): number {
 type Living = Exclude<RenewalState, { readonly phase: 'ended' }>
 
 function afterTime(state: Living, now: number): RenewalStep {
-  const wasLapsed = state.phase !== 'resting' && state.hasLapsed
+  const wasLapsed = state.phase !== 'idle' && state.hasLapsed
   const hasLapsed = wasLapsed || now >= state.expiresAt
   const lapsed: readonly RenewalEffect[] = hasLapsed && !wasLapsed ? ['lapsed'] : []
   switch (state.phase) {
-    case 'resting':
+    case 'idle':
       if (now < state.renewAt) return { state, effects: [] }
-      return { state: asking(state.expiresAt, 0, hasLapsed), effects: [...lapsed, 'ask'] }
+      return { state: requesting(state.expiresAt, 0, hasLapsed), effects: [...lapsed, 'request'] }
     case 'waiting':
       if (now < state.retryAt) return { state: { ...state, hasLapsed }, effects: lapsed }
-      return { state: asking(state.expiresAt, state.failures, hasLapsed), effects: [...lapsed, 'ask'] }
-    case 'asking':
+      return { state: requesting(state.expiresAt, state.failures, hasLapsed), effects: [...lapsed, 'request'] }
+    case 'requesting':
       return { state: { ...state, hasLapsed }, effects: lapsed }
   }
 }
 
 function afterFailure(state: Living, now: number, fraction: number): RenewalStep {
-  if (state.phase !== 'asking') return { state, effects: [] }
-  const fullMs = Math.min(MAX_RETRY_MS, FIRST_RETRY_MS * 2 ** Math.min(MAX_DOUBLINGS, state.failures))
-  const retryAt = now + Math.round(fullMs * (0.8 + 0.4 * fraction))
+  if (state.phase !== 'requesting') return { state, effects: [] }
+  const fullMs = backoffMs(state.failures, FIRST_RETRY_MS, MAX_RETRY_MS)
+  const retryAt = now + withJitter(fullMs, fraction)
   const { expiresAt, hasLapsed } = state
   return { state: { phase: 'waiting', expiresAt, hasLapsed, failures: state.failures + 1, retryAt }, effects: [] }
 }
 
-function asking(expiresAt: number, failures: number, hasLapsed: boolean): RenewalState {
-  return { phase: 'asking', expiresAt, failures, hasLapsed }
+function requesting(expiresAt: number, failures: number, hasLapsed: boolean): RenewalState {
+  return { phase: 'requesting', expiresAt, failures, hasLapsed }
 }

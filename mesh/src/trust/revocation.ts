@@ -38,10 +38,10 @@ export interface RevocationList {
 }
 
 /** The newest list of each issuer. */
-export type RevocationBook = ReadonlyMap<PeerId, RevocationList>
+export type RevocationLists = ReadonlyMap<PeerId, RevocationList>
 
 /** No list yet. */
-export const NO_REVOCATIONS: RevocationBook = new Map()
+export const NO_REVOCATIONS: RevocationLists = new Map()
 
 /** Signs a list. @throws {MeshError} malformed - more than `MAX_REVOKED` peers */
 export async function signRevocations(
@@ -82,15 +82,15 @@ export async function verifyRevocations(token: string, definition: SignedDefinit
  *
  * @throws {MeshError} stale-record - the book has the same or a newer version of this issuer
  */
-export function addRevocations(book: RevocationBook, list: RevocationList): RevocationBook {
-  const known = book.get(list.issuer)
+export function addRevocations(lists: RevocationLists, list: RevocationList): RevocationLists {
+  const known = lists.get(list.issuer)
   if (known !== undefined && known.version >= list.version) {
     throw refusal('revocations-stale', 'The revocation list is not newer than the known one')
   }
-  return new Map(book).set(list.issuer, list)
+  return new Map(lists).set(list.issuer, list)
 }
 
 /** Whether the issuer of a membership or the coordinator has revoked it. */
-export function isRevoked(book: RevocationBook, member: Membership, trust: Pick<Trust, 'coordinator'>): boolean {
-  return [member.issuer, trust.coordinator].some((issuer) => book.get(issuer)?.peers.has(member.peer) === true)
+export function isRevoked(lists: RevocationLists, member: Membership, trust: Pick<Trust, 'coordinator'>): boolean {
+  return [member.issuer, trust.coordinator].some((issuer) => lists.get(issuer)?.peers.has(member.peer) === true)
 }

@@ -1,9 +1,9 @@
-import { MeshError } from '../fault.ts'
+import { MeshError } from '../mesh-error.ts'
 import { checkMembership, verifyCertificate } from './certificate.ts'
 import { namedMembership, newerDefinition, type SignedDefinition, type Trust, verifyDefinition } from './definition.ts'
 import type { Membership, PeerId, Slot } from './membership.ts'
 import { causeOf, type RefusalCause, refusal } from './refusals.ts'
-import { addRevocations, NO_REVOCATIONS, type RevocationBook, verifyRevocations } from './revocation.ts'
+import { addRevocations, NO_REVOCATIONS, type RevocationLists, verifyRevocations } from './revocation.ts'
 
 /** Certificates that are kept at most: several times the members of a cluster of 1000. */
 const MAX_MEMBERS = 10_000
@@ -25,7 +25,7 @@ export interface Roster {
   /** Accepts a newer revocation list. @throws {MeshError} as `verifyRevocations`, `addRevocations` */
   readonly acceptRevocations: (token: string) => Promise<void>
   readonly definition: () => SignedDefinition
-  readonly revocations: () => RevocationBook
+  readonly revocations: () => RevocationLists
   /** Returns all valid members, except for those that the definition names. */
   readonly members: (now: number) => readonly Membership[]
   /** Removes members that are no longer valid. @returns the removed peers */
@@ -47,19 +47,19 @@ export function createRoster(start: SignedDefinition, maxMembers: number = MAX_M
 
   const check = (member: Membership, now: number) => {
     checkMembership(member, { definition, revocations, now })
-    if (member.slot.generation < (generations.get(placeOf(member)) ?? 0)) throw superseded()
+    if (member.slot.generation < (generations.get(fencingKeyOf(member)) ?? 0)) throw superseded()
   }
-  const lookUp = (peer: PeerId, now: number) => {
+  const lookup = (peer: PeerId, now: number) => {
     const named = namedMembership(definition, peer)
     if (named !== undefined) return named
     const entry = entries.get(peer)
     return entry === undefined ? 'no-certificate' : (causeAgainst(() => check(entry.member, now)) ?? entry.member)
   }
   const sweep = (now: number) => {
-    const gone = [...entries.keys()].filter((peer) => typeof lookUp(peer, now) === 'string')
+    const gone = [...entries.keys()].filter((peer) => typeof lookup(peer, now) === 'string')
     for (const peer of gone) entries.delete(peer)
-    const places = new Set([...entries.values()].map((entry) => placeOf(entry.member)))
-    for (const place of generations.keys()) if (!places.has(place)) generations.delete(place)
+    const keys = new Set([...entries.values()].map((entry) => fencingKeyOf(entry.member)))
+    for (const key of generations.keys()) if (!keys.has(key)) generations.delete(key)
     return gone
   }
 
@@ -73,14 +73,14 @@ export function createRoster(start: SignedDefinition, maxMembers: number = MAX_M
         throw refusal('store-full', `The roster is full: ${maxMembers} members`)
       }
       entries.set(member.peer, { member, certificate })
-      generations.set(placeOf(member), member.slot.generation)
+      generations.set(fencingKeyOf(member), member.slot.generation)
       return member
     },
-    membershipOf: lookUp,
+    membershipOf: lookup,
     certificateOf: (peer) => entries.get(peer)?.certificate,
     async acceptDefinition(token) {
-      const offered = await verifyDefinition(token, trust)
-      definition = newerDefinition(definition, offered)
+      const incoming = await verifyDefinition(token, trust)
+      definition = newerDefinition(definition, incoming)
       return definition
     },
     async acceptRevocations(token) {
@@ -89,13 +89,13 @@ export function createRoster(start: SignedDefinition, maxMembers: number = MAX_M
     },
     definition: () => definition,
     revocations: () => revocations,
-    members: (now) => [...entries.keys()].map((peer) => lookUp(peer, now)).filter((found) => typeof found !== 'string'),
+    members: (now) => [...entries.keys()].map((peer) => lookup(peer, now)).filter((found) => typeof found !== 'string'),
     sweep,
   }
 }
 
 /** A cluster has one queue, in whichever cloud it is: who had it before is fenced off everywhere. */
-function placeOf({ role, slot }: Membership): string {
+function fencingKeyOf({ role, slot }: Membership): string {
   return role === 'demand-owner' ? slot.service : slotKey(slot)
 }
 

@@ -3,12 +3,12 @@ import {
   causeAgainstIssue,
   decideToken,
   type IssuedToken,
-  ledgerOf,
-  nextLedger,
+  nextTokenTable,
   openTokensOf,
-  type ShownToken,
+  type PresentedToken,
   type TokenEntry,
-  type TokenLedger,
+  type TokenTable,
+  tokenTableOf,
 } from './join-token.ts'
 import type { PeerId } from './membership.ts'
 import { refusal } from './refusals.ts'
@@ -23,7 +23,7 @@ export interface IssuerJournal {
 
 /** The join tokens of an issuer. Each change is in the journal before it takes effect. */
 export interface TokenRegistry {
-  readonly ledger: () => TokenLedger
+  readonly table: () => TokenTable
   /**
    * Adds a token and voids the unused ones for its slot.
    *
@@ -31,21 +31,21 @@ export interface TokenRegistry {
    */
   readonly issue: (token: IssuedToken) => Promise<void>
   /** Checks a token without using it. @throws {MeshError} bad-token, refused */
-  readonly look: (shown: ShownToken, now: number) => IssuedToken
+  readonly check: (presented: PresentedToken, now: number) => IssuedToken
   /**
    * Uses a token, unless the same peer has already used it. Resolves when the use is durable.
    *
-   * @throws {MeshError} bad-token, refused - as `look`, or the journal cannot be written
+   * @throws {MeshError} bad-token, refused - as `check`, or the journal cannot be written
    */
-  readonly use: (shown: ShownToken, now: number) => Promise<void>
+  readonly use: (presented: PresentedToken, now: number) => Promise<void>
 }
 
 /** Restores the registry from its journal. @throws errors of `journal.load` */
 export async function openTokenRegistry(journal: IssuerJournal): Promise<TokenRegistry> {
-  let ledger: TokenLedger = ledgerOf(await journal.load())
+  let table: TokenTable = tokenTableOf(await journal.load())
   /** Tokens whose use may or may not be in the journal, reserved for the peer that used them. */
   const doubtful = new Map<string, PeerId>()
-  const inTurn = createMutex()
+  const mutex = createMutex()
 
   const record = async (entry: TokenEntry) => {
     try {
@@ -53,35 +53,35 @@ export async function openTokenRegistry(journal: IssuerJournal): Promise<TokenRe
     } catch (cause) {
       throw refusal('try-later', 'Cannot write the journal of join tokens', { cause })
     }
-    ledger = nextLedger(ledger, entry)
+    table = nextTokenTable(table, entry)
   }
-  const decide = (shown: ShownToken, now: number) => {
-    const decision = decideToken(ledger, shown, now)
+  const decide = (presented: PresentedToken, now: number) => {
+    const decision = decideToken(table, presented, now)
     if (decision.decision === 'refuse') throw refusal(decision.cause, `The join token was refused: ${decision.cause}`)
-    const user = doubtful.get(decision.token.hash) ?? shown.peer
-    if (user !== shown.peer) throw refusal('token-used', 'Another peer has used the join token')
+    const user = doubtful.get(decision.token.hash) ?? presented.peer
+    if (user !== presented.peer) throw refusal('token-used', 'Another peer has used the join token')
     return decision
   }
 
   return {
-    ledger: () => ledger,
+    table: () => table,
     issue: (token) =>
-      inTurn(async () => {
-        const cause = causeAgainstIssue(ledger, token.slot)
+      mutex(async () => {
+        const cause = causeAgainstIssue(table, token.slot)
         if (cause !== undefined) throw refusal(cause, `The slot ${token.slot.service} ${token.slot.slot} is taken`)
-        for (const { hash, slot } of openTokensOf(ledger, token.slot)) {
+        for (const { hash, slot } of openTokensOf(table, token.slot)) {
           const isAmbiguous = doubtful.has(hash) && slot.generation >= token.slot.generation
           if (isAmbiguous) throw refusal('try-later', 'An earlier use of this slot may or may not be in the journal')
           await record({ type: 'voided', hash })
         }
         await record({ type: 'issued', token })
       }),
-    look: (shown, now) => decide(shown, now).token,
-    use: (shown, now) =>
-      inTurn(async () => {
-        const decision = decide(shown, now)
+    check: (presented, now) => decide(presented, now).token,
+    use: (presented, now) =>
+      mutex(async () => {
+        const decision = decide(presented, now)
         if (decision.decision === 'repeat') return
-        doubtful.set(decision.token.hash, shown.peer)
+        doubtful.set(decision.token.hash, presented.peer)
         await record(decision.entry)
         doubtful.delete(decision.token.hash)
       }),

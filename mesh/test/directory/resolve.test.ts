@@ -1,10 +1,10 @@
 import { renderEnvironment } from '@muster/mesh/directory/render-environment.ts'
-import { diffAnswers } from '@muster/mesh/internal/directory/answer-difference.ts'
 import { initialDirectory } from '@muster/mesh/internal/directory/directory-state.ts'
 import { type DirectoryEvent, nextDirectory } from '@muster/mesh/internal/directory/next-directory.ts'
 import { initialProbes, nextProbes } from '@muster/mesh/internal/directory/probes.ts'
 import { resolve } from '@muster/mesh/internal/directory/resolve.ts'
 import { expect, test } from 'vitest'
+import { diffEndpoints } from '../../src/directory/endpoint-diff.ts'
 
 function stated(owner: string, cloud: string, address: string, generation = 0, slot = 0): DirectoryEvent {
   const payload = { cloud, address, ports: [{ name: 'http', port: 3128 }], health: 'passing' } as const
@@ -65,18 +65,18 @@ test('a machine whose slot was filled anew is no answer; who is gone is the last
 
 test('a watcher learns of a move, and of nothing when only time passes', () => {
   const before = resolve(directory(...BOTH), 'proxy', 0)
-  expect(diffAnswers('proxy', before, resolve(directory(...BOTH), 'proxy', 9_000))).toBeUndefined()
+  expect(diffEndpoints('proxy', before, resolve(directory(...BOTH), 'proxy', 9_000))).toBeUndefined()
   const after = resolve(directory(...BOTH, [1, { type: 'status', peer: 'near', status: 'gone' }]), 'proxy', 9_000)
-  expect(diffAnswers('proxy', before, after)).toMatchObject({ isFirstChanged: true, added: [], removed: [] })
+  expect(diffEndpoints('proxy', before, after)).toMatchObject({ isFirstChanged: true, added: [], removed: [] })
 })
 
 test('the environment file has the best answer, and no address that a shell would read otherwise', () => {
-  const answers = resolve(directory([0, stated('v6', 'a', 'fd00::1')]), 'proxy', 0)
-  expect(renderEnvironment([{ service: 'proxy', answers }])).toBe(
+  const endpoints = resolve(directory([0, stated('v6', 'a', 'fd00::1')]), 'proxy', 0)
+  expect(renderEnvironment([{ service: 'proxy', endpoints }])).toBe(
     'MUSTER_SERVICE_PROXY_ADDRESS=fd00::1\nMUSTER_SERVICE_PROXY_HTTP=[fd00::1]:3128\n',
   )
   const hostile = resolve(directory([0, stated('bad', 'a', '$(reboot)')]), 'proxy', 0)
-  expect(renderEnvironment([{ service: 'proxy', answers: hostile }])).toBe('')
+  expect(renderEnvironment([{ service: 'proxy', endpoints: hostile }])).toBe('')
 })
 
 test('a target passes after two good probes that come soon, is then probed each 10 s, and a lost probe counts as failed', () => {

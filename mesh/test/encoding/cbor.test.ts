@@ -3,7 +3,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { compareBytes, decodeCanonical, encodeCanonical } from '../../src/encoding/cbor.ts'
 import { bytes, field, flag, listOf, oneOf, optional, struct, text, uint } from '../../src/encoding/codec.ts'
-import { MeshError } from '../../src/fault.ts'
+import { MeshError } from '../../src/mesh-error.ts'
 
 const LIMIT = 1024
 const codeOf = (run: () => unknown): string => {

@@ -44,24 +44,24 @@ export interface JoinWorld {
   readonly clock: VirtualClock
   readonly network: SimulatedStreams
   readonly agent: TestIssuer
-  readonly heard: Lines
+  readonly seen: Lines
 }
 
 export async function createJoinWorld(changes: Partial<TestIssuerParts> = {}): Promise<JoinWorld> {
   const clock = createVirtualClock(START)
   const network = createSimulatedStreams(clock)
-  const heard = listening()
+  const seen = listening()
   const streams = network.start(agentA.peer)
-  const agent = await createTestIssuer({ clock, streams, log: heard.log, ...changes })
-  return { clock, network, agent, heard }
+  const agent = await createTestIssuer({ clock, streams, log: seen.log, ...changes })
+  return { clock, network, agent, seen }
 }
 
 /** A machine that joins. */
 export interface Machine {
   readonly joining: Joining
-  readonly keeping: MeshStorage
+  readonly storage: MeshStorage
   readonly phases: JoiningPhase[]
-  readonly heard: Lines
+  readonly seen: Lines
   /** Ends its process; its folder stays. */
   stop(): Promise<void>
 }
@@ -74,7 +74,7 @@ export interface MachineOptions {
   readonly trust?: Trust
   readonly issuer?: Identity
   readonly instance?: string
-  readonly keeping?: (keeping: MeshStorage) => MeshStorage
+  readonly storage?: (storage: MeshStorage) => MeshStorage
   /** How far its clock is ahead. */
   readonly skewMs?: number
 }
@@ -82,20 +82,20 @@ export interface MachineOptions {
 /** Starts a machine; its own clock runs with that of the world. */
 export async function startMachine(world: JoinWorld, options: MachineOptions = {}): Promise<Machine> {
   const { identity = identityOf(20), skewMs = 0, issuer = agentA } = options
-  const heard = listening()
+  const seen = listening()
   const clock = { ...world.clock, now: () => world.clock.now() + skewMs }
   const random = createSeededRandom(5)
-  const opened = await openMeshStorage(options.folder ?? newFolder(), { clock, random, log: heard.log })
-  const keeping = options.keeping?.(opened) ?? opened
-  if (options.token !== undefined) await opened.keepToken(options.token)
+  const opened = await openMeshStorage(options.folder ?? newFolder(), { clock, random, log: seen.log })
+  const storage = options.storage?.(opened) ?? opened
+  if (options.token !== undefined) await opened.saveToken(options.token)
   const joining = await createJoining({
     clock,
     random,
-    log: heard.log,
+    log: seen.log,
     identity,
     trust: options.trust ?? TRUST,
     streams: world.network.start(identity.peer),
-    keeping,
+    storage,
     issuer: { peer: issuer.peer, addresses: ['/ip4/127.0.0.1/tcp/4001'] },
     ...(options.token === undefined ? {} : { token: options.token }),
     ...(options.instance === undefined ? {} : { instance: options.instance }),
@@ -110,7 +110,7 @@ export async function startMachine(world: JoinWorld, options: MachineOptions = {
     await running
   }
   onTestFinished(stop)
-  return { joining, keeping, phases, heard, stop }
+  return { joining, storage, phases, seen, stop }
 }
 
 /** Longest piece of time, well below the deadline of a conversation. */
@@ -131,17 +131,17 @@ export async function pass(world: JoinWorld, ms: number): Promise<void> {
 /** Resolves when the machine is as told; the limit is that of the test. */
 export function reached(machine: Machine, isThere: (joining: Joining) => boolean): Promise<void> {
   return new Promise((resolve) => {
-    const look = () => {
+    const poll = () => {
       if (!isThere(machine.joining)) return
       stopListening()
       resolve()
     }
-    const stopListening = machine.joining.onChange(look)
-    look()
+    const stopListening = machine.joining.onChange(poll)
+    poll()
   })
 }
 
 /** For `reached`. */
 export const isMember = (joining: Joining) => joining.phase().phase === 'member'
 export const isRefused = (joining: Joining) => joining.phase().phase === 'refused'
-export const isInTrouble = (joining: Joining) => joining.phase().trouble !== undefined
+export const hasProblem = (joining: Joining) => joining.phase().problem !== undefined

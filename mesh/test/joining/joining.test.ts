@@ -1,12 +1,12 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { MeshError } from '../../src/fault.ts'
+import { MeshError } from '../../src/mesh-error.ts'
 import { StorageError } from '../../src/storage/storage-error.ts'
 import { FILES } from '../../src/storage/stored-files.ts'
 import { newFolder } from '../storage/folder.ts'
 import { agentA, agentB, CLUSTER, coordinator, defineCluster, identityOf, START } from '../trust/cluster.ts'
-import { createJoinWorld, HOUR, isInTrouble, isMember, isRefused, pass, reached, startMachine } from './join-world.ts'
+import { createJoinWorld, HOUR, hasProblem, isMember, isRefused, pass, reached, startMachine } from './join-world.ts'
 import { createTestIssuer, WORKER } from './test-issuer.ts'
 
 describe('a machine with a join token', () => {
@@ -15,19 +15,19 @@ describe('a machine with a join token', () => {
     const folder = newFolder()
     const token = await world.agent.newToken()
     const machine = await startMachine(world, { folder, token })
-    expect(machine.phases[0]).toEqual({ phase: 'joining', trouble: undefined })
+    expect(machine.phases[0]).toEqual({ phase: 'joining', problem: undefined })
     await reached(machine, isMember)
     const credentials = machine.joining.credentials()
     expect(credentials?.membership).toMatchObject({ peer: identityOf(20).peer, role: 'worker', slot: WORKER })
-    expect(machine.keeping.documents()).toMatchObject({
+    expect(machine.storage.documents()).toMatchObject({
       certificate: credentials?.certificate,
       definition: credentials?.definition.token,
     })
-    expect(machine.keeping.isTokenUsed(token)).toBe(true)
+    expect(machine.storage.isTokenUsed(token)).toBe(true)
     for (const name of readdirSync(folder)) {
       expect(readFileSync(join(folder, name), 'utf8'), name).not.toContain(token.reveal())
     }
-    expect(JSON.stringify([machine.heard.lines, world.heard.lines])).not.toContain(token.reveal())
+    expect(JSON.stringify([machine.seen.lines, world.seen.lines])).not.toContain(token.reveal())
     expect(world.network.open()).toBe(0)
   })
 
@@ -36,8 +36,8 @@ describe('a machine with a join token', () => {
     const seen: unknown[] = []
     const machine = await startMachine(world, { token: await world.agent.newToken() })
     machine.joining.onChange(() => {
-      seen.push(existsSync(join(machine.keeping.folder, FILES.certificate)))
-      seen.push(existsSync(join(machine.keeping.folder, FILES.token)))
+      seen.push(existsSync(join(machine.storage.folder, FILES.certificate)))
+      seen.push(existsSync(join(machine.storage.folder, FILES.token)))
     })
     await reached(machine, isMember)
     expect(seen).toEqual([true, false])
@@ -48,22 +48,22 @@ describe('a machine with a join token', () => {
     const token = await world.agent.newToken()
     world.network.cut(agentA.peer, identityOf(20).peer)
     const machine = await startMachine(world, { token })
-    await reached(machine, isInTrouble)
-    expect(machine.joining.phase().trouble).toMatch(/issuer 12D3Koo.* at \/ip4\/127.0.0.1\/tcp\/4001 cannot be reached/)
+    await reached(machine, hasProblem)
+    expect(machine.joining.phase().problem).toMatch(/issuer 12D3Koo.* at \/ip4\/127.0.0.1\/tcp\/4001 cannot be reached/)
     await pass(world, 10 * 60_000)
     expect(machine.joining.phase().phase).toBe('joining')
-    world.network.mend(agentA.peer, identityOf(20).peer)
+    world.network.reconnect(agentA.peer, identityOf(20).peer)
     await pass(world, 90_000)
     await reached(machine, isMember)
-    expect(machine.heard.lines.filter((line) => line.includes('retrying'))).toHaveLength(1)
+    expect(machine.seen.lines.filter((line) => line.includes('retrying'))).toHaveLength(1)
   })
 
   test('comes back when its issuer asks for that', async () => {
     let isBusy = true
     const world = await createJoinWorld({ approve: async () => (isBusy ? 'try-later' : undefined) })
     const machine = await startMachine(world, { token: await world.agent.newToken() })
-    await reached(machine, isInTrouble)
-    expect(machine.joining.phase()).toEqual({ phase: 'joining', trouble: 'The issuer cannot answer right now.' })
+    await reached(machine, hasProblem)
+    expect(machine.joining.phase()).toEqual({ phase: 'joining', problem: 'The issuer cannot answer right now.' })
     isBusy = false
     await pass(world, 4000)
     expect(machine.joining.phase().phase).toBe('joining')
@@ -79,8 +79,8 @@ describe('a machine with a join token', () => {
     await reached(own, isMember)
     const token = await world.agent.newToken({ slot: 1 })
     const other = await startMachine(world, { token, instance: 'i-2', identity: identityOf(21) })
-    await reached(other, isInTrouble)
-    expect(other.joining.phase().trouble).toMatch(/does not know this machine/)
+    await reached(other, hasProblem)
+    expect(other.joining.phase().problem).toMatch(/does not know this machine/)
     expect(world.agent.refusals.totals()).toEqual(new Map([['not-approved', 1]]))
   })
 
@@ -91,14 +91,14 @@ describe('a machine with a join token', () => {
     const failing = await startMachine(world, {
       folder,
       token,
-      keeping: (keeping) => ({
-        ...keeping,
+      storage: (storage) => ({
+        ...storage,
         saveDocuments: () =>
           Promise.reject(new StorageError('unusable', 'The disk is full', { hint: 'Free some space.' })),
       }),
     })
-    await reached(failing, isInTrouble)
-    expect(failing.joining.phase()).toEqual({ phase: 'joining', trouble: 'The disk is full. Free some space.' })
+    await reached(failing, hasProblem)
+    expect(failing.joining.phase()).toEqual({ phase: 'joining', problem: 'The disk is full. Free some space.' })
     expect(failing.joining.credentials()).toBeUndefined()
     await failing.stop()
     const again = await startMachine(world, { folder })
@@ -118,8 +118,8 @@ describe('a machine with a join token', () => {
       skewMs: -HOUR,
       identity: identityOf(32),
     })
-    await reached(late, isInTrouble)
-    expect(late.joining.phase().trouble).toMatch(/not valid yet.*Compare the clocks/)
+    await reached(late, hasProblem)
+    expect(late.joining.phase().problem).toMatch(/not valid yet.*Compare the clocks/)
   })
 })
 
@@ -136,7 +136,7 @@ describe('a token that does not hold', () => {
       expect(thief.joining.phase().phase).toBe('refused')
     }
     expect(world.agent.refusals.totals()).toEqual(new Map([['token-used', 2]]))
-    expect(world.heard.lines.filter((line) => line.startsWith('warn token-used'))).toHaveLength(1)
+    expect(world.seen.lines.filter((line) => line.startsWith('warn token-used'))).toHaveLength(1)
   })
 
   test('is of another cluster, expired, unknown or replaced', async () => {
@@ -181,10 +181,10 @@ describe('a token that does not hold', () => {
     const world = await createJoinWorld()
     const token = await world.agent.newToken()
     const machine = await startMachine(world, { token, trust: { cluster: CLUSTER, coordinator: agentB.peer } })
-    await reached(machine, isInTrouble)
+    await reached(machine, hasProblem)
     expect(machine.joining.phase().phase).toBe('joining')
-    expect(machine.joining.phase().trouble).toMatch(/signature of the cluster definition is invalid/)
-    expect(machine.keeping.token()?.reveal()).toBe(token.reveal())
+    expect(machine.joining.phase().problem).toMatch(/signature of the cluster definition is invalid/)
+    expect(machine.storage.token()?.reveal()).toBe(token.reveal())
   })
 })
 
@@ -198,7 +198,7 @@ describe('a definition that has changed meanwhile', () => {
     const before = machine.joining.credentials()?.certificate
     await pass(world, 18 * HOUR)
     await reached(machine, (joining) => joining.credentials()?.certificate !== before)
-    expect(machine.keeping.documents().definition).toBe(newer.token)
+    expect(machine.storage.documents().definition).toBe(newer.token)
     expect(() => machine.joining.acceptDefinition({ ...newer, token: 'another' })).toThrow(MeshError)
   })
 })

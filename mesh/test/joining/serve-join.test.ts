@@ -6,13 +6,13 @@ import { issueCertificate } from '../../src/trust/certificate.ts'
 import type { Identity } from '../../src/trust/identity.ts'
 import {
   createJoinRequest,
-  decodeJoinAnswer,
+  decodeJoinResponse,
   encodeJoinRequest,
   JOIN_NONCE_BYTES,
-  MAX_JOIN_ANSWER_BYTES,
+  MAX_JOIN_RESPONSE_BYTES,
 } from '../../src/trust/join-messages.ts'
 import { agentA, CLUSTER, defineCluster, identityOf } from '../trust/cluster.ts'
-import { createJoinWorld, HOUR, isInTrouble, isMember, type JoinWorld, reached, startMachine } from './join-world.ts'
+import { createJoinWorld, HOUR, hasProblem, isMember, type JoinWorld, reached, startMachine } from './join-world.ts'
 import { WORKER } from './test-issuer.ts'
 
 const stranger = identityOf(60)
@@ -22,14 +22,14 @@ function requestOf(
   identity: Identity,
   changes: { readonly cluster?: string; readonly issuer?: string },
 ) {
-  const wish = { cluster: CLUSTER, issuer: agentA.peer, kind: 'join', right: token.reveal(), ...changes } as const
-  return encodeJoinRequest(createJoinRequest({ ...wish, nonce: new Uint8Array(JOIN_NONCE_BYTES) }, identity))
+  const input = { cluster: CLUSTER, issuer: agentA.peer, kind: 'join', right: token.reveal(), ...changes } as const
+  return encodeJoinRequest(createJoinRequest({ ...input, nonce: new Uint8Array(JOIN_NONCE_BYTES) }, identity))
 }
 
 async function send(world: JoinWorld, request: Uint8Array, identity = stranger) {
   const stream = await world.network.start(identity.peer).open(agentA.peer, JOIN_PROTOCOL)
-  const answer = decodeJoinAnswer(await exchangeJoin(stream, request))
-  return answer.outcome === 'admitted' ? 'admitted' : answer
+  const response = decodeJoinResponse(await exchangeJoin(stream, request))
+  return response.outcome === 'admitted' ? 'admitted' : response
 }
 
 describe('an issuer among strangers', () => {
@@ -63,15 +63,15 @@ describe('an issuer among strangers', () => {
       [expired, 'certificate-expired'],
     ] as const
     for (const [right, cause] of cases) {
-      const wish = { cluster: CLUSTER, issuer: agentA.peer, kind: 'renew', right } as const
-      const request = createJoinRequest({ ...wish, nonce: new Uint8Array(JOIN_NONCE_BYTES) }, stranger)
+      const input = { cluster: CLUSTER, issuer: agentA.peer, kind: 'renew', right } as const
+      const request = createJoinRequest({ ...input, nonce: new Uint8Array(JOIN_NONCE_BYTES) }, stranger)
       expect(await send(world, encodeJoinRequest(request)), cause).toMatchObject({ cause })
     }
     const causes = new Set(cases.map(([, cause]) => cause))
     expect([...world.agent.refusals.totals()]).toEqual(
       [...causes].map((cause) => [cause, cause === 'certificate-expired' ? 2 : 1]),
     )
-    expect(world.heard.lines.map((line) => line.split(' ')[1])).toEqual([...causes])
+    expect(world.seen.lines.map((line) => line.split(' ')[1])).toEqual([...causes])
   })
 
   test('asks a peer that asks too often to come back, and nobody else', async () => {
@@ -87,7 +87,7 @@ describe('an issuer among strangers', () => {
     await world.clock.advance(10_000)
     expect(await send(world, request)).toBe('admitted')
     expect(world.agent.refusals.totals()).toEqual(new Map([['rate-limited', 2]]))
-    expect(world.heard.lines.filter((line) => line.startsWith('warn'))).toHaveLength(1)
+    expect(world.seen.lines.filter((line) => line.startsWith('warn'))).toHaveLength(1)
   })
 
   test('lets go of those who open a conversation and say nothing, or too much', async () => {
@@ -114,8 +114,8 @@ describe('an issuer among strangers', () => {
       },
     })
     const machine = await startMachine(world, { token: await world.agent.newToken() })
-    await reached(machine, isInTrouble)
-    expect(machine.joining.phase().trouble).toBe('The issuer cannot answer right now.')
+    await reached(machine, hasProblem)
+    expect(machine.joining.phase().problem).toBe('The issuer cannot answer right now.')
     isBroken = false
     await world.clock.advance(10_000)
     await reached(machine, isMember)
@@ -140,30 +140,30 @@ describe('an issuer among strangers', () => {
 })
 
 describe('a machine at a hostile issuer', () => {
-  const answers: readonly (readonly [string, (stream: FrameStream) => Promise<void>, RegExp])[] = [
+  const endpoints: readonly (readonly [string, (stream: FrameStream) => Promise<void>, RegExp])[] = [
     ['nonsense', async (stream) => stream.send(Uint8Array.of(1, 2, 3)), /is not valid/],
     ['nothing', async () => undefined, /without an answer/],
     [
       'more than it may',
       async (stream) => {
         const piece = new Uint8Array(JOIN_PROTOCOL.maxFrameBytes)
-        for (let sent = 0; sent <= MAX_JOIN_ANSWER_BYTES; sent += piece.length) await stream.send(piece)
+        for (let sent = 0; sent <= MAX_JOIN_RESPONSE_BYTES; sent += piece.length) await stream.send(piece)
       },
       /is not valid: The answer has an empty frame or more than/,
     ],
     ['an endless row of empty frames', async (stream) => sendEmptyFrames(stream), /The answer has an empty frame/],
   ]
-  test.each(answers)('that answers with %s keeps its token and says what is wrong', async (_, answer, trouble) => {
+  test.each(endpoints)('that answers with %s keeps its token and says what is wrong', async (_, response, problem) => {
     const world = await createJoinWorld()
     const token = await world.agent.newToken()
     world.network.start(agentA.peer).serve(JOIN_PROTOCOL, async (stream) => {
       await stream.receive()
-      await answer(stream)
+      await response(stream)
     })
     const machine = await startMachine(world, { token })
-    await reached(machine, isInTrouble)
-    expect(machine.joining.phase()).toEqual({ phase: 'joining', trouble: expect.stringMatching(trouble) })
-    expect(machine.keeping.token()?.equals(token)).toBe(true)
+    await reached(machine, hasProblem)
+    expect(machine.joining.phase()).toEqual({ phase: 'joining', problem: expect.stringMatching(problem) })
+    expect(machine.storage.token()?.equals(token)).toBe(true)
   })
 })
 

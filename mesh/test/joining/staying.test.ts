@@ -9,7 +9,7 @@ import { agentA, defineCluster, identityOf } from '../trust/cluster.ts'
 import {
   createJoinWorld,
   HOUR,
-  isInTrouble,
+  hasProblem,
   isMember,
   isRefused,
   type JoinWorld,
@@ -34,7 +34,7 @@ async function joinedMachine(world: JoinWorld): Promise<Machine> {
 async function restart(world: JoinWorld, machine: Machine, passMs = 0): Promise<Machine> {
   await machine.stop()
   await pass(world, passMs)
-  return startMachine(world, { folder: machine.keeping.folder })
+  return startMachine(world, { folder: machine.storage.folder })
 }
 
 /** Cloud a gets a second agent, in a newer definition. */
@@ -54,7 +54,7 @@ describe('a member', () => {
     expect(certificateOf(machine)).toBe(before)
     await pass(world, 4 * HOUR)
     await reached(machine, () => certificateOf(machine) !== before)
-    expect(machine.keeping.documents().certificate).toBe(certificateOf(machine))
+    expect(machine.storage.documents().certificate).toBe(certificateOf(machine))
     await pass(world, 30 * HOUR)
     expect(machine.phases.map(({ phase }) => phase)).not.toContain('lapsed')
   })
@@ -64,7 +64,7 @@ describe('a member', () => {
     const machine = await joinedMachine(world)
     world.network.stop(agentA.peer)
     const again = await restart(world, machine, 10 * HOUR)
-    expect(again.joining.phase()).toEqual({ phase: 'member', trouble: undefined })
+    expect(again.joining.phase()).toEqual({ phase: 'member', problem: undefined })
     expect(again.joining.credentials()?.membership).toMatchObject({ peer: first.peer, slot: { slot: 0 } })
   })
 
@@ -75,14 +75,14 @@ describe('a member', () => {
     await pass(world, 18 * HOUR)
     expect(machine.joining.phase()).toMatchObject({
       phase: 'member',
-      trouble: expect.stringMatching(/cannot be reached/),
+      problem: expect.stringMatching(/cannot be reached/),
     })
     await pass(world, 7 * HOUR)
     expect(machine.joining.phase().phase).toBe('lapsed')
-    world.network.mend(agentA.peer, first.peer)
+    world.network.reconnect(agentA.peer, first.peer)
     await pass(world, HOUR)
     await reached(machine, isMember)
-    expect(machine.joining.phase().trouble).toBeUndefined()
+    expect(machine.joining.phase().problem).toBeUndefined()
   })
 
   test('renews within the grace a certificate that expired while it was off', async () => {
@@ -98,15 +98,15 @@ describe('a member', () => {
     const machine = await joinedMachine(world)
     await machine.stop()
     world.clock.jump(9 * 24 * HOUR)
-    const late = await startMachine(world, { folder: machine.keeping.folder })
+    const late = await startMachine(world, { folder: machine.storage.folder })
     expect(late.joining.phase()).toMatchObject({
       phase: 'refused',
       cause: 'certificate-expired',
-      trouble: expect.stringMatching(/new join token/),
+      problem: expect.stringMatching(/new join token/),
     })
     await late.stop()
     const token = await world.agent.newToken({ generation: 2 })
-    const anew = await startMachine(world, { folder: machine.keeping.folder, token })
+    const anew = await startMachine(world, { folder: machine.storage.folder, token })
     await reached(anew, isMember)
     expect(anew.joining.credentials()?.membership.slot.generation).toBe(2)
   })
@@ -144,10 +144,10 @@ describe('a member', () => {
     await machine.stop()
     world.clock.jump(17.5 * HOUR)
     const token = await world.agent.newToken({ generation: 3 })
-    const again = await startMachine(world, { folder: machine.keeping.folder, token })
+    const again = await startMachine(world, { folder: machine.storage.folder, token })
     await reached(again, (joining) => joining.credentials()?.membership.slot.generation === 3)
     expect(again.phases[0]?.phase).toBe('member')
-    expect(again.keeping.token()).toBeUndefined()
+    expect(again.storage.token()).toBeUndefined()
   })
 
   test('asks another agent of its cloud when its issuer is gone', async () => {
@@ -175,7 +175,7 @@ describe('what was kept', () => {
     })
     await reached(other, isMember)
     await machine.stop()
-    const { folder } = machine.keeping
+    const { folder } = machine.storage
     writeFileSync(join(folder, FILES.certificate), `${certificateOf(other)}\n`)
     const stolen = await startMachine(world, { folder })
     expect(stolen.joining.phase()).toMatchObject({ phase: 'refused', cause: 'certificate-other-peer' })
@@ -192,6 +192,6 @@ describe('what was kept', () => {
     const world = await createJoinWorld()
     const machine = await startMachine(world)
     expect(machine.joining.phase()).toMatchObject({ phase: 'refused', cause: 'no-certificate' })
-    expect(isInTrouble(machine.joining) && !isLapsed(machine.joining)).toBe(true)
+    expect(hasProblem(machine.joining) && !isLapsed(machine.joining)).toBe(true)
   })
 })

@@ -14,7 +14,7 @@ import { createRefusalCounter, type RefusalCounter } from '../../src/trust/refus
 import {
   addRevocations,
   NO_REVOCATIONS,
-  type RevocationBook,
+  type RevocationLists,
   signRevocations,
   verifyRevocations,
 } from '../../src/trust/revocation.ts'
@@ -48,7 +48,7 @@ export interface TestIssuer {
 export async function createTestIssuer(parts: TestIssuerParts): Promise<TestIssuer> {
   const { clock, streams, identity = agentA, log = silentLog } = parts
   let definition = parts.definition ?? (await defineCluster())
-  let revocations: RevocationBook = NO_REVOCATIONS
+  let revocations: RevocationLists = NO_REVOCATIONS
   const refusals = createRefusalCounter(log)
   const issuer = await createIssuer({
     identity,

@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest'
 import { encodeCanonical } from '../../src/encoding/cbor.ts'
 import { MAX_ADDRESSES } from '../../src/membership/dialing/dialing-state.ts'
-import { MAX_EXCHANGED_PEERS, type MeshAnswer, type MeshRequest } from '../../src/membership/member-messages.ts'
+import { MAX_EXCHANGED_PEERS, type MeshRequest, type MeshResponse } from '../../src/membership/member-messages.ts'
 import {
-  decodeAnswer,
   decodeRequest,
-  encodeAnswer,
+  decodeResponse,
   encodeRequest,
+  encodeResponse,
   MAX_ADDRESS_BYTES,
   MAX_MEMBER_BYTES,
 } from '../../src/membership/request-codec.ts'
@@ -19,7 +19,7 @@ const REQUESTS: readonly MeshRequest[] = [
   { type: 'indirect-probe', peer: PEER },
   { type: 'peers' },
 ]
-const ANSWERS: readonly MeshAnswer[] = [
+const RESPONSES: readonly MeshResponse[] = [
   { type: 'here' },
   { type: 'reach', isReachable: true },
   { type: 'peers', peers: [{ peer: PEER, addresses: ['/ip4/10.0.0.7/tcp/4000'] }] },
@@ -31,14 +31,14 @@ describe('requests and answers', () => {
     expect(decodeRequest(encodeRequest(request))).toEqual(request)
   })
 
-  test.each(ANSWERS)('an answer is read as it was written: $type', (answer) => {
-    expect(decodeAnswer(encodeAnswer(answer))).toEqual(answer)
+  test.each(RESPONSES)('an answer is read as it was written: $type', (response) => {
+    expect(decodeResponse(encodeResponse(response))).toEqual(response)
   })
 
   test('the largest answer is within the limit of the protocol', () => {
     const addresses = Array.from({ length: MAX_ADDRESSES }, () => '/'.repeat(MAX_ADDRESS_BYTES))
     const peers = Array.from({ length: MAX_EXCHANGED_PEERS }, () => ({ peer: PEER, addresses }))
-    expect(encodeAnswer({ type: 'peers', peers }).length).toBeLessThanOrEqual(MAX_MEMBER_BYTES)
+    expect(encodeResponse({ type: 'peers', peers }).length).toBeLessThanOrEqual(MAX_MEMBER_BYTES)
   })
 
   test.each([
@@ -48,11 +48,11 @@ describe('requests and answers', () => {
     ['a body of another kind', [1, 1, 7]],
   ])('%s is refused', (_, value) => {
     expect(() => decodeRequest(encodeCanonical(value))).toThrow()
-    expect(() => decodeAnswer(encodeCanonical(value))).toThrow()
+    expect(() => decodeResponse(encodeCanonical(value))).toThrow()
   })
 
   test('more peers than may be exchanged are refused', () => {
     const peers = Array.from({ length: MAX_EXCHANGED_PEERS + 1 }, () => ({ peer: PEER, addresses: [] }))
-    expect(() => encodeAnswer({ type: 'peers', peers })).toThrow()
+    expect(() => encodeResponse({ type: 'peers', peers })).toThrow()
   })
 })

@@ -1,7 +1,6 @@
+import { HOUR_MS } from '@muster/protocol/time/units.ts'
 import { expect, test } from 'vitest'
 import { afterSync, isMissed, startSyncSchedule, syncSoon } from '../../src/membership/sync-schedule.ts'
-
-const HOUR_MS = 3_600_000
 
 /** Times of the comparisons of a member that misses nothing. */
 function syncTimes(self: string, untilMs: number): readonly number[] {

@@ -1,7 +1,7 @@
 import { type Log, silentLog } from '@muster/runtime/logging/log.ts'
 import { describe, expect, test } from 'vitest'
 import { type DefinitionContent, signDefinition } from '../../src/trust/definition.ts'
-import { CERTIFICATE_LIFE_MS, MAX_CLOCK_SKEW_MS, type PeerId } from '../../src/trust/membership.ts'
+import { CERTIFICATE_TTL_MS, MAX_CLOCK_SKEW_MS, type PeerId } from '../../src/trust/membership.ts'
 import { signRevocations } from '../../src/trust/revocation.ts'
 import { agentA, CLUSTER, CONTENT, coordinator, START, stranger } from '../trust/cluster.ts'
 import { createNodeWorld, FORGED, type Machine, type NodeWorld, SERVED, slotOf } from './node-world.ts'
@@ -21,9 +21,9 @@ async function withTwoWorkers(): Promise<{ world: NodeWorld; one: Machine; two: 
 describe('a certificate', () => {
   test('is renewed in time, and the others know the new one before the old one ends', async () => {
     const { world, one, two } = await withTwoWorkers()
-    world.clock.jump(CERTIFICATE_LIFE_MS * 0.8)
+    world.clock.jump(CERTIFICATE_TTL_MS * 0.8)
     await world.pass(120_000)
-    world.clock.jump(CERTIFICATE_LIFE_MS * 0.3)
+    world.clock.jump(CERTIFICATE_TTL_MS * 0.3)
     await world.pass(60_000)
     for (const machine of [one, two]) expect(machine.node.mesh.phase()).toEqual({ phase: 'member' })
     expect(peersOf(world.agent)).toEqual(expect.arrayContaining([one.identity.peer, two.identity.peer]))
@@ -32,14 +32,14 @@ describe('a certificate', () => {
 
   test('that has expired takes all but the way back, until the issuer is there again', async () => {
     const { world, one } = await withTwoWorkers()
-    const { keeping } = world.agent
+    const { storage } = world.agent
     world.hosts.kill(agentA.peer)
-    world.clock.jump(CERTIFICATE_LIFE_MS + MAX_CLOCK_SKEW_MS + 30_000)
+    world.clock.jump(CERTIFICATE_TTL_MS + MAX_CLOCK_SKEW_MS + 30_000)
     await world.pass(20_000)
     expect(one.node.mesh.phase().phase).toBe('lapsed')
     expect(one.node.mesh.counts().connectionsNow).toBe(0)
     expect(peersOf(world.coordinator)).not.toContain(one.identity.peer)
-    world.agent = await world.named(agentA, { isIssuer: true, keeping })
+    world.agent = await world.named(agentA, { isIssuer: true, storage })
     await world.pass(700_000)
     expect(one.node.mesh.phase()).toEqual({ phase: 'member' })
     expect(one.node.mesh.counts().connectionsNow).toBeGreaterThan(0)
@@ -52,7 +52,7 @@ test('a machine that starts again with what it kept needs neither token nor issu
   world.hosts.kill(one.identity.peer)
   world.hosts.kill(agentA.peer)
   await world.pass(5_000)
-  const again = await world.machine(30, slotOf('worker', 0), { keeping: one.keeping, token: FORGED })
+  const again = await world.machine(30, slotOf('worker', 0), { storage: one.storage, token: FORGED })
   await world.pass(1_000)
   expect(again.node.mesh.phase()).toEqual({ phase: 'member' })
   await world.pass(40_000)
@@ -68,7 +68,7 @@ test('a revoked member is cut off by all', async () => {
   await world.pass(10_000)
   for (const machine of [world.agent, world.coordinator, two]) {
     expect(peersOf(machine)).not.toContain(one.identity.peer)
-    expect(machine.keeping.documents().revocations).toEqual([list])
+    expect(machine.storage.documents().revocations).toEqual([list])
   }
   expect(one.node.mesh.counts().connectionsNow).toBe(0)
 })
@@ -84,12 +84,12 @@ test('a server whose machine was deleted is forgotten by all, and never named to
   await world.pass(2_000)
   expect(namedBy(one)).toEqual([next.identity.peer])
   const late = await world.machine(42, slotOf('worker', 2))
-  const heard = new Set<string>()
+  const seen = new Set<string>()
   late.node.mesh.onChange(() => {
-    for (const peer of namedBy(late)) heard.add(peer)
+    for (const peer of namedBy(late)) seen.add(peer)
   })
   await world.pass(20_000)
-  expect([...heard]).toEqual([next.identity.peer])
+  expect([...seen]).toEqual([next.identity.peer])
 })
 
 test('a new definition spreads to all, is kept, and its new service is filled', async () => {
@@ -103,7 +103,7 @@ test('a new definition spreads to all, is kept, and its new service is filled', 
   await world.pass(5_000)
   for (const machine of [world.agent, one, two]) {
     expect(machine.node.mesh.definition()?.version).toBe(2)
-    expect(machine.keeping.documents().definition).toBe(token)
+    expect(machine.storage.documents().definition).toBe(token)
   }
   const extra = await world.machine(50, slotOf('extra'))
   await world.pass(5_000)

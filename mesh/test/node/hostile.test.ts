@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { REFRESH_INTERVAL_MS } from '../../src/records/record.ts'
 import { topicName } from '../../src/records/topics.ts'
 import type { PeerId } from '../../src/trust/membership.ts'
-import { DIRECTORY, recordOf, SERVICE, sign, WORKER } from '../records/records.ts'
+import { DIRECTORY, PRESENCE, recordOf, SERVICE, sign } from '../records/records.ts'
 import { CLUSTER, identityOf } from '../trust/cluster.ts'
 import { createNodeWorld, type Machine, type NodeWorld, slotOf } from './node-world.ts'
 
@@ -13,7 +13,7 @@ function takeOver(world: NodeWorld, victim: Machine) {
 
 /** Shows the certificate of a machine from a connection that has proven some key. */
 async function pretend(world: NodeWorld, victim: Machine, key: PeerId) {
-  const { certificate } = victim.keeping.documents()
+  const { certificate } = victim.storage.documents()
   if (certificate === undefined) throw new Error('the victim is no member')
   const host = world.hosts.start(key)
   const gate = {
@@ -35,17 +35,17 @@ test('a hostile member changes nothing that others say, and each of its tries is
   const proxy = await world.machine(40, slotOf('proxy'))
   const victim = await world.machine(31, slotOf('worker', 1))
   await world.pass(30_000)
-  const say = await takeOver(world, victim)
+  const send = await takeOver(world, victim)
   const now = world.clock.now()
   const lie = { ...SERVICE, address: '6.6.6.6' }
   const mine = { owner: victim.identity.peer, bootId: now, issuedAt: now }
   const ofProxy = { owner: proxy.identity.peer, bootId: now, issuedAt: now, payload: lie }
-  say(sign(recordOf(ofProxy), victim.identity).bytes)
-  say(sign(recordOf({ ...mine, payload: lie }), victim.identity).bytes)
-  say(sign(recordOf({ ...mine, kind: 'worker', subject: '', payload: WORKER }), victim.identity).bytes)
-  say(sign(recordOf({ ...mine, owner: identityOf(99).peer }), identityOf(99)).bytes)
-  say(new Uint8Array(2_000))
-  say(new Uint8Array(100))
+  send(sign(recordOf(ofProxy), victim.identity).bytes)
+  send(sign(recordOf({ ...mine, payload: lie }), victim.identity).bytes)
+  send(sign(recordOf({ ...mine, kind: 'presence', subject: '', payload: PRESENCE }), victim.identity).bytes)
+  send(sign(recordOf({ ...mine, owner: identityOf(99).peer }), identityOf(99)).bytes)
+  send(new Uint8Array(2_000))
+  send(new Uint8Array(100))
   await world.pass(REFRESH_INTERVAL_MS)
   const refused = world.agent.node.mesh.counts().recordsRefused
   for (const cause of [
@@ -67,8 +67,8 @@ test('who shows the certificate of another is refused, and says nothing to anybo
   const victim = await world.machine(31, slotOf('worker', 1))
   await world.pass(30_000)
   const thief = identityOf(98)
-  const say = await pretend(world, victim, thief.peer)
-  say(sign(recordOf({ owner: victim.identity.peer }), thief).bytes)
+  const send = await pretend(world, victim, thief.peer)
+  send(sign(recordOf({ owner: victim.identity.peer }), thief).bytes)
   await world.pass(REFRESH_INTERVAL_MS)
   const { agent } = world
   expect(agent.node.mesh.counts().recordsRefused.get('certificate-other-peer')).toBeGreaterThan(0)

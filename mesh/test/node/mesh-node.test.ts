@@ -7,7 +7,7 @@ describe('a machine that has a token', () => {
   test('becomes a member, and all see each other', async () => {
     const world = await createNodeWorld()
     const worker = await world.machine(30, slotOf('worker'))
-    expect(worker.node.mesh.phase()).toEqual({ phase: 'joining', trouble: undefined })
+    expect(worker.node.mesh.phase()).toEqual({ phase: 'joining', problem: undefined })
     await world.pass(5_000)
     expect(worker.node.mesh.phase()).toEqual({ phase: 'member' })
     for (const machine of [world.coordinator, world.agent, worker]) {
@@ -32,7 +32,7 @@ test('a member that is connected was heard a moment ago, however old its last re
   await world.pass(1_200_000)
   const seen = world.coordinator.node.mesh.members().find(({ peer }) => peer === worker.identity.peer)
   expect(seen).toMatchObject({ status: 'alive', connection: expect.anything() })
-  expect(seen?.heardAgoMs).toBeLessThan(60_000)
+  expect(seen?.lastSeenAgoMs).toBeLessThan(60_000)
 })
 
 describe('a service', () => {
@@ -139,7 +139,7 @@ test('a machine that said goodbye and starts again is alive to all', async () =>
   await world.pass(20_000)
   await proxy.stop()
   expect(worker.node.mesh.resolve('proxy')).toEqual([])
-  await world.machine(40, slotOf('proxy'), { keeping: proxy.keeping, token: FORGED })
+  await world.machine(40, slotOf('proxy'), { storage: proxy.storage, token: FORGED })
   await world.pass(5_000)
   expect(worker.node.mesh.resolve('proxy')).toMatchObject([{ address: '10.0.0.40', status: 'alive' }])
   const seen = world.agent.node.mesh.members().find(({ peer }) => peer === proxy.identity.peer)

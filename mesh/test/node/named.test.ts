@@ -22,20 +22,19 @@ test('an agent that a newer definition names becomes a member as soon as it has 
   expect(seen).toMatchObject({ status: 'alive', role: 'cloud-agent', program: 'test 1.0' })
 })
 
-test('what a program states is told to others, each change of it, and is gone some time after it is withdrawn', async () => {
+test('each change of a member’s state reaches the others, and an unchanged state is not traced again', async () => {
   const world = await createNodeWorld()
   const worker = await world.machine(30, slotOf('worker'))
-  const payload = { cloud: 'a', state: 'idle', slots: 4, free: 2 } as const
-  worker.node.publish({ kind: 'worker', subject: '', payload })
   await world.pass(10_000)
-  const told = () => world.agent.node.mesh.trace().filter(({ kind }) => kind === 'worker').length
-  expect(told()).toBe(1)
-  worker.node.publish({ kind: 'worker', subject: '', payload: { ...payload, free: 1 } })
-  await world.pass(5_000)
-  expect(told()).toBe(2)
-  worker.node.withdraw('worker', '')
+  const { mesh } = world.agent.node
+  const { peer: id } = worker.identity
+  const updates = () => mesh.trace().filter(({ kind, peer }) => kind === 'presence' && peer === id).length
+  expect(updates()).toBe(1)
   worker.node.setState('draining')
-  const before = world.agent.node.mesh.counts().recordsNow
+  await world.pass(5_000)
+  expect(updates()).toBe(2)
+  expect(mesh.members().find(({ peer }) => peer === id)?.isDraining).toBe(true)
+  worker.node.setState('draining')
   await world.pass(100_000)
-  expect(world.agent.node.mesh.counts().recordsNow).toBe(before - 1)
+  expect(updates()).toBe(2)
 })

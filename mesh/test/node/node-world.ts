@@ -11,14 +11,14 @@ import type { DefinitionContent, SignedDefinition } from '../../src/trust/defini
 import type { Identity } from '../../src/trust/identity.ts'
 import type { Slot } from '../../src/trust/membership.ts'
 import { agentA, CLUSTER, CONTENT, coordinator, defineCluster, identityOf, START } from '../trust/cluster.ts'
-import { createMemoryKeeping } from './memory-keeping.ts'
+import { createMemoryStorage } from './memory-storage.ts'
 
 /** A machine of the test's cluster. */
 export interface Machine {
   readonly node: MeshNode
   readonly host: SimulatedHost
   readonly identity: Identity
-  readonly keeping: MeshStorage
+  readonly storage: MeshStorage
   /** IP address for users. */
   address: string | undefined
   /** Ends the service and resolves when it has ended. */
@@ -27,7 +27,7 @@ export interface Machine {
 
 /** Options of a machine besides its slot. */
 export interface MachineOptions {
-  readonly keeping?: MeshStorage
+  readonly storage?: MeshStorage
   readonly token?: Secret
   /** IP address for users. */
   readonly address?: string
@@ -102,7 +102,7 @@ export async function createNodeWorld(ofAll: { readonly log?: Log } = {}): Promi
     more = {},
   ) => {
     const host = hosts.start(identity.peer)
-    const keeping = options.keeping ?? createMemoryKeeping()
+    const storage = options.storage ?? createMemoryStorage()
     seed += 1
     const node = createMeshNode({
       clock,
@@ -110,7 +110,7 @@ export async function createNodeWorld(ofAll: { readonly log?: Log } = {}): Promi
       log: ofAll.log ?? silentLog,
       host,
       identity,
-      keeping,
+      storage,
       trust: { cluster: CLUSTER, coordinator: coordinator.peer },
       admission,
       rendezvous: [{ peer: coordinator.peer, addresses: [`/memory/${coordinator.peer}`] }],
@@ -131,7 +131,7 @@ export async function createNodeWorld(ofAll: { readonly log?: Log } = {}): Promi
       await passTime(clock, 3_000)
       await ended
     }
-    const machine: Machine = { node, host, identity, keeping, address: options.address, stop }
+    const machine: Machine = { node, host, identity, storage, address: options.address, stop }
     return machine
   }
   const named: NodeWorld['named'] = (identity, { isIssuer = false, ...options } = {}) =>

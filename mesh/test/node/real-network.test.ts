@@ -8,7 +8,7 @@ import { systemRandom } from '@muster/runtime/time/random.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { createMeshNode } from '../../src/node/create-mesh-node.ts'
 import type { MeshNode, MeshNodeDeps } from '../../src/node/mesh-node.ts'
-import { CONTEXT_PROTOCOL } from '../../src/node/program-requests.ts'
+import { CONTEXT_PROTOCOL } from '../../src/rpc/program-requests.ts'
 import type { MeshStorage } from '../../src/storage/mesh-storage.ts'
 import { openMeshStorage } from '../../src/storage/open-mesh-storage.ts'
 import { type SignedDefinition, signDefinition } from '../../src/trust/definition.ts'
@@ -25,7 +25,7 @@ async function startNode(
   more: Partial<MeshNodeDeps> = {},
 ): Promise<MeshNode> {
   const folder = await mkdtemp(join(tmpdir(), 'mesh-node-'))
-  const keeping: MeshStorage = await openMeshStorage(folder, {
+  const storage: MeshStorage = await openMeshStorage(folder, {
     clock: systemClock,
     random: systemRandom,
     log: silentLog,
@@ -36,7 +36,7 @@ async function startNode(
     log: silentLog,
     host,
     identity: host.identity,
-    keeping,
+    storage,
     trust: definition,
     admission,
     rendezvous: [],
@@ -110,15 +110,15 @@ test('programs ask each other; a stranger and a silent member are errors, not wa
     }
     return new TextEncoder().encode(`${new TextDecoder().decode(request)} from ${peer}`)
   })
-  const ask = (text: string, signal: AbortSignal) =>
-    worker.programs.ask(center.self, CONTEXT_PROTOCOL, new TextEncoder().encode(text), signal)
+  const request = (text: string, signal: AbortSignal) =>
+    worker.programs.send(center.self, CONTEXT_PROTOCOL, new TextEncoder().encode(text), signal)
   const patience = new AbortController()
-  expect(new TextDecoder().decode(await ask('hello', patience.signal))).toBe(`hello from ${host.self}`)
-  const waiting = ask('', patience.signal)
+  expect(new TextDecoder().decode(await request('hello', patience.signal))).toBe(`hello from ${host.self}`)
+  const waiting = request('', patience.signal)
   await hasCome.promise
   patience.abort(new Error('no more patience'))
   await expect(waiting).rejects.toThrow('no more patience')
   await isAlone.promise
-  const nobody = coordinator.programs.ask(host.self, CONTEXT_PROTOCOL, new Uint8Array(1), new AbortController().signal)
+  const nobody = coordinator.programs.send(host.self, CONTEXT_PROTOCOL, new Uint8Array(1), new AbortController().signal)
   await expect(nobody).rejects.toMatchObject({ code: 'unreachable' })
 })

@@ -27,12 +27,12 @@ const someRecords = fc.array(anyRecord, { maxLength: 25 })
 
 function storeOf(...lists: readonly (readonly SignedRecord[])[]): RecordStore {
   const store = createRecordStore(FREE)
-  for (const record of lists.flat()) store.offer(record, DIRECTORY, START)
+  for (const record of lists.flat()) store.insert(record, DIRECTORY, START)
   return store
 }
 /** Sorted content of a store. */
 function viewOf(store: RecordStore): readonly string[] {
-  return [...store.all()].map((held) => Buffer.from(held.bytes).toString('hex')).sort()
+  return [...store.all()].map((stored) => Buffer.from(stored.bytes).toString('hex')).sort()
 }
 /** The union of two stores, as one of them after it has heard all that the other holds. */
 function merge(a: RecordStore, b: RecordStore): RecordStore {
@@ -68,12 +68,12 @@ describe('Merging stores', () => {
   it('keeps only the last boot of an owner and one record of each key', () => {
     fc.assert(
       fc.property(someRecords, (records) => {
-        const held = [...storeOf(records).all()].map((each) => each.record)
-        for (const record of held) {
-          const heard = records.filter((each) => each.record.owner === record.owner)
-          expect(record.bootId).toBe(Math.max(...heard.map((each) => each.record.bootId)))
+        const stored = [...storeOf(records).all()].map((each) => each.record)
+        for (const record of stored) {
+          const seen = records.filter((each) => each.record.owner === record.owner)
+          expect(record.bootId).toBe(Math.max(...seen.map((each) => each.record.bootId)))
         }
-        expect(new Set(held.map((record) => `${record.owner}/${record.subject}`)).size).toBe(held.length)
+        expect(new Set(stored.map((record) => `${record.owner}/${record.subject}`)).size).toBe(stored.length)
       }),
       { numRuns: 200 },
     )
@@ -90,27 +90,27 @@ function sideOf(store: RecordStore): Side {
 }
 
 function take(side: Side, step: SyncStep): void {
-  for (const bytes of step.records) side.store.offer(readRecord(bytes), DIRECTORY, START)
+  for (const bytes of step.records) side.store.insert(readRecord(bytes), DIRECTORY, START)
 }
 
 /** One exchange over a connection that `isLost` may break at any message; says how many messages were sent. */
-function exchange(opener: Side, answerer: Side, start: SyncStep, isLost: () => boolean = () => false): number {
-  const sides = [answerer, opener] as const
+function exchange(opener: Side, responder: Side, start: SyncStep, isLost: () => boolean = () => false): number {
+  const sides = [responder, opener] as const
   const states = [{ phase: 'idle' } as SyncStep['state'], start.state]
   let pending: readonly SyncMessage[] = start.send
   let sent = 0
   for (let turn = 0; pending.length > 0; turn++) {
     const at = turn % 2 === 0 ? 0 : 1
-    const answers: SyncMessage[] = []
+    const endpoints: SyncMessage[] = []
     for (const message of pending) {
       sent += 1
       if (isLost()) return sent
       const step = nextSync(states[at] ?? start.state, decodeSyncMessage(encodeSyncMessage(message)), sides[at].source)
       states[at] = step.state
       take(sides[at], step)
-      answers.push(...step.send)
+      endpoints.push(...step.send)
     }
-    pending = answers
+    pending = endpoints
   }
   return sent
 }
@@ -149,8 +149,8 @@ describe('Anti-entropy', () => {
         const [a, b] = [sideOf(storeOf(x)), sideOf(storeOf(y))]
         const union = viewOf(merge(a.store, b.store))
         for (let round = 0; round < 20; round++) {
-          const [opener, answerer] = round % 2 === 0 ? [a, b] : [b, a]
-          exchange(opener, answerer, startSync(DIRECTORY, opener.source), () => random.fraction() < 0.3)
+          const [opener, responder] = round % 2 === 0 ? [a, b] : [b, a]
+          exchange(opener, responder, startSync(DIRECTORY, opener.source), () => random.fraction() < 0.3)
         }
         exchange(a, b, startSync(DIRECTORY, a.source))
         expect([viewOf(a.store), viewOf(b.store)]).toEqual([union, union])
@@ -174,7 +174,7 @@ describe('Anti-entropy', () => {
     expect(sizes).toEqual([256, 512, 768, MANY])
     const pushed = sideOf(storeOf())
     exchange(full, pushed, startSync(DIRECTORY, full.source))
-    expect([...pushed.store.all()].every((held) => held.record.issuedAt > START - 256)).toBe(true)
+    expect([...pushed.store.all()].every((stored) => stored.record.issuedAt > START - 256)).toBe(true)
   })
 
   it('brings a whole topic at once on request', () => {

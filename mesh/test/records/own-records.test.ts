@@ -11,15 +11,15 @@ import {
   publicationDueAt,
   startOwnRecords,
 } from '../../src/records/own-records.ts'
-import { DIRECTORY_PACE, type MeshRecord } from '../../src/records/record.ts'
+import { DIRECTORY_REFRESH, type MeshRecord } from '../../src/records/record.ts'
 import { createRecordStore } from '../../src/records/record-store.ts'
 import { START } from '../trust/cluster.ts'
-import { DIRECTORY, fixed, SERVICE, unsigned } from './records.ts'
+import { DIRECTORY, fixed, PRESENCE, SERVICE, unsigned, worker } from './records.ts'
 
 const half = () => 0.5
 const service = (address: string) => ({ kind: 'service', subject: 'proxy', payload: { ...SERVICE, address } }) as const
-const worker = (free: number) =>
-  ({ kind: 'worker', subject: '', payload: { cloud: 'a', state: 'busy', slots: 8, free } }) as const
+const presence = (host: number) =>
+  ({ kind: 'presence', subject: '', payload: { ...PRESENCE, address: `10.0.0.${host}` } }) as const
 
 /** Publishes whenever something is due, until `end`. */
 function run(start: OwnRecords, end: number, fraction: () => number = half) {
@@ -34,15 +34,17 @@ function run(start: OwnRecords, end: number, fraction: () => number = half) {
 }
 
 describe('What a member publishes of itself', () => {
-  it('says demand again within a third of its life of 90 seconds, however seldom the rest', () => {
-    const payload = { classes: [{ name: 'long', idle: 3 }], running: 1, freeSlots: 0 }
+  it('repeats a suspicion within a third of its life of 90 seconds, however seldom the rest', () => {
+    const payload = { reason: 'closed', bootId: START, sequence: 4 } as const
     const own = nextStatement(
-      nextStatement(startOwnRecords(fixed.peer, START, DIRECTORY_PACE), service('10.0.0.1'), START),
-      { kind: 'demand', subject: 'worker', payload },
+      nextStatement(startOwnRecords(fixed.peer, START, DIRECTORY_REFRESH), service('10.0.0.1'), START),
+      { kind: 'suspicion', subject: worker.peer, payload },
       START,
     )
     const { published } = run(own, START + 115_000)
-    expect(published.filter(({ kind }) => kind === 'demand').map(({ ttlMs }) => ttlMs)).toEqual(Array(4).fill(90_000))
+    expect(published.filter(({ kind }) => kind === 'suspicion').map(({ ttlMs }) => ttlMs)).toEqual(
+      Array(4).fill(90_000),
+    )
     expect(published.filter(({ kind }) => kind === 'service')).toHaveLength(1)
   })
 
@@ -74,30 +76,32 @@ describe('What a member publishes of itself', () => {
   })
 
   it('is published once when it changes many times within a second, with the last content', () => {
-    let own = nextPublication(nextStatement(startOwnRecords(fixed.peer, START), worker(8), START), START, half).own
-    for (let free = 7; free >= 0; free--) own = nextStatement(own, worker(free), START + 10 * (8 - free))
+    let own = nextPublication(nextStatement(startOwnRecords(fixed.peer, START), presence(8), START), START, half).own
+    for (let host = 7; host >= 0; host--) own = nextStatement(own, presence(host), START + 10 * (8 - host))
     expect(publicationDueAt(own)).toBe(START + 1000)
     const { publish } = nextPublication(own, START + 1000, half)
     expect(publish).toHaveLength(1)
-    expect(publish[0]).toMatchObject({ sequence: 1, payload: { free: 0 } })
+    expect(publish[0]).toMatchObject({ sequence: 1, payload: { address: '10.0.0.0' } })
   })
 
   it('is not published for being said again', () => {
-    const own = nextPublication(nextStatement(startOwnRecords(fixed.peer, START), worker(8), START), START, half).own
-    expect(nextStatement(own, worker(8), START + 5000)).toBe(own)
-    expect(publicationDueAt(nextStatement(own, worker(7), START + 5000))).toBe(START + 5000)
+    const own = nextPublication(nextStatement(startOwnRecords(fixed.peer, START), presence(8), START), START, half).own
+    expect(nextStatement(own, presence(8), START + 5000)).toBe(own)
+    expect(publicationDueAt(nextStatement(own, presence(7), START + 5000))).toBe(START + 5000)
   })
 
   it('stops when it is withdrawn, and comes at once when a refresh is asked for', () => {
-    const own = run(nextStatement(startOwnRecords(fixed.peer, START), worker(8), START), START).own
-    expect(publicationDueAt(nextWithdrawal(own, 'worker', ''))).toBe(Number.POSITIVE_INFINITY)
+    const own = run(nextStatement(startOwnRecords(fixed.peer, START), presence(8), START), START).own
+    expect(publicationDueAt(nextWithdrawal(own, 'presence', ''))).toBe(Number.POSITIVE_INFINITY)
     expect(nextWithdrawal(own, 'service', 'proxy')).toBe(own)
     expect(publicationDueAt(nextRefresh(own, START + 7))).toBe(START + 7)
   })
 
   it('is refused when it is out of bounds, before anything is published', () => {
     const own = startOwnRecords(fixed.peer, START)
-    expect(() => nextStatement(own, worker(5000), START)).toThrow(expect.objectContaining({ code: 'malformed' }))
+    expect(() => nextStatement(own, service('x'.repeat(5000)), START)).toThrow(
+      expect.objectContaining({ code: 'malformed' }),
+    )
   })
 
   it('is newer than all that was said before a restart, even when the clock was set back', () => {
@@ -125,7 +129,7 @@ describe('What a member publishes of itself', () => {
     for (const record of published) {
       store.expire(record.issuedAt)
       if (record !== published[0]) expect(store.size()).toBe(1)
-      expect(store.offer(unsigned(record), DIRECTORY, record.issuedAt).outcome).toBe('accepted')
+      expect(store.insert(unsigned(record), DIRECTORY, record.issuedAt).outcome).toBe('accepted')
     }
     expect(store.expire((published.at(-1)?.issuedAt ?? 0) + 90_000)).toHaveLength(1)
   })

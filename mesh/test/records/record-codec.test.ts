@@ -2,13 +2,13 @@ import { bytesToHex, hexToBytes } from '@noble/hashes/utils.js'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { decodeCanonical, encodeCanonical } from '../../src/encoding/cbor.ts'
-import { MeshError } from '../../src/fault.ts'
+import { MeshError } from '../../src/mesh-error.ts'
 import { MAX_RECORD_BYTES, type MeshRecord } from '../../src/records/record.ts'
 import { isKind, readRecord, signRecord } from '../../src/records/record-codec.ts'
 import { verifySignature } from '../../src/trust/identity.ts'
 import { causeOf } from '../../src/trust/refusals.ts'
 import { CLUSTER, START } from '../trust/cluster.ts'
-import { fixed, recordOf, sign, WORKER, worker } from './records.ts'
+import { fixed, PRESENCE, recordOf, sign, worker } from './records.ts'
 
 const causeOfReading = (bytes: Uint8Array): string => {
   try {
@@ -31,24 +31,6 @@ const rebuild = (bytes: Uint8Array, change: (outer: unknown[], body: Map<number,
 const EVERY_KIND: readonly Pick<MeshRecord, 'kind' | 'subject' | 'payload'>[] = [
   { kind: 'presence', subject: '', payload: { cloud: '', state: 'ready', addresses: ['/ip4/10.0.0.1/tcp/4001'] } },
   { kind: 'service', subject: 'proxy', payload: recordOf().payload },
-  { kind: 'worker', subject: '', payload: { ...WORKER, expectedEndAt: START, wantsReplacement: true } },
-  {
-    kind: 'cloud',
-    subject: 'a',
-    payload: {
-      phase: 'open',
-      flavors: [{ flavor: 'm2.medium', state: 'backoff' }],
-      booting: 1,
-      live: 2,
-      draining: 0,
-      uncertain: 0,
-    },
-  },
-  {
-    kind: 'demand',
-    subject: 'worker',
-    payload: { classes: [{ name: 'long', idle: 5 }], running: 1, freeSlots: 0, oldestIdleMs: 9 },
-  },
   { kind: 'suspicion', subject: fixed.peer, payload: { reason: 'closed', bootId: START, sequence: 4 } },
   { kind: 'departure', subject: '', payload: { reason: 'drained' } },
 ]
@@ -77,9 +59,9 @@ describe('The encoding of a record', () => {
     }
   })
 
-  it('is compact: a service and a worker take less than half of the limit', () => {
+  it('is compact: a service and a presence take less than half of the limit', () => {
     expect(sign(recordOf()).bytes.length).toBeLessThan(MAX_RECORD_BYTES / 2)
-    expect(sign(recordOf({ kind: 'worker', subject: '', payload: WORKER })).bytes.length).toBeLessThan(
+    expect(sign(recordOf({ kind: 'presence', subject: '', payload: PRESENCE })).bytes.length).toBeLessThan(
       MAX_RECORD_BYTES / 2,
     )
   })
@@ -109,6 +91,16 @@ describe('The encoding of a record', () => {
     const { bytes } = sign(recordOf())
     expect(causeOfReading(rebuild(bytes, (outer) => outer.splice(0, 1, 2)))).toBe('version-mismatch')
     expect(causeOfReading(rebuild(bytes, (_, body) => body.set(3, 200)))).toBe('version-mismatch')
+  })
+
+  it('keeps the number of each kind, and refuses the reserved numbers of removed kinds', () => {
+    const numbers: unknown[] = []
+    for (const part of EVERY_KIND) rebuild(sign(recordOf(part)).bytes, (_, body) => numbers.push(body.get(3)))
+    expect(numbers).toEqual([0, 1, 5, 6])
+    const { bytes } = sign(recordOf())
+    for (const reserved of [2, 3, 4]) {
+      expect(causeOfReading(rebuild(bytes, (_, body) => body.set(3, reserved)))).toBe('version-mismatch')
+    }
   })
 
   it('refuses what is too large, incomplete or out of bounds, when reading and when signing', () => {

@@ -15,7 +15,7 @@ export const SERVICE = {
   ports: [{ name: 'http', port: 3128 }],
   health: 'passing',
 } as const
-export const WORKER = { cloud: 'a', state: 'idle', slots: 4, free: 4 } as const
+export const PRESENCE = { cloud: 'a', state: 'ready', addresses: [] } as const
 
 /** A record of a fixed service, changed as wanted. */
 export function recordOf(changes: Partial<MeshRecord> = {}): MeshRecord {

@@ -1,12 +1,11 @@
 import { describe, expect, it } from 'vitest'
 import type { MeshRecord } from '../../src/records/record.ts'
 import { RECORD_KINDS } from '../../src/records/record-codec.ts'
-import { ALLOWED_KINDS, mayState } from '../../src/records/role-rules.ts'
+import { ALLOWED_KINDS, mayPublish } from '../../src/records/role-rules.ts'
 import { subscriptionsOf, topicName, topicOf } from '../../src/records/topics.ts'
 import type { Role } from '../../src/trust/membership.ts'
-import { fixed, memberOf, recordOf, SERVICE, WORKER, worker } from './records.ts'
+import { fixed, memberOf, PRESENCE, recordOf, SERVICE, worker } from './records.ts'
 
-const PRESENCE = { cloud: 'a', state: 'ready', addresses: [] } as const
 const SEATS: Readonly<Record<Role, string>> = {
   coordinator: 'coordinator',
   'cloud-agent': 'cloud-agent',
@@ -20,14 +19,8 @@ function orderly(kind: MeshRecord['kind'], service: string): MeshRecord {
   switch (kind) {
     case 'service':
       return recordOf({ kind, subject: service, payload: SERVICE })
-    case 'cloud':
-      return recordOf({ kind, subject: 'a', payload: {} })
-    case 'demand':
-      return recordOf({ kind, subject: 'worker', payload: {} })
     case 'suspicion':
       return recordOf({ kind, subject: worker.peer, payload: {} })
-    case 'worker':
-      return recordOf({ kind, subject: '', payload: WORKER })
     case 'presence':
       return recordOf({ kind, subject: '', payload: PRESENCE })
     case 'departure':
@@ -39,39 +32,31 @@ describe('What a role may state', () => {
   it('is its own kinds and no other', () => {
     for (const [role, service] of Object.entries(SEATS) as [Role, string][]) {
       for (const kind of RECORD_KINDS) {
-        const isAllowed = mayState(memberOf(fixed, role, service), orderly(kind, service))
+        const isAllowed = mayPublish(memberOf(fixed, role, service), orderly(kind, service))
         expect(isAllowed, `${role} ${kind}`).toBe(ALLOWED_KINDS[role].includes(kind))
       }
     }
     const owners = (kind: MeshRecord['kind']) =>
       Object.keys(SEATS).filter((role) => ALLOWED_KINDS[role as Role].includes(kind))
-    expect(owners('demand')).toEqual(['demand-owner'])
-    expect(owners('cloud')).toEqual(['cloud-agent'])
-    expect(owners('worker')).toEqual(['worker'])
     expect(owners('service')).toEqual(['fixed', 'demand-owner'])
   })
 
   it('is about itself: its own service, cloud and presence', () => {
     const proxy = memberOf(fixed, 'fixed', 'proxy')
-    const agent = memberOf(fixed, 'cloud-agent', 'cloud-agent')
-    expect(mayState(proxy, recordOf())).toBe(true)
-    expect(mayState(proxy, recordOf({ owner: worker.peer }))).toBe(false)
-    expect(mayState(proxy, recordOf({ subject: 'head' }))).toBe(false)
-    expect(mayState(proxy, recordOf({ payload: { ...SERVICE, cloud: 'b' } }))).toBe(false)
-    expect(mayState(agent, recordOf({ kind: 'cloud', subject: 'b', payload: {} }))).toBe(false)
-    expect(mayState(proxy, recordOf({ kind: 'presence', subject: 'other', payload: PRESENCE }))).toBe(false)
-    expect(mayState(proxy, recordOf({ kind: 'presence', subject: '', payload: { ...PRESENCE, cloud: 'b' } }))).toBe(
+    expect(mayPublish(proxy, recordOf())).toBe(true)
+    expect(mayPublish(proxy, recordOf({ owner: worker.peer }))).toBe(false)
+    expect(mayPublish(proxy, recordOf({ subject: 'head' }))).toBe(false)
+    expect(mayPublish(proxy, recordOf({ payload: { ...SERVICE, cloud: 'b' } }))).toBe(false)
+    expect(mayPublish(proxy, recordOf({ kind: 'presence', subject: 'other', payload: PRESENCE }))).toBe(false)
+    expect(mayPublish(proxy, recordOf({ kind: 'presence', subject: '', payload: { ...PRESENCE, cloud: 'b' } }))).toBe(
       false,
     )
-    expect(
-      mayState(memberOf(fixed, 'demand-owner', 'head'), recordOf({ kind: 'demand', subject: '', payload: {} })),
-    ).toBe(false)
   })
 
   it('is a suspicion of another peer only', () => {
     const proxy = memberOf(fixed, 'fixed', 'proxy')
     for (const subject of ['', fixed.peer, 'nobody']) {
-      expect(mayState(proxy, recordOf({ kind: 'suspicion', subject, payload: {} })), subject).toBe(false)
+      expect(mayPublish(proxy, recordOf({ kind: 'suspicion', subject, payload: {} })), subject).toBe(false)
     }
   })
 })

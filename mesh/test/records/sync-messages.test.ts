@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { encodeCanonical } from '../../src/encoding/cbor.ts'
-import { MeshError } from '../../src/fault.ts'
+import { MeshError } from '../../src/mesh-error.ts'
 import { MAX_RECORDS_PER_MESSAGE } from '../../src/records/digest.ts'
 import { nextSync, type SyncSource, startCertificateRequest, startSync } from '../../src/records/sync-exchange.ts'
 import {
@@ -20,14 +20,18 @@ const MESSAGES: readonly SyncMessage[] = [
   { type: 'digest', topic: { name: 'workers', cloud: 'a' }, digest: { buckets: BUCKETS } },
   {
     type: 'summaries',
-    summaries: { bucketCount: 8, buckets: [1], entries: [{ keyHash: PRINT, print: PRINT, bootId: 5, sequence: 6 }] },
+    summaries: {
+      bucketCount: 8,
+      buckets: [1],
+      entries: [{ keyHash: PRINT, fingerprint: PRINT, bootId: 5, sequence: 6 }],
+    },
   },
-  { type: 'difference', difference: { records: [Uint8Array.of(1)], wanted: [PRINT] }, certificates: ['a.b.c'] },
+  { type: 'difference', difference: { records: [Uint8Array.of(1)], missing: [PRINT] }, certificates: ['a.b.c'] },
   { type: 'snapshot-request', topic: DIRECTORY },
   { type: 'certificate-request', peers: [fixed.peer, worker.peer] },
   { type: 'records', records: [Uint8Array.of(1)], certificates: [], isLast: true },
-  { type: 'news', definitionVersion: 3, revocations: [{ issuer: fixed.peer, version: 4 }], records: [] },
-  { type: 'news', definitionVersion: 0, revocations: [], certificate: 'a.b.c', records: [Uint8Array.of(1)] },
+  { type: 'announcement', definitionVersion: 3, revocations: [{ issuer: fixed.peer, version: 4 }], records: [] },
+  { type: 'announcement', definitionVersion: 0, revocations: [], certificate: 'a.b.c', records: [Uint8Array.of(1)] },
   { type: 'document', kind: 'definition', token: 'a.b.c' },
   { type: 'document', kind: 'revocations', token: 'a'.repeat(512 * 1024) },
 ]

@@ -7,7 +7,7 @@ import { verifySignature } from '../../src/trust/identity.ts'
 import type { Membership } from '../../src/trust/membership.ts'
 import type { RefusalCause } from '../../src/trust/refusals.ts'
 import { CLUSTER, START } from '../trust/cluster.ts'
-import { DIRECTORY, fixed, memberOf, recordOf, SERVICE, sign, WORKER, worker } from './records.ts'
+import { DIRECTORY, fixed, memberOf, PRESENCE, recordOf, SERVICE, sign, worker } from './records.ts'
 
 const TOPIC = topicName(CLUSTER, DIRECTORY)
 const WORKERS = topicName(CLUSTER, { name: 'workers', cloud: 'a' })
@@ -40,7 +40,7 @@ describe('A record that comes in on a topic', () => {
     const { context, receive } = open()
     expect(receive(bytesOf())).toBe('accept')
     expect(context.store.get(fixed.peer, 'service', 'proxy')?.topic).toEqual(DIRECTORY)
-    const busy = sign(recordOf({ owner: worker.peer, kind: 'worker', subject: '', payload: WORKER }), worker).bytes
+    const busy = sign(recordOf({ owner: worker.peer, kind: 'presence', subject: '', payload: PRESENCE }), worker).bytes
     expect(receive(busy, { topic: WORKERS })).toBe('accept')
   })
 
@@ -54,11 +54,7 @@ describe('A record that comes in on a topic', () => {
       ['reject record-forged', sign(recordOf(), fixed, 'clu_other').bytes, {}],
       ['reject wrong-topic', bytesOf(), { topic: WORKERS }],
       ['reject wrong-topic', bytesOf(), { topic: topicName('clu_other', DIRECTORY) }],
-      [
-        'reject wrong-role',
-        bytesOf({ kind: 'demand', subject: 'worker', payload: { classes: [], running: 0, freeSlots: 0 } }),
-        {},
-      ],
+      ['reject wrong-role', sign(recordOf({ owner: worker.peer, subject: 'worker' }), worker).bytes, {}],
       ['reject wrong-role', bytesOf({ subject: 'head' }), {}],
       ['reject wrong-role', bytesOf({ payload: { ...SERVICE, cloud: 'b' } }), {}],
     ]
@@ -68,10 +64,10 @@ describe('A record that comes in on a topic', () => {
 
   it('is rejected without a valid certificate, once the sender was asked for it', () => {
     const { receive } = open(() => 'no-certificate')
-    expect(receive(bytesOf())).toBe('ask')
+    expect(receive(bytesOf())).toBe('fetch-certificate')
     expect(receive(bytesOf(), { isCertificateRequested: true })).toBe('reject no-certificate')
     const causes: RefusalCause[] = ['certificate-expired', 'certificate-forged', 'issuer-unknown']
-    expect(open(() => 'certificate-expired').receive(bytesOf())).toBe('ask')
+    expect(open(() => 'certificate-expired').receive(bytesOf())).toBe('fetch-certificate')
     for (const cause of causes)
       expect(open(() => cause).receive(bytesOf(), { isCertificateRequested: true })).toBe(`reject ${cause}`)
   })
@@ -104,10 +100,10 @@ describe('A record that comes in on a topic', () => {
 
   it('may come by a sync exchange, where there is no topic to be wrong', () => {
     const { context, receive } = open()
-    const busy = sign(recordOf({ owner: worker.peer, kind: 'worker', subject: '', payload: WORKER }), worker).bytes
+    const busy = sign(recordOf({ owner: worker.peer, kind: 'presence', subject: '', payload: PRESENCE }), worker).bytes
     const verdict = validateRecord(busy, { isCertificateRequested: true, now: START }, context)
     expect(verdict.verdict).toBe('accept')
-    expect(context.store.get(worker.peer, 'worker', '')?.topic).toEqual({ name: 'workers', cloud: 'a' })
+    expect(context.store.get(worker.peer, 'presence', '')?.topic).toEqual({ name: 'workers', cloud: 'a' })
     expect(receive(busy)).toBe('reject wrong-topic')
   })
 })

@@ -27,7 +27,7 @@ function join(host: SimulatedHost, shutOut = new Set<string>()) {
   }
   const link = host.attach(CLUSTER, gate, (event) => events.push(event))
   link.transport.subscribe('t')
-  return { link, events, shutOut, told: (type: string) => events.filter((event) => event.type === type).length }
+  return { link, events, shutOut, reported: (type: string) => events.filter((event) => event.type === type).length }
 }
 
 function three() {
@@ -46,8 +46,8 @@ describe('simulated hosts', () => {
     await clock.advance(10)
     inA.link.transport.publish('t', MESSAGE)
     await clock.advance(10)
-    expect([inA, inB, inC].map((one) => one.told('connected'))).toEqual([1, 2, 1])
-    expect([inA, inB, inC].map((one) => one.told('message'))).toEqual([0, 1, 1])
+    expect([inA, inB, inC].map((one) => one.reported('connected'))).toEqual([1, 2, 1])
+    expect([inA, inB, inC].map((one) => one.reported('message'))).toEqual([0, 1, 1])
   })
 
   test('answer requests, and report those to unknown peers as failed in time', async () => {
@@ -57,11 +57,11 @@ describe('simulated hosts', () => {
     inA.link.transport.request('b', 1, { type: 'peers' }, 100)
     inA.link.transport.request('nobody', 2, { type: 'peers' }, 100)
     await clock.advance(10)
-    inB.link.transport.answer('a', 1, { type: 'here' })
+    inB.link.transport.respond('a', 1, { type: 'here' })
     await clock.advance(100)
-    expect(inA.events).toContainEqual({ type: 'answered', peer: 'b', id: 1, body: { type: 'here' } })
+    expect(inA.events).toContainEqual({ type: 'responded', peer: 'b', id: 1, body: { type: 'here' } })
     expect(inA.events).toContainEqual({ type: 'request-failed', peer: 'nobody', id: 2 })
-    expect(inA.told('request-failed')).toBe(1)
+    expect(inA.reported('request-failed')).toBe(1)
   })
 
   test('cannot be reached at an address that they have left', async () => {
@@ -69,10 +69,10 @@ describe('simulated hosts', () => {
     b.move(['/memory/elsewhere'])
     inA.link.transport.dial('b', ['/memory/b'])
     await clock.advance(10)
-    expect(inA.told('dial-failed')).toBe(1)
+    expect(inA.reported('dial-failed')).toBe(1)
     inA.link.transport.dial('b', ['/memory/elsewhere'])
     await clock.advance(10)
-    expect(inA.told('connected')).toBe(1)
+    expect(inA.reported('connected')).toBe(1)
   })
 
   test('report a crash as a lost connection, and a detached peer as one closed on purpose', async () => {
@@ -82,9 +82,9 @@ describe('simulated hosts', () => {
     hosts.kill('b')
     await inC.link.detach()
     await clock.advance(10)
-    expect(inA.events).toContainEqual({ type: 'disconnected', peer: 'b', isAsked: false })
-    expect(inA.events).toContainEqual({ type: 'disconnected', peer: 'c', isAsked: true })
-    expect(inB.told('disconnected')).toBe(0)
+    expect(inA.events).toContainEqual({ type: 'disconnected', peer: 'b', isGraceful: false })
+    expect(inA.events).toContainEqual({ type: 'disconnected', peer: 'c', isGraceful: true })
+    expect(inB.reported('disconnected')).toBe(0)
   })
 
   test('notice a cut link by their pings, and can connect again once it is mended', async () => {
@@ -93,16 +93,16 @@ describe('simulated hosts', () => {
     await clock.advance(10)
     hosts.links.cut('a', 'b')
     await clock.advance(1_000)
-    expect([inA.told('disconnected'), inB.told('disconnected')]).toEqual([0, 0])
+    expect([inA.reported('disconnected'), inB.reported('disconnected')]).toEqual([0, 0])
     await clock.advance(30_000)
-    expect([inA.told('disconnected'), inB.told('disconnected')]).toEqual([1, 1])
+    expect([inA.reported('disconnected'), inB.reported('disconnected')]).toEqual([1, 1])
     inA.link.transport.dial('b', ['/memory/b'])
     await clock.advance(10_000)
-    expect(inA.told('dial-failed')).toBe(1)
-    hosts.links.mend('a', 'b')
+    expect(inA.reported('dial-failed')).toBe(1)
+    hosts.links.reconnect('a', 'b')
     inA.link.transport.dial('b', ['/memory/b'])
     await clock.advance(10)
-    expect([inA.told('connected'), inB.told('connected')]).toEqual([2, 2])
+    expect([inA.reported('connected'), inB.reported('connected')]).toEqual([2, 2])
   })
 
   test('disconnect peers that are no longer admitted, and greet those that are now', async () => {
@@ -110,14 +110,14 @@ describe('simulated hosts', () => {
     inA.shutOut.add('b')
     inB.link.transport.dial('a', ['/memory/a'])
     await clock.advance(10)
-    expect([inA.told('connected'), inB.told('dial-failed')]).toEqual([0, 1])
+    expect([inA.reported('connected'), inB.reported('dial-failed')]).toEqual([0, 1])
     inA.shutOut.clear()
     inA.link.recheck()
     await clock.advance(10)
-    expect([inA.told('connected'), inB.told('connected')]).toEqual([1, 1])
+    expect([inA.reported('connected'), inB.reported('connected')]).toEqual([1, 1])
     inA.shutOut.add('b')
     inA.link.recheck()
     await clock.advance(10)
-    expect(inB.events.at(-1)).toEqual({ type: 'disconnected', peer: 'a', isAsked: true })
+    expect(inB.events.at(-1)).toEqual({ type: 'disconnected', peer: 'a', isGraceful: true })
   })
 })

@@ -10,11 +10,11 @@ async function echo(stream: FrameStream): Promise<void> {
   for (let got = await stream.receive(); got !== undefined; got = await stream.receive()) await stream.send(got)
 }
 
-function twoNodes(answer: (stream: FrameStream) => Promise<void> = echo) {
+function twoNodes(response: (stream: FrameStream) => Promise<void> = echo) {
   const clock = createVirtualClock()
   const network = createSimulatedStreams(clock)
   const here = network.start('here')
-  network.start('there').serve(ECHO, answer)
+  network.start('there').serve(ECHO, response)
   return { clock, network, here }
 }
 
@@ -65,7 +65,7 @@ describe('simulated streams', () => {
     network.cut('here', 'there')
     await received
     await expect(here.open('there', ECHO)).rejects.toMatchObject({ code: 'unreachable' })
-    network.mend('there', 'here')
+    network.reconnect('there', 'here')
     await expect(here.open('there', ECHO)).resolves.toBeDefined()
   })
 

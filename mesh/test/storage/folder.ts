@@ -14,12 +14,12 @@ export function newFolder(): string {
 }
 
 /** What was written to the log, by message. */
-export interface Heard {
+export interface Logged {
   readonly warnings: string[]
 }
 
 /** Parts of a keeping with a log that can be read. */
-export function keepingParts(seed = 1): MeshStorageDeps & Heard {
+export function storageDeps(seed = 1): MeshStorageDeps & Logged {
   const warnings: string[] = []
   const log = {
     debug: () => undefined,

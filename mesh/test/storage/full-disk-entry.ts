@@ -8,24 +8,24 @@ import { START } from '../trust/cluster.ts'
 import { lifeOf } from './token-lives.ts'
 
 /** Keeps things on a small file system that gets full and empty again, and prints what came of it. */
-const place = process.argv[2] ?? ''
+const index = process.argv[2] ?? ''
 const parts = { clock: { now: () => START }, random: systemRandom, log: silentLog }
-const folder = join(place, 'mesh')
-const keeping = await openMeshStorage(folder, parts)
-const journal = await keeping.journal()
+const folder = join(index, 'mesh')
+const storage = await openMeshStorage(folder, parts)
+const journal = await storage.journal()
 await journal.load()
-await keeping.saveDocuments({ certificate: 'old.old.old' })
+await storage.saveDocuments({ certificate: 'old.old.old' })
 
-const filler = join(place, 'filler')
+const filler = join(index, 'filler')
 for (const size of [65_536, 4096, 1]) fill(size)
-const told: TokenEntry[] = []
+const reported: TokenEntry[] = []
 let rejected: TokenEntry | undefined
 let code = 'none'
 for (let slot = 0; rejected === undefined && slot < 200; slot++) {
   for (const entry of lifeOf(slot, true)) {
     if (rejected !== undefined) break
     await journal.append(entry).then(
-      () => told.push(entry),
+      () => reported.push(entry),
       (error: { code: string }) => {
         rejected = entry
         code = error.code
@@ -33,25 +33,25 @@ for (let slot = 0; rejected === undefined && slot < 200; slot++) {
     )
   }
 }
-const saved = await keeping.saveDocuments({ certificate: 'new.new.new' }).then(
+const saved = await storage.saveDocuments({ certificate: 'new.new.new' }).then(
   () => 'saved',
   (error: { code: string; hint: string }) => `${error.code}: ${error.hint}`,
 )
 const whileFull = (await openMeshStorage(folder, parts)).documents().certificate
-const freeWhileFull = statfsSync(place).bavail
+const freeWhileFull = statfsSync(index).bavail
 rmSync(filler)
 
 const [last] = lifeOf(1000, false)
 if (last !== undefined) await journal.append(last)
-await keeping.saveDocuments({ certificate: 'new.new.new' })
+await storage.saveDocuments({ certificate: 'new.new.new' })
 const after = await openMeshStorage(folder, parts)
 const found = await (await after.journal()).load()
-const wanted = [...told, last]
-const withRejected = [...told, rejected, last]
-const isAsTold = [wanted, withRejected].some((list) => JSON.stringify(list) === JSON.stringify(found))
+const expected = [...reported, last]
+const withRejected = [...reported, rejected, last]
+const isAsReported = [expected, withRejected].some((list) => JSON.stringify(list) === JSON.stringify(found))
 const { certificate } = after.documents()
 process.stdout.write(
-  JSON.stringify({ code, saved, whileFull, freeWhileFull, isAsTold, certificate, told: told.length }),
+  JSON.stringify({ code, saved, whileFull, freeWhileFull, isAsReported, certificate, reported: reported.length }),
 )
 
 function fill(size: number): void {

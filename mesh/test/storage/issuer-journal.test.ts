@@ -9,7 +9,7 @@ import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { createIssuerJournal, MIN_LINES_TO_COMPACT } from '../../src/storage/issuer-journal.ts'
-import { compactEntries, ledgerOf, type TokenEntry } from '../../src/trust/join-token.ts'
+import { compactEntries, type TokenEntry, tokenTableOf } from '../../src/trust/join-token.ts'
 import { START } from '../trust/cluster.ts'
 import { newFolder } from './folder.ts'
 import { lifeOf } from './token-lives.ts'
@@ -93,24 +93,24 @@ describe('the journal of an issuer', () => {
   test('is compacted when it has grown, and only loses lines that no longer matter', { timeout: 60_000 }, async () => {
     const path = newPath()
     const expired = Array.from({ length: MIN_LINES_TO_COMPACT - 20 }, (_, slot) => lifeOf(slot, false)).flat()
-    const held = Array.from({ length: 15 }, (_, slot) => lifeOf(5000 + slot, true)).flat()
+    const stored = Array.from({ length: 15 }, (_, slot) => lifeOf(5000 + slot, true)).flat()
     const journal = journalAt(path, START + 3 * DAY)
     writeFileSync(path, '')
     for (const entry of expired) await journal.append(entry)
-    for (const entry of held) await journal.append(entry)
-    expect(linesIn(path)).toBe(held.length)
-    expect(await journalAt(path).load()).toEqual(held)
+    for (const entry of stored) await journal.append(entry)
+    expect(linesIn(path)).toBe(stored.length)
+    expect(await journalAt(path).load()).toEqual(stored)
   })
 
   test('keeps tokens that a fast clock considers expired', async () => {
     const open = lifeOf(1, false)
     const ahead = START + 5 * 60 * 60_000
-    expect(compactEntries(ledgerOf(open), ahead)).toEqual([])
+    expect(compactEntries(tokenTableOf(open), ahead)).toEqual([])
     const path = newPath()
     const journal = journalAt(path, ahead)
     for (let round = 0; round <= MIN_LINES_TO_COMPACT; round++) for (const entry of open) await journal.append(entry)
     expect(linesIn(path)).toBeLessThan(MIN_LINES_TO_COMPACT)
-    expect(ledgerOf(await journalAt(path).load()).tokens.size).toBe(1)
+    expect(tokenTableOf(await journalAt(path).load()).tokens.size).toBe(1)
   })
 })
 
@@ -120,36 +120,36 @@ describe('an issuer journal whose process is killed', () => {
     for (let round = 0; round < 6; round++) {
       const path = newPath()
       // Half of the rounds come to a rewrite: the first lines are of tokens that expired.
-      const spare = round % 2 === 0 ? 0 : MIN_LINES_TO_COMPACT - 10
-      const old = Array.from({ length: spare }, (_, slot) => lifeOf(slot, false)).flat()
+      const optional = round % 2 === 0 ? 0 : MIN_LINES_TO_COMPACT - 10
+      const old = Array.from({ length: optional }, (_, slot) => lifeOf(slot, false)).flat()
       writeFileSync(path, old.map(encodeLine).join(''), { mode: 0o600 })
-      const told = await killAfter(path, 10_000, 1 + random.integer(30))
+      const reported = await killAfter(path, 10_000, 1 + random.integer(30))
       const oldLines = new Set(old.map((entry) => JSON.stringify(entry)))
       const found = (await journalAt(path).load()).filter((entry) => !oldLines.has(JSON.stringify(entry)))
       const written = Array.from({ length: found.length }, (_, index) => lifeOf(10_000 + index, true)).flat()
       expect(found, `round ${round}`).toEqual(written.slice(0, found.length))
-      expect(found.length, `round ${round}`).toBeGreaterThanOrEqual(told)
+      expect(found.length, `round ${round}`).toBeGreaterThanOrEqual(reported)
     }
   })
 })
 
 describe.runIf(isRoot)('a full disk', () => {
   test('reports a full disk, loses no acknowledged line, and continues when there is space', () => {
-    const place = newFolder()
-    mkdirSync(place)
+    const index = newFolder()
+    mkdirSync(index)
     const entry = new URL('./full-disk-entry.ts', import.meta.url).pathname
     const script = 'mount -t tmpfs -o size=1m tmpfs "$1" && exec "$2" "$3" "$1"'
-    const argv = ['--mount', 'sh', '-c', script, 'full', place, process.execPath, entry]
+    const argv = ['--mount', 'sh', '-c', script, 'full', index, process.execPath, entry]
     const output = execFileSync('unshare', argv, { encoding: 'utf8', env: { PATH } })
     expect(JSON.parse(output)).toMatchObject({
       code: 'unusable',
       saved: 'unusable: The disk is full; free some space.',
       whileFull: 'old.old.old',
       freeWhileFull: 0,
-      isAsTold: true,
+      isAsReported: true,
       certificate: 'new.new.new',
     })
-    expect(existsSync(join(place, 'mesh'))).toBe(false)
+    expect(existsSync(join(index, 'mesh'))).toBe(false)
   })
 })
 
@@ -158,12 +158,12 @@ async function killAfter(path: string, firstSlot: number, lines: number): Promis
   const entry = new URL('./journal-entry.ts', import.meta.url).pathname
   const child = spawn(process.execPath, [entry, path, String(firstSlot)], { stdio: ['ignore', 'pipe', 'inherit'] })
   const exited = once(child, 'exit')
-  let told = 0
+  let reported = 0
   for await (const line of createInterface({ input: child.stdout })) {
-    told = Number(line)
-    if (told >= lines) child.kill('SIGKILL')
+    reported = Number(line)
+    if (reported >= lines) child.kill('SIGKILL')
   }
   const [, signal] = await exited
   expect(signal).toBe('SIGKILL')
-  return told
+  return reported
 }

@@ -15,7 +15,7 @@ import { describe, expect, test } from 'vitest'
 import { openMeshStorage } from '../../src/storage/open-mesh-storage.ts'
 import { FILES, MAX_REMEMBERED } from '../../src/storage/stored-files.ts'
 import { identityOf, START } from '../trust/cluster.ts'
-import { keepingParts, newFolder } from './folder.ts'
+import { newFolder, storageDeps } from './folder.ts'
 
 const TOKEN = new Secret('t'.repeat(43))
 const peer = identityOf(5).peer
@@ -23,27 +23,27 @@ const modeOf = (path: string) => lstatSync(path).mode & 0o777
 
 async function filledFolder(): Promise<string> {
   const folder = newFolder()
-  const keeping = await openMeshStorage(folder, keepingParts())
-  await keeping.seed()
-  await keeping.keepToken(TOKEN)
-  await keeping.saveDocuments({ certificate: 'a.b.c', definition: 'd.e.f', revocations: ['g.h.i', 'j.k.l'] })
-  await keeping.saveRemembered([{ peer, addresses: ['/ip4/127.0.0.1/tcp/1'], lastSeenAt: START }])
-  await keeping.nextBootId(START)
-  await (await keeping.journal()).load()
+  const storage = await openMeshStorage(folder, storageDeps())
+  await storage.seed()
+  await storage.saveToken(TOKEN)
+  await storage.saveDocuments({ certificate: 'a.b.c', definition: 'd.e.f', revocations: ['g.h.i', 'j.k.l'] })
+  await storage.saveRemembered([{ peer, addresses: ['/ip4/127.0.0.1/tcp/1'], lastSeenAt: START }])
+  await storage.nextBootId(START)
+  await (await storage.journal()).load()
   return folder
 }
 
 describe('the folder of a mesh node', () => {
   test('returns what was saved, after a restart too, and is readable by its owner only', async () => {
     const folder = await filledFolder()
-    const keeping = await openMeshStorage(folder, keepingParts(2))
-    expect(keeping.documents()).toEqual({
+    const storage = await openMeshStorage(folder, storageDeps(2))
+    expect(storage.documents()).toEqual({
       certificate: 'a.b.c',
       definition: 'd.e.f',
       revocations: ['g.h.i', 'j.k.l'],
     })
-    expect(keeping.remembered()).toEqual([{ peer, addresses: ['/ip4/127.0.0.1/tcp/1'], lastSeenAt: START }])
-    expect(keeping.token()?.reveal()).toBe(TOKEN.reveal())
+    expect(storage.remembered()).toEqual([{ peer, addresses: ['/ip4/127.0.0.1/tcp/1'], lastSeenAt: START }])
+    expect(storage.token()?.reveal()).toBe(TOKEN.reveal())
     expect(modeOf(folder)).toBe(0o700)
     expect(readdirSync(folder).map((name) => [name, modeOf(join(folder, name))])).toEqual(
       readdirSync(folder).map((name) => [name, 0o600]),
@@ -52,16 +52,16 @@ describe('the folder of a mesh node', () => {
   })
 
   test('starts empty', async () => {
-    const keeping = await openMeshStorage(newFolder(), keepingParts())
-    expect(keeping.documents()).toEqual({ certificate: undefined, definition: undefined, revocations: [] })
-    expect(keeping.remembered()).toEqual([])
-    expect(keeping.token()).toBeUndefined()
+    const storage = await openMeshStorage(newFolder(), storageDeps())
+    expect(storage.documents()).toEqual({ certificate: undefined, definition: undefined, revocations: [] })
+    expect(storage.remembered()).toEqual([])
+    expect(storage.token()).toBeUndefined()
   })
 
   test('generates one key, however often and concurrently it is requested', async () => {
     const folder = newFolder()
-    const keepings = await Promise.all([1, 2, 3, 4].map((seed) => openMeshStorage(folder, keepingParts(seed))))
-    const seeds = await Promise.all([...keepings, ...keepings].map((keeping) => keeping.seed()))
+    const keepings = await Promise.all([1, 2, 3, 4].map((seed) => openMeshStorage(folder, storageDeps(seed))))
+    const seeds = await Promise.all([...keepings, ...keepings].map((storage) => storage.seed()))
     expect(new Set(seeds.map((seed) => Buffer.from(seed).toString('hex'))).size).toBe(1)
     expect(seeds[0]).toHaveLength(32)
   })
@@ -70,16 +70,16 @@ describe('the folder of a mesh node', () => {
     const folder = newFolder()
     const ids: number[] = []
     for (const now of [START, START + 5, START - 1_000_000, START + 3, START + 100]) {
-      ids.push(await (await openMeshStorage(folder, keepingParts())).nextBootId(now))
+      ids.push(await (await openMeshStorage(folder, storageDeps())).nextBootId(now))
     }
     expect(ids).toEqual([START, START + 5, START + 6, START + 7, START + 100])
   })
 
   test('removes a document that is no longer valid, and leaves the others', async () => {
     const folder = await filledFolder()
-    const keeping = await openMeshStorage(folder, keepingParts())
-    await keeping.saveDocuments({ certificate: undefined })
-    expect((await openMeshStorage(folder, keepingParts())).documents()).toMatchObject({
+    const storage = await openMeshStorage(folder, storageDeps())
+    await storage.saveDocuments({ certificate: undefined })
+    expect((await openMeshStorage(folder, storageDeps())).documents()).toMatchObject({
       certificate: undefined,
       definition: 'd.e.f',
     })
@@ -87,10 +87,10 @@ describe('the folder of a mesh node', () => {
 
   test('deletes a used token, and does not accept it again', async () => {
     const folder = await filledFolder()
-    const keeping = await openMeshStorage(folder, keepingParts())
-    await keeping.forgetToken(TOKEN)
-    const after = await openMeshStorage(folder, keepingParts())
-    await after.keepToken(TOKEN)
+    const storage = await openMeshStorage(folder, storageDeps())
+    await storage.forgetToken(TOKEN)
+    const after = await openMeshStorage(folder, storageDeps())
+    await after.saveToken(TOKEN)
     expect([after.token(), after.isTokenUsed(TOKEN), after.isTokenUsed(new Secret('x'.repeat(43)))]).toEqual([
       undefined,
       true,
@@ -103,23 +103,23 @@ describe('the folder of a mesh node', () => {
 
   test('accepts a new token after one was used', async () => {
     const folder = await filledFolder()
-    const keeping = await openMeshStorage(folder, keepingParts())
+    const storage = await openMeshStorage(folder, storageDeps())
     const next = new Secret('n'.repeat(43))
-    await keeping.keepToken(next)
-    await keeping.forgetToken(TOKEN)
-    expect((await openMeshStorage(folder, keepingParts())).token()?.reveal()).toBe(next.reveal())
+    await storage.saveToken(next)
+    await storage.forgetToken(TOKEN)
+    expect((await openMeshStorage(folder, storageDeps())).token()?.reveal()).toBe(next.reveal())
   })
 
   test('remembers the peers seen last, up to a limit', async () => {
     const folder = newFolder()
-    const keeping = await openMeshStorage(folder, keepingParts())
+    const storage = await openMeshStorage(folder, storageDeps())
     const peers = Array.from({ length: MAX_REMEMBERED + 10 }, (_, index) => ({
       peer: identityOf(5).peer,
-      addresses: Array.from({ length: 20 }, (_, place) => `/ip4/127.0.0.1/tcp/${place}`),
+      addresses: Array.from({ length: 20 }, (_, index) => `/ip4/127.0.0.1/tcp/${index}`),
       lastSeenAt: START + index,
     }))
-    await keeping.saveRemembered(peers)
-    const kept = (await openMeshStorage(folder, keepingParts())).remembered()
+    await storage.saveRemembered(peers)
+    const kept = (await openMeshStorage(folder, storageDeps())).remembered()
     expect(kept).toHaveLength(MAX_REMEMBERED)
     expect(Math.min(...kept.map((each) => each.lastSeenAt))).toBe(START + 10)
     expect(kept[0]?.addresses).toHaveLength(8)
@@ -127,9 +127,9 @@ describe('the folder of a mesh node', () => {
 
   test('keeps the last of several concurrent saves', async () => {
     const folder = newFolder()
-    const keeping = await openMeshStorage(folder, keepingParts())
-    await Promise.all(['a.a.a', 'b.b.b', 'c.c.c'].map((certificate) => keeping.saveDocuments({ certificate })))
-    expect((await openMeshStorage(folder, keepingParts())).documents().certificate).toBe('c.c.c')
+    const storage = await openMeshStorage(folder, storageDeps())
+    await Promise.all(['a.a.a', 'b.b.b', 'c.c.c'].map((certificate) => storage.saveDocuments({ certificate })))
+    expect((await openMeshStorage(folder, storageDeps())).documents().certificate).toBe('c.c.c')
   })
 })
 
@@ -138,11 +138,11 @@ describe('a folder that was changed from outside', () => {
     for (const name of [FILES.remembered, FILES.revocations, FILES.bootId, FILES.token, FILES.usedTokens]) {
       const folder = await filledFolder()
       writeFileSync(join(folder, name), '{"v":1,"peers":[{"peer":"x"}]}\n')
-      const parts = keepingParts()
-      const keeping = await openMeshStorage(folder, parts)
+      const parts = storageDeps()
+      const storage = await openMeshStorage(folder, parts)
       expect(parts.warnings, name).toHaveLength(1)
       expect(existsSync(join(folder, `${name}.damaged`)), name).toBe(true)
-      expect(keeping.documents().certificate).toBe('a.b.c')
+      expect(storage.documents().certificate).toBe('a.b.c')
     }
   })
 
@@ -151,7 +151,7 @@ describe('a folder that was changed from outside', () => {
       for (const content of ['', 'not a document\n', 'a.b.c', 'x'.repeat(600_000)]) {
         const folder = await filledFolder()
         writeFileSync(join(folder, name), content)
-        const opened = openMeshStorage(folder, keepingParts()).then((keeping) => keeping.seed())
+        const opened = openMeshStorage(folder, storageDeps()).then((storage) => storage.seed())
         await expect(opened, `${name} ${content.slice(0, 10)}`).rejects.toMatchObject({
           name: 'StorageError',
           code: 'damaged',
@@ -165,7 +165,7 @@ describe('a folder that was changed from outside', () => {
     const folder = await filledFolder()
     chmodSync(folder, 0o755)
     chmodSync(join(folder, FILES.seed), 0o644)
-    await (await openMeshStorage(folder, keepingParts())).seed()
+    await (await openMeshStorage(folder, storageDeps())).seed()
     expect([modeOf(folder), modeOf(join(folder, FILES.seed))]).toEqual([0o700, 0o600])
   })
 
@@ -173,11 +173,11 @@ describe('a folder that was changed from outside', () => {
     const folder = await filledFolder()
     const link = newFolder()
     symlinkSync(folder, link)
-    await expect(openMeshStorage(link, keepingParts())).rejects.toMatchObject({ code: 'unsafe' })
+    await expect(openMeshStorage(link, storageDeps())).rejects.toMatchObject({ code: 'unsafe' })
     const holder = newFolder()
     mkdirSync(holder, { mode: 0o700 })
     symlinkSync(join(folder, FILES.certificate), join(holder, FILES.certificate))
-    await expect(openMeshStorage(holder, keepingParts())).rejects.toMatchObject({ code: 'unsafe' })
+    await expect(openMeshStorage(holder, storageDeps())).rejects.toMatchObject({ code: 'unsafe' })
   })
 
   test('never fails to open for any other reason, whatever the files contain', async () => {
@@ -186,10 +186,10 @@ describe('a folder that was changed from outside', () => {
     const content = fc.oneof(fc.uint8Array({ maxLength: 200 }), fc.string({ unit: 'binary', maxLength: 100 }))
     await fc.assert(
       fc.asyncProperty(fc.constantFrom(...names), content, async (name, bytes) => {
-        const keeping = await openMeshStorage(folder, keepingParts())
-        await keeping.saveDocuments({ certificate: 'a.b.c', definition: 'd.e.f' })
+        const storage = await openMeshStorage(folder, storageDeps())
+        await storage.saveDocuments({ certificate: 'a.b.c', definition: 'd.e.f' })
         writeFileSync(join(folder, name), bytes)
-        const opened = await openMeshStorage(folder, keepingParts())
+        const opened = await openMeshStorage(folder, storageDeps())
           .then(
             (next) => next.seed().then(() => 'fine'),
             (error: unknown) => error,

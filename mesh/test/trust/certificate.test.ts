@@ -139,7 +139,7 @@ describe('A membership certificate', () => {
   })
 
   it('is valid from 150 s before its issue to 150 s after its expiry, as clocks differ', async () => {
-    const token = await issueCertificate(seat(), agentA, { now: START, lifeMs: HOUR })
+    const token = await issueCertificate(seat(), agentA, { now: START, ttlMs: HOUR })
     const causeAt = (now: number) => causeOfRejection(check(token, now))
     expect(await causeAt(START - SKEW - 1)).toBe('certificate-not-yet-valid')
     expect(await causeAt(START - SKEW)).toBe('none')
@@ -149,7 +149,7 @@ describe('A membership certificate', () => {
   })
 
   it('is refused when it is valid for more than a day', async () => {
-    const token = await issueCertificate(seat(), agentA, { now: START, lifeMs: 25 * HOUR })
+    const token = await issueCertificate(seat(), agentA, { now: START, ttlMs: 25 * HOUR })
     expect(await causeOfRejection(check(token))).toBe('certificate-too-long')
   })
 
@@ -239,7 +239,7 @@ describe('The roster', () => {
   it('lists members while their certificate is valid, and forgets them afterwards', async () => {
     const roster = createRoster(definition)
     expect(roster.membershipOf(member.peer, START)).toBe('no-certificate')
-    await roster.admit(await issueCertificate(seat(), agentA, { now: START, lifeMs: HOUR }), START)
+    await roster.admit(await issueCertificate(seat(), agentA, { now: START, ttlMs: HOUR }), START)
     expect(roster.membershipOf(member.peer, START)).toMatchObject({ role: 'worker' })
     expect(roster.membershipOf(member.peer, START + HOUR + SKEW)).toBe('certificate-expired')
     expect(roster.sweep(START + HOUR + SKEW)).toEqual([member.peer])
@@ -296,7 +296,7 @@ describe('The roster', () => {
     const admit = async (number: number, now: number) => {
       const slot = { ...seat().slot, slot: number }
       return roster.admit(
-        await issueCertificate({ ...seat(), peer: identityOf(number).peer, slot }, agentA, { now, lifeMs: HOUR }),
+        await issueCertificate({ ...seat(), peer: identityOf(number).peer, slot }, agentA, { now, ttlMs: HOUR }),
         now,
       )
     }

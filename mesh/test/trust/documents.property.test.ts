@@ -1,12 +1,12 @@
 import fc from 'fast-check'
 import { beforeAll, describe, expect, it } from 'vitest'
-import { MeshError } from '../../src/fault.ts'
+import { MeshError } from '../../src/mesh-error.ts'
 import { decodeTokenEntry } from '../../src/storage/issuer-journal.ts'
 import { issueCertificate, verifyCertificate } from '../../src/trust/certificate.ts'
 import { type SignedDefinition, verifyDefinition } from '../../src/trust/definition.ts'
 import { type SignedDeployment, signDeployment, verifyDeployment } from '../../src/trust/deployment.ts'
 import type { Identity } from '../../src/trust/identity.ts'
-import { type JoinAnswer, openJoinAnswer } from '../../src/trust/join-messages.ts'
+import { type JoinResponse, verifyJoinResponse } from '../../src/trust/join-messages.ts'
 import { isPeerId, publicKeyOf } from '../../src/trust/peer-id.ts'
 import { NO_REVOCATIONS, signRevocations, verifyRevocations } from '../../src/trust/revocation.ts'
 import { agentA, CLUSTER, coordinator, defineCluster, identityOf, START } from './cluster.ts'
@@ -106,22 +106,22 @@ const change = fc.record({
 type Change = typeof change extends fc.Arbitrary<infer T> ? T : never
 
 function changed(token: string, { at, kind, character }: Change): string {
-  const place = at % token.length
-  if (kind === 'cut') return token.slice(0, place)
-  if (kind === 'double') return token.slice(0, place) + token.slice(Math.max(0, place - 20))
-  return token.slice(0, place) + character + token.slice(place + 1)
+  const index = at % token.length
+  if (kind === 'cut') return token.slice(0, index)
+  if (kind === 'double') return token.slice(0, index) + token.slice(Math.max(0, index - 20))
+  return token.slice(0, index) + character + token.slice(index + 1)
 }
 
 /** Claims with the value at one place, however deep, replaced. */
 function replaced(claims: unknown, at: number, value: unknown): unknown {
-  const places: string[][] = []
+  const indexes: string[][] = []
   const visit = (part: unknown, path: string[]) => {
-    if (path.length > 0) places.push(path)
+    if (path.length > 0) indexes.push(path)
     if (typeof part !== 'object' || part === null) return
     for (const [key, inner] of Object.entries(part)) visit(inner, [...path, key])
   }
   visit(claims, [])
-  const [...path] = places[at % places.length] ?? []
+  const [...path] = indexes[at % indexes.length] ?? []
   const put = (part: unknown, depth: number): unknown => {
     const key = path[depth]
     if (key === undefined) return value
@@ -196,7 +196,7 @@ describe('Signed documents', () => {
 describe('All other untrusted input', () => {
   it('in a join answer is accepted or refused with a typed error', async () => {
     const [, certificate, revocations] = kinds
-    const valid: Extract<JoinAnswer, { readonly outcome: 'admitted' }> = {
+    const valid: Extract<JoinResponse, { readonly outcome: 'admitted' }> = {
       outcome: 'admitted',
       version: 1,
       nonce,
@@ -204,8 +204,8 @@ describe('All other untrusted input', () => {
       definition: definition.token,
       revocations: [revocations?.token ?? ''],
     }
-    const asked = { trust: TRUST, peer: member.peer, nonce, now: START }
-    expect(await outcomeOf(openJoinAnswer(valid, asked))).toBe('taken')
+    const requested = { trust: TRUST, peer: member.peer, nonce, now: START }
+    expect(await outcomeOf(verifyJoinResponse(valid, requested))).toBe('taken')
     const parts = fc.record({
       certificate: fc.oneof(anyText, change),
       definition: fc.oneof(anyText, change),
@@ -214,13 +214,13 @@ describe('All other untrusted input', () => {
     await fc.assert(
       fc.asyncProperty(parts, async (part) => {
         const pick = (own: string, other: string | Change) => (typeof other === 'string' ? other : changed(own, other))
-        const answer: JoinAnswer = {
+        const response: JoinResponse = {
           ...valid,
           certificate: pick(valid.certificate, part.certificate),
           definition: pick(valid.definition, part.definition),
           revocations: part.revocations,
         }
-        expect(['taken', 'refused']).toContain(await outcomeOf(openJoinAnswer(answer, asked)))
+        expect(['taken', 'refused']).toContain(await outcomeOf(verifyJoinResponse(response, requested)))
       }),
       { numRuns: 100 },
     )

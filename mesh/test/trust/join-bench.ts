@@ -5,12 +5,12 @@ import { type Identity, verifySignature } from '../../src/trust/identity.ts'
 import { createIssuer, type Issuer, type IssuerDeps } from '../../src/trust/issuer.ts'
 import {
   createJoinRequest,
-  decodeJoinAnswer,
+  decodeJoinResponse,
   encodeJoinRequest,
-  type JoinAnswer,
+  type JoinResponse,
 } from '../../src/trust/join-messages.ts'
 import { createRefusalCounter, type RefusalCounter } from '../../src/trust/refusals.ts'
-import { NO_REVOCATIONS, type RevocationBook } from '../../src/trust/revocation.ts'
+import { NO_REVOCATIONS, type RevocationLists } from '../../src/trust/revocation.ts'
 import type { IssuerJournal } from '../../src/trust/token-registry.ts'
 import { agentA, CLUSTER, coordinator, defineCluster, identityOf, START } from './cluster.ts'
 
@@ -25,14 +25,14 @@ export const SLOT = { service: 'worker', cloud: 'a', slot: 0, generation: 1 }
 /** An issuer of cloud a with a clock and revocations to set, and a peer's side of a join. */
 export interface Bench {
   now: number
-  revocations: RevocationBook
+  revocations: RevocationLists
   readonly issuer: Issuer
   readonly refusals: RefusalCounter
-  readonly ask: (
+  readonly request: (
     token: string,
     by?: Identity,
     changes?: Partial<Parameters<typeof createJoinRequest>[0]>,
-  ) => Promise<JoinAnswer>
+  ) => Promise<JoinResponse>
 }
 
 /** Opens an issuer on a journal. */
@@ -53,12 +53,12 @@ export async function openBench(
     revocations: () => state.revocations,
     ...extra,
   })
-  const ask: Bench['ask'] = async (token, by = first, changes = {}) => {
-    const wish = { cluster: CLUSTER, issuer: agentA.peer, kind: 'join' as const, right: token, nonce, ...changes }
-    return decodeJoinAnswer(await issuer.answer(encodeJoinRequest(createJoinRequest(wish, by)), by.peer))
+  const request: Bench['request'] = async (token, by = first, changes = {}) => {
+    const input = { cluster: CLUSTER, issuer: agentA.peer, kind: 'join' as const, right: token, nonce, ...changes }
+    return decodeJoinResponse(await issuer.respond(encodeJoinRequest(createJoinRequest(input, by)), by.peer))
   }
-  return Object.assign(state, { issuer, refusals, ask })
+  return Object.assign(state, { issuer, refusals, request })
 }
 
-export const outcomeOf = (answer: JoinAnswer) => (answer.outcome === 'admitted' ? 'admitted' : answer.cause)
+export const outcomeOf = (response: JoinResponse) => (response.outcome === 'admitted' ? 'admitted' : response.cause)
 export const newToken = async (bench: Bench, slot = SLOT) => (await bench.issuer.issueToken(slot)).reveal()

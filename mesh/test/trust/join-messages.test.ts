@@ -1,14 +1,14 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { encodeCanonical } from '../../src/encoding/cbor.ts'
-import { MeshError } from '../../src/fault.ts'
+import { MeshError } from '../../src/mesh-error.ts'
 import {
   createJoinRequest,
-  decodeJoinAnswer,
   decodeJoinRequest,
-  encodeJoinAnswer,
+  decodeJoinResponse,
   encodeJoinRequest,
-  openJoinAnswer,
+  encodeJoinResponse,
+  verifyJoinResponse,
 } from '../../src/trust/join-messages.ts'
 import { agentA, agentB, CLUSTER, causeOfRejection, START } from './cluster.ts'
 
@@ -47,14 +47,14 @@ describe('Join messages', () => {
     const request = encodeJoinRequest(
       createJoinRequest({ cluster: CLUSTER, issuer: agentA.peer, kind: 'join', right: 'x'.repeat(43), nonce }, first),
     )
-    const answer = encodeJoinAnswer({ outcome: 'refused', cause: 'token-used', retryAfterMs: 5 })
+    const response = encodeJoinResponse({ outcome: 'refused', cause: 'token-used', retryAfterMs: 5 })
     const mutated = (base: Uint8Array) =>
       fc
         .tuple(fc.nat(base.length - 1), fc.nat(255))
         .map(([at, value]) => Uint8Array.from(base, (byte, index) => (index === at ? value : byte)))
     fc.assert(
-      fc.property(fc.oneof(fc.uint8Array({ maxLength: 300 }), mutated(request), mutated(answer)), (bytes) => {
-        for (const decode of [decodeJoinRequest, decodeJoinAnswer]) {
+      fc.property(fc.oneof(fc.uint8Array({ maxLength: 300 }), mutated(request), mutated(response)), (bytes) => {
+        for (const decode of [decodeJoinRequest, decodeJoinResponse]) {
           try {
             decode(bytes)
           } catch (error) {
@@ -69,16 +69,20 @@ describe('Join messages', () => {
 
   it('are only accepted as the answer to the own request', async () => {
     const bench = await openBench()
-    const answer = await bench.ask(await newToken(bench))
-    const asked = { trust, peer: first.peer, nonce, now: START }
-    expect(await causeOfRejection(openJoinAnswer(answer, { ...asked, nonce: new Uint8Array(16) }))).toBe('bad-proof')
-    expect(await causeOfRejection(openJoinAnswer(answer, { ...asked, peer: second.peer }))).toBe(
+    const response = await bench.request(await newToken(bench))
+    const requested = { trust, peer: first.peer, nonce, now: START }
+    expect(await causeOfRejection(verifyJoinResponse(response, { ...requested, nonce: new Uint8Array(16) }))).toBe(
+      'bad-proof',
+    )
+    expect(await causeOfRejection(verifyJoinResponse(response, { ...requested, peer: second.peer }))).toBe(
       'certificate-other-peer',
     )
     expect(
-      await causeOfRejection(openJoinAnswer(answer, { ...asked, trust: { ...trust, coordinator: agentB.peer } })),
+      await causeOfRejection(
+        verifyJoinResponse(response, { ...requested, trust: { ...trust, coordinator: agentB.peer } }),
+      ),
     ).toBe('definition-forged')
-    expect(await causeOfRejection(openJoinAnswer({ outcome: 'refused', cause: 'token-used' }, asked))).toBe(
+    expect(await causeOfRejection(verifyJoinResponse({ outcome: 'refused', cause: 'token-used' }, requested))).toBe(
       'token-used',
     )
   })

@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest'
 import { issueCertificate } from '../../src/trust/certificate.ts'
-import { openJoinAnswer } from '../../src/trust/join-messages.ts'
+import { verifyJoinResponse } from '../../src/trust/join-messages.ts'
 import { CLUSTER, coordinator, START } from './cluster.ts'
 
 import { type Bench, first, MINUTE, newToken, nonce, openBench, outcomeOf, SLOT, second, trust } from './join-bench.ts'
 
 describe('A renewal', () => {
-  const renew = (bench: Bench, certificate: string, by = first) => bench.ask(certificate, by, { kind: 'renew' })
+  const renew = (bench: Bench, certificate: string, by = first) => bench.request(certificate, by, { kind: 'renew' })
   const joinAs = async (bench: Bench) => {
-    const answer = await bench.ask(await newToken(bench))
-    return answer.outcome === 'admitted' ? answer.certificate : ''
+    const response = await bench.request(await newToken(bench))
+    return response.outcome === 'admitted' ? response.certificate : ''
   }
 
   it('gives the holder of a slot a new certificate, even if the old one expired while it was offline', async () => {
@@ -17,8 +17,8 @@ describe('A renewal', () => {
     const certificate = await joinAs(bench)
     for (const hours of [16, 26, 100]) {
       bench.now = START + hours * 60 * MINUTE
-      const answer = await renew(bench, certificate)
-      const joined = await openJoinAnswer(answer, { trust, peer: first.peer, nonce, now: bench.now })
+      const response = await renew(bench, certificate)
+      const joined = await verifyJoinResponse(response, { trust, peer: first.peer, nonce, now: bench.now })
       expect(joined.membership.expiresAt).toBe(bench.now + 24 * 60 * MINUTE)
     }
     bench.now = START + 9 * 24 * 60 * MINUTE
@@ -30,7 +30,7 @@ describe('A renewal', () => {
     const certificate = await joinAs(bench)
     expect(outcomeOf(await renew(bench, certificate, second))).toBe('certificate-other-peer')
     expect(outcomeOf(await renew(bench, `${certificate.slice(0, -20)}AAAAAAAAAAAAAAAAAAAA`))).toBe('certificate-forged')
-    await bench.ask(await newToken(bench, { ...SLOT, generation: 2 }), second)
+    await bench.request(await newToken(bench, { ...SLOT, generation: 2 }), second)
     expect(outcomeOf(await renew(bench, certificate))).toBe('slot-superseded')
   })
 

@@ -1,6 +1,6 @@
 import type { Log } from '@muster/runtime/logging/log.ts'
 import { describe, expect, it } from 'vitest'
-import { MeshError } from '../../src/fault.ts'
+import { MeshError } from '../../src/mesh-error.ts'
 import { causeOf, createRefusalCounter, REFUSAL_CAUSES, refusal } from '../../src/trust/refusals.ts'
 
 describe('Refusals', () => {

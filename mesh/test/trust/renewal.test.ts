@@ -20,7 +20,7 @@ function run(start: RenewalState, end: number, reply: (now: number) => RenewalEv
     const step = nextRenewal(state, event, now, 0.5)
     state = step.state
     done.push(...step.effects.map((effect): [number, RenewalEffect] => [now, effect]))
-    if (step.effects.includes('ask')) take(reply(now), now)
+    if (step.effects.includes('request')) take(reply(now), now)
   }
   for (let now = renewalDueAt(state); now <= end; now = renewalDueAt(state)) take({ type: 'time' }, now)
   return { state, done }
@@ -33,8 +33,8 @@ describe('Renewal of the certificate', () => {
       term: term(now),
     }))
     expect(done).toEqual([
-      [START + 16 * HOUR, 'ask'],
-      [START + 32 * HOUR, 'ask'],
+      [START + 16 * HOUR, 'request'],
+      [START + 32 * HOUR, 'request'],
     ])
   })
 
@@ -49,8 +49,8 @@ describe('Renewal of the certificate', () => {
     const { done } = run(startRenewal(term(START), 0.5), START + 31 * HOUR, (now) =>
       now < healAt ? { type: 'failed' } : { type: 'renewed', term: term(now) },
     )
-    const asks = done.filter(([, effect]) => effect === 'ask').map(([at]) => at)
-    const waits = asks.slice(1).map((at, index) => at - (asks[index] ?? 0))
+    const requests = done.filter(([, effect]) => effect === 'request').map(([at]) => at)
+    const waits = requests.slice(1).map((at, index) => at - (requests[index] ?? 0))
     expect(waits.slice(0, 4)).toEqual([5000, 10_000, 20_000, 40_000])
     expect(Math.max(...waits)).toBe(600_000)
     expect(done.filter(([, effect]) => effect === 'lapsed')).toEqual([[START + 24 * HOUR, 'lapsed']])
@@ -64,7 +64,7 @@ describe('Renewal of the certificate', () => {
       cause: 'slot-superseded',
     }))
     expect(ended.done).toEqual([
-      [START + 16 * HOUR, 'ask'],
+      [START + 16 * HOUR, 'request'],
       [START + 16 * HOUR, 'ended'],
     ])
     expect(ended.state).toEqual({ phase: 'ended', cause: 'slot-superseded' })
@@ -85,9 +85,9 @@ describe('Renewal of the certificate', () => {
         let lapses = 0
         for (const [next, waitMs] of events) {
           now += waitMs
-          const wasAsking = state.phase === 'asking'
+          const wasRequesting = state.phase === 'requesting'
           const step = nextRenewal(state, next, now, 0.5)
-          if (wasAsking) expect(step.effects).not.toContain('ask')
+          if (wasRequesting) expect(step.effects).not.toContain('request')
           lapses += step.effects.filter((effect) => effect === 'lapsed').length
           state = step.state
         }

@@ -29,13 +29,13 @@ export async function runCommandLine<Io extends CommandIo>(
 async function createProgram<Io extends CommandIo>(
   { name, description, version, commands }: CommandLine<Io>,
   io: Io,
-  asked: string | undefined,
+  requested: string | undefined,
 ): Promise<Command> {
   const program = new Command(name)
     .description(description)
     .version(version)
     .showHelpAfterError(`(${name} --help shows the commands)`)
-  const load = commands.get(asked ?? '')
+  const load = commands.get(requested ?? '')
   const loaders = load === undefined ? [...commands.values()] : [load]
   for (const register of await Promise.all(loaders.map((one) => one()))) register(program, io)
   return program

@@ -5,14 +5,14 @@ import type { Service } from '../lifecycle/service.ts'
 import type { Random } from '../time/random.ts'
 import { retry } from '../time/retry.ts'
 import { listenAtSocket } from './control-socket.ts'
-import { type ConversationOptions, converse, turnAway } from './conversation.ts'
+import { type ControlConnectionOptions, rejectClient, serveClient } from './serve-client.ts'
 
 /** Clients at once; further ones are turned away. */
 const MAX_CLIENTS = 64
-const LISTEN_AGAIN = { baseMs: 1_000, maxMs: 60_000 }
+const LISTEN_BACKOFF = { baseMs: 1_000, maxMs: 60_000 }
 
 /** How a daemon answers at its control socket. */
-export interface ControlServiceOptions extends ConversationOptions {
+export interface ControlServiceOptions extends ControlConnectionOptions {
   readonly random: Random
   /** Path of the socket; its directory is made if it is missing. */
   readonly socket: string
@@ -26,13 +26,13 @@ export function createControlService(options: ControlServiceOptions): Service {
   return {
     name: 'control socket',
     async run({ signal, ready }) {
-      const conversations = new Set<Promise<void>>()
+      const connections = new Set<Promise<void>>()
       const open = async () => {
         const server = createServer({ allowHalfOpen: true }, (socket) => {
-          const isBusy = conversations.size >= MAX_CLIENTS
-          const conversation = isBusy ? turnAway(socket, options) : converse(socket, signal, options)
-          conversations.add(conversation)
-          void conversation.finally(() => conversations.delete(conversation))
+          const isBusy = connections.size >= MAX_CLIENTS
+          const connection = isBusy ? rejectClient(socket, options) : serveClient(socket, signal, options)
+          connections.add(connection)
+          void connection.finally(() => connections.delete(connection))
         })
         const remove = await listenAtSocket(server, options.socket)
         server.on('error', (error) => options.log.warn({ error }, 'cannot accept a client at the control socket'))
@@ -43,7 +43,7 @@ export function createControlService(options: ControlServiceOptions): Service {
       await aborted(signal)
       const closed = once(server, 'close')
       server.close()
-      await Promise.all(conversations)
+      await Promise.all(connections)
       await closed
       remove()
     },
@@ -58,7 +58,7 @@ function untilOpen<T extends { readonly server: Server }>(
   let isLogged = false
   return retry(open, {
     attempts: Number.POSITIVE_INFINITY,
-    ...LISTEN_AGAIN,
+    ...LISTEN_BACKOFF,
     ...{ clock, random, signal },
     onRetry(error) {
       ready()

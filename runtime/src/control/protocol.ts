@@ -1,20 +1,20 @@
 /*
  * A client connects, sends one line, and reads lines until the daemon closes. Each line is an object in JSON:
  *
- *   client   {"v":1,"ask":"services",…}
+ *   client   {"v":1,"command":"services",…}
  *   daemon   {"v":1,"type":"services",…}                                      once or more often
  *            {"v":1,"type":"refused","code":"…","message":"…","hint":"…"}     in place of an answer, or after a part of it
  *
- * `v`, `ask`, `type` and refusals stay as they are in all versions, so that each version can say that it is another.
+ * `v`, `command`, `type` and refusals stay as they are in all versions, so that each version can say that it is another.
  */
 
 /** A question; its other keys belong to the daemon. */
-export interface Question {
-  readonly ask: string
+export interface ControlRequest {
+  readonly command: string
 }
 
 /** A message of the daemon; its other keys belong to the daemon. */
-export interface Answer {
+export interface ControlResponse {
   readonly type: string
 }
 
@@ -25,7 +25,7 @@ export type Fields = Readonly<Record<string, unknown>>
 export const REFUSED = { malformed: 'malformed', otherVersion: 'other-version', busy: 'busy' } as const
 
 /** One line. */
-export function encodeLine(version: number, message: Question | Answer): string {
+export function encodeLine(version: number, message: ControlRequest | ControlResponse): string {
   return `${JSON.stringify({ v: version, ...message })}\n`
 }
 

@@ -12,7 +12,7 @@ const TEMPORARY = /^\.[0-9a-f-]{36}\.new$/
  * @throws the error of the system
  */
 export async function replaceFile(path: string, content: string | Uint8Array): Promise<void> {
-  await writeBeside(path, content, (temporary) => rename(temporary, path))
+  await writeAtomically(path, content, (temporary) => rename(temporary, path))
 }
 
 /**
@@ -21,7 +21,7 @@ export async function replaceFile(path: string, content: string | Uint8Array): P
  * @throws the error of the system; EEXIST - the path is taken
  */
 export async function createFile(path: string, content: string | Uint8Array): Promise<void> {
-  await writeBeside(path, content, async (temporary) => {
+  await writeAtomically(path, content, async (temporary) => {
     await link(temporary, path)
     await rm(temporary)
   })
@@ -54,17 +54,17 @@ export async function syncPath(path: string): Promise<void> {
   }
 }
 
-async function writeBeside(
+async function writeAtomically(
   path: string,
   content: string | Uint8Array,
-  putInPlace: (temporary: string) => Promise<void>,
+  commit: (temporary: string) => Promise<void>,
 ): Promise<void> {
   const directory = dirname(path)
   const temporary = join(directory, `.${randomUUID()}.new`)
   await mkdir(directory, { recursive: true, mode: 0o700 })
   try {
     await writeSynced(temporary, content)
-    await putInPlace(temporary)
+    await commit(temporary)
   } catch (error) {
     await rm(temporary, { force: true })
     throw error

@@ -9,11 +9,11 @@ export interface FetchOptions {
 }
 
 /** A connection without any data for this long is closed, as `fetch` does; callers have limits of their own. */
-const IDLE_LIMIT_MS = 300_000
+const IDLE_TIMEOUT_MS = 300_000
 /** Answers that never have a body. */
 const NO_BODY = new Set([204, 205, 304])
 
-type Send = (url: URL, options: RequestOptions, onAnswer: (answer: IncomingMessage) => void) => ClientRequest
+type Send = (url: URL, options: RequestOptions, onResponse: (response: IncomingMessage) => void) => ClientRequest
 
 /**
  * The part of `fetch` that the API client uses (`Fetch` in `contexts`), over Node's own client. The global `fetch` costs a
@@ -25,7 +25,7 @@ export function createFetch() {
     init.signal?.throwIfAborted()
     const target = new URL(url)
     const send = await senderFor(target)
-    return answerOf(await exchange(send, target, init), init.signal)
+    return toResponse(await exchange(send, target, init), init.signal)
   }
 }
 
@@ -44,7 +44,7 @@ async function senderFor({ protocol }: URL): Promise<Send> {
 /** Resolves with the head of the answer. */
 function exchange(send: Send, url: URL, { method, headers, body, signal }: FetchOptions): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
-    const options = { method, headers, timeout: IDLE_LIMIT_MS, ...(signal === undefined ? {} : { signal }) }
+    const options = { method, headers, timeout: IDLE_TIMEOUT_MS, ...(signal === undefined ? {} : { signal }) }
     const request = send(url, options, resolve)
     request.on('timeout', () => request.destroy(silence()))
     // The error of an abort is one of Node's own; callers know theirs.
@@ -54,10 +54,10 @@ function exchange(send: Send, url: URL, { method, headers, body, signal }: Fetch
 }
 
 function silence(): Error {
-  return Object.assign(new Error(`no data for ${IDLE_LIMIT_MS / 1000} s`), { code: 'ETIMEDOUT' })
+  return Object.assign(new Error(`no data for ${IDLE_TIMEOUT_MS / 1000} s`), { code: 'ETIMEDOUT' })
 }
 
-function answerOf(message: IncomingMessage, signal: AbortSignal | undefined) {
+function toResponse(message: IncomingMessage, signal: AbortSignal | undefined) {
   const status = message.statusCode ?? 0
   const isEmpty = NO_BODY.has(status) || message.headers['content-length'] === '0'
   // The connection is used again only when all was read.

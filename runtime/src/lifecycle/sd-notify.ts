@@ -23,16 +23,16 @@ export interface NotifyEnvironment {
 export type Notice = 'READY=1' | 'STOPPING=1' | 'WATCHDOG=1' | `STATUS=${string}`
 
 /** Sends the state of the service to systemd; does nothing where there is none. */
-export interface Notifier {
+export interface SystemdNotifier {
   /** Never fails: a service that runs matters more than its messages. */
   notify(...notices: readonly Notice[]): Promise<void>
 }
 
 const PROGRAMS = ['/usr/bin/systemd-notify', '/bin/systemd-notify']
-const LIMIT_MS = 5_000
+const TIMEOUT_MS = 5_000
 
-/** Dependencies of `createNotifier`. */
-export interface NotifierDeps {
+/** Dependencies of `createSystemdNotifier`. */
+export interface SystemdNotifierDeps {
   readonly log: Log
   readonly environment: NotifyEnvironment
   /** Where `systemd-notify` may be. @default where distributions have it */
@@ -40,7 +40,7 @@ export interface NotifierDeps {
 }
 
 /** Creates a notifier that uses systemd's own program. */
-export function createNotifier(deps: NotifierDeps): Notifier {
+export function createSystemdNotifier(deps: SystemdNotifierDeps): SystemdNotifier {
   const { socket } = deps.environment
   let program: Promise<string | undefined> | undefined
   let hasFailed = false
@@ -66,7 +66,7 @@ export function createNotifier(deps: NotifierDeps): Notifier {
 /** Dependencies of `createNotifyService`. */
 export interface NotifyServiceDeps {
   readonly clock: Clock
-  readonly notifier: Notifier
+  readonly notifier: SystemdNotifier
   readonly environment: NotifyEnvironment
   /** One line for `systemctl status`; no secrets. */
   readonly status: () => string
@@ -144,7 +144,7 @@ function run(
   env: Readonly<Record<string, string>>,
 ): Promise<string | undefined> {
   return new Promise((resolve) => {
-    const child = spawn(path, args, { env, stdio: 'ignore', timeout: LIMIT_MS })
+    const child = spawn(path, args, { env, stdio: 'ignore', timeout: TIMEOUT_MS })
     child.once('error', (error) => resolve(error.message))
     child.once('exit', (code, signal) => resolve(code === 0 ? undefined : `ended with ${code ?? signal}`))
   })

@@ -79,9 +79,9 @@ function start(service: Service, stopAll: AbortSignal, fail: (error: unknown) =>
       return { kind: 'ended' }
     },
     (error: unknown): Ending => {
-      const isAnswerToStop = stopper.signal.aborted && error === stopper.signal.reason
-      if (!isAnswerToStop) fail(error)
-      return isAnswerToStop ? { kind: 'ended' } : { kind: 'failed', error }
+      const isCausedByStop = stopper.signal.aborted && error === stopper.signal.reason
+      if (!isCausedByStop) fail(error)
+      return isCausedByStop ? { kind: 'ended' } : { kind: 'failed', error }
     },
   )
   const ready = Promise.race([becameReady.promise, ended.then(() => undefined), aborted(stopAll)])

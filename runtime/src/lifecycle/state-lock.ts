@@ -41,7 +41,7 @@ export interface StateLockOptions {
   readonly onWait?: ((holder: string) => void) | undefined
   readonly signal?: AbortSignal | undefined
   /** Makes the error for a lock that another process keeps. */
-  readonly heldBy: (holder: string) => Error
+  readonly lockedError: (holder: string) => Error
 }
 
 /**
@@ -49,7 +49,7 @@ export interface StateLockOptions {
  * handle of this process), so it ends with this process however that ends, and a lock of a dead one is free at once;
  * the file's content only names the holder.
  *
- * @throws what `heldBy` makes; {NoFlockError}; the signal's reason; the error of the system
+ * @throws what `lockedError` makes; {NoFlockError}; the signal's reason; the error of the system
  */
 export async function takeStateLock(stateDirectory: string, options: StateLockOptions): Promise<StateLock> {
   const path = join(stateDirectory, options.file)
@@ -59,7 +59,8 @@ export async function takeStateLock(stateDirectory: string, options: StateLockOp
     if (!(await flock(file, 0, options))) {
       const holder = describeHolder(await readHolder(path))
       if (options.waitSeconds > 0) options.onWait?.(holder)
-      if (options.waitSeconds <= 0 || !(await flock(file, options.waitSeconds, options))) throw options.heldBy(holder)
+      if (options.waitSeconds <= 0 || !(await flock(file, options.waitSeconds, options)))
+        throw options.lockedError(holder)
     }
     await writeHolder(file, options)
   } catch (error) {

@@ -14,7 +14,7 @@ export interface Clock {
 }
 
 /** Longest wait that node's timers take, 2^31 - 1 ms; longer sleeps are made of pieces. */
-const LONGEST_TIMER_MS = 2_147_483_647
+const MAX_TIMER_MS = 2_147_483_647
 
 /** The clock of the machine. */
 export const systemClock: Clock = {
@@ -25,7 +25,7 @@ export const systemClock: Clock = {
     signal?.throwIfAborted()
     let left = Math.max(0, ms)
     do {
-      const piece = Math.min(left, LONGEST_TIMER_MS)
+      const piece = Math.min(left, MAX_TIMER_MS)
       await timer(piece, signal)
       left -= piece
     } while (left > 0)

@@ -4,8 +4,8 @@ import type { Random } from './random.ts'
 /** How a task is repeated. */
 export interface RepeatOptions {
   /** From the end of one run to the start of the next, so that runs never overlap. */
-  readonly everyMs: number
-  /** Part of `everyMs` by which each wait is moved up or down, 0 to 1. */
+  readonly intervalMs: number
+  /** Part of `intervalMs` by which each wait is moved up or down, 0 to 1. */
   readonly jitter: number
   readonly clock: Clock
   readonly random: Random
@@ -18,11 +18,11 @@ export interface RepeatOptions {
  * @throws what the task throws, unless aborted meanwhile
  */
 export async function repeat(task: (signal: AbortSignal) => Promise<void>, options: RepeatOptions): Promise<void> {
-  const { signal, everyMs, jitter, clock, random } = options
+  const { signal, intervalMs, jitter, clock, random } = options
   while (!signal.aborted) {
     try {
       await task(signal)
-      await clock.sleep(everyMs * (1 + jitter * (2 * random.fraction() - 1)), signal)
+      await clock.sleep(intervalMs * (1 + jitter * (2 * random.fraction() - 1)), signal)
     } catch (error) {
       if (!signal.aborted) throw error
     }

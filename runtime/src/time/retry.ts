@@ -1,3 +1,4 @@
+import { backoffMs, withJitter } from '@muster/protocol/time/backoff.ts'
 import type { Clock } from './clock.ts'
 import type { Random } from './random.ts'
 
@@ -25,9 +26,8 @@ export interface RetryOptions extends Backoff {
  *
  * @param attempt - failures so far minus one, 0 or more
  */
-export function backoffMs(attempt: number, backoff: Backoff, random: Random): number {
-  const full = Math.min(backoff.maxMs, backoff.baseMs * 2 ** Math.min(attempt, 52))
-  return Math.round(full * (0.8 + 0.4 * random.fraction()))
+export function retryDelayMs(attempt: number, backoff: Backoff, random: Random): number {
+  return withJitter(backoffMs(attempt, backoff.baseMs, backoff.maxMs), random.fraction())
 }
 
 /**
@@ -47,7 +47,7 @@ export async function retry<T>(
       options.signal.throwIfAborted()
       const isLast = attempt + 1 >= options.attempts
       if (isLast || options.isRetryable?.(error) === false) throw error
-      const waitMs = backoffMs(attempt, options, options.random)
+      const waitMs = retryDelayMs(attempt, options, options.random)
       options.onRetry?.(error, waitMs)
       await options.clock.sleep(waitMs, options.signal)
     }

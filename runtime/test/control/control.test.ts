@@ -3,17 +3,17 @@ import { lstatSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync }
 import { createServer, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { askDaemon } from '@muster/runtime/control/ask-daemon.ts'
 import { Refusal } from '@muster/runtime/control/control-error.ts'
 import { createControlService } from '@muster/runtime/control/control-service.ts'
 import { connectToSocket } from '@muster/runtime/control/control-socket.ts'
-import type { ControlClient, ConversationOptions } from '@muster/runtime/control/conversation.ts'
-import type { Question } from '@muster/runtime/control/protocol.ts'
+import type { ControlRequest } from '@muster/runtime/control/protocol.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { type Clock, systemClock } from '@muster/runtime/time/clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 import { afterEach, expect, test, vi } from 'vitest'
+import { requestDaemon } from '../../src/control/request-daemon.ts'
+import type { ControlClient, ControlConnectionOptions } from '../../src/control/serve-client.ts'
 
 const never = new AbortController().signal
 const stops: (() => Promise<void> | void)[] = []
@@ -29,11 +29,11 @@ function temporaryDirectory(): string {
 }
 
 /** Echoes `ask: echo`, refuses `ask: forbidden`, fails at `ask: broken`; `ask: wait` is answered when it is stopped. */
-async function answer(question: Question, { send, signal }: ControlClient): Promise<boolean> {
-  if (question.ask === 'echo') await send({ ...question, type: 'echo' })
-  else if (question.ask === 'forbidden') throw new Refusal('forbidden', 'not for you', 'Ask for something else.')
-  else if (question.ask === 'broken') throw new Error('a fault of the daemon')
-  else if (question.ask === 'wait') {
+async function response(request: ControlRequest, { send, signal }: ControlClient): Promise<boolean> {
+  if (request.command === 'echo') await send({ ...request, type: 'echo' })
+  else if (request.command === 'forbidden') throw new Refusal('forbidden', 'not for you', 'Ask for something else.')
+  else if (request.command === 'broken') throw new Error('a fault of the daemon')
+  else if (request.command === 'wait') {
     await send({ type: 'waiting' })
     if (!signal.aborted) await once(signal, 'abort')
     await send({ type: 'stopped' })
@@ -41,7 +41,7 @@ async function answer(question: Question, { send, signal }: ControlClient): Prom
   return true
 }
 
-interface DaemonOptions extends Partial<Pick<ConversationOptions, 'answer' | 'version'>> {
+interface DaemonOptions extends Partial<Pick<ControlConnectionOptions, 'handle' | 'version'>> {
   readonly socket?: string
   readonly clock?: Clock
 }
@@ -52,7 +52,7 @@ async function startDaemon(options: DaemonOptions = {}) {
   const isReady = Promise.withResolvers<void>()
   const service = createControlService({
     ...{ socket, clock: systemClock, random: systemRandom, log: silentLog },
-    ...{ version: 3, program: 'daemon 1.2.3', maxQuestionBytes: 1_000, answer },
+    ...{ version: 3, program: 'daemon 1.2.3', maxRequestBytes: 1_000, handle: response },
     ...options,
   })
   const run = service.run({ signal: stopper.signal, ready: isReady.resolve })
@@ -65,12 +65,12 @@ async function startDaemon(options: DaemonOptions = {}) {
   return { socket, stop }
 }
 
-function ask(
+function request(
   socket: string,
-  question: Question & Readonly<Record<string, unknown>>,
+  request: ControlRequest & Readonly<Record<string, unknown>>,
   { version = 3, last = '', stop = never } = {},
 ) {
-  return askDaemon(question, {
+  return requestDaemon(request, {
     ...{ socket, version, signal: never, stop },
     decode: (message) => (typeof message['type'] === 'string' ? { ...message, type: message['type'] } : undefined),
     isLast: ({ type }) => last === '' || type === last,
@@ -93,30 +93,30 @@ async function replyTo(path: string, bytes: string, { isEnded = false } = {}): P
 
 test('a question is answered, whatever pieces it comes in', async () => {
   const { socket } = await startDaemon()
-  expect(await Array.fromAsync(ask(socket, { ask: 'echo', word: 'é'.repeat(300) }))).toEqual([
-    { v: 3, type: 'echo', ask: 'echo', word: 'é'.repeat(300) },
+  expect(await Array.fromAsync(request(socket, { command: 'echo', text: 'é'.repeat(300) }))).toEqual([
+    { v: 3, type: 'echo', command: 'echo', text: 'é'.repeat(300) },
   ])
   const slow = await connectToSocket(socket, never)
-  for (const byte of Buffer.from('{"v":3,"ask":"echo","word":"é"}\n')) slow.write(Uint8Array.of(byte))
-  expect(JSON.parse(await textOf(slow))).toMatchObject({ word: 'é' })
+  for (const byte of Buffer.from('{"v":3,"command":"echo","word":"é"}\n')) slow.write(Uint8Array.of(byte))
+  expect(JSON.parse(await textOf(slow))).toMatchObject({ text: 'é' })
 })
 
 test('a refusal reaches the client with its code and next step, and a fault does not end the daemon', async () => {
   const { socket } = await startDaemon()
-  await expect(Array.fromAsync(ask(socket, { ask: 'forbidden' }))).rejects.toMatchObject({
+  await expect(Array.fromAsync(request(socket, { command: 'forbidden' }))).rejects.toMatchObject({
     ...{ name: 'Refusal', code: 'forbidden', message: 'not for you', hint: 'Ask for something else.' },
   })
-  await expect(Array.fromAsync(ask(socket, { ask: 'broken' }))).rejects.toMatchObject({ code: 'internal' })
-  expect(await Array.fromAsync(ask(socket, { ask: 'echo' }))).toHaveLength(1)
+  await expect(Array.fromAsync(request(socket, { command: 'broken' }))).rejects.toMatchObject({ code: 'internal' })
+  expect(await Array.fromAsync(request(socket, { command: 'echo' }))).toHaveLength(1)
 })
 
 test('a daemon of another version is recognized: by its number, by an unknown question, by an answer of another form', async () => {
   const { socket } = await startDaemon()
-  await expect(Array.fromAsync(ask(socket, { ask: 'echo' }, { version: 4 }))).rejects.toMatchObject({
+  await expect(Array.fromAsync(request(socket, { command: 'echo' }, { version: 4 }))).rejects.toMatchObject({
     code: 'other-version',
     message: 'daemon 1.2.3 speaks version 3 of the protocol',
   })
-  await expect(Array.fromAsync(ask(socket, { ask: 'news' }))).rejects.toMatchObject({ code: 'other-version' })
+  await expect(Array.fromAsync(request(socket, { command: 'news' }))).rejects.toMatchObject({ code: 'other-version' })
   const replies = ['{"v":4,"type":"echo"}\n', '{"v":3}\n', 'HTTP/1.1 400 Bad Request\n']
   const stranger = join(temporaryDirectory(), 'stranger.sock')
   const server = createServer((client) => void client.end(replies.shift() ?? ''))
@@ -124,7 +124,9 @@ test('a daemon of another version is recognized: by its number, by an unknown qu
   await once(server, 'listening')
   stops.push(() => void server.close())
   while (replies.length > 0) {
-    await expect(Array.fromAsync(ask(stranger, { ask: 'echo' }))).rejects.toMatchObject({ code: 'other-version' })
+    await expect(Array.fromAsync(request(stranger, { command: 'echo' }))).rejects.toMatchObject({
+      code: 'other-version',
+    })
   }
 })
 
@@ -136,7 +138,7 @@ test.each([
 ])('%s is refused, and the next client answered', async (_, bytes) => {
   const { socket } = await startDaemon()
   expect(await replyTo(socket, bytes)).toMatchObject({ v: 3, type: 'refused', code: 'malformed' })
-  expect(await Array.fromAsync(ask(socket, { ask: 'echo' }))).toHaveLength(1)
+  expect(await Array.fromAsync(request(socket, { command: 'echo' }))).toHaveLength(1)
 })
 
 test('a client that sends nothing is refused after five seconds, and one that ends at once immediately', async () => {
@@ -153,37 +155,37 @@ test('a client that sends nothing is refused after five seconds, and one that en
 test('clients above the limit are told to come again', async () => {
   const { socket } = await startDaemon()
   const idle = await Promise.all(Array.from({ length: 64 }, () => connectToSocket(socket, never)))
-  await expect(Array.fromAsync(ask(socket, { ask: 'echo' }))).rejects.toMatchObject({ code: 'busy' })
+  await expect(Array.fromAsync(request(socket, { command: 'echo' }))).rejects.toMatchObject({ code: 'busy' })
   for (const one of idle) one.destroy()
-  const isFree = async () => expect(await Array.fromAsync(ask(socket, { ask: 'echo' }))).toHaveLength(1)
+  const isFree = async () => expect(await Array.fromAsync(request(socket, { command: 'echo' }))).toHaveLength(1)
   await vi.waitFor(isFree, { timeout: 30_000 })
 })
 
 test('a daemon that stops ends the answers in progress first, and its clients read the last message', async () => {
   const { socket, stop } = await startDaemon()
-  const answers = ask(socket, { ask: 'wait' }, { last: 'stopped' })
-  expect((await answers.next()).value).toMatchObject({ type: 'waiting' })
+  const responses = request(socket, { command: 'wait' }, { last: 'stopped' })
+  expect((await responses.next()).value).toMatchObject({ type: 'waiting' })
   const silent = await connectToSocket(socket, never)
   const stopped = stop()
-  expect((await answers.next()).value).toMatchObject({ type: 'stopped' })
+  expect((await responses.next()).value).toMatchObject({ type: 'stopped' })
   await stopped
   await textOf(silent)
-  await expect(Array.fromAsync(ask(socket, { ask: 'echo' }))).rejects.toMatchObject({ code: 'no-daemon' })
+  await expect(Array.fromAsync(request(socket, { command: 'echo' }))).rejects.toMatchObject({ code: 'no-daemon' })
 })
 
 test('a client that asks the daemon to stop reads how the answer ended', async () => {
   const { socket } = await startDaemon()
   const stop = new AbortController()
-  const answers = ask(socket, { ask: 'wait' }, { last: 'stopped', stop: stop.signal })
-  await answers.next()
+  const responses = request(socket, { command: 'wait' }, { last: 'stopped', stop: stop.signal })
+  await responses.next()
   stop.abort()
-  expect((await answers.next()).value).toMatchObject({ type: 'stopped' })
+  expect((await responses.next()).value).toMatchObject({ type: 'stopped' })
 })
 
 test('an answer is stopped when its client is killed', async () => {
   const stopped = Promise.withResolvers<void>()
   const { socket } = await startDaemon({
-    async answer(_, { send, signal }) {
+    async handle(_, { send, signal }) {
       await send({ type: 'waiting' })
       if (!signal.aborted) await once(signal, 'abort')
       stopped.resolve()
@@ -191,7 +193,7 @@ test('an answer is stopped when its client is killed', async () => {
     },
   })
   const client = await connectToSocket(socket, never)
-  client.write('{"v":3,"ask":"wait"}\n')
+  client.write('{"v":3,"command":"wait"}\n')
   await once(client, 'readable')
   client.destroy()
   await stopped.promise
@@ -203,9 +205,9 @@ test('a daemon that is killed in the middle of an answer is told from one that h
   server.listen(path)
   await once(server, 'listening')
   stops.push(() => void server.close())
-  const answers = ask(path, { ask: 'wait' }, { last: 'stopped' })
-  expect((await answers.next()).value).toMatchObject({ type: 'waiting' })
-  await expect(answers.next()).rejects.toMatchObject({ code: 'cut-off' })
+  const responses = request(path, { command: 'wait' }, { last: 'stopped' })
+  expect((await responses.next()).value).toMatchObject({ type: 'waiting' })
+  await expect(responses.next()).rejects.toMatchObject({ code: 'cut-off' })
 })
 
 test("the socket is its owner's alone, also at a long path, and goes with the daemon", async () => {
@@ -213,7 +215,7 @@ test("the socket is its owner's alone, also at a long path, and goes with the da
   const { socket, stop } = await startDaemon({ socket: join(directory, 'daemon.sock') })
   expect(lstatSync(socket).mode & 0o777).toBe(0o600)
   expect(lstatSync(directory).mode & 0o777).toBe(0o755)
-  expect(await Array.fromAsync(ask(socket, { ask: 'echo' }))).toHaveLength(1)
+  expect(await Array.fromAsync(request(socket, { command: 'echo' }))).toHaveLength(1)
   await stop()
   expect(readdirSync(directory)).toEqual([])
 })
@@ -223,10 +225,10 @@ test("the socket of a killed daemon is replaced, and a successor's is not remove
   const socket = join(directory, 'daemon.sock')
   mkdirSync(directory)
   writeFileSync(socket, '')
-  await expect(Array.fromAsync(ask(socket, { ask: 'echo' }))).rejects.toMatchObject({ code: 'no-daemon' })
+  await expect(Array.fromAsync(request(socket, { command: 'echo' }))).rejects.toMatchObject({ code: 'no-daemon' })
   const first = await startDaemon({ socket })
   const second = await startDaemon({ socket })
   await first.stop()
-  expect(await Array.fromAsync(ask(socket, { ask: 'echo' }))).toHaveLength(1)
+  expect(await Array.fromAsync(request(socket, { command: 'echo' }))).toHaveLength(1)
   await second.stop()
 })

@@ -1,11 +1,11 @@
 import { chmod, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { createBell } from '@muster/runtime/async/bell.ts'
-import { createNotifier, createNotifyService } from '@muster/runtime/lifecycle/sd-notify.ts'
+import { createNotifyService, createSystemdNotifier } from '@muster/runtime/lifecycle/sd-notify.ts'
 import { createLog } from '@muster/runtime/logging/log.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { createNotifier } from '../../src/async/notifier.ts'
 
 let folder: string
 let program: string
@@ -22,22 +22,22 @@ beforeEach(async () => {
 
 afterEach(() => rm(folder, { recursive: true, force: true }))
 
-const said = () => readFile(join(folder, 'said'), 'utf8').catch(() => '')
+const reported = () => readFile(join(folder, 'said'), 'utf8').catch(() => '')
 
 test('systemd is told by its own program, one line for each notice', async () => {
-  const notifier = createNotifier({
+  const notifier = createSystemdNotifier({
     log: logTo,
     environment: { socket: '/run/notify', watchdogUsec: undefined },
     programs: [join(folder, 'missing'), program],
   })
   await notifier.notify('READY=1', 'STATUS=two\nlines')
-  expect(await said()).toBe('/run/notify|READY=1|STATUS=two lines|')
+  expect(await reported()).toBe('/run/notify|READY=1|STATUS=two lines|')
 })
 
 test('without systemd nothing is run', async () => {
   const environment = { socket: undefined, watchdogUsec: undefined }
-  await createNotifier({ log: logTo, environment, programs: [program] }).notify('READY=1')
-  expect(await said()).toBe('')
+  await createSystemdNotifier({ log: logTo, environment, programs: [program] }).notify('READY=1')
+  expect(await reported()).toBe('')
   expect(log).toEqual([])
 })
 
@@ -45,7 +45,11 @@ test.each([
   ['missing', []],
   ['failing', ['/bin/false']],
 ])('a %s systemd-notify is a warning, once', async (_, programs) => {
-  const notifier = createNotifier({ log: logTo, environment: { socket: '/x', watchdogUsec: undefined }, programs })
+  const notifier = createSystemdNotifier({
+    log: logTo,
+    environment: { socket: '/x', watchdogUsec: undefined },
+    programs,
+  })
   await notifier.notify('READY=1')
   await notifier.notify('WATCHDOG=1')
   expect(log).toHaveLength(1)
@@ -53,7 +57,7 @@ test.each([
 
 test('the service says ready and what it does, feeds the watchdog in time, and says that it stops', async () => {
   const clock = createVirtualClock()
-  const bell = createBell()
+  const notifier = createNotifier()
   const notices: string[] = []
   const fed: number[] = []
   let status = 'starting'
@@ -67,12 +71,12 @@ test('the service says ready and what it does, feeds the watchdog in time, and s
       },
     },
     status: () => status,
-    changed: (signal) => bell.rung(signal),
+    changed: (signal) => notifier.next(signal),
   })
   const run = service.run({ signal: stop.signal, ready: () => notices.push('ready') })
   for (let second = 0; second < 60; second++) {
     status = `second ${Math.floor(second / 30)}`
-    bell.ring()
+    notifier.notify()
     await clock.advance(1000)
   }
   stop.abort()
@@ -95,22 +99,22 @@ test('what changes while systemd is being told is told as well', async () => {
   const notices: string[] = []
   const stop = new AbortController()
   let status = 'starting'
-  const isTold = Promise.withResolvers<void>()
+  const isReported = Promise.withResolvers<void>()
   const service = createNotifyService({
     clock: createVirtualClock(),
     environment: { socket: '/x', watchdogUsec: undefined },
     notifier: {
       async notify(...list) {
         notices.push(...list)
-        if (list.includes('STATUS=started')) isTold.resolve()
+        if (list.includes('STATUS=started')) isReported.resolve()
         status = 'started'
       },
     },
     status: () => status,
-    changed: (signal) => createBell().rung(signal),
+    changed: (signal) => createNotifier().next(signal),
   })
   const run = service.run({ signal: stop.signal, ready: () => undefined })
-  await isTold.promise
+  await isReported.promise
   stop.abort()
   await run
   expect(notices).toEqual(['READY=1', 'STATUS=starting', 'STATUS=started', 'STOPPING=1', 'STATUS=stopping'])

@@ -5,7 +5,7 @@ import { createVirtualClock } from '../../src/testing/virtual-clock.ts'
 import { systemClock, timeoutSignal } from '../../src/time/clock.ts'
 import { createSeededRandom, systemRandom } from '../../src/time/random.ts'
 import { repeat } from '../../src/time/repeat.ts'
-import { backoffMs, retry } from '../../src/time/retry.ts'
+import { retry, retryDelayMs } from '../../src/time/retry.ts'
 
 const random = createSeededRandom(1)
 
@@ -210,7 +210,7 @@ describe('retry', () => {
   test('the wait stays within 20 % of the doubled base and never much above the maximum', () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 10_000 }), fc.integer(), (attempt, seed) => {
-        const wait = backoffMs(attempt, backoff, createSeededRandom(seed))
+        const wait = retryDelayMs(attempt, backoff, createSeededRandom(seed))
         const full = Math.min(1000, 100 * 2 ** Math.min(attempt, 52))
         return wait >= Math.floor(full * 0.8) && wait <= Math.ceil(full * 1.2)
       }),
@@ -228,7 +228,7 @@ describe('repeat', () => {
         starts.push(clock.now())
         await clock.sleep(50)
       },
-      { everyMs: 100, jitter: 0, clock, random, signal: stop.signal },
+      { intervalMs: 100, jitter: 0, clock, random, signal: stop.signal },
     )
     await clock.advance(400)
     stop.abort()
@@ -240,7 +240,7 @@ describe('repeat', () => {
     const clock = createVirtualClock()
     await expect(
       repeat(() => Promise.reject(new Error('broken')), {
-        everyMs: 1,
+        intervalMs: 1,
         jitter: 0,
         clock,
         random,

@@ -29,9 +29,9 @@ test('one seed gives one run, another seed another', () => {
 })
 
 test('ticks that a run leaves out would have changed nothing', PATIENCE, () => {
-  const looksAtEach = { event: (_self: string, event: MemberEvent) => event }
+  const checksEach = { event: (_self: string, event: MemberEvent) => event }
   for (const schedule of fc.sample(schedules, { seed: 77, numRuns: 4 })) {
     const { traceHash } = runSchedule(schedule)
-    expect(runSchedule(schedule, { tampering: looksAtEach }).traceHash, `seed ${schedule.seed}`).toBe(traceHash)
+    expect(runSchedule(schedule, { tampering: checksEach }).traceHash, `seed ${schedule.seed}`).toBe(traceHash)
   }
 })

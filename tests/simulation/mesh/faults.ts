@@ -102,9 +102,9 @@ function strike(world: World, id: PeerId, fault: Strike): void {
 
 /** A new machine in the place of the proxy, which is not told; or one more worker. */
 function start(world: World, fault: Extract<Fault, { type: 'move' | 'join' }>): void {
-  const place = { cloud: world.clouds[fault.cloud % world.clouds.length] ?? 'a', generation: world.nodes.size }
-  if (fault.type === 'join') world.add('worker', { ...place, service: 'worker', slot: 100 + world.nodes.size })
-  else world.add('fixed', { ...place, service: 'proxy', slot: 0 })
+  const slot = { cloud: world.clouds[fault.cloud % world.clouds.length] ?? 'a', generation: world.nodes.size }
+  if (fault.type === 'join') world.add('worker', { ...slot, service: 'worker', slot: 100 + world.nodes.size })
+  else world.add('fixed', { ...slot, service: 'proxy', slot: 0 })
 }
 
 function pick(world: World, count: number): PeerId {

@@ -31,10 +31,10 @@ function guardedWorld(seed: number, verify = verifySignature) {
   const verdicts = new Map<string, number>()
   const members = new Map<PeerId, Membership>()
   const validate: Validate = (node, bytes, topic, at, perform) => {
-    const offer = (signed: SignedRecord, of: Topic) => {
+    const insert = (signed: SignedRecord, of: Topic) => {
       const taken = node.member.take(signed, of, topic !== undefined, at)
       perform(taken.effects)
-      return taken.offered
+      return taken.result
     }
     const verdict = validateRecord(
       bytes,
@@ -43,7 +43,7 @@ function guardedWorld(seed: number, verify = verifySignature) {
         cluster: CLUSTER,
         verify,
         membershipOf: (peer) => members.get(peer) ?? 'no-certificate',
-        store: { check: node.member.store.check, offer },
+        store: { check: node.member.store.check, insert },
       },
     )
     const cause = verdict.verdict === 'ignore' || verdict.verdict === 'reject' ? ` ${verdict.cause}` : ''
@@ -56,7 +56,7 @@ function guardedWorld(seed: number, verify = verifySignature) {
   return { world, idOf, signAs, verdicts }
 }
 
-function say(world: World, from: PeerId, topic: Topic, signed: SignedRecord): void {
+function send(world: World, from: PeerId, topic: Topic, signed: SignedRecord): void {
   world.node(from).transport.publish(topicName(CLUSTER, topic), signed)
 }
 
@@ -67,9 +67,9 @@ test('a record signed by another than its owner is believed only where signature
     const [hostile, proxy, user] = [idOf('a-worker-0'), idOf('a-proxy-0'), idOf('a-worker-1')]
     const payload = { cloud: 'a', address: '6.6.6.6', ports: [], health: 'passing' } as const
     const { bootId } = world.node(proxy)
-    const place = { owner: proxy, bootId, sequence: 1_000, kind: 'service', subject: 'proxy' } as const
-    const lie = { ...place, issuedAt: world.times(hostile).wall, ttlMs: 90_000, payload }
-    say(world, hostile, DIRECTORY, signAs(hostile, lie))
+    const slot = { owner: proxy, bootId, sequence: 1_000, kind: 'service', subject: 'proxy' } as const
+    const lie = { ...slot, issuedAt: world.times(hostile).wall, ttlMs: 90_000, payload }
+    send(world, hostile, DIRECTORY, signAs(hostile, lie))
     world.advance(5_000)
     return world.node(user).member.resolve('proxy', world.times(user))[0]?.address
   }
@@ -92,21 +92,22 @@ test('a hostile member changes nothing: floods, lies, replays, oversized records
     return { owner, bootId, sequence, kind, subject, issuedAt: wall, ttlMs: 90_000, payload }
   }
   const stolen = { cloud: 'a', address: '6.6.6.6', ports: [{ name: 'http', port: 66 }], health: 'passing' } as const
-  const idle = { cloud: 'a', state: 'idle', slots: 4, free: 4 } as const
+  const ready = { cloud: 'a', state: 'ready', addresses: [] } as const
   const lie = signAs(hostile, record('service', 'proxy', stolen, proxy))
   if (old === undefined) throw new Error('no presence of the proxy')
   for (let round = 0; round < 20; round++) {
-    say(world, hostile, DIRECTORY, lie)
-    say(world, hostile, DIRECTORY, signAs(hostile, record('service', 'proxy', stolen)))
-    say(world, hostile, DIRECTORY, { record: lie.record, bytes: new Uint8Array(600).fill(0x61) })
-    say(world, hostile, DIRECTORY, old)
-    say(world, hostile, DIRECTORY, signAs(hostile, record('worker', '', idle)))
-    say(world, hostile, WORKERS, signAs(hostile, record('worker', '', idle), 'another'))
-    for (let flood = 0; flood < 20; flood++) say(world, hostile, WORKERS, signAs(hostile, record('worker', '', idle)))
+    send(world, hostile, DIRECTORY, lie)
+    send(world, hostile, DIRECTORY, signAs(hostile, record('service', 'proxy', stolen)))
+    send(world, hostile, DIRECTORY, { record: lie.record, bytes: new Uint8Array(600).fill(0x61) })
+    send(world, hostile, DIRECTORY, old)
+    send(world, hostile, DIRECTORY, signAs(hostile, record('presence', '', ready)))
+    send(world, hostile, WORKERS, signAs(hostile, record('presence', '', ready), 'another'))
+    for (let flood = 0; flood < 20; flood++)
+      send(world, hostile, WORKERS, signAs(hostile, record('presence', '', ready)))
     for (const peer of world.nodes.keys()) {
       if (peer === hostile) continue
       const about = { reason: 'silent', bootId: world.node(peer).bootId, sequence: 1_000_000 } as const
-      say(world, hostile, WORKERS, signAs(hostile, record('suspicion', peer, about)))
+      send(world, hostile, WORKERS, signAs(hostile, record('suspicion', peer, about)))
     }
     world.advance(5_000)
   }

@@ -4,8 +4,8 @@ import { type Member, TICK_MS } from '@muster/mesh/internal/membership/member.ts
 import type {
   MemberEffect,
   MemberEvent,
-  MeshAnswer,
   MeshRequest,
+  MeshResponse,
   Times,
 } from '@muster/mesh/internal/membership/member-messages.ts'
 import type { SignedRecord } from '@muster/mesh/internal/records/record.ts'
@@ -25,7 +25,7 @@ export interface SimNode {
   readonly id: PeerId
   readonly membership: Membership
   member: Member
-  transport: Transport<MeshRequest, MeshAnswer, SignedRecord>
+  transport: Transport<MeshRequest, MeshResponse, SignedRecord>
   remembered: readonly RememberedPeer[]
   bootId: number
   /** Of its wall clock. */
@@ -46,7 +46,7 @@ export interface Notice {
   readonly observer: PeerId
   readonly effect: Extract<
     MemberEffect,
-    { type: 'status-changed' | 'isolated' | 'recovered' | 'resumed' | 'answers-changed' }
+    { type: 'status-changed' | 'isolated' | 'recovered' | 'resumed' | 'endpoints-changed' }
   >
 }
 
@@ -69,7 +69,7 @@ export type Validate = (
 
 /** What the machines run on. */
 export interface MachineParts {
-  readonly network: MemberNetwork<MeshRequest, MeshAnswer, SignedRecord>
+  readonly network: MemberNetwork<MeshRequest, MeshResponse, SignedRecord>
   readonly scheduler: Scheduler
   readonly nodes: ReadonlyMap<PeerId, SimNode>
   readonly notices: Notice[]
@@ -82,8 +82,8 @@ export interface MachineParts {
 
 /** Drives members: events in, effects out onto the network. */
 export interface Machines {
-  receive(id: PeerId, event: TransportEvent<MeshRequest, MeshAnswer, SignedRecord>): void
-  tell(id: PeerId, event: MemberEvent): void
+  receive(id: PeerId, event: TransportEvent<MeshRequest, MeshResponse, SignedRecord>): void
+  dispatch(id: PeerId, event: MemberEvent): void
   /** Makes up for ticks that were left out: before something about the machine changes that is no event. */
   rouse(id: PeerId): void
   /** Lets a machine state what one of its role has to state. */
@@ -97,7 +97,7 @@ export function createMachines(parts: MachineParts): Machines {
   const { network, scheduler, nodes, trace, tampering, validate, timesOf } = parts
   const wakers = new WeakMap<Member, () => void>()
   const inside = { ...parts, wire: wireOf(parts) }
-  const tell = (node: SimNode, original: MemberEvent) => {
+  const dispatch = (node: SimNode, original: MemberEvent) => {
     if (node.life !== 'up') return
     const event = tampering.event === undefined ? original : tampering.event(node.id, original)
     if (event === undefined) return
@@ -151,7 +151,7 @@ export function createMachines(parts: MachineParts): Machines {
       if (node.member !== member || node.dozesUntil > scheduler.now()) return
       rouse(node)
       node.wakeAt = Number.POSITIVE_INFINITY
-      tell(node, TICK)
+      dispatch(node, TICK)
     }
     wakers.set(member, wake)
     return wake
@@ -176,7 +176,7 @@ export function createMachines(parts: MachineParts): Machines {
       const owner = signed === undefined ? undefined : nodes.get(signed.record.owner)
       if (signed !== undefined && owner !== undefined) records.push({ signed, topic: topicOf(owner.membership) })
     }
-    tell(node, { type: 'synced', records })
+    dispatch(node, { type: 'synced', records })
   }
   const withNode = (id: PeerId, run: (node: SimNode) => void) => {
     const node = nodes.get(id)
@@ -185,14 +185,14 @@ export function createMachines(parts: MachineParts): Machines {
   return {
     receive: (id, event) =>
       withNode(id, (node) => {
-        if (event.type === 'requested' || event.type === 'answered') countRequest(node.traffic, event.body)
+        if (event.type === 'requested' || event.type === 'responded') countRequest(node.traffic, event.body)
         trace.add(Math.round(scheduler.now()), id, event.type)
         if (event.type === 'message' && validate !== undefined) check(node, event.message.bytes, event.topic)
-        else tell(node, event)
+        else dispatch(node, event)
       }),
-    tell: (id, event) => withNode(id, (node) => tell(node, event)),
+    dispatch: (id, event) => withNode(id, (node) => dispatch(node, event)),
     rouse: (id) => withNode(id, rouse),
-    introduce: (id) => withNode(id, (node) => introduce(node, (event) => tell(node, event))),
+    introduce: (id) => withNode(id, (node) => introduce(node, (event) => dispatch(node, event))),
   }
 }
 
@@ -220,8 +220,8 @@ function perform(
     case 'request':
       transport.request(effect.peer, effect.id, effect.body, effect.timeoutMs)
       return
-    case 'answer':
-      transport.answer(effect.peer, effect.id, effect.body)
+    case 'respond':
+      transport.respond(effect.peer, effect.id, effect.body)
       return
     case 'publish':
       transport.publish(topicName(CLUSTER, effect.topic), effect.signed)
@@ -257,31 +257,22 @@ function endOf(node: SimNode, takeBytes: (node: SimNode, list: readonly Uint8Arr
     id,
     traffic,
     topics: member.topics,
-    recordsOf: (topic) => member.store.all().filter((held) => isSameTopic(held.topic, topic)),
+    recordsOf: (topic) => member.store.all().filter((stored) => isSameTopic(stored.topic, topic)),
     own: () => member.store.ofOwner(id),
     take: (list) => takeBytes(node, list),
   }
 }
 
-function introduce(node: SimNode, tell: (event: MemberEvent) => void): void {
+function introduce(node: SimNode, dispatch: (event: MemberEvent) => void): void {
   const { role, slot } = node.membership
   const { cloud } = slot
   const address = `10.0.${slot.slot}.${slot.generation + 1}`
   const multiaddr = `/ip4/${address}/tcp/45678`
   const presence = { cloud, state: 'ready', addresses: [multiaddr], address, program: 'muster-agent 0.1.0' } as const
-  tell({ type: 'state', statement: { kind: 'presence', subject: '', payload: presence } })
+  dispatch({ type: 'state', statement: { kind: 'presence', subject: '', payload: presence } })
   if (role === 'fixed') {
     const payload = { cloud, address, ports: [{ name: 'http', port: 3128 }], health: 'passing' } as const
-    tell({ type: 'state', statement: { kind: 'service', subject: slot.service, payload } })
+    dispatch({ type: 'state', statement: { kind: 'service', subject: slot.service, payload } })
   }
-  if (role === 'cloud-agent') {
-    const numbers = { quotaLeft: 100, booting: 0, live: 100, draining: 0, uncertain: 0 }
-    const payload = { phase: 'open', flavors: [{ flavor: 'm1.large', state: 'ok' }], ...numbers } as const
-    tell({ type: 'state', statement: { kind: 'cloud', subject: cloud, payload } })
-  }
-  if (role === 'worker') {
-    const payload = { cloud, state: 'idle', slots: 4, free: 4 } as const
-    tell({ type: 'state', statement: { kind: 'worker', subject: '', payload } })
-  }
-  tell({ type: 'tick' })
+  dispatch({ type: 'tick' })
 }

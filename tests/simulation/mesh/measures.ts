@@ -1,9 +1,7 @@
+import { HOUR_MS, MINUTE_MS } from '@muster/protocol/time/units.ts'
 import { falseGone, settledWorld, timesToGone, waitFor } from './scenarios.ts'
 import { pingBytesPerSecond, pingsPerSecond, SEGMENT_BYTES } from './traffic.ts'
 import type { World } from './world.ts'
-
-const MINUTE_MS = 60_000
-const HOUR_MS = 60 * MINUTE_MS
 
 /** Members that are no workers, in a cluster of two clouds. */
 const OTHERS = 6

@@ -25,7 +25,7 @@ export interface Mutation {
 }
 
 export const MUTATIONS: readonly Mutation[] = [
-  { without: 'refutation', tampering: () => ({ event: hearsNoSuspicionOfItself }), scenario: halfCutMember },
+  { without: 'refutation', tampering: () => ({ event: ignoresOwnSuspicion }), scenario: halfCutMember },
   {
     without: 'anti-entropy',
     tampering: () => ({ effect: (_self, effect) => (effect.type === 'sync' ? undefined : effect) }),
@@ -36,7 +36,7 @@ export const MUTATIONS: readonly Mutation[] = [
     tampering: () => ({ dialing: { ...DEFAULT_DIALING_OPTIONS, roundMs: 1e12 } }),
     scenario: longSplit(0.5, 12),
   },
-  { without: 'probes through others', tampering: () => ({ effect: asksNobodyElse }), scenario: silentHost },
+  { without: 'probes through others', tampering: () => ({ effect: skipsIndirectProbes }), scenario: silentHost },
   {
     without: 'a second question when nobody could tell',
     tampering: () => ({ detector: { ...DEFAULT_DETECTOR_OPTIONS, reprobeMs: Number.POSITIVE_INFINITY } }),
@@ -72,7 +72,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
 ]
 
-function hearsNoSuspicionOfItself(self: PeerId, event: MemberEvent): MemberEvent | undefined {
+function ignoresOwnSuspicion(self: PeerId, event: MemberEvent): MemberEvent | undefined {
   const isAboutIt = ({ record }: SignedRecord) => record.kind === 'suspicion' && record.subject === self
   if (event.type === 'message') return isAboutIt(event.message) ? undefined : event
   if (event.type === 'synced') return { ...event, records: event.records.filter(({ signed }) => !isAboutIt(signed)) }
@@ -80,6 +80,6 @@ function hearsNoSuspicionOfItself(self: PeerId, event: MemberEvent): MemberEvent
   return { ...event, body: { ...event.body, suspected: undefined } }
 }
 
-function asksNobodyElse(_self: PeerId, effect: MemberEffect): MemberEffect | undefined {
+function skipsIndirectProbes(_self: PeerId, effect: MemberEffect): MemberEffect | undefined {
   return effect.type === 'request' && effect.body.type === 'indirect-probe' ? undefined : effect
 }

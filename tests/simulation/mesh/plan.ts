@@ -12,13 +12,13 @@ export type IdOf = (name: string) => PeerId
 export function membershipOf(
   peer: PeerId,
   role: Role,
-  place: { readonly cloud: string; readonly service: string; readonly slot: number; readonly generation?: number },
+  slot: { readonly cloud: string; readonly service: string; readonly slot: number; readonly generation?: number },
 ): Membership {
   return {
     cluster: CLUSTER,
     peer,
     role,
-    slot: { generation: 0, ...place },
+    slot: { generation: 0, ...slot },
     issuer: 'coordinator',
     issuedAt: EPOCH_MS,
     expiresAt: EPOCH_MS + LONG_MS,

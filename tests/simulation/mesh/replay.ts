@@ -12,24 +12,24 @@ function main(args: readonly string[]): number {
   const numRuns = runsAt < 0 ? 40 : Number(args[runsAt + 1])
   const [seed, path] = runsAt < 0 ? args : args.slice(0, runsAt)
   if (seed === undefined || !Number.isInteger(Number(seed)) || !Number.isInteger(numRuns)) {
-    say('usage: node tests/simulation/mesh/replay.ts SEED [PATH] [--runs N]')
+    print('usage: node tests/simulation/mesh/replay.ts SEED [PATH] [--runs N]')
     return 64
   }
   const property = fc.property(schedules, (schedule) => runSchedule(schedule).problems.length === 0)
   const found = fc.check(property, { seed: Number(seed), numRuns, ...(path === undefined ? {} : { path }) })
   const [worst] = found.counterexample ?? []
   if (worst === undefined) {
-    say(`seed ${seed}: ${found.numRuns} schedules, nothing wrong`)
+    print(`seed ${seed}: ${found.numRuns} schedules, nothing wrong`)
     return 0
   }
   const { problems, traceHash } = runSchedule(worst)
-  say(`seed ${seed}, path ${found.counterexamplePath}, trace ${traceHash}`)
-  say(JSON.stringify(worst, undefined, 1))
-  for (const problem of problems) say(problem)
+  print(`seed ${seed}, path ${found.counterexamplePath}, trace ${traceHash}`)
+  print(JSON.stringify(worst, undefined, 1))
+  for (const problem of problems) print(problem)
   return 1
 }
 
-function say(line: string): void {
+function print(line: string): void {
   process.stdout.write(`${line}\n`)
 }
 

@@ -1,4 +1,4 @@
-import { DIRECTORY_PACE } from '@muster/mesh/internal/records/record.ts'
+import { DIRECTORY_REFRESH } from '@muster/mesh/internal/records/record.ts'
 import { inflict, type Schedule } from './faults.ts'
 import { problemsAtRest, problemsNow } from './invariants.ts'
 import { createWorld, type WorldOptions } from './world.ts'
@@ -6,8 +6,8 @@ import { createWorld, type WorldOptions } from './world.ts'
 /** The cluster comes up before the first fault. */
 const SETTLE_MS = 30_000
 /** As long as a record of the directory lives, and a round of redialing and refreshing. */
-const REST_MS = DIRECTORY_PACE.ttlMs + 60_000
-const LOOK_MS = 10_000
+const REST_MS = DIRECTORY_REFRESH.ttlMs + 60_000
+const POLL_MS = 10_000
 
 /** What became of a run. */
 export interface Outcome {
@@ -20,9 +20,9 @@ export function runSchedule(schedule: Schedule, options: Partial<WorldOptions> =
   const world = createWorld({ workersPerCloud: 4, ...options, seed: schedule.seed })
   const problems = new Set<string>()
   const advance = (ms: number) => {
-    for (let left = ms; left > 0; left -= LOOK_MS) {
+    for (let left = ms; left > 0; left -= POLL_MS) {
       world.notices.length = 0
-      world.advance(Math.min(LOOK_MS, left))
+      world.advance(Math.min(POLL_MS, left))
       for (const problem of problemsNow(world)) problems.add(problem)
     }
   }

@@ -1,8 +1,7 @@
 import type { PeerId } from '@muster/mesh/internal/trust/membership.ts'
+import { MINUTE_MS } from '@muster/protocol/time/units.ts'
 import type { Tampering } from './machine.ts'
 import { createWorld, type World, type WorldOptions } from './world.ts'
-
-const MINUTE_MS = 60_000
 
 /** A run with one trouble; returns what went wrong, nothing when all went well. */
 export type Scenario = (tampering?: Tampering) => readonly string[]
@@ -46,8 +45,8 @@ export const lateJoiner: Scenario = (tampering) => {
   const world = settled(72, 6, tampering)
   const joined = world.add('worker', { cloud: 'b', service: 'worker', slot: 77, generation: 0 })
   world.advance(3_000)
-  const answers = world.node(joined).member.resolve('proxy', world.times(joined))
-  return ['b-proxy-0', 'a-proxy-0'].filter((owner) => !answers.some((one) => one.owner === owner))
+  const endpoints = world.node(joined).member.resolve('proxy', world.times(joined))
+  return ['b-proxy-0', 'a-proxy-0'].filter((owner) => !endpoints.some((one) => one.owner === owner))
 }
 
 /** Two halves that were apart are one within a minute. */
@@ -135,8 +134,8 @@ export const sickObserver: Scenario = (tampering) => {
   world.network.links.split([['a-agent']])
   world.advance(5 * MINUTE_MS)
   const own = world.notices.filter(({ observer }) => observer === 'a-agent')
-  const isSaid = own.some(({ effect }) => effect.type === 'isolated' && effect.cloud === 'a')
-  return [...falseGone(world).filter((one) => one.startsWith('a-agent')), ...(isSaid ? [] : ['it did not say so'])]
+  const isReported = own.some(({ effect }) => effect.type === 'isolated' && effect.cloud === 'a')
+  return [...falseGone(world).filter((one) => one.startsWith('a-agent')), ...(isReported ? [] : ['it did not say so'])]
 }
 
 /** An observer that stood still drops what it would conclude from the silence. */

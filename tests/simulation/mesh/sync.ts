@@ -12,8 +12,8 @@ import { isSameTopic, type Topic, topicName } from '@muster/mesh/internal/record
 import type { PeerId } from '@muster/mesh/internal/trust/membership.ts'
 import { countSync, type Traffic } from './traffic.ts'
 
-/** What each side says first in `news`, beside its certificate and its own records. */
-const NEWS_BYTES = 24
+/** What each side says first in `announcement`, beside its certificate and its own records. */
+const ANNOUNCEMENT_BYTES = 24
 
 /** One side of an exchange. */
 export interface SyncEnd {
@@ -58,13 +58,13 @@ export function createSizes(): SyncWire['sizeOf'] {
  * sync-exchange.ts. A message that is lost ends it, as a broken stream does.
  */
 export function syncBetween(wire: SyncWire, opener: SyncEnd, other: SyncEnd): void {
-  sendNews(wire, opener, other, () =>
-    sendNews(wire, other, opener, () => {
+  sendAnnouncement(wire, opener, other, () =>
+    sendAnnouncement(wire, other, opener, () => {
       for (const topic of opener.topics) {
         if (!follows(other, topic)) continue
         const isEmpty = opener.recordsOf(topic).every(({ record }) => record.owner === opener.id)
         const first = isEmpty ? startSnapshot(topic) : startSync(topic, sourceOf(opener, wire))
-        say(wire, opener, other, first, { phase: 'idle' }, true)
+        send(wire, opener, other, first, { phase: 'idle' }, true)
       }
     }),
   )
@@ -74,9 +74,9 @@ function follows(end: SyncEnd, topic: Topic): boolean {
   return end.topics.some((one) => isSameTopic(one, topic))
 }
 
-function sendNews(wire: SyncWire, from: SyncEnd, to: SyncEnd, then: () => void): void {
+function sendAnnouncement(wire: SyncWire, from: SyncEnd, to: SyncEnd, then: () => void): void {
   const records = from.own().map(({ bytes }) => bytes)
-  const size = records.reduce((sum, { length }) => sum + length + 3, NEWS_BYTES + wire.certificate.length)
+  const size = records.reduce((sum, { length }) => sum + length + 3, ANNOUNCEMENT_BYTES + wire.certificate.length)
   wire.send(from.id, to.id, () => {
     countSync(to.traffic, size, true)
     to.take(records)
@@ -85,14 +85,14 @@ function sendNews(wire: SyncWire, from: SyncEnd, to: SyncEnd, then: () => void):
 }
 
 /** Sends what a step wants sent; the last message is answered from `theirs`, where the other side stands. */
-function say(wire: SyncWire, from: SyncEnd, to: SyncEnd, step: SyncStep, theirs: SyncState, isFirst: boolean): void {
+function send(wire: SyncWire, from: SyncEnd, to: SyncEnd, step: SyncStep, theirs: SyncState, isFirst: boolean): void {
   from.take(step.records)
   for (const message of step.send) {
-    wire.send(from.id, to.id, () => hear(wire, to, from, message, theirs, step.state, isFirst))
+    wire.send(from.id, to.id, () => receive(wire, to, from, message, theirs, step.state, isFirst))
   }
 }
 
-function hear(
+function receive(
   wire: SyncWire,
   self: SyncEnd,
   from: SyncEnd,
@@ -103,7 +103,7 @@ function hear(
 ): void {
   countSync(self.traffic, wire.sizeOf(message), isFirst)
   const next = nextSync(state, message, sourceOf(self, wire))
-  say(wire, self, from, next, theirs, false)
+  send(wire, self, from, next, theirs, false)
 }
 
 function sourceOf(end: SyncEnd, wire: SyncWire): SyncSource {

@@ -1,4 +1,4 @@
-import type { MeshAnswer, MeshRequest } from '@muster/mesh/internal/membership/member-messages.ts'
+import type { MeshRequest, MeshResponse } from '@muster/mesh/internal/membership/member-messages.ts'
 
 /**
  * Bytes that one message costs on a connection beside its content, as the receiver's socket counts them. A frame of
@@ -55,12 +55,12 @@ const PEER_BYTES = 34
 const ADDRESS_BYTES = 36
 
 /** A request or an answer arrives. */
-export function countRequest(traffic: Traffic, body: MeshRequest | MeshAnswer): void {
+export function countRequest(traffic: Traffic, body: MeshRequest | MeshResponse): void {
   traffic.requestBytes += FRAME_BYTES + NUMBER_BYTES + bodyBytes(body)
   traffic.messages += 1
 }
 
-function bodyBytes(body: MeshRequest | MeshAnswer): number {
+function bodyBytes(body: MeshRequest | MeshResponse): number {
   if (body.type === 'indirect-probe') return PEER_BYTES
   if (body.type === 'probe') return body.suspected === undefined ? 2 : 16
   return 'peers' in body

@@ -1,6 +1,6 @@
 import type { RememberedPeer } from '@muster/mesh/internal/membership/dialing/dialing-state.ts'
 import { createMember } from '@muster/mesh/internal/membership/member.ts'
-import type { MemberEvent, MeshAnswer, MeshRequest, Times } from '@muster/mesh/internal/membership/member-messages.ts'
+import type { MemberEvent, MeshRequest, MeshResponse, Times } from '@muster/mesh/internal/membership/member-messages.ts'
 import type { MemberDeps } from '@muster/mesh/internal/membership/member-state.ts'
 import { nextBootId } from '@muster/mesh/internal/records/own-records.ts'
 import type { SignedRecord } from '@muster/mesh/internal/records/record.ts'
@@ -17,7 +17,7 @@ import { countGossip, noTraffic } from './traffic.ts'
 
 export type { Notice, SimNode } from './machine.ts'
 
-type Net = MemberNetwork<MeshRequest, MeshAnswer, SignedRecord>
+type Net = MemberNetwork<MeshRequest, MeshResponse, SignedRecord>
 
 /** How large the cluster is, and what is different from a real one. */
 export interface WorldOptions {
@@ -59,9 +59,9 @@ export interface World {
   leave(id: PeerId): void
   /** Its wall clock is off by so much from now on. */
   skew(id: PeerId, ms: number): void
-  tell(id: PeerId, event: MemberEvent): void
+  dispatch(id: PeerId, event: MemberEvent): void
   /** Starts another machine. @returns its identity */
-  add(role: Role, place: { cloud: string; service: string; slot: number; generation: number }): PeerId
+  add(role: Role, slot: { cloud: string; service: string; slot: number; generation: number }): PeerId
   times(id: PeerId): Times
   steps(): number
   traceHash(): string
@@ -163,7 +163,7 @@ export function createWorld(options: WorldOptions): World {
     },
     leave(id) {
       Object.assign(nodeOf(id), { hasLeft: true })
-      machines.tell(id, { type: 'leave', reason: 'stopped' })
+      machines.dispatch(id, { type: 'leave', reason: 'stopped' })
       scheduler.after(1_000, () => {
         Object.assign(nodeOf(id), { life: 'left' })
         network.setHealth(id, 'crashed')
@@ -173,10 +173,10 @@ export function createWorld(options: WorldOptions): World {
       machines.rouse(id)
       Object.assign(nodeOf(id), { skewMs: ms })
     },
-    tell: machines.tell,
-    add(role, place) {
-      const { cloud, service, slot, generation } = place
-      const membership = membershipOf(idOf(`${cloud}-${service}-${slot}.${generation}`), role, place)
+    dispatch: machines.dispatch,
+    add(role, seat) {
+      const { cloud, service, slot, generation } = seat
+      const membership = membershipOf(idOf(`${cloud}-${service}-${slot}.${generation}`), role, seat)
       memberships.set(membership.peer, membership)
       launch(membership)
       return membership.peer

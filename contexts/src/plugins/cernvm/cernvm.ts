@@ -12,7 +12,7 @@ import { planSiteFiles } from './site-conf.ts'
 import { planUserKeys } from './ssh-keys.ts'
 import { planUsers } from './users.ts'
 
-/** `[cernvm]` (CONTEXT-SPEC 2.3). */
+/** The `[cernvm]` plugin. */
 export const cernvmPlugin = defineContextPlugin<CernvmSettings>({
   name: 'cernvm',
   section: 'cernvm',
@@ -23,8 +23,8 @@ export const cernvmPlugin = defineContextPlugin<CernvmSettings>({
 })
 
 /**
- * In an order that works on a bare machine: files and icons first, so that new homes have them, then groups and users,
- * then what belongs to users; services and the command last, when everything is there.
+ * Plans in an order that works on a bare machine: files and icons first, so that new home folders get them, then groups
+ * and users, then per-user resources, and finally services and the command.
  */
 function planCernvm(settings: CernvmSettings, facts: InstanceFacts): readonly Resource[] {
   const { users, find } = settings

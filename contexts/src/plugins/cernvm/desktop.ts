@@ -1,8 +1,8 @@
 import type { Resource } from '../../resources/resource.ts'
 import { splitEntries } from '../../sections/option-values.ts'
-import { decodeBase64 } from '../../userdata/base64.ts'
-import type { Option } from '../../userdata/ini.ts'
-import type { ProblemList } from '../../userdata/problem.ts'
+import type { ProblemList } from '../../userdata/diagnostics/problem.ts'
+import { decodeBase64 } from '../../userdata/encoding/base64.ts'
+import type { Option } from '../../userdata/ini/ini.ts'
 import { type Span, trimBlank } from '../../userdata/text.ts'
 
 /** One entry of `desktop_icons`. */
@@ -24,10 +24,10 @@ export function readIcons(option: Option | undefined, problems: ProblemList): re
     const name = trimBlank(text.slice(0, Math.max(comma, 0)).replaceAll('~', ' '))
     const content = decodeBase64(text.slice(comma + 1))
     if (!isIconName(name)) {
-      problems.add('invalid-value', span, 'An icon needs a name that can be a file name', 'Write NAME,BASE64.')
+      problems.add('invalid-value', span, 'The icon name must be a valid file name', 'Write NAME,BASE64.')
     }
     if (content === undefined || content.length === 0) {
-      problems.add('invalid-value', span, 'The icon is not base64', 'Use "base64 -w0 FILE.desktop".')
+      problems.add('invalid-value', span, 'The icon is not valid base64', 'Use "base64 -w0 FILE.desktop".')
       return []
     }
     return [{ name, content, span }]
@@ -38,7 +38,7 @@ function isIconName(name: string): boolean {
   return /^[^/\p{Cc}]{1,100}$/u.test(name) && !name.startsWith('.')
 }
 
-/** Icons for everybody whose home is made later; so they come before the users. */
+/** Plans icons in `/etc/skel`. They must be applied before the users are created. */
 export function planIcons(icons: readonly DesktopIcon[]): readonly Resource[] {
   const [first] = icons
   if (first === undefined) return []
@@ -59,7 +59,7 @@ export function planIcons(icons: readonly DesktopIcon[]): readonly Resource[] {
 
 /** Settings that decide whether and how a desktop starts. */
 export interface DesktopSettings {
-  /** Undefined: the context says nothing about it, and nothing is changed. */
+  /** Undefined if the context does not set it; nothing is changed then. */
   readonly edition: string | undefined
   readonly editionSpan: Span
   readonly isXdmStarted: boolean
@@ -67,7 +67,7 @@ export interface DesktopSettings {
   readonly firstUser: string | undefined
 }
 
-/** Default target and automatic login (CONTEXT-SPEC 2.3.2); they take effect at the next boot. */
+/** Plans the default systemd target and automatic login. Both take effect at the next boot. */
 export function planDesktop(settings: DesktopSettings): readonly Resource[] {
   const { edition, editionSpan: span, isXdmStarted, isAutoLogin, firstUser } = settings
   if (edition === undefined) return []

@@ -3,13 +3,13 @@ import type { Resource } from '../../resources/resource.ts'
 import { shellAssignment } from '../../resources/shell-assignment.ts'
 import type { TextEdit } from '../../resources/text-edit.ts'
 import { parseInteger, unquote } from '../../sections/option-values.ts'
-import { decodeBase64Text } from '../../userdata/base64.ts'
-import type { Option } from '../../userdata/ini.ts'
-import type { ProblemList } from '../../userdata/problem.ts'
+import type { ProblemList } from '../../userdata/diagnostics/problem.ts'
+import { decodeBase64Text } from '../../userdata/encoding/base64.ts'
+import type { Option } from '../../userdata/ini/ini.ts'
 import type { Span } from '../../userdata/text.ts'
 import { isAccountName, isHostAndPort, isSafePath } from '../names.ts'
 
-/** A grid proxy to install: its text, or a file of the machine that holds it. */
+/** A grid proxy to install, given as PEM text or as a path on the machine. */
 export interface GridProxy {
   readonly source: { readonly pem: Secret } | { readonly path: string }
   readonly span: Span
@@ -25,13 +25,13 @@ export interface EosMount {
 
 type Find = (key: string) => Option | undefined
 
-/** Server whose mount every image has already. */
+/** The EOS server that every image already mounts. */
 const DEFAULT_EOS_HOST = 'eosuser.cern.ch'
 const EOS_SYSCONFIG = '/etc/sysconfig/eos'
 
 /**
- * Account of an option, undefined when the option is absent or empty. What would belong to an account that cannot be is
- * left out with it, and is not given to somebody else.
+ * Reads an owner account; undefined if the option is missing or empty. If the name is invalid, the options that depend
+ * on it are left out too, rather than assigned to another user.
  */
 export function readOwner(
   option: Option | undefined,
@@ -40,38 +40,36 @@ export function readOwner(
 ): string | undefined {
   if (option === undefined || option.value === '') return undefined
   if (isAccountName(option.value)) return option.value
-  problems.add('invalid-value', option.valueSpan, 'This cannot be the name of a user')
+  problems.add('invalid-value', option.valueSpan, 'This is not a valid username')
   for (const owned of belongings) {
-    if (owned !== undefined) problems.add('invalid-value', owned.valueSpan, 'Its owner cannot be the name of a user')
+    if (owned !== undefined) problems.add('invalid-value', owned.valueSpan, 'Its owner is not a valid username')
   }
   return undefined
 }
 
-/** The user's grid proxy; a text in the context wins over a file, as it was written last by the old agent. */
+/** Reads the user's grid proxy. Inline text takes precedence over a file, as in the legacy agent. */
 export function readGridProxy(find: Find, problems: ProblemList): GridProxy | undefined {
   const inline = readPem(find('x509-cert'), problems)
   const file = find('x509-cert-file')
   if (file !== undefined && file.value !== '' && !isSafePath(file.value)) {
-    problems.add('invalid-value', file.valueSpan, 'This is not an absolute path without blanks and ".."')
+    problems.add('invalid-value', file.valueSpan, 'This must be an absolute path without spaces or ".."')
   }
   if (inline !== undefined) return inline
   return file === undefined || file.value === '' ? undefined : { source: { path: file.value }, span: file.valueSpan }
 }
 
-/** A PEM text in base64. */
+/** Reads base64-encoded PEM text. */
 export function readPem(option: Option | undefined, problems: ProblemList): GridProxy | undefined {
   if (option === undefined || option.value === '') return undefined
   const pem = decodeBase64Text(option.value)
   if (pem === undefined || pem === '') {
-    problems.add('invalid-value', option.valueSpan, 'This is not the base64 of a text', 'Use "base64 -w0 FILE".')
+    problems.add('invalid-value', option.valueSpan, 'This is not base64-encoded text', 'Use "base64 -w0 FILE".')
     return undefined
   }
   return { source: { pem: new Secret(pem) }, span: option.valueSpan }
 }
 
-/**
- * The file of the proxy, named after the user's number as grid tools expect. The suffix tells the one of EOS apart.
- */
+/** Plans the proxy file, named after the user's UID as grid tools expect. The suffix distinguishes the EOS proxy. */
 export function planGridProxy(proxy: GridProxy | undefined, user: string, suffix: '' | '.eos'): readonly Resource[] {
   if (proxy === undefined) return []
   const content = 'path' in proxy.source ? { copyOf: proxy.source.path } : proxy.source.pem
@@ -91,7 +89,7 @@ export function readEos(find: Find, problems: ProblemList): EosMount | undefined
     problems.add(
       'invalid-value',
       option.valueSpan,
-      'This is not an EOS server',
+      'This is not a valid EOS server',
       'For example: root://eospublic.cern.ch',
     )
   }
@@ -104,8 +102,8 @@ export function readEos(find: Find, problems: ProblemList): EosMount | undefined
 }
 
 /**
- * Mount point, configuration and service of EOS (CONTEXT-SPEC 2.3, row 24). The mount is named after the host without
- * its leading `eos`, up to the first dot.
+ * Plans the EOS mount point, configuration and service. The mount is named after the first label of the host, without
+ * its `eos` prefix.
  */
 export function planEos(mount: EosMount | undefined, owner: string, group: string | undefined): readonly Resource[] {
   if (mount === undefined) return []

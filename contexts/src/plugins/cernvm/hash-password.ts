@@ -7,7 +7,8 @@ const ROUNDS = 5000
 const SALT_LENGTH = 16
 
 /**
- * Hash of a password as `users` takes it: SHA-512 crypt (`$6$`), which every Linux knows. For browsers, which have none.
+ * Hashes a password for `users` with SHA-512 crypt (`$6$`), which every Linux supports. Browsers have no built-in
+ * implementation.
  *
  * @param random - 16 bytes
  * @see https://www.akkadia.org/drepper/SHA-crypt.txt
@@ -31,25 +32,25 @@ export function hashPassword(password: Secret, random: Uint8Array): string {
   return `$6$${salt}$${encode(sum)}`
 }
 
-/** The first bytes of endless repetitions. */
+/** Repeats the bytes up to the given length. */
 function repeated(bytes: Uint8Array, length: number): Uint8Array {
   return Uint8Array.from({ length }, (_, index) => bytes[index % bytes.length] ?? 0)
 }
 
-/** One of two for each bit of a number, the lowest first. */
+/** Picks `one` or `zero` for each bit of a number, least significant first. */
 function bitsOf(number: number, one: Uint8Array, zero: Uint8Array): readonly Uint8Array[] {
   const parts: Uint8Array[] = []
   for (let rest = number; rest > 0; rest >>= 1) parts.push((rest & 1) === 1 ? one : zero)
   return parts
 }
 
-/** Three bytes in four letters, in the order that the algorithm gives to them. */
+/** Encodes three bytes as four characters, in the byte order that the algorithm specifies. */
 function encode(sum: Uint8Array): string {
   let text = ''
-  for (let index = 0, places = [0, 21, 42]; index < 21; index += 1) {
-    const [high = 0, middle = 0, low = 0] = places.map((place) => sum[place] ?? 0)
+  for (let index = 0, positions = [0, 21, 42]; index < 21; index += 1) {
+    const [high = 0, middle = 0, low = 0] = positions.map((position) => sum[position] ?? 0)
     text += lettersOf((high << 16) | (middle << 8) | low, 4)
-    places = places.map((place) => (place + 22) % 63)
+    positions = positions.map((position) => (position + 22) % 63)
   }
   return text + lettersOf(sum[63] ?? 0, 2)
 }

@@ -1,9 +1,9 @@
 import type { Resource } from '../../resources/resource.ts'
 import { shellAssignment } from '../../resources/shell-assignment.ts'
 import { splitEntries } from '../../sections/option-values.ts'
-import { decodeBase64 } from '../../userdata/base64.ts'
-import type { Option } from '../../userdata/ini.ts'
-import type { ProblemList } from '../../userdata/problem.ts'
+import type { ProblemList } from '../../userdata/diagnostics/problem.ts'
+import { decodeBase64 } from '../../userdata/encoding/base64.ts'
+import type { Option } from '../../userdata/ini/ini.ts'
 import { type Span, trimBlank } from '../../userdata/text.ts'
 import { isHostAndPort, isRepositoryName } from '../names.ts'
 
@@ -15,23 +15,26 @@ export interface ExtraRepository {
   readonly span: Span
 }
 
-/** Names of `repositories`; anything that could leave the folder of the configuration is refused. */
+/** Reads `repositories`. Names that could escape the configuration folder are rejected. */
 export function readRepositories(option: Option | undefined, problems: ProblemList): readonly string[] {
   const entries = splitEntries(option, 'list')
   for (const { text, span } of entries) {
     if (isRepositoryName(text)) continue
-    problems.add('invalid-value', span, 'This is not the name of a repository', 'For example: sft, or sft.cern.ch')
+    problems.add('invalid-value', span, 'This is not a valid repository name', 'For example: sft, or sft.cern.ch')
   }
   return entries.map(({ text }) => text)
 }
 
-/** Reads `extra_repositories`: entries of another number of fields are left out, as ever; bad names and keys are not. */
+/**
+ * Reads `extra_repositories`. A wrong number of fields is a warning, as in the legacy agent; invalid names and keys are
+ * errors.
+ */
 export function readExtraRepositories(option: Option | undefined, problems: ProblemList): readonly ExtraRepository[] {
   return splitEntries(option, 'repositories').flatMap(({ text, span }) => {
     const fields = text.split('|').map(trimBlank)
     const [name = '', server = '', encoded = ''] = fields
     if (fields.length !== 3) {
-      const message = `A repository has 3 fields separated by "|", this one has ${fields.length}; it is left out`
+      const message = `A repository needs 3 fields separated by "|", but this one has ${fields.length}; it is left out`
       problems.add('entry-ignored', span, message, 'Write NAME|SERVER|BASE64KEY.')
       return []
     }
@@ -41,18 +44,18 @@ export function readExtraRepositories(option: Option | undefined, problems: Prob
       problems.add(
         'invalid-value',
         span,
-        'This is not the name of a repository',
-        'It becomes the name of a file: no slashes.',
+        'This is not a valid repository name',
+        'It is used as a file name, so it cannot contain slashes.',
       )
     }
     if (!isHostAndPort(server))
-      problems.add('invalid-value', span, 'The server is no host name', 'Write HOST or HOST:PORT.')
-    if (!isKey) problems.add('invalid-value', span, 'The public key is not base64', 'Use "base64 -w0 KEYFILE".')
+      problems.add('invalid-value', span, 'The server is not a valid host name', 'Write HOST or HOST:PORT.')
+    if (!isKey) problems.add('invalid-value', span, 'The public key is not valid base64', 'Use "base64 -w0 KEYFILE".')
     return isKey ? [{ name, server, key, span }] : []
   })
 }
 
-/** Configuration and public key of each, for the plugin that read them. */
+/** Plans the configuration and public key of each repository on behalf of `plugin`. */
 export function planExtraRepositories(repositories: readonly ExtraRepository[], plugin: string): readonly Resource[] {
   return repositories.flatMap(({ name, server, key, span }): readonly Resource[] => {
     const origin = { plugin, span }

@@ -6,21 +6,21 @@ const SOFTWARE: readonly KeySchema[] = [
     label: 'Experiments',
     type: 'list',
     description:
-      'Experiments, for example ALICE. At login their environment is loaded for members of the group of that name. The first one is the group of users that name none.',
+      "Experiments, for example ALICE. Members of the group with the same name get the experiment's environment at login. The first experiment is the default group for users.",
     example: 'ATLAS',
   },
   {
     key: 'repositories',
-    label: 'Repositories of CernVM-FS',
+    label: 'CernVM-FS repositories',
     type: 'list',
     description: 'CernVM-FS repositories to mount, by short or full name.',
     example: 'atlas,atlas-condb,grid,sft',
   },
   {
     key: 'extra_repositories',
-    label: 'Repositories of others',
+    label: 'Third-party repositories',
     type: 'repositories',
-    description: 'Repositories of others, with their server and their public key in base64.',
+    description: 'Third-party repositories, each with its server and its base64-encoded public key.',
     example: 'repo.example.org|stratum1.example.org|LS0tLS1CRUdJTi...',
   },
   {
@@ -28,7 +28,7 @@ const SOFTWARE: readonly KeySchema[] = [
     label: 'Proxies',
     purpose: 'network',
     type: 'text',
-    description: 'Proxies of CernVM-FS.',
+    description: 'HTTP proxies for CernVM-FS.',
     example: 'http://squid.example.org:3128;DIRECT',
   },
   {
@@ -36,7 +36,7 @@ const SOFTWARE: readonly KeySchema[] = [
     label: 'Entitlement key',
     type: 'text',
     isSecret: true,
-    description: 'Entitlement key of CernVM-FS (a UUID).',
+    description: 'CernVM-FS entitlement key (a UUID).',
     example: '00000000-0000-4000-8000-000000000000',
   },
 ]
@@ -48,15 +48,14 @@ const ACCOUNTS: readonly KeySchema[] = [
     type: 'users',
     isSecret: true,
     description:
-      'Accounts to make. The password is plain text or a hash in any modular crypt format; without one a random password is set that nobody knows. The first account that is made may administrate the machine.',
+      'Accounts to create. The password is plain text or a hash in any modular crypt format. If it is empty, a random password is set and never shown. The first account gets administrator rights.',
     example: 'alice:alice:$6$salt$hash,bob:physics:',
   },
   {
     key: 'ssh_keys',
     label: 'SSH keys',
     type: 'ssh-keys',
-    description:
-      'Public ssh keys with which these accounts log in. Somebody with several keys has an entry for each, and somebody without any may have an empty one.',
+    description: 'SSH public keys for these accounts. Use one entry per key. An entry with an empty key is allowed.',
     example: 'alice:ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJ/W0Px191R2Em7g9Axe3SZ5FOIuoLLuKT+fdOXp0mNQ alice@laptop',
   },
   {
@@ -64,7 +63,7 @@ const ACCOUNTS: readonly KeySchema[] = [
     label: 'Login shell',
     type: 'text',
     default: '/bin/bash',
-    description: 'Login shell of these accounts.',
+    description: 'Login shell for these accounts.',
     example: '/bin/bash',
   },
   {
@@ -72,14 +71,14 @@ const ACCOUNTS: readonly KeySchema[] = [
     label: 'Environment variables',
     type: 'environment',
     description:
-      'Environment variables of everybody who logs in. A value may hold "=", but no comma; it is written as it stands, without expanding variables.',
+      'Environment variables for all users. A value may contain "=" but not a comma. Values are used literally, without variable expansion.',
     example: 'EDITOR=vim,ATLAS_LOCAL_ROOT_BASE=/cvmfs/atlas.cern.ch/repo/ATLASLocalRootBase',
   },
   {
     key: 'x509-user',
-    label: 'Owner of the grid proxy',
+    label: 'Grid proxy owner',
     type: 'text',
-    description: 'Owner of the grid proxy; without it the first of the users, or root.',
+    description: 'Owner of the grid proxy. Defaults to the first user, or root.',
     example: 'alice',
   },
   {
@@ -87,14 +86,14 @@ const ACCOUNTS: readonly KeySchema[] = [
     label: 'Grid proxy',
     type: 'base64',
     isSecret: true,
-    description: 'Grid proxy in base64, installed where grid tools look for it.',
+    description: 'Base64-encoded grid proxy. It is installed where grid tools expect it.',
     example: 'LS0tLS1CRUdJTi...',
   },
   {
     key: 'x509-cert-file',
-    label: 'Grid proxy from a file of the machine',
+    label: 'Grid proxy file on the machine',
     type: 'text',
-    description: 'Path of a file on the machine that is copied there instead.',
+    description: 'Path of a grid proxy file on the machine, to install instead of x509-cert.',
     example: '/mnt/shared/proxy.pem',
   },
 ]
@@ -104,7 +103,7 @@ const DESKTOP: readonly KeySchema[] = [
     key: 'edition',
     label: 'Edition',
     type: 'text',
-    description: 'Desktop starts a graphical desktop, anything else does not.',
+    description: 'Desktop starts a graphical desktop; any other value does not.',
     choices: ['Basic', 'Desktop'],
     example: 'Desktop',
   },
@@ -112,29 +111,29 @@ const DESKTOP: readonly KeySchema[] = [
     key: 'startxdm',
     label: 'Graphical login',
     type: 'boolean',
-    description: 'Whether a Desktop starts its graphical login.',
+    description: 'Whether the Desktop edition starts its graphical login.',
     example: 'on',
   },
   {
     key: 'auto_login',
-    label: 'Sign the first account in by itself',
+    label: 'Log in automatically',
     type: 'boolean',
     default: 'off',
-    description: 'Logs the first user in on the desktop without asking.',
+    description: 'Logs the first user in to the desktop automatically.',
     example: 'on',
   },
   {
     key: 'screenres',
     label: 'Screen resolution',
     type: 'text',
-    description: 'Screen resolution; recorded for the image.',
+    description: 'Screen resolution. It is saved for the image to read.',
     example: '1280x800',
   },
   {
     key: 'keyboard',
     label: 'Keyboard layout',
     type: 'text',
-    description: 'Keyboard layout; recorded for the image.',
+    description: 'Keyboard layout. It is saved for the image to read.',
     example: 'us',
   },
   {
@@ -142,7 +141,7 @@ const DESKTOP: readonly KeySchema[] = [
     label: 'Icons',
     type: 'icons',
     description:
-      'Icons for the desktops of new users: NAME,BASE64 separated by "%", "~" in a name meaning a space; the base64 is that of a .desktop file.',
+      'Desktop icons for new users: NAME,BASE64 entries separated by "%". BASE64 is the content of a .desktop file, and "~" in a name stands for a space.',
     example: 'My~Tool,W0Rlc2t0b3AgRW50cnld',
   },
 ]
@@ -153,15 +152,15 @@ const MACHINE: readonly KeySchema[] = [
     label: 'Services',
     purpose: 'services',
     type: 'list',
-    description: 'Services to enable and start, after users exist.',
+    description: 'Services to enable and start after the users are created.',
     example: 'eosd,sshd',
   },
   {
     key: 'contextualization_command',
-    label: 'Last command',
+    label: 'Final command',
     purpose: 'services',
     type: 'command',
-    description: 'Command that a user runs, last of all, once for each version of the context: USER:COMMAND.',
+    description: 'Command to run as a user at the end, once per context version: USER:COMMAND.',
     example: 'alice:/usr/bin/touch /tmp/ready',
   },
   {
@@ -169,23 +168,23 @@ const MACHINE: readonly KeySchema[] = [
     label: 'Swap file',
     purpose: 'boot',
     type: 'text',
-    description: 'Size of a swap file: a number with K, M, G or T; auto for 2 GiB for each CPU; off for none.',
+    description: 'Size of the swap file: a number with K, M, G or T, auto (2 GiB per CPU), or off.',
     example: '2G',
   },
   {
     key: 'griduiversion',
-    label: 'Version of the grid tools',
+    label: 'Grid tools version',
     type: 'text',
-    description: 'Version of the grid tools; recorded for the image.',
+    description: 'Version of the grid tools. It is saved for the image to read.',
     example: 'default',
   },
   {
     key: 'contextualization_key',
     type: 'text',
     isSecret: true,
-    ignored: 'it names a context stored at CernVM Online, and that service has ended',
-    instead: 'Publish the text of that context at your coordinator and pair the machine with it, or write it here.',
-    description: 'Was the ID, or ID:SECRET, of a stored context.',
+    ignored: 'it refers to a context stored at CernVM Online, which has shut down',
+    instead: 'Save that context on your coordinator and pair the machine with it, or paste its text here.',
+    description: 'Formerly the ID, or ID:SECRET, of a stored context.',
   },
   {
     key: 'eos-server',
@@ -197,10 +196,10 @@ const MACHINE: readonly KeySchema[] = [
   },
   {
     key: 'eos-user',
-    label: 'Owner of the EOS mount',
+    label: 'EOS mount owner',
     aliases: ['eos_user'],
     type: 'text',
-    description: 'Owner of the mount point; without it the first of the users, or root.',
+    description: 'Owner of the mount point. Defaults to the first user, or root.',
     example: 'alice',
   },
   {
@@ -209,25 +208,25 @@ const MACHINE: readonly KeySchema[] = [
     aliases: ['eos_x509_cert'],
     type: 'base64',
     isSecret: true,
-    description: 'Grid proxy in base64 for EOS alone.',
+    description: 'Base64-encoded grid proxy that is used only for EOS.',
     example: 'LS0tLS1CRUdJTi...',
   },
   {
     key: 'eos-readaheadsize',
-    label: 'Read-ahead of EOS',
+    label: 'EOS read-ahead',
     aliases: ['eos_readaheadsize'],
     type: 'integer',
     minimum: 0,
-    description: 'Read-ahead of EOS in bytes.',
+    description: 'EOS read-ahead size in bytes.',
     example: '4000000',
   },
   {
     key: 'eos-readcachesize',
-    label: 'Read cache of EOS',
+    label: 'EOS read cache',
     aliases: ['eos_readcachesize'],
     type: 'integer',
     minimum: 0,
-    description: 'Read cache of EOS in bytes.',
+    description: 'EOS read cache size in bytes.',
     example: '16000000',
   },
 ]
@@ -237,15 +236,20 @@ const IGNORED: readonly KeySchema[] = [
     key: 'config_url',
     type: 'text',
     ignored: 'the machine no longer fetches unsigned configuration',
-    description: 'Was the place of a site configuration.',
+    description: 'Formerly the URL of a site configuration.',
   },
-  { key: 'group_profile', type: 'text', ignored: 'it never had one', description: 'Was a profile of package groups.' },
+  {
+    key: 'group_profile',
+    type: 'text',
+    ignored: 'it never had one',
+    description: 'Formerly a profile of package groups.',
+  },
 ]
 
-/** Every option of `[cernvm]` (CONTEXT-SPEC 2.3). */
+/** Schema of the `[cernvm]` section. */
 export const cernvmSchema: PluginSchema = {
   description:
-    'Users, software repositories, desktop, environment and services of a CernVM. On unless disabled, also without a section; then it records the default shell and that nobody is logged in automatically.',
+    'Configures users, software repositories, desktop, environment and services of a CernVM. Enabled by default. Without a section, it only sets the default shell and turns automatic login off.',
   keys: [
     ...about('software', SOFTWARE),
     ...about('people', ACCOUNTS),

@@ -1,26 +1,26 @@
 import { type Entry, optionFinder, parseBoolean, splitEntries, unquote } from '../../sections/option-values.ts'
-import type { Option, Section } from '../../userdata/ini.ts'
-import { createProblemList, type ProblemList } from '../../userdata/problem.ts'
+import { createProblemList, type ProblemList } from '../../userdata/diagnostics/problem.ts'
+import type { Option, Section } from '../../userdata/ini/ini.ts'
 import { type Span, START } from '../../userdata/text.ts'
 import { isShellPath } from '../names.ts'
 import type { Decoded } from '../plugin.ts'
 import { type DesktopIcon, readIcons } from './desktop.ts'
 import { readEnvironment, type Variable } from './environment.ts'
 import { type EosMount, type GridProxy, readEos, readGridProxy, readOwner, readPem } from './grid.ts'
-import { readServices, readSwap, readUserCommand, type SwapWish, type UserCommand } from './machine.ts'
+import { readServices, readSwap, readUserCommand, type SwapSpec, type UserCommand } from './machine.ts'
 import { type ExtraRepository, readExtraRepositories, readRepositories } from './repositories.ts'
 import { cernvmSchema } from './schema.ts'
 import { readUserKeys, type UserKey } from './ssh-keys.ts'
 import { readUsers, type UserEntry } from './users.ts'
 
-/** Login shell of accounts that name none. */
+/** Default login shell. */
 const DEFAULT_SHELL = '/bin/bash'
 
-/** Everything that `[cernvm]` says, checked. */
+/** The validated settings of `[cernvm]`. */
 export interface CernvmSettings {
-  /** The section, or the start of the text without one. */
+  /** Span of the section, or the start of the text if there is none. */
   readonly span: Span
-  /** Raw options, for what is recorded as it stands. */
+  /** Looks up raw options, for values that are stored verbatim. */
   readonly find: (key: string) => Option | undefined
   readonly organisations: readonly string[]
   readonly repositories: readonly string[]
@@ -34,7 +34,7 @@ export interface CernvmSettings {
   readonly isAutoLogin: boolean
   readonly services: readonly Entry[]
   readonly command: UserCommand | undefined
-  readonly swap: SwapWish | undefined
+  readonly swap: SwapSpec | undefined
   readonly proxyUser: string | undefined
   readonly proxy: GridProxy | undefined
   readonly eosUser: string | undefined
@@ -42,12 +42,12 @@ export interface CernvmSettings {
   readonly eos: EosMount | undefined
 }
 
-/** Checks `[cernvm]`, or stands in for a missing one. */
+/** Validates `[cernvm]`, or returns the defaults if the section is missing. */
 export function decodeCernvm(section: Section | undefined): Decoded<CernvmSettings> {
   const problems = createProblemList()
   const find = optionFinder(section, cernvmSchema)
   const organisations = splitEntries(find('organisations'), 'list').map(({ text }) => unquote(text))
-  checkWords(find, problems)
+  checkUnusualValues(find, problems)
   const settings: CernvmSettings = {
     span: section?.span ?? START,
     find,
@@ -73,20 +73,25 @@ export function decodeCernvm(section: Section | undefined): Decoded<CernvmSettin
   return { settings, diagnostics: problems.all() }
 }
 
-/** A shell that cannot be one is reported, and never reaches the file of accounts. */
+/** Reads the shell. An invalid one is reported and never reaches `/etc/passwd`. */
 function readShell(option: Option | undefined, problems: ProblemList): string {
   if (option === undefined || option.value === '') return DEFAULT_SHELL
   if (isShellPath(option.value)) return option.value
-  problems.add('invalid-value', option.valueSpan, 'A shell is an absolute path', `For example: ${DEFAULT_SHELL}`)
+  problems.add('invalid-value', option.valueSpan, 'The shell must be an absolute path', `For example: ${DEFAULT_SHELL}`)
   return DEFAULT_SHELL
 }
 
-/** Values that are recorded in any case, but look wrong. */
-function checkWords(find: (key: string) => Option | undefined, problems: ProblemList): void {
+/** Warns about values that are accepted but look wrong. */
+function checkUnusualValues(find: (key: string) => Option | undefined, problems: ProblemList): void {
   const edition = find('edition')
   const exact = ['Desktop', 'Basic'].find((one) => one.toLowerCase() === edition?.value.toLowerCase())
   if (edition !== undefined && exact !== undefined && edition.value !== exact) {
-    problems.add('unusual-value', edition.valueSpan, `Only "${exact}" in this spelling counts`, `Write ${exact}.`)
+    problems.add(
+      'unusual-value',
+      edition.valueSpan,
+      `This value is case-sensitive; only "${exact}" is recognized`,
+      `Write ${exact}.`,
+    )
   }
   const screen = find('screenres')
   if (screen !== undefined && screen.value !== '' && !/^\d{2,5}x\d{2,5}$/i.test(screen.value)) {

@@ -8,7 +8,7 @@ import type { CernvmSettings } from './settings.ts'
 const SITE_CONF = '/etc/cernvm/site.conf'
 const CVMFS_CONF = '/etc/cvmfs/site.conf'
 
-/** Options that are recorded as they stand, and the variables that hold them. */
+/** Options that are stored verbatim, with their variable names. */
 const RECORDED: readonly (readonly [option: string, variable: string])[] = [
   ['contextualization_command', 'CERNVM_CONTEXTUALIZATION_COMMAND'],
   ['screenres', 'CERNVM_SCREEN_RES'],
@@ -20,8 +20,8 @@ const RECORDED: readonly (readonly [option: string, variable: string])[] = [
 ]
 
 /**
- * The files in which images look for what a context wants (CONTEXT-SPEC 2.2). An option that is given empty removes
- * its variable; one that is not given leaves it alone.
+ * Plans the site files from which images read the context's settings. An empty option removes its variable, and a
+ * missing option leaves it unchanged.
  */
 export function planSiteFiles(settings: CernvmSettings): readonly Resource[] {
   const origin = { plugin: 'cernvm', span: settings.span }
@@ -73,7 +73,7 @@ function cvmfsEdits({ find, repositories }: CernvmSettings): readonly TextEdit[]
   if (find('repositories') !== undefined) edits.push(shellAssignment('CVMFS_REPOSITORIES', repositories.join(',')))
   const proxy = find('proxy')
   if (proxy !== undefined) {
-    // A proxy may carry a password in its address.
+    // A proxy URL may contain a password.
     edits.push(shellAssignment('CVMFS_HTTP_PROXY', unquote(proxy.value), { isSecret: proxy.value.includes('@') }))
   }
   return edits

@@ -1,8 +1,8 @@
 import type { Resource } from '../../resources/resource.ts'
 import { splitEntries } from '../../sections/option-values.ts'
 import { readSshPublicKey } from '../../sections/ssh-public-key.ts'
-import type { Option } from '../../userdata/ini.ts'
-import type { ProblemList } from '../../userdata/problem.ts'
+import type { ProblemList } from '../../userdata/diagnostics/problem.ts'
+import type { Option } from '../../userdata/ini/ini.ts'
 import type { Span } from '../../userdata/text.ts'
 import { isAccountName } from '../names.ts'
 
@@ -14,8 +14,8 @@ export interface UserKey {
 }
 
 /**
- * Reads `ssh_keys`: the name of an account, a colon, and one line as it stands in a file that ends with `.pub`. Without
- * that line there is no key: a parameter may be left empty.
+ * Reads `ssh_keys`: an account name, a colon, and the line from a `.pub` file. An empty key is skipped, so that a
+ * parameter can be left blank.
  */
 export function readUserKeys(option: Option | undefined, problems: ProblemList): readonly UserKey[] {
   return splitEntries(option, 'ssh-keys').flatMap(({ text, span }) => {
@@ -25,16 +25,16 @@ export function readUserKeys(option: Option | undefined, problems: ProblemList):
     const key = readSshPublicKey(written)
     if (isAccountName(user) && written === '') return []
     if (!isAccountName(user)) {
-      problems.add('invalid-value', span, 'This does not begin with the name of a user', 'Write NAME:KEY.')
+      problems.add('invalid-value', span, 'The entry must start with a username', 'Write NAME:KEY.')
     } else if (key === undefined) {
-      const hint = 'Write what is in the file that ends with ".pub", for example ~/.ssh/id_ed25519.pub.'
-      problems.add('invalid-value', span, `This is no ssh public key for "${user}"`, hint)
+      const hint = 'Use the content of a ".pub" file, for example ~/.ssh/id_ed25519.pub.'
+      problems.add('invalid-value', span, `The key for "${user}" is not a valid SSH public key`, hint)
     }
     return key === undefined ? [] : [{ user, key, span }]
   })
 }
 
-/** The keys, for accounts that were planned before. */
+/** Plans the SSH keys. Their accounts must be planned first. */
 export function planUserKeys(keys: readonly UserKey[]): readonly Resource[] {
   return keys.map(({ user, key, span }) => ({ kind: 'ssh-key', user, key, origin: { plugin: 'cernvm', span } }))
 }

@@ -1,8 +1,8 @@
 import { Secret } from '@muster/protocol/secret.ts'
 import type { Origin, PasswordValue, Resource } from '../../resources/resource.ts'
 import { type Entry, splitEntries } from '../../sections/option-values.ts'
-import type { Option } from '../../userdata/ini.ts'
-import type { ProblemList } from '../../userdata/problem.ts'
+import type { ProblemList } from '../../userdata/diagnostics/problem.ts'
+import type { Option } from '../../userdata/ini/ini.ts'
 import { type Span, trimBlank } from '../../userdata/text.ts'
 import { isAccountName } from '../names.ts'
 
@@ -11,21 +11,22 @@ export interface UserEntry {
   readonly name: string
   readonly group: string
   readonly password: PasswordValue
-  /** First in the list as written: the administrator. The next one does not become it when the first is left out. */
+  /**
+   * Whether this is the first entry as written, which is the administrator. If it is left out, nobody inherits the
+   * role.
+   */
   readonly isFirst: boolean
   readonly span: Span
 }
 
-/** Groups that the first account joins when it is made: with the first or last of them it may administrate. */
+/** Groups that the first account joins on creation. `wheel` or `sudo` grants administrator rights. */
 const FIRST_USER_GROUPS = ['wheel', 'docker', 'sudo'] as const
 
-const NAME_HINT = 'A name starts with a letter or "_"; letters, digits, ".", "_" and "-" follow, up to 32 characters.'
-const FORMAT_HINT = 'Write NAME:GROUP:PASSWORD, entries separated by commas. A password holds neither "," nor ":".'
+const NAME_HINT =
+  'A name starts with a letter or "_", may contain letters, digits, ".", "_" and "-", and has at most 32 characters.'
+const FORMAT_HINT = 'Write NAME:GROUP:PASSWORD and separate entries with commas. Passwords cannot contain "," or ":".'
 
-/**
- * Reads `users` (CONTEXT-SPEC 2.3.1). An empty group is the first organisation in lower case, or else a group of the
- * user's own name.
- */
+/** Reads `users`. An empty group defaults to the first organization in lowercase, or else to the username. */
 export function readUsers(
   option: Option | undefined,
   organisations: readonly string[],
@@ -45,7 +46,7 @@ export function readUsers(
 function readUser(entry: Entry, organisations: readonly string[], problems: ProblemList): UserEntry | undefined {
   const fields = entry.text.split(':')
   if (fields.length !== 3) {
-    const message = `A user has 3 fields separated by colons, this one has ${fields.length}`
+    const message = `A user needs 3 fields separated by colons, but this one has ${fields.length}`
     problems.add('invalid-value', entry.span, message, FORMAT_HINT)
     return undefined
   }
@@ -66,13 +67,13 @@ function readUser(entry: Entry, organisations: readonly string[], problems: Prob
 }
 
 function faultOf(name: string, group: string): { readonly message: string; readonly hint: string } | undefined {
-  if (!isAccountName(name)) return { message: 'This cannot be the name of a user', hint: NAME_HINT }
-  if (!isAccountName(group)) return { message: 'This cannot be the name of a group', hint: NAME_HINT }
+  if (!isAccountName(name)) return { message: 'This is not a valid username', hint: NAME_HINT }
+  if (!isAccountName(group)) return { message: 'This is not a valid group name', hint: NAME_HINT }
   if (name !== 'root' || group === 'root') return undefined
   return { message: 'The group of root cannot be changed', hint: 'Write root:root:PASSWORD.' }
 }
 
-/** A password starting like any modular crypt format is stored as it is, an empty one is drawn on the machine. */
+/** Classifies a password. Modular crypt hashes are stored as is, and an empty password is generated on the machine. */
 export function readPassword(text: string): PasswordValue {
   if (text === '') return { form: 'generated' }
   const isHash =
@@ -83,8 +84,8 @@ export function readPassword(text: string): PasswordValue {
 }
 
 /**
- * Groups, then each account with its password. A group that bears the name of a user is that user's own one; others are
- * system groups, as the old agent made them.
+ * Plans the groups, then each account with its password. A group named after a user is that user's own group; the
+ * others are system groups, as in the legacy agent.
  */
 export function planUsers(users: readonly UserEntry[], shell: string): readonly Resource[] {
   if (users.length === 0) return []

@@ -1,3 +1,4 @@
+import { backoffMs } from '@muster/protocol/time/backoff.ts'
 import { hashFraction, jittered } from '../../hash-fraction.ts'
 import { type Step, withEntry, withoutEntry } from '../../state-machine.ts'
 import type { PeerId } from '../../trust/membership.ts'
@@ -89,8 +90,8 @@ function evictOldest(state: DialingState, now: number): DialingState {
   if (state.candidates.size <= state.options.maxPeers) return state
   let oldest: Candidate | undefined
   for (const [, one] of state.candidates) {
-    const isSpare = !one.isRendezvous && !state.connected.has(one.peer)
-    if (isSpare && (oldest === undefined || isOlder(one, oldest))) oldest = one
+    const isUnused = !one.isRendezvous && !state.connected.has(one.peer)
+    if (isUnused && (oldest === undefined || isOlder(one, oldest))) oldest = one
   }
   if (oldest === undefined || oldest.lastSeenAt > now) return state
   return { ...state, candidates: withoutEntry(state.candidates, oldest.peer) }
@@ -145,7 +146,7 @@ function onDialFailed(state: DialingState, peer: PeerId, now: number): DialingSt
 /** Doubles from `baseMs` to `maxMs`, 20 % more or less. */
 function waitMs(state: DialingState, candidate: Candidate): number {
   const { baseMs, maxMs } = state.options.backoff
-  const full = Math.min(maxMs, baseMs * 2 ** Math.min(candidate.failures, 30))
+  const full = backoffMs(candidate.failures, baseMs, maxMs)
   return jittered(full, 0.2, state.self, candidate.peer, candidate.failures)
 }
 
@@ -203,9 +204,9 @@ function onTick(state: DialingState, now: number): DialingStep {
   if (!isRound && missing <= 0) return persist(state, now)
   const current = isRound ? beginRound(state, now) : state
   const free = current.options.maxDials - current.dialing.size
-  const wanted = isRound ? [...roundCandidates(current), ...relayedCandidates(current, now)] : []
+  const scheduled = isRound ? [...roundCandidates(current), ...relayedCandidates(current, now)] : []
   const due = missing > 0 ? dueCandidates(current, now).slice(0, missing) : []
-  const chosen = [...new Set([...wanted, ...due])].slice(0, Math.max(0, free))
+  const chosen = [...new Set([...scheduled, ...due])].slice(0, Math.max(0, free))
   const dialed = dial(current, chosen, now)
   const saved = persist(dialed.state, now)
   return { state: saved.state, effects: [...dialed.effects, ...saved.effects] }
@@ -225,10 +226,10 @@ function beginRound(state: DialingState, now: number): DialingState {
 }
 
 /** Peers that match and are neither connected nor being dialed. */
-function dialable(state: DialingState, isWanted: (one: Candidate) => boolean): readonly Candidate[] {
+function dialable(state: DialingState, matches: (one: Candidate) => boolean): readonly Candidate[] {
   const found: Candidate[] = []
   for (const [, one] of state.candidates) {
-    if (!isWanted(one) || one.addresses.length === 0) continue
+    if (!matches(one) || one.addresses.length === 0) continue
     if (!state.connected.has(one.peer) && !state.dialing.has(one.peer)) found.push(one)
   }
   return found

@@ -17,11 +17,11 @@ export function peersToShare(
   state: DialingState,
   requester: PeerId,
   count: number,
-  isWanted: (peer: PeerId) => boolean,
+  matches: (peer: PeerId) => boolean,
 ): readonly Pick<RememberedPeer, 'peer' | 'addresses'>[] {
   const known: { readonly one: Candidate; readonly rank: number }[] = []
   for (const [peer, one] of state.candidates) {
-    if (one.isRendezvous || one.addresses.length === 0 || !isWanted(peer)) continue
+    if (one.isRendezvous || one.addresses.length === 0 || !matches(peer)) continue
     known.push({ one, rank: hashFraction(state.self, requester, peer) })
   }
   const younger = known.slice(Math.min(Math.floor(known.length / 2), Math.max(0, known.length - count)))

@@ -6,7 +6,7 @@ import type { MemberStatus } from './detector-state.ts'
 export type DetectorEvent =
   /** A record of a member arrived: by a topic that this node follows (`isFollowed`), or once through a connection. */
   | {
-      readonly type: 'heard'
+      readonly type: 'seen'
       readonly peer: PeerId
       readonly cloud: string
       readonly version: Version
@@ -16,8 +16,8 @@ export type DetectorEvent =
   /** A member announces that it leaves. */
   | { readonly type: 'departed'; readonly peer: PeerId; readonly version: Version }
   | { readonly type: 'connected'; readonly peer: PeerId }
-  /** `isAsked`: one end closed the connection on purpose, so it says nothing about the member's health. */
-  | { readonly type: 'disconnected'; readonly peer: PeerId; readonly isAsked: boolean }
+  /** `isGraceful`: one end closed the connection on purpose, so it says nothing about the member's health. */
+  | { readonly type: 'disconnected'; readonly peer: PeerId; readonly isGraceful: boolean }
   /** A member suspects another one, maybe this one. `isLive`: said just now, not in a record that a sync brought. */
   | {
       readonly type: 'suspected'
@@ -26,11 +26,11 @@ export type DetectorEvent =
       readonly about: Version
       readonly isLive: boolean
     }
-  | { readonly type: 'probe-answered'; readonly peer: PeerId; readonly probe: number }
+  | { readonly type: 'probe-succeeded'; readonly peer: PeerId; readonly probe: number }
   | { readonly type: 'probe-failed'; readonly peer: PeerId; readonly probe: number }
   /** Result of an indirect probe; undefined when the proxy itself did not answer. */
   | {
-      readonly type: 'indirect-probe-answered'
+      readonly type: 'indirect-probe-result'
       readonly peer: PeerId
       readonly probe: number
       readonly isReachable: boolean | undefined
@@ -67,7 +67,7 @@ export type DetectorEffect =
       readonly timeoutMs: number
     }
   | {
-      readonly type: 'answer-indirect-probe'
+      readonly type: 'respond-indirect-probe'
       readonly requester: PeerId
       readonly requestId: number
       readonly isReachable: boolean

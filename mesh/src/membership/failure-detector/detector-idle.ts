@@ -25,14 +25,14 @@ export function findIdle(state: DetectorState): Idle | undefined {
   return { peers, connected, until }
 }
 
-/** Keeps the idle time when a healthy member shows a sign of life. `heard` is the state after it. */
-export function extendIdle(before: DetectorState, heard: DetectorState, id: PeerId): DetectorState {
+/** Keeps the idle time when a healthy member shows a sign of life. `seen` is the state after it. */
+export function extendIdle(before: DetectorState, seen: DetectorState, id: PeerId): DetectorState {
   const until = detectorIdleUntil(before)
-  const peer = heard.peers.get(id)
-  if (until === undefined || peer === undefined || heard.connected !== before.connected) return heard
-  const at = idleEndOf(heard, id, peer)
-  if (at === undefined) return heard
-  return { ...heard, idle: { peers: heard.peers, connected: heard.connected, until: Math.min(until, at) } }
+  const peer = seen.peers.get(id)
+  if (until === undefined || peer === undefined || seen.connected !== before.connected) return seen
+  const at = idleEndOf(seen, id, peer)
+  if (at === undefined) return seen
+  return { ...seen, idle: { peers: seen.peers, connected: seen.connected, until: Math.min(until, at) } }
 }
 
 /** Time at which a healthy or settled member may change by time alone; undefined when it is neither. */
@@ -43,5 +43,5 @@ function idleEndOf(state: DetectorState, id: PeerId, peer: PeerState): number | 
   const forgottenAt = isOver ? peer.statusSince + state.options.keepMs : Number.POSITIVE_INFINITY
   if (state.connected.has(id)) return forgottenAt
   if (!peer.isFollowed) return Math.min(forgottenAt, peer.expiresAt)
-  return isOver ? forgottenAt : peer.heardAt + ((peer.expiresAt - peer.heardAt) * 2) / 3 - ROUNDING_MS
+  return isOver ? forgottenAt : peer.lastSeenAt + ((peer.expiresAt - peer.lastSeenAt) * 2) / 3 - ROUNDING_MS
 }

@@ -40,7 +40,7 @@ export interface PeerState {
   readonly cloud: string
   /** The newest version that was seen. */
   readonly version: Version
-  readonly heardAt: number
+  readonly lastSeenAt: number
   readonly expiresAt: number
   /** Its records arrive by a topic; otherwise only a connection shows that it is alive. */
   readonly isFollowed: boolean

@@ -72,7 +72,7 @@ export function updateStatus(state: DetectorState, id: PeerId, now: number): Det
 function isIsolatedFrom(state: DetectorState, cloud: string, now: number): boolean {
   if (state.isolatedFrom.has(cloud) || state.isolatedFrom.has(state.cloud)) return true
   const counts = countLost(state, now)
-  return looksIsolated(state, counts.get(cloud)) || looksIsolated(state, counts.get(state.cloud))
+  return seemsIsolated(state, counts.get(cloud)) || seemsIsolated(state, counts.get(state.cloud))
 }
 
 /** Forgets a member. */
@@ -99,7 +99,7 @@ export function checkIsolation(state: DetectorState, now: number): DetectorStep 
   const isolatedFrom = new Set<string>()
   const effects: DetectorEffect[] = []
   for (const [cloud, count] of countLost(state, now)) {
-    if (!looksIsolated(state, count)) continue
+    if (!seemsIsolated(state, count)) continue
     isolatedFrom.add(cloud)
     if (!state.isolatedFrom.has(cloud)) effects.push({ type: 'isolated', cloud, ...count })
   }
@@ -107,7 +107,7 @@ export function checkIsolation(state: DetectorState, now: number): DetectorStep 
   return effects.length === 0 ? { state, effects } : { state: { ...state, isolatedFrom }, effects }
 }
 
-function looksIsolated({ options }: DetectorState, count: Count | undefined): boolean {
+function seemsIsolated({ options }: DetectorState, count: Count | undefined): boolean {
   return count !== undefined && count.lost > options.isolationCount && count.lost > options.isolationShare * count.of
 }
 
@@ -118,13 +118,13 @@ function countLost(state: DetectorState, now: number): ReadonlyMap<string, Count
     if (peer.hasLeft || isOld || !(peer.isFollowed || state.connected.has(id))) continue
     const count = counts.get(peer.cloud) ?? { lost: 0, of: 0 }
     count.of += 1
-    if (looksLost(state, id, peer, now)) count.lost += 1
+    if (seemsLost(state, id, peer, now)) count.lost += 1
     counts.set(peer.cloud, count)
   }
   return counts
 }
 
-function looksLost(state: DetectorState, id: PeerId, peer: PeerState, now: number): boolean {
+function seemsLost(state: DetectorState, id: PeerId, peer: PeerState, now: number): boolean {
   if (state.connected.has(id)) return false
   if (peer.status === 'gone' || peer.suspicions.size > 0) return true
   return isSilent(peer, now)
@@ -132,12 +132,12 @@ function looksLost(state: DetectorState, id: PeerId, peer: PeerState, now: numbe
 
 /** Expiry of a member that shows a sign of life now. */
 export function extendedExpiry(peer: PeerState, now: number): number {
-  return Math.max(peer.expiresAt, now + (peer.expiresAt - peer.heardAt))
+  return Math.max(peer.expiresAt, now + (peer.expiresAt - peer.lastSeenAt))
 }
 
 /** Two thirds of the lifetime passed without a sign of life. */
 export function isSilent(peer: PeerState, now: number): boolean {
-  return now - peer.heardAt > ((peer.expiresAt - peer.heardAt) * 2) / 3
+  return now - peer.lastSeenAt > ((peer.expiresAt - peer.lastSeenAt) * 2) / 3
 }
 
 /** Time of the next probe of, or decision about, a suspected member. An open probe has its own deadline. */

@@ -15,7 +15,7 @@ import {
   endForwardedProbe,
   forwardProbe,
   isOwnSuspicionExpired,
-  onIndirectProbeAnswered,
+  onIndirectProbeResult,
   onProbeFailed,
   onProbeOverdue,
   onReached,
@@ -42,8 +42,8 @@ export function nextDetector(state: DetectorState, event: DetectorEvent, now: nu
 
 function react(state: DetectorState, event: DetectorEvent, now: number): DetectorStep {
   switch (event.type) {
-    case 'heard':
-      return onHeard(state, event, now)
+    case 'seen':
+      return onSeen(state, event, now)
     case 'departed':
       return onDeparted(state, event, now)
     case 'connected':
@@ -52,12 +52,12 @@ function react(state: DetectorState, event: DetectorEvent, now: number): Detecto
       return onDisconnected(state, event, now)
     case 'suspected':
       return onSuspected(state, event, now)
-    case 'probe-answered':
-      return endForwardedProbe(state, event.probe, true) ?? onAnswered(state, event, now)
+    case 'probe-succeeded':
+      return endForwardedProbe(state, event.probe, true) ?? onProbeSucceeded(state, event, now)
     case 'probe-failed':
       return endForwardedProbe(state, event.probe, false) ?? onProbeFailed(state, event, now)
-    case 'indirect-probe-answered':
-      return onIndirectProbeAnswered(state, event, now)
+    case 'indirect-probe-result':
+      return onIndirectProbeResult(state, event, now)
     case 'indirect-probe-requested':
       return forwardProbe(state, event, now)
     case 'confirmed-gone':
@@ -67,7 +67,7 @@ function react(state: DetectorState, event: DetectorEvent, now: number): Detecto
   }
 }
 
-function onAnswered(state: DetectorState, event: DetectorEventOf<'probe-answered'>, now: number): DetectorStep {
+function onProbeSucceeded(state: DetectorState, event: DetectorEventOf<'probe-succeeded'>, now: number): DetectorStep {
   const isCurrent = state.peers.get(event.peer)?.probe?.id === event.probe
   return isCurrent ? onReached(state, event.peer, now) : { state, effects: [] }
 }
@@ -81,14 +81,14 @@ function resume(state: DetectorState, now: number): DetectorStep {
   for (const [id, peer] of state.peers) {
     const suspicions = new Map(peer.suspicions)
     suspicions.delete(state.self)
-    const heardAt = peer.heardAt + pausedMs
+    const lastSeenAt = peer.lastSeenAt + pausedMs
     const expiresAt = peer.expiresAt + pausedMs
-    peers.set(id, { ...peer, heardAt, expiresAt, suspicions, probe: undefined, hasFailedVerification: false })
+    peers.set(id, { ...peer, lastSeenAt, expiresAt, suspicions, probe: undefined, hasFailedVerification: false })
   }
   return { state: { ...seen, peers }, effects: [{ type: 'resumed', pausedMs }] }
 }
 
-function onHeard(state: DetectorState, event: DetectorEventOf<'heard'>, now: number): DetectorStep {
+function onSeen(state: DetectorState, event: DetectorEventOf<'seen'>, now: number): DetectorStep {
   const { peer: id, version, cloud } = event
   if (id === state.self) return { state, effects: [] }
   const known = state.peers.get(id)
@@ -104,7 +104,7 @@ function onHeard(state: DetectorState, event: DetectorEventOf<'heard'>, now: num
     ...known,
     cloud,
     version,
-    heardAt: now,
+    lastSeenAt: now,
     // A suspicion is short-lived, and must not make its sender look silent before the next refresh.
     expiresAt: Math.max(known.expiresAt, now + event.ttlMs),
     isFollowed,
@@ -132,12 +132,12 @@ function unrefuted(suspicions: PeerState['suspicions'], version: Version): PeerS
   return new Map([...suspicions].filter(([, { about }]) => compareVersions(about, version) >= 0))
 }
 
-function addPeer(state: DetectorState, event: DetectorEventOf<'heard'>, now: number): DetectorStep {
+function addPeer(state: DetectorState, event: DetectorEventOf<'seen'>, now: number): DetectorStep {
   if (state.peers.size >= state.options.maxPeers) return { state, effects: [] }
   const peer: PeerState = {
     cloud: event.cloud,
     version: event.version,
-    heardAt: now,
+    lastSeenAt: now,
     expiresAt: now + event.ttlMs,
     isFollowed: event.isFollowed,
     hasLeft: false,
@@ -167,9 +167,10 @@ function onDisconnected(state: DetectorState, event: DetectorEventOf<'disconnect
   const connected = new Set(state.connected)
   connected.delete(event.peer)
   const peer = state.peers.get(event.peer)
-  if (event.isAsked || peer === undefined || peer.hasLeft) return updateStatus({ ...state, connected }, event.peer, now)
+  if (event.isGraceful || peer === undefined || peer.hasLeft)
+    return updateStatus({ ...state, connected }, event.peer, now)
   // Until now the connection proved that the member was alive, even if its records were lost.
-  const lasting = { ...peer, heardAt: now, expiresAt: extendedExpiry(peer, now) }
+  const lasting = { ...peer, lastSeenAt: now, expiresAt: extendedExpiry(peer, now) }
   return startProbe({ ...state, connected, peers: withEntry(state.peers, event.peer, lasting) }, event.peer, now)
 }
 
@@ -181,7 +182,7 @@ function onSuspected(state: DetectorState, event: DetectorEventOf<'suspected'>, 
   if (!isCredible(state, peer, event)) return { state, effects: [] }
   // A member that does not follow the suspect's records names an old version; a live suspicion is about the newest one.
   const newest = compareVersions(about, peer.version) > 0 ? about : peer.version
-  const suspicions = withEntry(peer.suspicions, from, { about: newest, heardAt: now })
+  const suspicions = withEntry(peer.suspicions, from, { about: newest, lastSeenAt: now })
   const next = updateStatus({ ...state, peers: withEntry(state.peers, id, { ...peer, suspicions }) }, id, now)
   if (!state.connected.has(id)) return next
   // A node connected with the suspect probes at once: it either clears the suspect or confirms the suspicion.
@@ -195,9 +196,9 @@ function isCredible(state: DetectorState, peer: PeerState, event: DetectorEventO
   const known = peer.suspicions.get(from)
   if (known !== undefined) return compareVersions(about, known.about) > 0
   if (peer.suspicions.size >= MAX_SUSPICIONS || state.peers.get(from)?.status === 'gone') return false
-  let held = 0
-  for (const other of state.peers.values()) if (other.suspicions.has(from)) held += 1
-  return held < MAX_SUSPECTS_PER_MEMBER
+  let suspected = 0
+  for (const other of state.peers.values()) if (other.suspicions.has(from)) suspected += 1
+  return suspected < MAX_SUSPECTS_PER_MEMBER
 }
 
 function onTick(state: DetectorState, now: number): DetectorStep {
@@ -269,7 +270,7 @@ function isIsolated(state: DetectorState, peer: PeerState): boolean {
 function dropExpiredSuspicions(state: DetectorState, id: PeerId, peer: PeerState, now: number): DetectorStep {
   const oldest = now - scaled(state, state.options.suspicionTtlMs)
   const suspicions = new Map(
-    [...peer.suspicions].filter(([from, { heardAt }]) => heardAt > oldest || from === state.self),
+    [...peer.suspicions].filter(([from, { lastSeenAt }]) => lastSeenAt > oldest || from === state.self),
   )
   const hasFailedVerification = peer.hasFailedVerification && suspicions.size > 0
   const updated = updateStatus(

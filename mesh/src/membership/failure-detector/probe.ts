@@ -45,13 +45,13 @@ export function forwardProbe(
   const { probe } = peer
   // The last probe failed, and no sign of life came since.
   const isKnownLost = peer.suspicions.has(state.self) && !isOwnSuspicionExpired(state, peer, now)
-  if (isKnownLost && probe === undefined) return { state, effects: answers([requester], false) }
+  if (isKnownLost && probe === undefined) return { state, effects: probeResponses([requester], false) }
   if (probe === undefined) return openProbe(state, event.peer, peer, [], [requester], 0, now)
   if (!probe.isDirectOpen) {
     // The direct probe has failed already. Without this answer, two nodes that lost the same member would wait for each
     // other.
     const confirmed = { ...probe, confirmations: probe.confirmations + 1 }
-    return { state: setProbe(state, event.peer, peer, confirmed), effects: answers([requester], false) }
+    return { state: setProbe(state, event.peer, peer, confirmed), effects: probeResponses([requester], false) }
   }
   const joined = { ...probe, requesters: [...probe.requesters, requester].slice(-MAX_REQUESTERS) }
   return { state: setProbe(state, event.peer, peer, joined), effects: [] }
@@ -76,7 +76,7 @@ export function endForwardedProbe(state: DetectorState, probe: number, isReachab
   if (requester === undefined) return undefined
   return {
     state: { ...state, forwardedProbes: withoutEntry(state.forwardedProbes, probe) },
-    effects: answers([requester], isReachable),
+    effects: probeResponses([requester], isReachable),
   }
 }
 
@@ -108,9 +108,9 @@ function openProbe(
     requesters,
   }
   const suspected = peer.suspicions.size > 0 ? peer.version : undefined
-  const asked = peer.reprobeAt === undefined ? peer : { ...peer, reprobeAt: undefined }
+  const probed = peer.reprobeAt === undefined ? peer : { ...peer, reprobeAt: undefined }
   return {
-    state: { ...setProbe(state, id, asked, opened), probeCount: probe },
+    state: { ...setProbe(state, id, probed, opened), probeCount: probe },
     effects: [
       { type: 'probe', peer: id, probe, timeoutMs: probeTimeoutMs, suspected },
       ...proxies.map(
@@ -141,7 +141,7 @@ export function onReached(state: DetectorState, id: PeerId, now: number): Detect
   const expiresAt = extendedExpiry(peer, now)
   const cleared = {
     ...peer,
-    heardAt: now,
+    lastSeenAt: now,
     expiresAt,
     probe: undefined,
     suspicions: NO_SUSPICIONS,
@@ -150,7 +150,7 @@ export function onReached(state: DetectorState, id: PeerId, now: number): Detect
     hasReturned,
   }
   const next = updateStatus({ ...state, peers: withEntry(state.peers, id, cleared) }, id, now)
-  return { state: next.state, effects: [...answers(peer.probe?.requesters ?? [], true), ...next.effects] }
+  return { state: next.state, effects: [...probeResponses(peer.probe?.requesters ?? [], true), ...next.effects] }
 }
 
 /** This node suspected a healthy member: it uses longer timeouts for a while. */
@@ -174,16 +174,16 @@ export function onProbeFailed(state: DetectorState, event: DetectorEventOf<'prob
     confirmations: peer.probe.confirmations + peer.probe.requesters.length,
     requesters: [],
   }
-  const answered = answers(peer.probe.requesters, false)
+  const responded = probeResponses(peer.probe.requesters, false)
   const verified = { ...peer, hasFailedVerification: peer.hasFailedVerification || probe.isVerification }
   const next = concludeWhenClosed(setProbe(state, event.peer, verified, probe), event.peer, now)
-  return { state: next.state, effects: [...answered, ...next.effects] }
+  return { state: next.state, effects: [...responded, ...next.effects] }
 }
 
 /** A proxy reported its result, or did not answer. */
-export function onIndirectProbeAnswered(
+export function onIndirectProbeResult(
   state: DetectorState,
-  event: DetectorEventOf<'indirect-probe-answered'>,
+  event: DetectorEventOf<'indirect-probe-result'>,
   now: number,
 ): DetectorStep {
   const peer = state.peers.get(event.peer)
@@ -199,11 +199,11 @@ export function onIndirectProbeAnswered(
 export function onProbeOverdue(state: DetectorState, id: PeerId, now: number): DetectorStep {
   const peer = state.peers.get(id)
   if (peer?.probe === undefined || now < peer.probe.deadline) return { state, effects: [] }
-  const answered = peer.probe.isDirectOpen ? answers(peer.probe.requesters, false) : []
+  const responded = peer.probe.isDirectOpen ? probeResponses(peer.probe.requesters, false) : []
   const closed = { ...peer.probe, isDirectOpen: false, openProxies: 0, requesters: [] }
   const verified = { ...peer, hasFailedVerification: peer.hasFailedVerification || closed.isVerification }
   const next = concludeWhenClosed(setProbe(state, id, verified, closed), id, now)
-  return { state: next.state, effects: [...answered, ...next.effects] }
+  return { state: next.state, effects: [...responded, ...next.effects] }
 }
 
 /**
@@ -230,7 +230,7 @@ function concludeWhenClosed(state: DetectorState, id: PeerId, now: number): Dete
     const open = { ...ended, suspicions, reprobeAt: nextReprobeAt(state, id, ended, now) }
     return updateStatus({ ...state, peers: withEntry(state.peers, id, open) }, id, now)
   }
-  const mine = { about: peer.version, heardAt: now }
+  const mine = { about: peer.version, lastSeenAt: now }
   const accused = { ...ended, suspicions: withEntry(peer.suspicions, state.self, mine) }
   const connected = new Set(state.connected)
   const dropped: readonly DetectorEffect[] = connected.delete(id) ? [{ type: 'hang-up', peer: id }] : []
@@ -244,7 +244,7 @@ function concludeWhenClosed(state: DetectorState, id: PeerId, now: number): Dete
 /** This node's own suspicion has expired. */
 export function isOwnSuspicionExpired(state: DetectorState, peer: PeerState, now: number): boolean {
   const own = peer.suspicions.get(state.self)
-  return own !== undefined && now - own.heardAt >= scaled(state, state.options.suspicionTtlMs)
+  return own !== undefined && now - own.lastSeenAt >= scaled(state, state.options.suspicionTtlMs)
 }
 
 /** Time of the next probe of an unreachable member; undefined when none is needed. */
@@ -253,9 +253,9 @@ function nextReprobeAt(state: DetectorState, id: PeerId, peer: PeerState, now: n
   return now + scaled(state, state.options.reprobeMs)
 }
 
-function answers(requesters: readonly ProbeRequester[], isReachable: boolean): readonly DetectorEffect[] {
+function probeResponses(requesters: readonly ProbeRequester[], isReachable: boolean): readonly DetectorEffect[] {
   return requesters.map(({ peer, requestId }) => ({
-    type: 'answer-indirect-probe',
+    type: 'respond-indirect-probe',
     requester: peer,
     requestId,
     isReachable,

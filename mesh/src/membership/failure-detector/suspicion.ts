@@ -6,7 +6,7 @@ export interface Suspicion {
   /** The newest version that the claiming member knew; anything newer refutes the suspicion. */
   readonly about: Version
   /** Time at which this node received it. */
-  readonly heardAt: number
+  readonly lastSeenAt: number
 }
 
 /** Time that a suspected member has to refute. */
@@ -39,6 +39,6 @@ export function remainingSuspicionMs(confirmations: number, elapsedMs: number, t
 /** Time of the first suspicion; undefined when there is none. */
 export function suspectedSince(suspicions: ReadonlyMap<PeerId, Suspicion>): number | undefined {
   let since: number | undefined
-  for (const { heardAt } of suspicions.values()) if (since === undefined || heardAt < since) since = heardAt
+  for (const { lastSeenAt } of suspicions.values()) if (since === undefined || lastSeenAt < since) since = lastSeenAt
   return since
 }

@@ -1,25 +1,25 @@
 import type { Log } from '@muster/runtime/logging/log.ts'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
-import { MeshError } from '../../fault.ts'
+import { MeshError } from '../../mesh-error.ts'
 import type { PeerId } from '../../trust/membership.ts'
 import type { AdmissionGate, ClusterLink, MemberTransport, MemberTransportEvent } from '../network-host.ts'
 import type { Streams } from '../streams.ts'
-import type { ClusterStreams } from './cluster-streams.ts'
-import { type Connector, createConnector } from './connector.ts'
-import type { Dialer } from './dialer.ts'
-import { type ClusterGossip, createGossip } from './gossip.ts'
-import type { GossipComponents } from './gossip-router.ts'
+import { type Connector, createConnector } from './dialing/connector.ts'
+import type { Dialer } from './dialing/dialer.ts'
+import { type ClusterGossip, createGossip } from './gossip/gossip.ts'
+import type { GossipComponents } from './gossip/gossip-router.ts'
 import { DIAL_TIMEOUT_MS } from './limits.ts'
-import { createMemberRequests, MEMBER_PROTOCOL, type MemberRequests } from './member-requests.ts'
-import type { Session } from './session.ts'
-import type { Sessions } from './sessions.ts'
+import type { Session } from './sessions/session.ts'
+import type { Sessions } from './sessions/sessions.ts'
+import type { ClusterStreams } from './streams/cluster-streams.ts'
+import { createMemberRequests, MEMBER_PROTOCOL, type MemberRequests } from './streams/member-requests.ts'
 
 /** A cluster's link, with the events that the host passes to it. */
 export interface HostLink extends ClusterLink {
   readonly gate: AdmissionGate
-  /** The greeting on a connection has changed. @param isAsked - one end did so on purpose */
-  changed(session: Session, isAsked: boolean): void
+  /** The greeting on a connection has changed. @param isGraceful - one end did so on purpose */
+  changed(session: Session, isGraceful: boolean): void
   /** A connection has closed and was removed from the sessions. */
   closed(session: Session): void
   discovered(peer: PeerId, addresses: readonly string[]): void
@@ -97,9 +97,9 @@ export function createClusterLink(deps: LinkDeps): HostLink {
       for (const session of sessions.all()) void recheck(state, session)
     },
     detach: () => detach(state),
-    changed: (session, isAsked) => update(state, session.peer, isAsked),
+    changed: (session, isGraceful) => update(state, session.peer, isGraceful),
     closed(session) {
-      update(state, session.peer, session.isAsked())
+      update(state, session.peer, session.isGraceful())
       state.afterStart(() => gossip.closed(session))
     },
     discovered: (peer, addresses) => events.push({ type: 'discovered', peer, addresses }),
@@ -124,7 +124,7 @@ function transportOf(state: LinkState): MemberTransport {
       }
     },
     request: requests.request,
-    answer: requests.answer,
+    respond: requests.respond,
     subscribe: (topic) => whileAttached(() => gossip.subscribe(topic)),
     publish: (topic, { bytes }) => whileAttached(() => gossip.publish(topic, bytes)),
   }
@@ -152,10 +152,10 @@ function streamsOf(state: LinkState): Streams {
   const { served, cluster, gate } = state
   return {
     open: (peer, protocol, options) => openFrames(state, peer, protocol, options),
-    serve(protocol, answer) {
+    serve(protocol, handler) {
       const isOpen = protocol.isOpenToNonMembers === true
-      const mayAsk = (session: Session) => isOpen || (session.isAdmitted(cluster) && gate.isAdmitted(session.peer))
-      served.serve({ cluster, protocol, mayAsk, answer })
+      const isAllowed = (session: Session) => isOpen || (session.isAdmitted(cluster) && gate.isAdmitted(session.peer))
+      served.serve({ cluster, protocol, isAllowed, respond: handler })
     },
   }
 }
@@ -178,7 +178,7 @@ async function openFrames(state: LinkState, ...[peer, protocol, options = {}]: P
 }
 
 /** Reports changes of a peer's connection: connected, disconnected, relayed. */
-function update(state: LinkState, peer: PeerId, isAsked: boolean): void {
+function update(state: LinkState, peer: PeerId, isGraceful: boolean): void {
   const { connected, relayed, sessions, cluster, events, gossip } = state
   const admitted = sessions.admitted(peer, cluster)
   state.connector.changed(peer)
@@ -193,7 +193,7 @@ function update(state: LinkState, peer: PeerId, isAsked: boolean): void {
   }
   if (!connected.delete(peer)) return
   relayed.delete(peer)
-  events.push({ type: 'disconnected', peer, isAsked })
+  events.push({ type: 'disconnected', peer, isGraceful })
   state.afterStart(() => gossip.disconnected(peer))
   state.served.reset(cluster, peer)
 }

@@ -8,10 +8,12 @@ import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { createLibp2p, type Libp2p, type Libp2pOptions } from 'libp2p'
-import { MeshError } from '../../fault.ts'
+import { MeshError } from '../../mesh-error.ts'
 import type { NetworkHost, NetworkHostOptions } from '../network-host.ts'
-import { createHostGater } from './connection-gater.ts'
+import { createMdnsDiscovery, type MdnsDiscovery } from './dialing/mdns-discovery.ts'
+import { RELAY, relayedTransport } from './dialing/relay.ts'
 import { type HostComponents, startHost } from './host.ts'
+import { createHostGater } from './inbound/connection-gater.ts'
 import {
   ADDRESS_TIMEOUT_MS,
   DIAL_TIMEOUT_MS,
@@ -21,12 +23,10 @@ import {
   MAX_STREAMS_WITH_RELAY,
   STREAM_WINDOW_BYTES,
 } from './limits.ts'
-import { createMdnsDiscovery, type MdnsDiscovery } from './mdns-discovery.ts'
 import { noiseWithNativeCiphers } from './patches/noise-ciphers.ts'
 import { yamuxWithFewWindowUpdates } from './patches/yamux-windows.ts'
-import { RELAY, relayedTransport } from './relay.ts'
-import { createSessions, type Sessions } from './sessions.ts'
-import { createTraffic } from './traffic.ts'
+import { createSessions, type Sessions } from './sessions/sessions.ts'
+import { createTraffic } from './sessions/traffic.ts'
 
 /** Dependencies of `createLibp2pHost`. */
 export interface Libp2pHostDeps {

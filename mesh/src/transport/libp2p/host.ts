@@ -3,34 +3,34 @@ import type { Connection, Libp2p, PeerInfo, Stream } from '@libp2p/interface'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
-import { MeshError } from '../../fault.ts'
+import { MeshError } from '../../mesh-error.ts'
 import type { PeerId } from '../../trust/membership.ts'
 import type { ConnectionView, NetworkHost, NetworkHostOptions } from '../network-host.ts'
-import { reachableAddresses } from './addresses.ts'
 import { createClusterLink, type HostLink } from './cluster-link.ts'
-import { type ClusterStreams, createClusterStreams } from './cluster-streams.ts'
-import type { HostGater } from './connection-gater.ts'
-import { CONTROL_BOUNDS, PROCESS_BYTES } from './control-messages.ts'
-import { createDialLimiter, type DialLimiter } from './dial-limiter.ts'
-import { createDialRule } from './dial-rule.ts'
-import { createDialer, type Dialer } from './dialer.ts'
-import { createFrameStream } from './frame-stream.ts'
-import type { GossipComponents } from './gossip-router.ts'
+import { reachableAddresses } from './dialing/addresses.ts'
+import { createDialLimiter, type DialLimiter } from './dialing/dial-limiter.ts'
+import { createDialRule } from './dialing/dial-rule.ts'
+import { createDialer, type Dialer } from './dialing/dialer.ts'
+import { type CircuitComponents, createRelayClient, type RelayClient } from './dialing/relay.ts'
+import type { GossipComponents } from './gossip/gossip-router.ts'
+import type { HostGater } from './inbound/connection-gater.ts'
+import { cutIfOverLimit, watchNonMember } from './inbound/non-member-limits.ts'
+import { largestGroup, subnetOf } from './inbound/subnet.ts'
 import {
   MAINTENANCE_INTERVAL_MS,
   MAX_CONNECTIONS_PER_PEER,
   MAX_DIALS_PER_TENANT,
   MAX_NON_MEMBERS,
-  NON_MEMBER_LIFE_MS,
-  NON_MEMBER_MAX_LIFE_MS,
+  NON_MEMBER_MAX_TTL_MS,
+  NON_MEMBER_TTL_MS,
   OPEN_TIMEOUT_MS,
 } from './limits.ts'
-import { cutIfOverLimit, watchNonMember } from './non-member-limits.ts'
-import { type CircuitComponents, createRelayClient, type RelayClient } from './relay.ts'
-import { createSession, type Session, type SessionDeps } from './session.ts'
-import type { Sessions } from './sessions.ts'
-import { largestGroup, subnetOf } from './subnet.ts'
-import type { Traffic } from './traffic.ts'
+import { CONTROL_BOUNDS, PROCESS_BYTES } from './sessions/control-messages.ts'
+import { createSession, type Session, type SessionDeps } from './sessions/session.ts'
+import type { Sessions } from './sessions/sessions.ts'
+import type { Traffic } from './sessions/traffic.ts'
+import { type ClusterStreams, createClusterStreams } from './streams/cluster-streams.ts'
+import { createFrameStream } from './streams/frame-stream.ts'
 
 /** Internal components of libp2p that the adapter uses. */
 export type HostComponents = GossipComponents & Pick<CircuitComponents, 'transportManager'>
@@ -118,9 +118,9 @@ function createState(deps: HostDeps): HostState {
           if (other.isOtherProcess(session)) other.cut('The peer has restarted')
         }
       },
-      changed(session, cluster, isAsked) {
+      changed(session, cluster, isGraceful) {
         if (session.isMember() && !session.isRelayed) deps.gater.remember(session.connection.remoteAddr)
-        links.get(cluster)?.changed(session, isAsked)
+        links.get(cluster)?.changed(session, isGraceful)
         relays.maintain()
       },
     },
@@ -199,7 +199,7 @@ function opened(state: HostState, connection: Connection): void {
     return
   }
   log.debug({ peer: session.peer, address: connection.remoteAddr.toString() }, 'connection opened')
-  makeRoom(state)
+  evictNonMember(state)
   void watchNonMember(session, state.clock, state.ending.signal)
   if (connection.direction === 'outbound') void openControl(state, session)
 }
@@ -208,7 +208,7 @@ function opened(state: HostState, connection: Connection): void {
  * Closes a connection if there are too many of non-members: the oldest idle one of the network with the most
  * connections.
  */
-function makeRoom({ sessions, served }: HostState): void {
+function evictNonMember({ sessions, served }: HostState): void {
   const nonMembers = sessions.nonMembers()
   if (nonMembers.length <= MAX_NON_MEMBERS) return
   const largest = largestGroup(nonMembers, ({ connection }) => subnetOf(connection.remoteAddr))
@@ -250,7 +250,7 @@ async function closed(state: HostState, connection: Connection): Promise<void> {
   if (state.sessions.of(session.peer).length === 0) {
     state.libp2p.peerStore.delete(connection.remotePeer).catch(() => undefined)
   }
-  state.log.debug({ peer: session.peer, isAsked: session.isAsked() }, 'connection closed')
+  state.log.debug({ peer: session.peer, isGraceful: session.isGraceful() }, 'connection closed')
   for (const link of state.links.values()) link.closed(session)
 }
 
@@ -284,12 +284,12 @@ function maintainSession(state: HostState, session: Session): void {
     const ageMs = clock.monotonic() - since
     if (cutIfOverLimit(session)) return
     const isBusy = served.countOf(session) > 0
-    if (ageMs > (isBusy ? NON_MEMBER_MAX_LIFE_MS : NON_MEMBER_LIFE_MS)) void session.hangUp()
+    if (ageMs > (isBusy ? NON_MEMBER_MAX_TTL_MS : NON_MEMBER_TTL_MS)) void session.hangUp()
     return
   }
   nonMemberSince.delete(session)
   // After both have dialed, the peer with the smaller PeerId closes the unused connection.
   if (self > session.peer) return
-  const isSpare = [...state.links.keys()].every((cluster) => sessions.admitted(session.peer, cluster) !== session)
-  if (isSpare && served.countOf(session) === 0) void session.hangUp()
+  const isUnused = [...state.links.keys()].every((cluster) => sessions.admitted(session.peer, cluster) !== session)
+  if (isUnused && served.countOf(session) === 0) void session.hangUp()
 }

@@ -20,9 +20,9 @@ export const MAX_PING_TIMEOUT_MS = 12_000
  */
 export const RTT_INTERVAL_MS = 180_000
 /** Life of a connection that no cluster admits, unless it is used for joining. */
-export const NON_MEMBER_LIFE_MS = 30_000
+export const NON_MEMBER_TTL_MS = 30_000
 /** Life of such a connection in any case. */
-export const NON_MEMBER_MAX_LIFE_MS = 180_000
+export const NON_MEMBER_MAX_TTL_MS = 180_000
 /** Concurrent handshakes of inbound connections, */
 export const MAX_HANDSHAKES = 256
 /** and of these from one network; a whole cloud behind NAT is one. */

@@ -9,10 +9,10 @@ import {
   nextDialing,
 } from '@muster/mesh/internal/membership/dialing/next-dialing.ts'
 import { peersToShare, rememberedPeers } from '@muster/mesh/internal/membership/dialing/peer-exchange.ts'
+import { HOUR_MS } from '@muster/protocol/time/units.ts'
 import { expect, test } from 'vitest'
 
 const START = 1_900_000_000_000
-const HOUR_MS = 3_600_000
 
 function play(state: DialingState, events: readonly (readonly [number, DialingEvent])[]) {
   const effects: DialingEffect[] = []

@@ -5,8 +5,8 @@ describe('a requester of an indirect probe', () => {
   test('gets the answer of a direct probe', () => {
     const me = connectedTo('x')
     const probe = probeOf(me.at(100, { type: 'indirect-probe-requested', requester: 'v', requestId: 7, peer: 'x' }))
-    expect(me.at(200, { type: 'probe-answered', peer: 'x', probe })).toContainEqual({
-      type: 'answer-indirect-probe',
+    expect(me.at(200, { type: 'probe-succeeded', peer: 'x', probe })).toContainEqual({
+      type: 'respond-indirect-probe',
       requester: 'v',
       requestId: 7,
       isReachable: true,
@@ -15,35 +15,40 @@ describe('a requester of an indirect probe', () => {
 
   test('gets it at once when the direct probe has failed already, and counts as a confirmation', () => {
     const me = connectedTo('x', 'v')
-    const probe = probeOf(me.at(500, { type: 'disconnected', peer: 'x', isAsked: false }))
+    const probe = probeOf(me.at(500, { type: 'disconnected', peer: 'x', isGraceful: false }))
     me.at(505, { type: 'probe-failed', peer: 'x', probe })
     expect(me.at(510, { type: 'indirect-probe-requested', requester: 'v', requestId: 7, peer: 'x' })).toEqual([
-      { type: 'answer-indirect-probe', requester: 'v', requestId: 7, isReachable: false },
+      { type: 'respond-indirect-probe', requester: 'v', requestId: 7, isReachable: false },
     ])
-    const ended = me.at(600, { type: 'indirect-probe-answered', peer: 'x', probe, isReachable: undefined })
+    const ended = me.at(600, { type: 'indirect-probe-result', peer: 'x', probe, isReachable: undefined })
     expect(ended).toContainEqual({ type: 'suspect', peer: 'x', about: { bootId: 1, sequence: 0 } })
   })
 
   test('gets it at once from one that holds a suspicion of its own, as long as that is young', () => {
     const me = connectedTo('x', 'v')
-    const probe = probeOf(me.at(500, { type: 'disconnected', peer: 'x', isAsked: false }))
-    me.at(600, { type: 'indirect-probe-answered', peer: 'x', probe, isReachable: false })
+    const probe = probeOf(me.at(500, { type: 'disconnected', peer: 'x', isGraceful: false }))
+    me.at(600, { type: 'indirect-probe-result', peer: 'x', probe, isReachable: false })
     me.at(700, { type: 'probe-failed', peer: 'x', probe })
     expect(me.status('x')).toBe('suspect')
-    const ask = { type: 'indirect-probe-requested', requester: 'v', requestId: 7, peer: 'x' } as const
-    expect(me.at(5_000, ask)).toEqual([
-      { type: 'answer-indirect-probe', requester: 'v', requestId: 7, isReachable: false },
+    const request = { type: 'indirect-probe-requested', requester: 'v', requestId: 7, peer: 'x' } as const
+    expect(me.at(5_000, request)).toEqual([
+      { type: 'respond-indirect-probe', requester: 'v', requestId: 7, isReachable: false },
     ])
     const tried = probeOf(me.at(15_700, { type: 'tick' }))
-    expect(me.at(15_800, ask)).toEqual([])
-    const answers = me.at(15_900, { type: 'probe-answered', peer: 'x', probe: tried })
-    expect(answers).toContainEqual({ type: 'answer-indirect-probe', requester: 'v', requestId: 7, isReachable: true })
+    expect(me.at(15_800, request)).toEqual([])
+    const endpoints = me.at(15_900, { type: 'probe-succeeded', peer: 'x', probe: tried })
+    expect(endpoints).toContainEqual({
+      type: 'respond-indirect-probe',
+      requester: 'v',
+      requestId: 7,
+      isReachable: true,
+    })
     expect(me.status('x')).toBe('alive')
   })
 
   test('is answered within a normal probe timeout although the member is suspected, which learns of it', () => {
     const me = observer()
-    for (const peer of ['x', 'v', 'w']) me.hear(0, peer)
+    for (const peer of ['x', 'v', 'w']) me.receive(0, peer)
     me.at(1_000, suspectedBy('w', 'x'))
     const [probe] = me.at(1_500, { type: 'indirect-probe-requested', requester: 'v', requestId: 7, peer: 'x' })
     expect(probe).toMatchObject({ type: 'probe', timeoutMs: 1_500, suspected: { bootId: 1, sequence: 0 } })
@@ -53,7 +58,7 @@ describe('a requester of an indirect probe', () => {
     const me = observer()
     const probe = probeOf(me.at(100, { type: 'indirect-probe-requested', requester: 'v', requestId: 7, peer: 'x' }))
     expect(me.at(200, { type: 'probe-failed', peer: 'x', probe })).toEqual([
-      { type: 'answer-indirect-probe', requester: 'v', requestId: 7, isReachable: false },
+      { type: 'respond-indirect-probe', requester: 'v', requestId: 7, isReachable: false },
     ])
     expect(me.at(300, { type: 'probe-failed', peer: 'x', probe })).toEqual([])
   })

@@ -17,7 +17,7 @@ function fail(me: ReturnType<typeof observer>, ms: number, peer: PeerId, effects
 describe('gone', () => {
   test('needs the suspicions of two members and their time', () => {
     const me = observer()
-    for (const peer of ['x', 'v', 'w']) me.hear(0, peer)
+    for (const peer of ['x', 'v', 'w']) me.receive(0, peer)
     me.at(1_000, suspectedBy('v', 'x'))
     me.at(2_000, suspectedBy('v', 'x'))
     me.at(5_000, { type: 'tick' })
@@ -29,47 +29,47 @@ describe('gone', () => {
 
   test('needs an own probe when few suspect the member, which may clear it', () => {
     const me = observer()
-    for (const peer of ['x', 'v', 'w']) me.hear(0, peer)
+    for (const peer of ['x', 'v', 'w']) me.receive(0, peer)
     me.at(1_000, suspectedBy('v', 'x'))
     me.at(1_000, suspectedBy('w', 'x'))
-    const look = probeOf(me.at(1_001, { type: 'tick' }))
+    const poll = probeOf(me.at(1_001, { type: 'tick' }))
     me.at(4_400, { type: 'tick' })
     expect(me.status('x')).toBe('suspect')
-    me.at(4_450, { type: 'probe-answered', peer: 'x', probe: look })
+    me.at(4_450, { type: 'probe-succeeded', peer: 'x', probe: poll })
     expect(me.status('x')).toBe('alive')
   })
 
   test('follows from one suspicion once a node cannot reach the member itself, nor can a third', () => {
     const me = observer()
-    for (const peer of ['x', 'v', 'r']) me.hear(0, peer)
+    for (const peer of ['x', 'v', 'r']) me.receive(0, peer)
     me.at(0, { type: 'connected', peer: 'r' })
     me.at(1_000, suspectedBy('v', 'x'))
     const before = me.effects.length
     me.at(5_900, { type: 'tick' })
     expect(me.effects.slice(before)).toEqual([])
     me.at(11_000, { type: 'tick' })
-    const look = me.effects.slice(before)
-    expect(look.map(({ type }) => type)).toEqual(['probe', 'indirect-probe'])
-    const probe = probeOf(look)
+    const poll = me.effects.slice(before)
+    expect(poll.map(({ type }) => type)).toEqual(['probe', 'indirect-probe'])
+    const probe = probeOf(poll)
     me.at(11_100, { type: 'probe-failed', peer: 'x', probe })
     expect(me.status('x')).toBe('suspect')
-    const last = me.at(11_200, { type: 'indirect-probe-answered', peer: 'x', probe, isReachable: false })
+    const last = me.at(11_200, { type: 'indirect-probe-result', peer: 'x', probe, isReachable: false })
     expect(last).toContainEqual({ type: 'suspect', peer: 'x', about: { bootId: 1, sequence: 0 } })
     expect(me.status('x')).toBe('gone')
   })
 
   test('does not follow from one suspicion when no proxy answers, or when its records go elsewhere', () => {
     const me = connectedTo('r')
-    for (const peer of ['x', 'v']) me.hear(0, peer)
+    for (const peer of ['x', 'v']) me.receive(0, peer)
     const version = { bootId: 1, sequence: 0 }
-    me.at(0, { type: 'heard', peer: 'y', cloud: 'b', version, ttlMs: TTL_MS, isFollowed: false })
+    me.at(0, { type: 'seen', peer: 'y', cloud: 'b', version, ttlMs: TTL_MS, isFollowed: false })
     me.at(1_000, suspectedBy('v', 'x'))
     me.at(1_000, suspectedBy('v', 'y'))
     me.at(11_000, { type: 'tick' })
     const probes = me.effects.filter((effect) => effect.type === 'probe')
     expect(probes.map(({ peer }) => peer)).toEqual(['x'])
     const probe = probeOf(probes)
-    me.at(11_100, { type: 'indirect-probe-answered', peer: 'x', probe, isReachable: undefined })
+    me.at(11_100, { type: 'indirect-probe-result', peer: 'x', probe, isReachable: undefined })
     me.at(11_200, { type: 'probe-failed', peer: 'x', probe })
     me.at(20_000, { type: 'tick' })
     expect([me.status('x'), me.status('y')]).toEqual(['alive', 'alive'])
@@ -78,7 +78,7 @@ describe('gone', () => {
 
   test('needs no own probe when four suspect the member', () => {
     const me = observer()
-    for (const peer of ['x', 't', 'u', 'v', 'w']) me.hear(0, peer)
+    for (const peer of ['x', 't', 'u', 'v', 'w']) me.receive(0, peer)
     for (const from of ['t', 'u', 'v', 'w']) me.at(1_000, suspectedBy(from, 'x'))
     me.at(2_000, { type: 'tick' })
     expect(me.status('x')).toBe('gone')
@@ -87,7 +87,7 @@ describe('gone', () => {
 
   test('does not follow from suspicions of long ago', () => {
     const me = observer()
-    for (const peer of ['x', 'v', 'w']) me.hear(0, peer)
+    for (const peer of ['x', 'v', 'w']) me.receive(0, peer)
     me.at(1_000, suspectedBy('v', 'x'))
     me.at(16_000, { type: 'tick' })
     expect(me.status('x')).toBe('alive')
@@ -98,7 +98,7 @@ describe('gone', () => {
 
   test('waits for the time that two suspicions leave', () => {
     const me = observer()
-    for (const peer of ['x', 'v', 'w']) me.hear(0, peer)
+    for (const peer of ['x', 'v', 'w']) me.receive(0, peer)
     me.at(1_000, suspectedBy('v', 'x'))
     me.at(1_000, suspectedBy('w', 'x'))
     fail(me, 1_002, 'x', me.at(1_001, { type: 'tick' }))
@@ -112,7 +112,7 @@ describe('gone', () => {
 
   test('follows from the expiry of the record, at that moment', () => {
     const me = observer()
-    me.hear(0, 'x')
+    me.receive(0, 'x')
     expect(wakeAt(me.state())).toBe(TTL_MS)
     me.at(TTL_MS - 1, { type: 'tick' })
     expect(me.status('x')).toBe('alive')
@@ -122,11 +122,11 @@ describe('gone', () => {
 
   test('ends when something newer is heard, and the member itself hears of it and answers', () => {
     const me = observer()
-    for (const peer of ['x', 'v', 'w']) me.hear(0, peer)
+    for (const peer of ['x', 'v', 'w']) me.receive(0, peer)
     me.at(1_000, suspectedBy('v', 'x'))
     me.at(1_000, suspectedBy('w', 'x'))
     me.at(10_000, { type: 'tick' })
-    me.hear(10_001, 'x', 1)
+    me.receive(10_001, 'x', 1)
     expect(me.status('x')).toBe('alive')
     const about = { bootId: 1, sequence: 4 }
     expect(me.at(11_000, { type: 'suspected', from: 'v', peer: 'me', about, isLive: true })).toEqual([
@@ -148,11 +148,11 @@ describe('a node that was wrong', () => {
   test('uses longer timeouts, until it was right for a while', () => {
     const me = connectedTo('x', 'r1')
     const timeOf = (effects: readonly DetectorEffect[]) => effects.find((effect) => effect.type === 'probe')?.timeoutMs
-    const lose = (ms: number) => me.at(ms, { type: 'disconnected', peer: 'x', isAsked: false })
+    const lose = (ms: number) => me.at(ms, { type: 'disconnected', peer: 'x', isGraceful: false })
     const first = lose(1_000)
     fail(me, 1_100, 'x', first)
     me.at(2_000, { type: 'connected', peer: 'x' })
-    me.hear(2_100, 'x', 1)
+    me.receive(2_100, 'x', 1)
     const second = lose(3_000)
     expect(timeOf(second)).toBe(2 * (timeOf(first) ?? 0))
     me.at(3_100, { type: 'connected', peer: 'x' })
@@ -162,10 +162,10 @@ describe('a node that was wrong', () => {
 
   test('is not one whose peer has started anew meanwhile', () => {
     const me = connectedTo('x', 'r1')
-    const first = me.at(1_000, { type: 'disconnected', peer: 'x', isAsked: false })
+    const first = me.at(1_000, { type: 'disconnected', peer: 'x', isGraceful: false })
     fail(me, 1_100, 'x', first)
     me.at(2_000, { type: 'connected', peer: 'x' })
-    me.hear(2_100, 'x', 0, 'a', 2)
+    me.receive(2_100, 'x', 0, 'a', 2)
     expect(me.state().healthScore).toBe(0)
   })
 })
@@ -175,7 +175,7 @@ describe('an isolated node', () => {
 
   test('declares no member gone when all fall silent at once, and reports once that it is isolated', () => {
     const me = observer()
-    for (const [index, peer] of others.entries()) me.hear(index * 100, peer)
+    for (const [index, peer] of others.entries()) me.receive(index * 100, peer)
     for (let ms = 2_000; ms < 300_000; ms += 1_000) me.at(ms, { type: 'tick' })
     expect(others.map(me.status)).not.toContain('gone')
     expect(me.effects.filter(({ type }) => type === 'isolated')).toEqual([
@@ -185,24 +185,24 @@ describe('an isolated node', () => {
 
   test('is not assumed when four of ten are gone', () => {
     const me = observer()
-    for (const peer of others) me.hear(0, peer)
-    for (const peer of others.slice(4)) me.hear(50_000, peer, 1)
+    for (const peer of others) me.receive(0, peer)
+    for (const peer of others.slice(4)) me.receive(50_000, peer, 1)
     me.at(91_000, { type: 'tick' })
     expect(others.filter((peer) => me.status(peer) === 'gone')).toHaveLength(4)
   })
 
   test('recovers when the others are heard', () => {
     const me = observer()
-    for (const peer of others) me.hear(0, peer)
+    for (const peer of others) me.receive(0, peer)
     me.at(100_000, { type: 'tick' })
-    for (const peer of others) me.hear(100_500, peer, 1)
+    for (const peer of others) me.receive(100_500, peer, 1)
     expect(me.at(101_000, { type: 'tick' })).toContainEqual({ type: 'recovered', cloud: 'a' })
     expect(others.every((peer) => me.status(peer) === 'alive')).toBe(true)
   })
 
   test('drops conclusions from its own pause', () => {
     const me = connectedTo('x', 'r1', 'r2')
-    const probe = probeOf(me.at(500, { type: 'disconnected', peer: 'x', isAsked: false }))
+    const probe = probeOf(me.at(500, { type: 'disconnected', peer: 'x', isGraceful: false }))
     const resumed = me.step(120_500, { type: 'probe-failed', peer: 'x', probe })
     expect(resumed).toEqual([{ type: 'resumed', pausedMs: 120_000 }])
     me.at(121_000, { type: 'tick' })
@@ -212,18 +212,18 @@ describe('an isolated node', () => {
 
 test('a member that says it leaves has left, and only a new start brings it back', () => {
   const me = observer()
-  me.hear(0, 'x')
+  me.receive(0, 'x')
   me.at(100, { type: 'departed', peer: 'x', version: { bootId: 1, sequence: 1 } })
-  me.hear(200, 'x', 2)
+  me.receive(200, 'x', 2)
   expect(me.status('x')).toBe('left')
-  me.hear(300, 'x', 0, 'a', 2)
+  me.receive(300, 'x', 0, 'a', 2)
   expect(me.status('x')).toBe('alive')
 })
 
 test('a hostile member cannot suspect more than its share', () => {
   const me = observer()
   const peers = Array.from({ length: 100 }, (_, index) => `p${index}`)
-  for (const peer of [...peers, 'v']) me.hear(0, peer)
+  for (const peer of [...peers, 'v']) me.receive(0, peer)
   for (const peer of peers) me.at(100, suspectedBy('v', peer))
   expect(peers.filter((peer) => me.status(peer) === 'suspect')).toHaveLength(32)
 })
@@ -232,7 +232,7 @@ const peer = fc.constantFrom('x', 'y', 'z', 'me')
 const version = fc.record({ bootId: fc.nat(2), sequence: fc.nat(5) })
 const anyEvent: fc.Arbitrary<DetectorEvent> = fc.oneof(
   fc.record({
-    type: fc.constant('heard' as const),
+    type: fc.constant('seen' as const),
     peer,
     cloud: fc.constant('a'),
     version,
@@ -241,12 +241,12 @@ const anyEvent: fc.Arbitrary<DetectorEvent> = fc.oneof(
   }),
   fc.record({ type: fc.constant('departed' as const), peer, version }),
   fc.record({ type: fc.constant('connected' as const), peer }),
-  fc.record({ type: fc.constant('disconnected' as const), peer, isAsked: fc.boolean() }),
+  fc.record({ type: fc.constant('disconnected' as const), peer, isGraceful: fc.boolean() }),
   fc.record({ type: fc.constant('suspected' as const), from: peer, peer, about: version, isLive: fc.boolean() }),
-  fc.record({ type: fc.constant('probe-answered' as const), peer, probe: fc.nat(9) }),
+  fc.record({ type: fc.constant('probe-succeeded' as const), peer, probe: fc.nat(9) }),
   fc.record({ type: fc.constant('probe-failed' as const), peer, probe: fc.nat(9) }),
   fc.record({
-    type: fc.constant('indirect-probe-answered' as const),
+    type: fc.constant('indirect-probe-result' as const),
     peer,
     probe: fc.nat(9),
     isReachable: fc.option(fc.boolean(), { nil: undefined }),
@@ -258,14 +258,14 @@ const anyEvent: fc.Arbitrary<DetectorEvent> = fc.oneof(
 test('a short-lived record does not make its sender look silent before its next refresh', () => {
   const me = observer()
   me.at(0, {
-    type: 'heard',
+    type: 'seen',
     peer: 'head',
     cloud: 'a',
     version: { bootId: 1, sequence: 0 },
     ttlMs: 600_000,
     isFollowed: true,
   })
-  me.hear(1_000, 'head', 1)
+  me.receive(1_000, 'head', 1)
   me.at(360_000, { type: 'tick' })
   expect([me.status('head'), me.effects.filter(({ type }) => type === 'probe')]).toEqual(['alive', []])
 })
@@ -293,19 +293,19 @@ test('a node that skips idle ticks does and sees the same as one that never does
   const run = fc.array(fc.oneof({ weight: 3, arbitrary: quiet }, busy), { maxLength: 250 })
   fc.assert(
     fc.property(run, (events) => {
-      let [sparing, looking] = [initialDetector('me', 'a', 0), initialDetector('me', 'a', 0)]
+      let [sparing, polling] = [initialDetector('me', 'a', 0), initialDetector('me', 'a', 0)]
       let now = 0
       for (const [event, waitMs] of events) {
         now += waitMs
         const [one, other] = [
           nextDetector(sparing, event, now),
-          nextDetector({ ...looking, idle: undefined }, event, now),
+          nextDetector({ ...polling, idle: undefined }, event, now),
         ]
         expect(one.effects, `at ${now}`).toEqual(other.effects)
         sparing = one.state
-        looking = other.state
+        polling = other.state
         const seen = (state: typeof sparing) => [...state.peers].map(([id, { status }]) => `${id} ${status}`)
-        expect(seen(sparing), `at ${now}`).toEqual(seen(looking))
+        expect(seen(sparing), `at ${now}`).toEqual(seen(polling))
       }
     }),
   )

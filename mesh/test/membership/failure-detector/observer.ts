@@ -30,8 +30,8 @@ export function observer() {
       effects.push(...next.effects)
       return next.effects
     },
-    hear(ms: number, peer: PeerId, sequence = 0, cloud = 'a', bootId = 1) {
-      return play.at(ms, { type: 'heard', peer, cloud, version: { bootId, sequence }, ttlMs: TTL_MS, isFollowed: true })
+    receive(ms: number, peer: PeerId, sequence = 0, cloud = 'a', bootId = 1) {
+      return play.at(ms, { type: 'seen', peer, cloud, version: { bootId, sequence }, ttlMs: TTL_MS, isFollowed: true })
     },
     status: (peer: PeerId) => statusOf(state, peer),
     state: () => state,
@@ -49,7 +49,7 @@ export function suspectedBy(from: PeerId, peer: PeerId, sequence = 0): DetectorE
 export function connectedTo(...peers: readonly PeerId[]) {
   const me = observer()
   for (const peer of peers) {
-    me.hear(0, peer)
+    me.receive(0, peer)
     me.at(0, { type: 'connected', peer })
   }
   return me

@@ -13,13 +13,13 @@ describe('two members', () => {
     const [left, right] = await startPair()
     await connect(left, right)
     left.link.transport.request(right.self, 7, { type: 'probe', suspected: undefined }, 10_000)
-    const asked = await right.told('requested', left.self)
-    expect(asked.body).toEqual({ type: 'probe', suspected: undefined })
-    right.link.transport.answer(left.self, asked.id, { type: 'here' })
-    expect(await left.told('answered', right.self)).toMatchObject({ id: 7, body: { type: 'here' } })
+    const requested = await right.reported('requested', left.self)
+    expect(requested.body).toEqual({ type: 'probe', suspected: undefined })
+    right.link.transport.respond(left.self, requested.id, { type: 'here' })
+    expect(await left.reported('responded', right.self)).toMatchObject({ id: 7, body: { type: 'here' } })
     left.link.transport.hangUp(right.self)
-    expect(await left.told('disconnected', right.self)).toMatchObject({ isAsked: true })
-    expect(await right.told('disconnected', left.self)).toMatchObject({ isAsked: true })
+    expect(await left.reported('disconnected', right.self)).toMatchObject({ isGraceful: true })
+    expect(await right.reported('disconnected', left.self)).toMatchObject({ isGraceful: true })
   })
 
   test('receive gossip that was accepted', async () => {
@@ -28,12 +28,12 @@ describe('two members', () => {
     left.link.transport.subscribe(TOPIC)
     await connect(left, right)
     let sequence = 0
-    const heard = await until('a message', () => {
+    const seen = await until('a message', () => {
       sequence += 1
       left.link.transport.publish(TOPIC, recordBy(left, sequence))
       return right.events.find((event) => event.type === 'message')
     })
-    expect(heard.type === 'message' && heard.message.record.owner).toBe(left.self)
+    expect(seen.type === 'message' && seen.message.record.owner).toBe(left.self)
   })
 
   test('exchange frames on a stream', async () => {
@@ -58,7 +58,7 @@ describe('two members', () => {
     const alone = await startHost()
     const stranger = attach(alone, new Set([alone.self, right.self]), CLUSTER)
     stranger.link.transport.dial(right.self, right.host.addresses())
-    await stranger.told('dial-failed', right.self)
+    await stranger.reported('dial-failed', right.self)
     expect(right.events).toEqual([])
   })
 })

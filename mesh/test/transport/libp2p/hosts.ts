@@ -2,7 +2,7 @@ import { silentLog } from '@muster/runtime/logging/log.ts'
 import { type Clock, systemClock } from '@muster/runtime/time/clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 import { onTestFinished } from 'vitest'
-import { MeshError } from '../../../src/fault.ts'
+import { MeshError } from '../../../src/mesh-error.ts'
 import { readRecord, signRecord } from '../../../src/records/record-codec.ts'
 import { createLibp2pHost } from '../../../src/transport/libp2p/create-host.ts'
 import type {
@@ -87,7 +87,7 @@ export interface TestNode {
   readonly link: ClusterLink
   readonly events: MemberTransportEvent[]
   /** Waits until it was told something of a type, about a peer if given. */
-  told<T extends MemberTransportEvent['type']>(
+  reported<T extends MemberTransportEvent['type']>(
     type: T,
     peer?: PeerId,
   ): Promise<Extract<MemberTransportEvent, { type: T }>>
@@ -107,7 +107,7 @@ export function attach(host: TestHost, members: Set<PeerId>, cluster = CLUSTER):
     gate,
     link,
     events,
-    told: (type, peer) =>
+    reported: (type, peer) =>
       until(`${type} ${peer ?? ''}`, () => {
         for (const event of events) {
           if (isOf(event, type) && (peer === undefined || ('peer' in event && event.peer === peer))) return event
@@ -134,7 +134,7 @@ export async function startPair(): Promise<readonly [TestNode, TestNode]> {
 
 export async function connect(from: TestNode, to: TestNode): Promise<void> {
   from.link.transport.dial(to.self, to.host.addresses())
-  await Promise.all([from.told('connected', to.self), to.told('connected', from.self)])
+  await Promise.all([from.reported('connected', to.self), to.reported('connected', from.self)])
 }
 
 export function recordBy(node: TestNode, sequence: number) {

@@ -18,12 +18,12 @@ test('a former member is disconnected and cannot reconnect', async () => {
   right.gate.hello = () => ({ certificate: `certificate of ${right.self}`, definitionVersion: 1 })
   right.gate.admit = async () => undefined
   left.link.recheck()
-  expect(await right.told('disconnected', left.self)).toMatchObject({ isAsked: true })
-  expect(await left.told('disconnected', right.self)).toMatchObject({ isAsked: true })
+  expect(await right.reported('disconnected', left.self)).toMatchObject({ isGraceful: true })
+  expect(await left.reported('disconnected', right.self)).toMatchObject({ isGraceful: true })
   await expect(stream.receive()).rejects.toMatchObject({ code: 'unreachable' })
   await until('the end of the connection', () => (left.host.connections().length === 0 ? true : undefined))
   right.link.transport.dial(left.self, left.host.addresses())
-  await right.told('dial-failed', left.self)
+  await right.reported('dial-failed', left.self)
   expect(left.events.filter(({ type }) => type === 'connected')).toHaveLength(1)
 })
 
@@ -33,7 +33,7 @@ test('a cluster that is joined again while it is being left works as before', as
   const leaving = left.link.detach()
   const again = attach(left.host, left.gate.members)
   await leaving
-  await right.told('disconnected', left.self)
+  await right.reported('disconnected', left.self)
   for (const { link } of [again, right]) link.transport.subscribe(TOPIC)
   right.events.length = 0
   await until('the connection', () => {
@@ -55,12 +55,12 @@ test('hanging up only ends the connection to a peer in one cluster', async () =>
   const [left, right] = [attach(one, members), attach(two, members)]
   const [leftToo, rightToo] = [attach(one, members, `${CLUSTER}_too`), attach(two, members, `${CLUSTER}_too`)]
   await connect(left, right)
-  await Promise.all([leftToo.told('connected'), rightToo.told('connected')])
+  await Promise.all([leftToo.reported('connected'), rightToo.reported('connected')])
   left.link.transport.hangUp(two.self)
-  await Promise.all([left.told('disconnected'), right.told('disconnected')])
+  await Promise.all([left.reported('disconnected'), right.reported('disconnected')])
   expect(one.connections()).toHaveLength(1)
   expect(leftToo.events.some(({ type }) => type === 'disconnected')).toBe(false)
   leftToo.link.transport.hangUp(two.self)
-  expect(await rightToo.told('disconnected')).toMatchObject({ isAsked: true })
+  expect(await rightToo.reported('disconnected')).toMatchObject({ isGraceful: true })
   await until('the end of the connection', () => (two.connections().length === 0 ? true : undefined))
 })

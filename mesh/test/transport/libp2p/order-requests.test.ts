@@ -11,8 +11,8 @@ describe('an owner without any certificate', () => {
   test('asks an agent, whose answer may be long', async () => {
     const [agent, owner] = [await startHost(), await startHost({ listen: [] })]
     serveOrders(agent, systemClock, async (request) => new Uint8Array(1_000_000).fill(request.length))
-    const answer = await createOrderClient(owner).ask(agent.self, agent.addresses(), new Uint8Array(7), signal)
-    expect([answer.length, answer.every((byte) => byte === 7)]).toEqual([1_000_000, true])
+    const response = await createOrderClient(owner).send(agent.self, agent.addresses(), new Uint8Array(7), signal)
+    expect([response.length, response.every((byte) => byte === 7)]).toEqual([1_000_000, true])
   })
 
   test('sends no more than the limit, and is cut off when it asks too often', async () => {
@@ -20,13 +20,13 @@ describe('an owner without any certificate', () => {
     // Time stands still there, so that nothing is given back.
     serveOrders(agent, createVirtualClock(), async (request) => request)
     const client = createOrderClient(owner)
-    const ask = (request: Uint8Array) => client.ask(agent.self, agent.addresses(), request, signal)
-    await expect(ask(new Uint8Array(MAX_ORDER_BYTES + 1))).rejects.toMatchObject({ code: 'too-large' })
-    const asked = async () => text(await ask(new TextEncoder().encode('?')).catch(() => new Uint8Array()))
-    const answers: string[] = []
-    for (let count = 0; count < 30; count += 1) answers.push(await asked())
-    expect(answers.filter((answer) => answer === '?').length).toBeGreaterThan(10)
-    expect(answers.slice(-5)).toEqual(['', '', '', '', ''])
+    const request = (request: Uint8Array) => client.send(agent.self, agent.addresses(), request, signal)
+    await expect(request(new Uint8Array(MAX_ORDER_BYTES + 1))).rejects.toMatchObject({ code: 'too-large' })
+    const requested = async () => text(await request(new TextEncoder().encode('?')).catch(() => new Uint8Array()))
+    const endpoints: string[] = []
+    for (let count = 0; count < 30; count += 1) endpoints.push(await requested())
+    expect(endpoints.filter((response) => response === '?').length).toBeGreaterThan(10)
+    expect(endpoints.slice(-5)).toEqual(['', '', '', '', ''])
   })
 
   test('learns nothing from an agent that cannot answer, and reaches nobody with another key', async () => {
@@ -36,11 +36,11 @@ describe('an owner without any certificate', () => {
     })
     const client = createOrderClient(owner)
     const request = Uint8Array.of(1)
-    await expect(client.ask(agent.self, agent.addresses(), request, signal)).rejects.toMatchObject({
+    await expect(client.send(agent.self, agent.addresses(), request, signal)).rejects.toMatchObject({
       code: 'unreachable',
       message: expect.not.stringContaining('secret'),
     })
-    await expect(client.ask(other.self, agent.addresses(), request, signal)).rejects.toMatchObject({
+    await expect(client.send(other.self, agent.addresses(), request, signal)).rejects.toMatchObject({
       code: 'unreachable',
     })
   })

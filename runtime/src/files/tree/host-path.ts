@@ -25,7 +25,7 @@ export async function withHostPath<T>(
 }
 
 /** An entry of a directory, held open. */
-export interface HeldEntry {
+export interface OpenEntry {
   readonly stats: Stats
   /** Names this very entry, even a link, whatever has taken its place since. */
   readonly path: string
@@ -37,7 +37,7 @@ export interface HeldEntry {
  *
  * @throws what open(2) throws
  */
-export function withEntry<T>(hostPath: string, use: (entry: HeldEntry) => T): T {
+export function withEntry<T>(hostPath: string, use: (entry: OpenEntry) => T): T {
   const handle = openSync(hostPath, O_PATH | constants.O_NOFOLLOW)
   try {
     return use({ stats: fstatSync(handle), path: `/proc/self/fd/${handle}` })

@@ -1,6 +1,6 @@
 import type { Connection } from '@libp2p/interface'
-import { MeshError } from '../../../fault.ts'
-import type { GossipComponents } from '../gossip-router.ts'
+import { MeshError } from '../../../mesh-error.ts'
+import type { GossipComponents } from '../gossip/gossip-router.ts'
 
 /** libp2p's registry of protocols. */
 export type Registrar = GossipComponents['registrar']

@@ -24,11 +24,11 @@ test('either library decrypts what the other one encrypts', () => {
 })
 
 test('a message with one changed bit is refused', () => {
-  const isChanged = fc.record({ ...message, place: fc.nat(), bit: fc.integer({ min: 0, max: 7 }) })
+  const isChanged = fc.record({ ...message, index: fc.nat(), bit: fc.integer({ min: 0, max: 7 }) })
   fc.assert(
-    fc.property(isChanged, ({ text, nonce, ad, key, place, bit }) => {
+    fc.property(isChanged, ({ text, nonce, ad, key, index, bit }) => {
       const sealed = Uint8Array.from(NATIVE_CIPHERS.chaCha20Poly1305Encrypt(text, nonce, ad, key).subarray())
-      const at = place % sealed.length
+      const at = index % sealed.length
       sealed[at] = (sealed[at] ?? 0) ^ (1 << bit)
       expect(() => NATIVE_CIPHERS.chaCha20Poly1305Decrypt(sealed, nonce, ad, key)).toThrow()
     }),

@@ -1,0 +1,75 @@
+import { readBootPart, splitBootBlock } from '../boot/boot-block.ts'
+import { type ContextParts, leaveAlone, mergeParts, NOTHING, relocate } from '../context-parts.ts'
+import { createProblemList } from '../diagnostics/problem.ts'
+import { knownHeader } from '../known-sections.ts'
+import { splitScripts } from '../scripts/script.ts'
+import { isBlank, type Line, spanFrom } from '../text.ts'
+import { CONTEXT_TYPES, type MimePart, readMime } from './mime-parser.ts'
+
+/** MIME types that always belong to cloud-init. */
+const CLOUD_INIT_TYPES: ReadonlySet<string> = new Set([
+  'text/cloud-config',
+  'text/cloud-config-archive',
+  'text/cloud-config-jsonp',
+  'text/jinja2',
+  'text/part-handler',
+  'text/upstart-job',
+  'text/x-include-once-url',
+  'text/x-include-url',
+])
+/** MIME types whose scripts cloud-init runs. Context sections may follow the script. */
+const SCRIPT_TYPES = /^text\/(?:plain|x-not-multipart|x-shellscript(?:-per-\w+)?|cloud-boothook)$/
+
+/**
+ * Reads all parts of a MIME message: sections from every part that is not clearly for another program, and scripts from
+ * the parts that cloud-init does not run. Every skipped part gets a diagnostic.
+ */
+export function readMessage(lines: readonly Line[], readText: (lines: readonly Line[]) => ContextParts): ContextParts {
+  const problems = createProblemList()
+  const parts = readMime(lines, problems)
+  const merged = parts.map((part) => readPart(part, readText)).reduce(mergeParts, NOTHING)
+  const all = { ...merged, diagnostics: [...problems.all(), ...merged.diagnostics] }
+  // The boot loader does not parse MIME, so it finds a block anywhere in the raw message.
+  return merged.bootBlock.span === undefined
+    ? { ...all, bootBlock: splitBootBlock(lines, createProblemList()).block }
+    : all
+}
+
+/**
+ * Returns the lines of a part that the agent reads: the whole part for context types, and otherwise its sections,
+ * without any script that cloud-init runs.
+ *
+ * @returns undefined if the part is for another program
+ */
+export function ownLines({ contentType, lines }: MimePart): readonly Line[] | undefined {
+  if (CONTEXT_TYPES.has(contentType)) return lines
+  if (CLOUD_INIT_TYPES.has(contentType)) return undefined
+  const { rest } = splitScripts(lines, createProblemList())
+  if (!rest.some(({ text }) => knownHeader(text) !== undefined)) return undefined
+  return SCRIPT_TYPES.test(contentType) ? rest : lines
+}
+
+function readPart(part: MimePart, readText: (lines: readonly Line[]) => ContextParts): ContextParts {
+  const { contentType, filename, lines, encodedSpan } = part
+  const first = lines.find(({ text }) => !isBlank(text))
+  if (first === undefined) return NOTHING
+  const locate = (parts: ContextParts) => (encodedSpan === undefined ? parts : relocate(parts, encodedSpan))
+  if (contentType === 'text/ucernvm') return locate(readBootPartAlone(lines))
+  const own = ownLines(part) ?? []
+  const others = lines.slice(0, lines.length - own.length)
+  if (others.length === 0) return locate(readText(own))
+  const isForCloudInit = CLOUD_INIT_TYPES.has(contentType) || SCRIPT_TYPES.test(contentType)
+  const span = encodedSpan ?? spanFrom(first, others.at(-1) ?? first)
+  const foreign = leaveAlone({ contentType, filename, text: textOf(others) }, span, isForCloudInit)
+  return own.length === 0 ? foreign : mergeParts(foreign, locate(readText(own)))
+}
+
+function readBootPartAlone(lines: readonly Line[]): ContextParts {
+  const problems = createProblemList()
+  return { ...NOTHING, bootBlock: readBootPart(lines, problems), diagnostics: problems.all() }
+}
+
+/** Joins lines back into their original text. */
+export function textOf(lines: readonly Line[]): string {
+  return lines.map((line) => line.text + line.terminator).join('')
+}

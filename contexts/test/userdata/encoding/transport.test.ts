@@ -1,0 +1,124 @@
+import { gzipSync } from 'node:zlib'
+import { ContextError } from '@muster/protocol/errors/coded-error.ts'
+import { describe, expect, it } from 'vitest'
+import { MAX_CONTEXT_BYTES } from '../../../src/userdata/document.ts'
+import { readTransport } from '../../../src/userdata/encoding/transport.ts'
+
+const TEXT = '[cernvm]\nusers=é:é:x\n'
+
+function bytesOf(text: string): Uint8Array {
+  return new TextEncoder().encode(text)
+}
+
+async function faultOf(bytes: Uint8Array): Promise<ContextError> {
+  const outcome = await readTransport(bytes).catch((fault: unknown) => fault)
+  if (outcome instanceof ContextError) return outcome
+  throw new Error(`A ContextError was expected, and this came: ${JSON.stringify(outcome)}`)
+}
+
+describe('the transport of a context', () => {
+  it('takes UTF-8 text as it is', async () => {
+    expect(await readTransport(bytesOf(TEXT))).toEqual({ text: TEXT, diagnostics: [] })
+    expect(await readTransport(new Uint8Array())).toEqual({ text: '', diagnostics: [] })
+  })
+
+  it('undoes gzip by its magic number (D1)', async () => {
+    expect(await readTransport(gzipSync(TEXT))).toEqual({ text: TEXT, diagnostics: [] })
+  })
+
+  it('takes bytes that only start like gzip as they are, which is no text (D2)', async () => {
+    for (const bytes of [
+      Uint8Array.of(0x1f, 0x8b),
+      Uint8Array.of(0x1f, 0x8b, 0x41, 0x0a),
+      gzipSync(TEXT).subarray(0, 20),
+    ]) {
+      const fault = await faultOf(bytes)
+      expect(fault.code).toBe('not-text')
+      expect(fault.message).toContain('gzip')
+      expect(fault.hint).toBeDefined()
+    }
+  })
+
+  it('refuses a text above the limit, packed or not, and takes one at the limit', async () => {
+    const limit = bytesOf('a'.repeat(MAX_CONTEXT_BYTES))
+    expect((await readTransport(limit)).text).toHaveLength(MAX_CONTEXT_BYTES)
+    expect((await readTransport(gzipSync(limit))).text).toHaveLength(MAX_CONTEXT_BYTES)
+    const above = bytesOf('a'.repeat(MAX_CONTEXT_BYTES + 1))
+    expect((await faultOf(above)).code).toBe('too-large')
+    expect((await faultOf(gzipSync(above))).code).toBe('too-large')
+  })
+
+  it('stops a gzip bomb at the limit, without decompressing the rest', async () => {
+    const bomb = gzipSync(new Uint8Array(256 * 1024 * 1024))
+    expect(bomb.length).toBeLessThan(MAX_CONTEXT_BYTES)
+    const before = process.memoryUsage().arrayBuffers
+    const fault = await faultOf(bomb)
+    expect(fault.code).toBe('too-large')
+    expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(64 * 1024 * 1024)
+  })
+
+  it('takes bytes that are not UTF-8 for Latin-1, and names their line', async () => {
+    const rows: readonly (readonly [name: string, bytes: readonly number[], line: string])[] = [
+      ['Latin-1', [0x62, 0xe9, 0x0a], 'bé\n'],
+      ['Latin-1 beside UTF-8', [0xc3, 0xa9, 0xe9], 'éé'],
+      ['a cut sequence', [0x62, 0xe2, 0x82], 'bâ‚'],
+      ['a surrogate', [0x62, 0xed, 0xa0, 0x80], 'bí\u00a0€'],
+      ['an overlong form', [0x62, 0xc0, 0xaf], 'bÀ¯'],
+      ['beyond Unicode', [0x62, 0xf4, 0x91, 0x80, 0x80], 'bô‘€€'],
+    ]
+    for (const [name, bytes, line] of rows) {
+      const { text, diagnostics } = await readTransport(Uint8Array.of(0x61, 0x0a, ...bytes))
+      expect(text, name).toBe(`a\n${line}`)
+      expect(diagnostics, name).toMatchObject([{ code: 'not-utf8', span: { start: { line: 2, offset: 2 } } }])
+    }
+  })
+
+  it('skips the zeros that fill a medium up, and single ones with a word', async () => {
+    expect(await readTransport(bytesOf(`${TEXT}${'\0'.repeat(5000)}`))).toEqual({ text: TEXT, diagnostics: [] })
+    const { text, diagnostics } = await readTransport(bytesOf(`${TEXT}#\0\n${TEXT}`))
+    expect(text).toBe(`${TEXT}#\n${TEXT}`)
+    expect(diagnostics).toMatchObject([{ code: 'zero-byte', span: { start: { line: 3 } } }])
+  })
+
+  it('refuses binary files, says what they are and where it shows', async () => {
+    const fault = await faultOf(Uint8Array.of(0x61, 0x0a, 0x00, 0x62))
+    expect(fault.code).toBe('not-text')
+    expect(fault.details).toEqual({ line: 2, offset: 2 })
+    const zip = await faultOf(Uint8Array.of(0x50, 0x4b, 0x03, 0x04, 0, 0, 0, 1, 2, 3))
+    expect(zip.message).toContain('zip archive')
+  })
+
+  it('reads UTF-16 with and without its mark', async () => {
+    const little = Buffer.from(TEXT, 'utf16le')
+    const big = Buffer.from(little).swap16()
+    const marked = [Buffer.from([0xff, 0xfe]), little]
+    for (const bytes of [Buffer.concat(marked), Buffer.concat([Buffer.from([0xfe, 0xff]), big])]) {
+      const { text, diagnostics } = await readTransport(bytes)
+      expect(text).toBe(TEXT)
+      expect(diagnostics).toMatchObject([{ code: 'not-utf8', message: expect.stringContaining('UTF-16') }])
+    }
+    const plain = '[cernvm]\nkeyboard=us\n'
+    expect((await readTransport(Buffer.from(plain, 'utf16le'))).text).toBe(plain)
+    expect((await readTransport(Buffer.from(plain, 'utf16le').swap16())).text).toBe(plain)
+  })
+
+  it('undoes base64 and gzip as often as they were put around the text, with a note', async () => {
+    const once = Buffer.from(TEXT).toString('base64')
+    const rows = [once, `${once.replaceAll('=', '')}\n`, once.replace(/.{10}/g, '$&\r\n'), gzipSync(gzipSync(TEXT))]
+    const packed = [gzipSync(once), gzipSync(TEXT).toString('base64'), Buffer.from(once).toString('base64url')]
+    for (const one of [...rows, ...packed]) {
+      const { text, diagnostics } = await readTransport(typeof one === 'string' ? bytesOf(one) : one)
+      expect(text).toBe(TEXT)
+      expect(diagnostics).toMatchObject([{ severity: 'info', code: 'encoded-again' }])
+    }
+    for (const token of ['organisations', 'aaaaaaaaaaaaaaaa', 'hello this is plain text']) {
+      expect((await readTransport(bytesOf(token))).text).toBe(token)
+    }
+  })
+
+  it('skips a UTF-8 byte order mark with a warning', async () => {
+    const { text, diagnostics } = await readTransport(Uint8Array.of(0xef, 0xbb, 0xbf, ...bytesOf(TEXT)))
+    expect(text).toBe(TEXT)
+    expect(diagnostics).toMatchObject([{ severity: 'warning', code: 'byte-order-mark' }])
+  })
+})

@@ -1,0 +1,37 @@
+import type { RefusalCause } from '../trust/refusals.ts'
+
+const NEW_TOKEN = 'Give the machine a new join token.'
+
+/** Explanations of refusals, with a next step. Causes without a text are shown by name. */
+const TEXTS: Partial<Readonly<Record<RefusalCause, string>>> = {
+  'bad-proof': 'The answer does not match the request. Check the issuer in the [muster] section.',
+  'certificate-expired': `The certificate expired too long ago, or its slot no longer exists. ${NEW_TOKEN}`,
+  'certificate-forged': `The certificate was not issued by this cluster. ${NEW_TOKEN}`,
+  'certificate-not-yet-valid': 'The certificate is not valid yet. Check the clocks of both machines.',
+  'certificate-other-cluster':
+    'The certificate belongs to another cluster. Check the cluster id in the [muster] section.',
+  'certificate-other-peer': `The certificate belongs to another machine: the key was replaced. ${NEW_TOKEN}`,
+  'certificate-revoked': 'This machine was removed from the cluster. Create a new machine if it is still needed.',
+  'definition-forged': 'The definition is not signed by the coordinator in the [muster] section. Check its PeerId.',
+  'definition-other-cluster':
+    'The definition belongs to another cluster. Check the cluster id in the [muster] section.',
+  'duplicate-slot': 'Another machine already fills this slot. This one is not needed.',
+  'issuer-unknown':
+    'The definition does not allow this issuer to admit members. The issuer may not have the newest definition yet.',
+  'no-certificate': `There is neither a certificate nor a join token. ${NEW_TOKEN}`,
+  'not-approved': 'The issuer does not know this machine yet.',
+  'rate-limited': 'This machine has asked too often; the issuer limits its requests.',
+  'slot-superseded': 'This machine was considered lost and has been replaced. It is no longer needed.',
+  'token-expired': `The join token has expired; it is valid for 60 minutes. ${NEW_TOKEN}`,
+  'token-other-cluster': 'The join token belongs to another cluster. Check the cluster id in the [muster] section.',
+  'token-unknown': `The issuer does not know this join token, or has replaced it with a newer one. ${NEW_TOKEN}`,
+  'token-used': `Another machine has used this join token, or this one used it long ago. ${NEW_TOKEN}`,
+  'try-later': 'The issuer cannot answer right now.',
+  'version-mismatch': 'This machine and the issuer speak different versions. Update the older of both programs.',
+  'wrong-role': 'The definition no longer has this service, or gives it another role.',
+}
+
+/** One line for people that explains a refusal. */
+export function formatRefusal(cause: RefusalCause): string {
+  return TEXTS[cause] ?? `The issuer refused this machine: ${cause}.`
+}

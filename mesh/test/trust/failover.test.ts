@@ -1,0 +1,11 @@
+import { expect, test } from 'vitest'
+import { isFailoverSigned, signFailover } from '../../src/trust/failover.ts'
+import { agentA, agentB, CLUSTER } from './cluster.ts'
+
+test('a hand-over is valid as it was signed, for its cluster alone', () => {
+  const signed = signFailover(CLUSTER, { service: 'head', cloud: 'b', generation: 7 }, agentA)
+  expect(isFailoverSigned(CLUSTER, signed)).toBe(true)
+  expect(isFailoverSigned('clu_other', signed)).toBe(false)
+  const changes = [{ service: 'heads' }, { cloud: 'c' }, { generation: 8 }, { by: agentB.peer }, { signature: 'x' }]
+  for (const change of changes) expect(isFailoverSigned(CLUSTER, { ...signed, ...change })).toBe(false)
+})
