@@ -18,47 +18,26 @@ const TASKS = {
   start: {
     needsPages: true,
     script: 'demo/start.ts',
-    does: 'the whole system on this machine; --tour shows it',
+  },
+  'test:unit': {
+    needsPages: false,
+    script: 'tests/run/test.ts',
+    args: ['unit', '--project', 'unit*'],
   },
   test: {
     needsPages: true,
     script: 'tests/run/test.ts',
-    args: ['--project', 'muster', '--project', 'web', '--project', 'postgres'],
-    does: 'the tests of every day',
+    args: ['integration', '--project', 'unit*', '--project', 'integration*'],
   },
-  'test:machines': {
-    needsPages: true,
-    script: 'tests/run/test.ts',
-    args: ['--project', 'machines', '--project', 'postgres-routes'],
-    does: 'whole machines, networks with faults, packages, long ways through the pages',
-  },
-  check: { needsPages: false, script: 'tests/run/check.ts', does: 'types, lint, format' },
-  bench: { needsPages: true, script: 'tests/bench/main.ts', does: 'benchmarks, each beside its peer' },
+  'test:system': { needsPages: true, script: 'tests/run/system.ts' },
+  check: { needsPages: false, script: 'tests/run/check.ts' },
+  bench: { needsPages: true, script: 'tests/bench/main.ts' },
   release: {
     needsPages: false,
     script: 'packaging/src/release/main.ts',
-    does: 'keys and channels that agents update themselves from',
   },
-  'test:vm': { needsPages: true, script: 'tests/vm/main.ts', does: 'real machines under QEMU; minutes each' },
-  'test:openstack': {
-    needsPages: true,
-    script: 'tests/clouds/openstack/main.ts',
-    does: 'a cluster on a small OpenStack of this machine; minutes',
-  },
-  'test:cluster': {
-    needsPages: true,
-    script: 'tests/cluster/main.ts',
-    args: ['cluster'],
-    does: 'a Slurm cluster on two real clouds of this machine; minutes',
-  },
-  'test:autonomy': {
-    needsPages: true,
-    script: 'tests/cluster/main.ts',
-    args: ['autonomy'],
-    does: 'the same cluster without anybody who looks after it; minutes',
-  },
-  'build:image': { needsPages: true, script: 'tests/image/main.ts', does: 'Debian images with and without the agent' },
-  'build:bin': { needsPages: true, script: 'packaging/src/main.ts', does: 'programs and packages below dist/' },
+  'build:image': { needsPages: true, script: 'tests/image/main.ts' },
+  'build:bin': { needsPages: true, script: 'packaging/src/main.ts' },
 }
 
 await main()

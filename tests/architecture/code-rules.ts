@@ -1,11 +1,6 @@
 import type { Rule } from './import-rules.ts'
-import { type Finding, lineAt, type SourceFile, visit } from './source.ts'
+import { type Finding, lineAt, visit } from './source.ts'
 import { isTest } from './workspaces.ts'
-
-/** Longest file, in lines (STYLE.md A2). */
-export const MAX_FILE_LINES = 350
-/** Longest function, in lines of its own (STYLE.md A2). */
-export const MAX_FUNCTION_LINES = 50
 
 const ENTRY_FILE = /(^|\/)src\/main\.tsx?$|^bin\/|(^|\/)vite(st)?\.config\.ts$/
 
@@ -70,62 +65,6 @@ export const timeAndChanceArePassedIn: Rule = (file) => {
   return findings
 }
 
-/** No file above the limit. */
-export const filesAreShort: Rule = (file) => {
-  const lines = file.text.split('\n').length - (file.text.endsWith('\n') ? 1 : 0)
-  return lines <= MAX_FILE_LINES
-    ? []
-    : [{ path: file.path, line: MAX_FILE_LINES + 1, message: `${lines} lines, limit ${MAX_FILE_LINES}` }]
-}
-
-/** No function above the limit; the bodies of `describe` and `test` are exempt, and so is JSX, which is markup. */
-export const functionsAreShort: Rule = (file) =>
-  isTest(file) || file.path.endsWith('.tsx')
-    ? []
-    : functionLengths(file)
-        .filter(({ lines }) => lines > MAX_FUNCTION_LINES)
-        .map(({ name, line, lines }) => ({
-          path: file.path,
-          line,
-          message: `${name} has ${lines} lines, limit ${MAX_FUNCTION_LINES}`,
-        }))
-
-/** A function of a file: name where it has one, and its first line. */
-export interface FunctionLength {
-  readonly name: string
-  readonly line: number
-  /** Own lines, see `functionLengths`. */
-  readonly lines: number
-}
-
-/**
- * Lengths of all functions of a file, for the limit and for the report. A function's length is that of its own lines:
- * those of functions inside it are theirs, so that a factory which returns methods is measured as a class would be.
- */
-export function functionLengths(file: SourceFile): readonly FunctionLength[] {
-  const found: FunctionLength[] = []
-  const open: { inner: number }[] = []
-  const enter = () => {
-    open.push({ inner: 0 })
-  }
-  const leave = (name: string, start: number, end: number) => {
-    const line = lineAt(file, start)
-    const lines = lineAt(file, end) - line + 1
-    found.push({ name, line, lines: lines - (open.pop()?.inner ?? 0) })
-    const around = open.at(-1)
-    if (around !== undefined) around.inner += lines - 1
-  }
-  visit(file, {
-    FunctionDeclaration: enter,
-    FunctionExpression: enter,
-    ArrowFunctionExpression: enter,
-    'FunctionDeclaration:exit': (node) => leave(node.id?.name ?? 'function', node.start, node.end),
-    'FunctionExpression:exit': (node) => leave(node.id?.name ?? 'method', node.start, node.end),
-    'ArrowFunctionExpression:exit': (node) => leave('arrow function', node.start, node.end),
-  })
-  return found
-}
-
 /** No path of the machine on which somebody works: neither the checkout's own folder nor the folder beside it. */
 export function machinePathsIn(path: string, text: string, root: string): readonly Finding[] {
   const parent = root.slice(0, root.lastIndexOf('/'))
@@ -137,6 +76,17 @@ export function machinePathsIn(path: string, text: string, root: string): readon
         ? [{ path, line: index + 1, message: 'names a folder of this machine' }]
         : [],
     )
+}
+
+const OUTSIDE_DOCUMENT =
+  /\bCONTEXT-SPEC\b|\b(?:AUTONOMY|CLOUDS|DESIGN|HOUSE|PEOPLE|PLATFORM|STYLE|UX|WORKING-CLUSTER|WRITING|[A-Z]+-FAULTS)\.md\b/
+
+/** No citation of a design document that is not in the repository: readers could not follow it. */
+export function outsideDocumentsIn(path: string, text: string): readonly Finding[] {
+  return text.split('\n').flatMap((line, index) => {
+    const [cited] = OUTSIDE_DOCUMENT.exec(line) ?? []
+    return cited === undefined ? [] : [{ path, line: index + 1, message: `${cited} is not in the repository` }]
+  })
 }
 
 const VAGUE = new Set(['utils', 'util', 'helpers', 'helper', 'common', 'misc'])

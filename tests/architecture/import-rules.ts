@@ -1,14 +1,14 @@
 import { isBuiltin } from 'node:module'
 import { posix } from 'node:path'
 import { type Finding, lineAt, type SourceFile, visit } from './source.ts'
-import { isTest, packageOf, workspaceNamed, workspaceOf } from './workspaces.ts'
+import { isTest, PURE_PACKAGES, packageOf, workspaceNamed, workspaceOf } from './workspaces.ts'
 
 /** Rule over one file: what breaks it, nothing when it is kept. */
 export type Rule = (file: SourceFile) => readonly Finding[]
 
 /**
- * Parts import each other only in the directions of DESIGN.md section 4, and by package name, never by path. How the
- * tests are run is theirs: the file at the root that says so may import them.
+ * Packages import each other only in the directions that `WORKSPACES` allows, and by package name, never by path.
+ * The vitest configuration at the root may import from `tests`.
  */
 export const importsFollowTheDesign: Rule = (file) => {
   const own = workspaceOf(file.path)
@@ -32,9 +32,9 @@ export const importsFollowTheDesign: Rule = (file) => {
 
 const NODE_GLOBALS = new Set(['process', 'Buffer', '__dirname', '__filename', 'require', 'setImmediate'])
 
-/** `contexts` runs in the browser too: no module of Node, no global that only Node has. */
-export const contextsIsPure: Rule = (file) => {
-  if (!file.path.startsWith('contexts/src/')) return []
+/** The pure packages also run in the browser, so they use no Node module and no Node global. */
+export const purePackagesAvoidNode: Rule = (file) => {
+  if (!PURE_PACKAGES.some((name) => file.path.startsWith(`${name}/src/`))) return []
   const findings: Finding[] = file.imports
     .filter(({ specifier }) => isBuiltin(specifier) || specifier === 'bun')
     .map(({ specifier, line }) => ({ path: file.path, line, message: `${specifier} exists in Node only` }))
@@ -91,6 +91,20 @@ export const sourceImportsNoTestTool: Rule = (file) =>
         // What ships is bundled there.
         .filter(({ specifier }) => !(file.path.startsWith('packaging/') && packageOf(specifier) === 'esbuild'))
         .map(({ specifier, line }) => ({ path: file.path, line, message: `${specifier} is for tests` }))
+
+const STARTS_PROGRAMS = /^(node:child_process|playwright-core)$|\/(program|capabilities)\.ts$/
+
+/** A test that starts other programs, or needs root, belongs to a slower tier. Indirect imports are not checked. */
+export const unitTestsStartNoPrograms: Rule = (file) =>
+  /(?<!\.(integration|store|postgres|system))\.test\.tsx?$/.test(file.path)
+    ? file.imports
+        .filter(({ specifier }) => STARTS_PROGRAMS.test(specifier) && !specifier.includes('/src/'))
+        .map(({ specifier, line }) => ({
+          path: file.path,
+          line,
+          message: `a test that imports ${specifier} must be named *.integration.test.ts`,
+        }))
+    : []
 
 const SIMULATOR = 'mesh/simulator/'
 

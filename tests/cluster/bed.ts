@@ -17,6 +17,6 @@ export function bedVariables(bed: Bed): Readonly<Record<string, string>> {
 /** The bed of this process. @throws when it was not started with one */
 export function readBed(): Bed {
   const text = process.env[VARIABLE]
-  if (text === undefined) throw new Error('start this with: npm run test:cluster')
+  if (text === undefined) throw new Error('start this with: npm run test:system -- cluster')
   return JSON.parse(text) as Bed
 }

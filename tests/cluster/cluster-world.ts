@@ -1,6 +1,6 @@
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { ALL_SCOPES } from '@muster/protocol/wire/accounts.ts'
-import { createCommandLine } from '../cli/command-line.ts'
+import { createCommandLine } from '../cli/harness/command-line.ts'
 import { type ConfiguredAgent, configureAgent } from '../clouds/configured-agent.ts'
 import { copiesIn } from '../clouds/kept-copies.ts'
 import type { LxdCloud } from '../clouds/lxd/lxd-clouds.ts'
@@ -101,5 +101,5 @@ function configureFor(cloud: LxdCloud, { control, image }: Bed, port: number): C
 
 async function offerOf(api: ApiClient, name: string) {
   const [cloud] = (await api.clouds.list({ name })).items
-  return await api.clouds.offer(cloud?.id ?? '').catch(() => undefined)
+  return await api.clouds.catalog(cloud?.id ?? '').catch(() => undefined)
 }

@@ -4,19 +4,19 @@ import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
 import { installMissingPrograms } from '../run/programs.ts'
 import { batchCloudsMissing, startBatchClouds } from './batch-clouds.ts'
 
-const HELP = `npm run test:cluster [-- autonomy | --open]
-npm run test:autonomy
+const HELP = `npm run test:system -- cluster [autonomy | --open]
+npm run test:system -- autonomy
 
 Deploys a Slurm cluster on two real clouds: two projects of an LXD on this machine, each
 with a network, a quota and a cloud agent of its own. Machines are system containers; all
 of it is in namespaces and ends with the test. The first run builds their image, which
 takes minutes. Needs root.
 
-  test:cluster   jobs run while people change the cluster: it grows, gets new contexts
-                 and shrinks; with "autonomy", the next one follows on the same clouds
-  test:autonomy  there is no coordinator: jobs bring workers, machines are killed, a cloud is
-                 full, then closed, and its head lost; workers move out of it
-  --open         no tests: clouds, coordinator and agents run until Ctrl-C, for you to use
+  cluster   runs jobs while the owner scales the cluster up, changes its contexts and scales
+            it down; add "autonomy" to run that test next on the same clouds
+  autonomy  runs without a coordinator: jobs launch workers, machines are killed, a cloud
+            fills up and is closed, the head fails over, and workers move away
+  --open    runs no tests: clouds, coordinator and agents stay up until Ctrl-C
 `
 const TESTS: readonly string[] = ['cluster', 'autonomy']
 const started = performance.now()

@@ -12,7 +12,9 @@ async function main(mode: string | undefined, tests: readonly string[]): Promise
     return 0
   }
   const vitest = [join(PROJECT_ROOT, 'node_modules/vitest/vitest.mjs'), 'run', '--root', import.meta.dirname]
-  const child = spawn(process.execPath, [...vitest, ...tests.map((name) => `${name}.test.ts`)], { stdio: 'inherit' })
+  const child = spawn(process.execPath, [...vitest, ...tests.map((name) => `${name}.system.test.ts`)], {
+    stdio: 'inherit',
+  })
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => child.kill(signal))
   const [code] = await once(child, 'exit')
   return typeof code === 'number' ? code : 1

@@ -42,7 +42,7 @@ export const EVERYDAY_PROGRAMS: readonly NeededProgram[] = [
   },
 ]
 
-/** What `npm run test:machines`, `test:cluster` and images use besides. They take a minute to install. */
+/** Additional programs for system tests and images. They take a minute to install. */
 const MACHINE_PROGRAMS: readonly NeededProgram[] = [
   { program: 'mmdebstrap', debianPackage: 'mmdebstrap', neededFor: 'tests that apply contexts to a Debian tree' },
   { program: 'nft', debianPackage: 'nftables', neededFor: 'tests over networks of their own, with faults' },
@@ -80,7 +80,7 @@ const MACHINE_PROGRAMS: readonly NeededProgram[] = [
 /** All of them. */
 export const NEEDED_PROGRAMS: readonly NeededProgram[] = [...EVERYDAY_PROGRAMS, ...MACHINE_PROGRAMS]
 
-/** What `npm run test:vm` uses besides. */
+/** Additional programs for `npm run test:system -- vm`. */
 export const VM_PROGRAMS: readonly NeededProgram[] = [
   { program: 'qemu-system-x86_64', debianPackage: 'qemu-system-x86', neededFor: 'machines under QEMU' },
   { program: 'qemu-img', debianPackage: 'qemu-utils', neededFor: 'disks of machines on this computer' },

@@ -34,19 +34,3 @@ export function sortOutcome(report: VitestReport, root: string): Outcome {
   }
   return { passed, failed, notRun }
 }
-
-/** Files with failures, each once. */
-export function failedFiles({ failed }: Outcome): string[] {
-  return [...new Set(failed.map((name) => name.slice(0, name.indexOf(': '))))]
-}
-
-/** What holds after the failed files were run again; `unsteady` are the tests that passed only then. */
-export function afterSecondTry(
-  first: Outcome,
-  second: Outcome,
-): { readonly outcome: Outcome; readonly unsteady: readonly string[] } {
-  const unsteady = second.passed === 0 ? [] : first.failed.filter((name) => !second.failed.includes(name))
-  const passed = first.passed + unsteady.length
-  const failed = second.passed === 0 ? first.failed : second.failed
-  return { outcome: { ...first, passed, failed }, unsteady }
-}

@@ -26,28 +26,27 @@ import {
   NEEDED_PROGRAMS,
   type NeededProgram,
 } from './programs.ts'
-import { afterSecondTry, failedFiles, type Outcome, sortOutcome, type VitestReport } from './results.ts'
+import { type Outcome, sortOutcome, type VitestReport } from './results.ts'
 
 /**
- * `npm test [-- FILTER…]` and `npm run test:machines`: installs what is missing, runs the tests, lists what could not
- * be run here and why, and ends with the plain line that counts. With CI=true, a test that was not run is a failure,
- * unless it needs what is not everywhere: texts of others, or programs of conda-forge. A few failed files are run once
- * more then: a test that passes only on the second try is named and has to be looked into, but holds back no change.
+ * `test.ts TIER [VITEST ARGUMENTS…]`, behind `npm run test:unit`, `npm test` and `npm run test:system`. Installs what
+ * the tier needs, runs vitest, lists the skipped tests with the reasons, and ends with one summary line.
+ *
+ * Nothing is retried: a flaky test is a bug. With CI=true a skipped test is a failure too, unless it needs something
+ * optional: contexts by other authors, or programs from conda-forge.
  */
 const root = join(import.meta.dirname, '../..')
 const isCi = process.env['CI'] === 'true'
-/** More failed files than these are no matter of chance. */
-const MAX_SECOND_TRIES = 3
 const NEEDED_BYTES = 8 * 1024 ** 3
-/** In memory where there is enough: much of what is tested waits for the disk before it goes on. */
-const TEMPORARY = hasRoom('/dev/shm') ? '/dev/shm' : tmpdir()
+/** Temporary files are kept in memory if possible, because much of the tested code waits for fsync. */
+const TEMPORARY = hasCapacity('/dev/shm') ? '/dev/shm' : tmpdir()
 
 async function main(): Promise<number> {
-  const args = process.argv.slice(2)
+  const [tier = '', ...args] = process.argv.slice(2)
   const folder = mkdtempSync(join(TEMPORARY, 'muster-test-run-'))
   // Some tests start programs as other users.
   chmodSync(folder, 0o755)
-  const { missing, outcome, status } = await prepareAndRun(args, folder).finally(() =>
+  const { missing, outcome, status } = await prepareAndRun(tier, args, folder).finally(() =>
     rmSync(folder, { recursive: true }),
   )
   explainNotRun(outcome, missing)
@@ -62,11 +61,11 @@ interface Run {
   readonly status: number
 }
 
-async function prepareAndRun(args: readonly string[], folder: string): Promise<Run & Prepared> {
+async function prepareAndRun(tier: string, args: readonly string[], folder: string): Promise<Run & Prepared> {
   const over = new AbortController()
   try {
-    const prepared = await prepare(args, join(folder, 'programs'), over.signal)
-    return { ...prepared, ...(await runTests(args, folder, prepared.built)) }
+    const prepared = await prepare(tier, args, join(folder, 'programs'), over.signal)
+    return { ...prepared, ...(await runVitest(args, folder, prepared.built)) }
   } finally {
     over.abort()
   }
@@ -80,32 +79,23 @@ interface Prepared {
 }
 
 /** Installs what is missing, and builds the programs meanwhile unless only some files are wanted. */
-async function prepare(args: readonly string[], programs: string, over: AbortSignal): Promise<Prepared> {
+async function prepare(tier: string, args: readonly string[], programs: string, over: AbortSignal): Promise<Prepared> {
+  if (tier === 'unit') return { missing: [], built: {} }
   const path = process.env['PATH'] ?? ''
-  const isOnMachines = args.join(' ').includes('--project machines')
-  const needed = isOnMachines ? NEEDED_PROGRAMS : EVERYDAY_PROGRAMS
+  const isSystem = tier === 'system'
+  const needed = isSystem ? NEEDED_PROGRAMS : EVERYDAY_PROGRAMS
   const installing = installMissingPrograms(path, (line) => console.log(line), needed)
-  if (hasFilter(args)) return { missing: await installing, built: {} }
+  // System tests always use the built programs, so that one behaves the same alone as in a full run.
+  if (hasFilter(args) && !isSystem) return { missing: await installing, built: {} }
   // Without it nothing can be built.
   if (!hasProgram('strip', path)) await installing
   const building = buildPrograms(programs)
   // What is being installed comes to its end first, also when they cannot be built.
   building.catch(() => undefined)
   const missing = await installing
-  if (isOnMachines && canBuildTrees()) void buildTreesAhead(over)
+  if (isSystem && !hasFilter(args) && canBuildTrees()) void buildTreesAhead(over)
   await building
   return { missing, built: { MUSTER_PROGRAMS: programs } }
-}
-
-async function runTests(args: readonly string[], folder: string, built: NodeJS.ProcessEnv): Promise<Run> {
-  const first = await runVitest(args, folder, built)
-  const files = failedFiles(first.outcome)
-  if (!isCi || files.length === 0 || files.length > MAX_SECOND_TRIES) return first
-  console.log(`\nOnce more, by themselves: ${files.join(', ')}`)
-  const second = await runVitest([...args, ...files], folder, built)
-  const { outcome, unsteady } = afterSecondTry(first.outcome, second.outcome)
-  for (const name of unsteady) console.log(`unsteady, passed on the second try: ${name.split('\n')[0]}`)
-  return { outcome, status: second.status }
 }
 
 async function runVitest(args: readonly string[], folder: string, built: NodeJS.ProcessEnv): Promise<Run> {
@@ -132,7 +122,7 @@ async function runVitest(args: readonly string[], folder: string, built: NodeJS.
 }
 
 /** Whether a folder may hold the files and programs of a whole run. */
-function hasRoom(folder: string): boolean {
+function hasCapacity(folder: string): boolean {
   const probe = join(folder, `muster-probe-${process.pid}`)
   try {
     const { bavail, bsize } = statfsSync(folder)
@@ -147,7 +137,7 @@ function hasRoom(folder: string): boolean {
 
 /** Whether only some files are wanted: `--project NAME` is no filter. */
 function hasFilter(args: readonly string[]): boolean {
-  return args.some((arg, place) => !arg.startsWith('-') && args[place - 1] !== '--project')
+  return args.some((arg, index) => !arg.startsWith('-') && args[index - 1] !== '--project')
 }
 
 /** A run starts programs hundreds of times. Built ones take a third of the processor's time for that, and are what users have. */
@@ -189,7 +179,7 @@ function explainNotRun(outcome: Outcome, missing: readonly NeededProgram[]): voi
   }
   if (outcome.notRun.some(needsConda)) {
     console.log(
-      '  trying Apptainer: install micromamba (https://mamba.readthedocs.io), then `npm run test:machines -- apptainer`',
+      '  trying Apptainer: install micromamba (https://mamba.readthedocs.io), then `npm run test:system -- apptainer`',
     )
   }
   for (const { debianPackage, neededFor } of missing) {

@@ -16,7 +16,7 @@ const PICTURES: readonly MachineCase[] = [screenshot, fullScreen]
 /** What runs when nothing is named, and what has to be named. */
 const ALL: readonly MachineCase[] = [...CASES, runHere, ...PICTURES, waitingCost]
 
-const HELP = `npm run test:vm [-- CASE…]
+const HELP = `npm run test:system -- vm [CASE…]
 
 Boots real machines under QEMU, reads their serial consoles, and does what their owner
 would do. Each boot takes one to three minutes; one case runs at a time. Needs root.
@@ -35,7 +35,7 @@ async function main(): Promise<number> {
   })
   if (values.help) return print(HELP)
   const unknown = positionals.filter((key) => ALL.every((one) => one.key !== key))
-  if (unknown.length > 0) return print(`no case ${unknown.join(', ')}; see npm run test:vm -- --help\n`, 64)
+  if (unknown.length > 0) return print(`no case ${unknown.join(', ')}; see npm run test:system -- vm --help\n`, 64)
   await installMissingPrograms(process.env['PATH'] ?? '', say, [...NEEDED_PROGRAMS, ...VM_PROGRAMS])
   const chosen = positionals.length === 0 ? CASES : ALL.filter(({ key }) => positionals.includes(key))
   const maker = createQemuMaker()

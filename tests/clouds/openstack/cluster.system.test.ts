@@ -42,7 +42,7 @@ test('a cluster is deployed, grows, shrinks and is deleted, and leaves nothing i
     'the offer of the cloud',
     async () => {
       const cloudId = (await api.clouds.list()).items[0]?.id ?? ''
-      return await api.clouds.offer(cloudId).catch(() => undefined)
+      return await api.clouds.catalog(cloudId).catch(() => undefined)
     },
     LONG,
   )

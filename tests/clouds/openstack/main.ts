@@ -6,7 +6,7 @@ import { installMissingPrograms, NEEDED_PROGRAMS } from '../../run/programs.ts'
 import { startBeside } from './namespace.ts'
 import { openstackLayers } from './tree.ts'
 
-const HELP = `npm run test:openstack [-- --open | FILTER…]
+const HELP = `npm run test:system -- openstack [--open | FILTER…]
 
 Starts a small OpenStack on this machine (keystone, glance, placement, neutron, and
 nova with its fake hypervisor) and tries the driver and a whole cluster on it. The

@@ -1,4 +1,4 @@
-import type { Job } from '@muster/clusters/simulation/farm.ts'
+import type { Job } from '@muster/clusters/simulation/simulated-cluster.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { until } from '../../until.ts'
 import type { Bed } from '../bed.ts'

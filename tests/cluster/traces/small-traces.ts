@@ -1,4 +1,4 @@
-import type { Job } from '@muster/clusters/simulation/farm.ts'
+import type { Job } from '@muster/clusters/simulation/simulated-cluster.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { TRACES } from '../../simulation/scaling/traces.ts'
 

@@ -1,4 +1,4 @@
-import type { Job } from '@muster/clusters/simulation/farm.ts'
+import type { Job } from '@muster/clusters/simulation/simulated-cluster.ts'
 import type { LoggedMachine } from './machine-log.ts'
 
 /** What a job has told of itself; times in epoch milliseconds. */

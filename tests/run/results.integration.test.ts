@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { postgresProgramFolders } from '../postgres/program-folders.ts'
 import { hasProgram } from './programs.ts'
-import { afterSecondTry, failedFiles, sortOutcome } from './results.ts'
+import { sortOutcome } from './results.ts'
 
 const file = (status: string, tests: readonly [name: string, status: string][], message?: string) => ({
   name: '/root/a.test.ts',
@@ -35,17 +35,6 @@ test('tests are counted by outcome, and those not run are named', () => {
 test('a file that cannot be loaded is a failure though it has no test', () => {
   const report = { success: false, testResults: [file('failed', [], 'SyntaxError: no')] }
   expect(sortOutcome(report, '/root').failed).toEqual(['a.test.ts: SyntaxError: no'])
-})
-
-test('what passes on the second try is unsteady, and what fails again has failed', () => {
-  const first = { passed: 5, failed: ['a.test.ts: one', 'a.test.ts: two: of them', 'b.test.ts: three'], notRun: [] }
-  expect(failedFiles(first)).toEqual(['a.test.ts', 'b.test.ts'])
-  expect(afterSecondTry(first, { passed: 3, failed: ['b.test.ts: three'], notRun: [] })).toEqual({
-    outcome: { passed: 7, failed: ['b.test.ts: three'], notRun: [] },
-    unsteady: ['a.test.ts: one', 'a.test.ts: two: of them'],
-  })
-  const nothing = afterSecondTry(first, { passed: 0, failed: [], notRun: [] })
-  expect(nothing, 'a second try that ran nothing clears nothing').toEqual({ outcome: first, unsteady: [] })
 })
 
 test('a program is found only where it can be executed', () => {

@@ -1,0 +1,82 @@
+import { basename, dirname } from 'node:path'
+
+/** A system test that needs an environment of its own, such as a real cloud, and so has its own runner. */
+export interface Suite {
+  readonly name: string
+  /** The runner, relative to the project root, and its fixed arguments. */
+  readonly command: readonly [script: string, ...args: string[]]
+  readonly summary: string
+}
+
+export const SUITES: readonly Suite[] = [
+  {
+    name: 'cluster',
+    command: ['tests/cluster/main.ts', 'cluster'],
+    summary: 'a Slurm cluster on two LXD clouds runs jobs while its owner changes it',
+  },
+  {
+    name: 'autonomy',
+    command: ['tests/cluster/main.ts', 'autonomy'],
+    summary: 'the same cluster scales, heals and fails over without a coordinator',
+  },
+  {
+    name: 'openstack',
+    command: ['tests/clouds/openstack/main.ts'],
+    summary: 'the driver and a cluster on a real OpenStack',
+  },
+  { name: 'vm', command: ['tests/vm/main.ts'], summary: 'virtual machines under QEMU' },
+]
+
+/** Test files that only the runners in `SUITES` may start. */
+export const OWN_RUNNER_FILES = ['tests/cluster/*.test.ts', 'tests/clouds/openstack/*.test.ts']
+
+/** Name of the second run of the coordinator's route tests, on PostgreSQL. */
+export const POSTGRES = 'postgres'
+
+/** What `npm run test:system` runs. */
+export interface Selection {
+  /** Arguments for vitest; undefined if only suites run. */
+  readonly vitest: readonly string[] | undefined
+  readonly suites: readonly Suite[]
+}
+
+/**
+ * Resolves the arguments of `npm run test:system`. Without a name, everything is selected. Arguments after the name of
+ * a suite go to its runner; otherwise the first option and everything after it go to vitest.
+ *
+ * @param files - the `*.system.test.ts` files that vitest runs, relative to the project root
+ */
+export function selectSystemTests(
+  args: readonly string[],
+  files: readonly string[],
+): Selection | { readonly unknownName: string } {
+  const suite = SUITES.find(({ name }) => name === args[0])
+  if (suite !== undefined)
+    return { vitest: undefined, suites: [{ ...suite, command: [...suite.command, ...args.slice(1)] }] }
+
+  const firstOption = args.findIndex((arg) => arg.startsWith('-'))
+  const names = firstOption === -1 ? args : args.slice(0, firstOption)
+  const options = args.slice(names.length)
+  if (names.length === 0) return { vitest: ['--project', 'system*', ...options], suites: SUITES }
+
+  const suites = SUITES.filter(({ name }) => names.includes(name))
+  const others = names.filter((name) => name !== POSTGRES && !suites.some((selected) => selected.name === name))
+  const unknownName = others.find((name) => !files.some((file) => hasName(file, name)))
+  if (unknownName !== undefined) return { unknownName }
+
+  const filters = files.filter((file) => others.some((name) => hasName(file, name)))
+  const projects = names.includes(POSTGRES)
+    ? ['--project', 'system*', 'coordinator/test/routes/']
+    : ['--project', 'system']
+  return { vitest: suites.length === names.length ? undefined : [...projects, ...filters, ...options], suites }
+}
+
+/** A file's name without its suffix: `tour` for `tests/demo/tour.system.test.ts`. */
+export function testName(file: string): string {
+  return basename(file, '.system.test.ts')
+}
+
+/** A file is selected by its name, by any of its folders, or by a path such as `browser/sharing`. */
+function hasName(file: string, name: string): boolean {
+  return file === name || `/${dirname(file)}/${testName(file)}/`.includes(`/${name.replace(/\/$/, '')}/`)
+}
