@@ -4,10 +4,10 @@ import { defineConfig, type Plugin } from 'vite'
 import { compressFiles } from './build/compress-files.ts'
 import { renderHelp } from './build/help-pages.ts'
 
-/** Where `vite` (development only) finds the coordinator. */
+/** Coordinator URL for the Vite development server's proxy. */
 const COORDINATOR = 'http://127.0.0.1:8080'
 
-/** Adds the documentation as pages below `/help/`. */
+/** Adds the documentation as pages under `/help/`. */
 function help(): Plugin {
   return {
     name: 'muster-help',
@@ -20,7 +20,7 @@ function help(): Plugin {
   }
 }
 
-/** Compresses all that was built, copied files too. */
+/** Compresses the build output, including copied files. */
 function compress(): Plugin {
   return {
     name: 'muster-compress',
@@ -31,7 +31,7 @@ function compress(): Plugin {
 
 export default defineConfig({
   plugins: [react(), help(), compress()],
-  // The coordinator's content policy allows no data: scripts or styles, so nothing is inlined.
+  // The coordinator's Content Security Policy forbids `data:` scripts and styles, so nothing is inlined.
   build: { assetsInlineLimit: 0, sourcemap: false, target: 'es2023', chunkSizeWarningLimit: 700 },
   worker: { format: 'es' },
   server: { proxy: { '/api': COORDINATOR, '/.well-known': COORDINATOR } },

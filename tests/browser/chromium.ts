@@ -11,48 +11,48 @@ const QUIET = [
   '--disable-sync',
 ]
 
-/** How long a page may take to show what a test waits for; generous, since machines of testers are busy. */
+/** Default timeout for page actions. It is generous because test machines are often busy. */
 const PAGE_TIMEOUT_MS = 30_000
 
-/** Debian's Chromium, in the build that never draws a window: it takes a fifth less of the processor's time. */
+/** Launches Debian's headless-only Chromium build, which uses a fifth less CPU time. */
 export async function launchChromium(): Promise<Browser> {
   return await chromium.launch({ executablePath: CHROMIUM, headless: true, args: QUIET })
 }
 
-/** A page, with everything that it complained about. */
-export interface WatchedPage {
+/** A page and the errors that it has logged. */
+export interface MonitoredPage {
   readonly page: Page
   readonly context: BrowserContext
-  /** Errors and warnings of the console, uncaught errors, failed requests; empty is good. */
-  readonly complaints: readonly string[]
+  /** Console errors and warnings, uncaught errors and failed requests. Tests expect this to be empty. */
+  readonly consoleErrors: readonly string[]
 }
 
-/** Opens a page in a profile of its own that remembers each complaint. */
-export async function openPage(browser: Browser, baseURL?: string): Promise<WatchedPage> {
+/** Opens a page in a fresh browser profile and records its errors. */
+export async function openPage(browser: Browser, baseURL?: string): Promise<MonitoredPage> {
   const context = await browser.newContext({ viewport: { width: 1280, height: 900 }, ...(baseURL && { baseURL }) })
   context.setDefaultTimeout(PAGE_TIMEOUT_MS)
   const page = await context.newPage()
-  const complaints: string[] = []
+  const consoleErrors: string[] = []
   page.on('console', (message) => {
     if (message.type() === 'error' || message.type() === 'warning')
-      complaints.push(`${message.type()}: ${message.text()}`)
+      consoleErrors.push(`${message.type()}: ${message.text()}`)
   })
-  page.on('pageerror', (error) => complaints.push(`uncaught: ${error.message}`))
-  return { page, context, complaints }
+  page.on('pageerror', (error) => consoleErrors.push(`uncaught: ${error.message}`))
+  return { page, context, consoleErrors }
 }
 
-/** Opens a page of somebody who is signed in. The form for that is tried by others, and takes a second each time. */
+/** Opens a page that is signed in through the API. The sign-in form takes a second and is covered by other tests. */
 export async function openPageOf(
   { login, password }: { readonly login: string; readonly password: string },
   browser: Browser,
   baseURL: string,
-): Promise<WatchedPage> {
+): Promise<MonitoredPage> {
   const opened = await openPage(browser, baseURL)
   const { page, context } = opened
   const headers = { 'sec-fetch-site': 'same-origin' }
-  const answer = await context.request.post('/api/v2/sessions', { data: { login, password }, headers })
-  if (!answer.ok()) throw new Error(`${login} cannot sign in: ${answer.status()} ${await answer.text()}`)
-  // Pages ask for a session only where they remember one.
+  const response = await context.request.post('/api/v2/sessions', { data: { login, password }, headers })
+  if (!response.ok()) throw new Error(`${login} cannot sign in: ${response.status()} ${await response.text()}`)
+  // The app requests a session only if this hint is set.
   await page.goto('/livez')
   await page.evaluate("localStorage.setItem('muster.signed-in', 'yes')")
   return opened

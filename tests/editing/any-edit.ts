@@ -1,10 +1,10 @@
 import { setBootSetting } from '@muster/contexts/editing/edit-boot-block.ts'
 import { setOption } from '@muster/contexts/editing/edit-option.ts'
 import { PLUGINS } from '@muster/contexts/plugins/registry.ts'
-import { BOOT_KEYS } from '@muster/contexts/userdata/boot-keys.ts'
+import { BOOT_KEYS } from '@muster/contexts/userdata/boot/boot-keys.ts'
 import fc from 'fast-check'
 
-/** One change of a form: a key of a section, or of the boot block. */
+/** One edit made through the form, to a key in a section or in the boot block. */
 export interface FormEdit {
   readonly section: string
   readonly names: readonly string[]
@@ -19,23 +19,26 @@ const value = fc.oneof(
 
 const optionKeys = [...PLUGINS.values()].flatMap(({ section, schema }) => schema.keys.map((key) => ({ section, key })))
 
-/** Any edit that a form can make. */
+/** Generates any edit that the form can make. */
 export const anyEdit: fc.Arbitrary<FormEdit> = fc.oneof(
-  fc.tuple(fc.constantFrom(...optionKeys), value).map(([place, wished]) => ({
-    section: place.section,
-    names: [place.key.key, ...(place.key.aliases ?? [])],
-    value: wished,
-    apply: (text: string) => setOption(text, place, wished),
+  fc.tuple(fc.constantFrom(...optionKeys), value).map(([target, input]) => ({
+    section: target.section,
+    names: [target.key.key, ...(target.key.aliases ?? [])],
+    value: input,
+    apply: (text: string) => setOption(text, target, input),
   })),
-  fc.tuple(fc.constantFrom(...BOOT_KEYS), fc.constantFrom(undefined, 'on', 'cvm4', '1')).map(([{ key }, wished]) => ({
+  fc.tuple(fc.constantFrom(...BOOT_KEYS), fc.constantFrom(undefined, 'on', 'cvm4', '1')).map(([{ key }, input]) => ({
     section: 'ucernvm-begin',
     names: [key, ...(key === 'cernvm_path' ? ['cvmfs_path'] : [])],
-    value: wished,
-    apply: (text: string) => setBootSetting(text, key, wished),
+    value: input,
+    apply: (text: string) => setBootSetting(text, key, input),
   })),
 )
 
-/** What an edit has changed besides the lines of its key, and a section that it had to open; empty when nothing. */
+/**
+ * Returns a diff of unrelated changes, ignoring the edited key and any section header added for it. Empty if there are
+ * none.
+ */
 export function strayChanges(before: string, after: string, { names, section }: FormEdit): string {
   const isOwn = (line: string) => names.includes((line.split(/[=:]/, 1)[0] ?? '').trim().toLowerCase())
   const others = (text: string) => text.split('\n').filter((line) => !isOwn(line))

@@ -1,10 +1,10 @@
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { findBarriers, namelessControls } from '../browser/accessibility.ts'
+import { findViolations, unlabeledControls } from '../browser/accessibility.ts'
 import { launchChromium, openPage } from '../browser/chromium.ts'
-import { passProvider, signInOnPage } from '../browser/walk.ts'
+import { passProvider, signInOnPage } from '../browser/page-actions.ts'
 import { hasChromium } from '../capabilities.ts'
-import { createCommandLine } from '../cli/command-line.ts'
+import { createCommandLine } from '../cli/harness/command-line.ts'
 import { signUp } from '../running/account.ts'
 import { until } from '../until.ts'
 import { type SignOnWorld, startSignOnWorld } from './sign-on-world.ts'
@@ -50,10 +50,10 @@ describe.runIf(hasChromium())('in the browser, with a provider on another site,'
     const page = await open()
     await page.goto('/signin')
     await page.getByRole('button', { name: 'Sign in with Laboratory' }).waitFor()
-    expect([...(await namelessControls(page)), ...(await findBarriers(page))]).toEqual([])
+    expect([...(await unlabeledControls(page)), ...(await findViolations(page))]).toEqual([])
     await signIn(page, 'Laboratory', 'alice')
     await page.getByText('Your groups: lab:atlas, lab:staff').waitFor()
-    expect([...(await namelessControls(page)), ...(await findBarriers(page))]).toEqual([])
+    expect([...(await unlabeledControls(page)), ...(await findViolations(page))]).toEqual([])
     const other = await open()
     await other.goto('/signin?next=/settings')
     await other.getByRole('button', { name: 'Sign in with Campus' }).click()
@@ -113,7 +113,7 @@ describe.runIf(hasChromium())('in the browser, with a provider on another site,'
     const second = await until('the code of a command', () => /\b[A-Z]{4}-[A-Z]{4}\b/.exec(making.stderr())?.[0])
     await page.goto(`/device?code=${second}`)
     await page.getByText(', to make a token').waitFor()
-    expect([...(await namelessControls(page)), ...(await findBarriers(page))]).toEqual([])
+    expect([...(await unlabeledControls(page)), ...(await findViolations(page))]).toEqual([])
     await page.getByRole('button', { name: 'Sign in again with Laboratory' }).click()
     await passProvider(page, 'dave')
     await page.getByRole('button', { name: 'Approve' }).click()

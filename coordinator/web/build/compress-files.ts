@@ -4,17 +4,17 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { brotliCompress, constants, gzip } from 'node:zlib'
 
-/** Files below this size gain nothing that anybody would notice. */
+/** Minimum file size to compress. Smaller files gain too little. */
 const MIN_BYTES = 1024
 
 /**
- * Writes `NAME.br` and `NAME.gz` beside each text file of a folder, as small as they get: it is done once, when the pages
- * are built, and never while somebody waits.
+ * Writes `NAME.br` and `NAME.gz` next to each text file in a folder. It uses maximum compression, because it runs once
+ * at build time.
  */
 export async function compressFiles(folder: string): Promise<void> {
   const entries = await readdir(folder, { recursive: true, withFileTypes: true })
   const texts = entries.filter((entry) => entry.isFile() && /\.(js|css|html|svg)$/.test(entry.name))
-  // This is most of the build: it takes all processors.
+  // Compression dominates the build time, so use all CPUs.
   const paths = texts.map(({ parentPath, name }) => join(parentPath, name)).values()
   const work = async () => {
     for (const path of paths) await compressFile(path)

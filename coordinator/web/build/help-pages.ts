@@ -2,34 +2,34 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import { escapeHtml, renderMarkdown } from './markdown.ts'
 
-/** A file of the help by its path below `/help/`. */
+/** A help file, with its path relative to `/help/`. */
 export interface HelpFile {
   readonly path: string
   readonly content: string | Uint8Array
 }
 
-/** Heading of the navigation, and the folder of `docs/` that is below it. */
+/** Navigation headings, each with the `docs/` folder that it lists. */
 const SECTIONS = [
   { title: 'Overview', folder: '.' },
   { title: 'Guides', folder: 'guides' },
   { title: 'Reference', folder: 'reference' },
 ] as const
 
-/** For people who change the program; it leads into the sources, which no coordinator serves. */
+/** Contributor documentation to exclude. It links to source files, which the coordinator does not serve. */
 const NOT_SHOWN = 'architecture.md'
 
 interface Page {
-  /** Path below `docs/`, with `.md`. */
+  /** Path relative to `docs/`, including `.md`. */
   readonly source: string
   readonly title: string
   readonly html: string
 }
 
 /**
- * The project's documentation as pages that need neither scripts nor the internet: all of `docs/` for users, and as first
- * page the list of documents that is in the README.
+ * Renders the user documentation in `docs/` as static pages that work offline. The index page is the README's list of
+ * documents.
  *
- * @param root - folder of the repository
+ * @param root - repository root
  */
 export function renderHelp(root: string): readonly HelpFile[] {
   const docs = join(root, 'docs')
@@ -38,7 +38,7 @@ export function renderHelp(root: string): readonly HelpFile[] {
   const pages = files
     .filter((path) => path.endsWith('.md') && path !== NOT_SHOWN)
     .map((path) => readPage(docs, path))
-    // As the README lists them: what comes first there is what people need first.
+    // Use the README's order, which puts the most important documents first.
     .sort((a, b) => overview.indexOf(pathOf(a.source)) - overview.indexOf(pathOf(b.source)))
   const others = files.filter((path) => path.endsWith('.png') || path.endsWith('.schema.json'))
   return [
@@ -53,7 +53,7 @@ function readPage(docs: string, source: string): Page {
   return { source, html, title: headings[0]?.text ?? source }
 }
 
-/** The part "Documentation" of the README; its links begin with `docs/`. */
+/** Renders the README's "Documentation" section, whose links start with `docs/`. */
 function listOfDocuments(root: string): string {
   const readme = readFileSync(join(root, 'README.md'), 'utf8')
   const start = readme.indexOf('\n## Documentation\n')
@@ -63,7 +63,7 @@ function listOfDocuments(root: string): string {
   return renderMarkdown(list, (address) => toPage(address.replace(/^docs\//, ''))).html
 }
 
-/** Links between documents lead to their pages. */
+/** Rewrites a link to a Markdown document into a link to its HTML page. */
 function toPage(address: string): string {
   return /^[a-z]+:/.test(address) ? address : address.replace(/\.md(?=#|$)/, '.html')
 }

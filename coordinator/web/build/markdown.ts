@@ -1,13 +1,13 @@
 import MarkdownIt, { type Token } from 'markdown-it'
 
-/** One heading of a document, as others may link to it. */
+/** A heading and its anchor. */
 interface Heading {
   readonly level: number
   readonly text: string
   readonly anchor: string
 }
 
-/** A document as HTML; everything that is written in it is escaped. */
+/** A document rendered as HTML. Raw HTML in the source is escaped. */
 export interface RenderedDocument {
   readonly html: string
   readonly headings: readonly Heading[]
@@ -16,9 +16,9 @@ export interface RenderedDocument {
 const markdown = new MarkdownIt({ html: false, linkify: false })
 
 /**
- * Renders Markdown, with anchors as GitHub makes them.
+ * Renders Markdown with GitHub-style heading anchors.
  *
- * @param rewriteLink - address of a link or picture as written → as the page needs it
+ * @param rewriteLink - maps a link or image URL in the source to the URL for the page
  */
 export function renderMarkdown(text: string, rewriteLink: (address: string) => string): RenderedDocument {
   const tokens = markdown.parse(text, {})
@@ -31,7 +31,7 @@ export function renderMarkdown(text: string, rewriteLink: (address: string) => s
   return { html: markdown.renderer.render(tokens, markdown.options, {}), headings }
 }
 
-/** Gives each heading its anchor: small letters, digits and dashes of its text, numbered when one comes again. */
+/** Gives each heading an anchor made of lowercase letters, digits and dashes. Duplicates get a numeric suffix. */
 function anchorHeadings(tokens: readonly Token[]): readonly Heading[] {
   const headings: Heading[] = []
   const seen = new Map<string, number>()
@@ -51,5 +51,5 @@ function anchorHeadings(tokens: readonly Token[]): readonly Heading[] {
   return headings
 }
 
-/** A text as it stands in HTML, in an attribute too. */
+/** Escapes text for use in HTML content and attributes. */
 export const escapeHtml = markdown.utils.escapeHtml

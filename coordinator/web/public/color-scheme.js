@@ -1,12 +1,12 @@
-// Runs before the first paint, so that a dark page does not flash white. A file of its own since the content policy
-// allows no inline script. Key and attribute are Mantine's.
+// Runs before the first paint, so that a dark page does not flash white. It is a separate file because the Content
+// Security Policy forbids inline scripts. The storage key and the attribute are defined by Mantine.
 ;(() => {
-  let wish = 'auto'
+  let preference = 'auto'
   try {
-    wish = localStorage.getItem('mantine-color-scheme-value') || 'auto'
+    preference = localStorage.getItem('mantine-color-scheme-value') || 'auto'
   } catch {
-    // Storage may be forbidden: follow the system.
+    // Storage is blocked, so follow the system setting.
   }
-  const isDark = wish === 'dark' || (wish !== 'light' && matchMedia('(prefers-color-scheme: dark)').matches)
+  const isDark = preference === 'dark' || (preference !== 'light' && matchMedia('(prefers-color-scheme: dark)').matches)
   document.documentElement.setAttribute('data-mantine-color-scheme', isDark ? 'dark' : 'light')
 })()

@@ -5,24 +5,24 @@ import { QueryClientProvider } from '@tanstack/react-query'
 import { RouterProvider } from '@tanstack/react-router'
 import { StrictMode } from 'react'
 import { createRoot } from 'react-dom/client'
-import { takeReplyFromAddress } from './accounts/provider-trip.ts'
-import { createPageQueries } from './api/page-queries.ts'
-import { takeInvitationFromAddress } from './groups/linked-invitation.ts'
-import { takeValuesFromAddress } from './market/linked-address.ts'
-import { takeClientFromAddress } from './orders/linked-client.ts'
-import { takePinFromAddress } from './pairing/linked-pin.ts'
-import { createPages, pageFetches } from './router.tsx'
+import { takeReplyFromUrl } from './accounts/provider-redirect.ts'
+import { createQueryClient } from './api/query-client.ts'
+import { takeInvitationFromUrl } from './groups/linked-invitation.ts'
+import { takeValuesFromUrl } from './market/linked-url.ts'
+import { takeClientFromUrl } from './orders/linked-client.ts'
+import { takePinFromUrl } from './pairing/linked-pin.ts'
+import { createAppRouter, pageFetches } from './router.tsx'
 import { fetchSealer } from './sealing/sealer.ts'
-import { fetchWhenIdle } from './shell/fetch-when-idle.ts'
+import { fetchWhenIdle } from './shell/frame/fetch-when-idle.ts'
 import { cssVariables, theme } from './theme/theme.ts'
 
-takePinFromAddress()
-takeClientFromAddress()
-takeInvitationFromAddress()
-takeReplyFromAddress()
-takeValuesFromAddress()
-const client = createPageQueries()
-const router = createPages(client)
+takePinFromUrl()
+takeClientFromUrl()
+takeInvitationFromUrl()
+takeReplyFromUrl()
+takeValuesFromUrl()
+const client = createQueryClient()
+const router = createAppRouter(client)
 const element = document.getElementById('root')
 if (element === null) throw new Error('index.html has no #root')
 

@@ -4,11 +4,11 @@ import { sessionQuery } from './api/queries.ts'
 import { decodeClusterSearch } from './clusters/cluster-search.ts'
 import { decodeContextSearch, decodeVersion } from './contexts/context-search.ts'
 import type { MarketSearch } from './market/market-queries.ts'
-import { AppFrame } from './shell/app-frame.tsx'
-import { CrashPage } from './shell/crash-page.tsx'
-import { lazyPage } from './shell/lazy-page.tsx'
+import { AppFrame } from './shell/frame/app-frame.tsx'
+import { CrashPage } from './shell/frame/crash-page.tsx'
+import { lazyPage } from './shell/frame/lazy-page.tsx'
+import { NotFoundPage } from './shell/frame/not-found-page.tsx'
 import { Loading } from './shell/loading.tsx'
-import { NotFoundPage } from './shell/not-found-page.tsx'
 
 interface RouterContext {
   readonly client: QueryClient
@@ -16,35 +16,35 @@ interface RouterContext {
 
 type Search = Readonly<Record<string, unknown>>
 
-/** Each page is a file of its own. */
+/** Each page is loaded as a separate chunk. */
 const pages = {
-  signIn: lazyPage(async () => (await import('./pages/sign-in-page.tsx')).SignInPage),
-  signInByCode: lazyPage(async () => (await import('./pages/sign-in-by-code-page.tsx')).SignInByCodePage),
-  providerReply: lazyPage(async () => (await import('./pages/provider-reply-page.tsx')).ProviderReplyPage),
-  signUp: lazyPage(async () => (await import('./pages/sign-up-page.tsx')).SignUpPage),
+  signIn: lazyPage(async () => (await import('./pages/accounts/sign-in-page.tsx')).SignInPage),
+  signInByCode: lazyPage(async () => (await import('./pages/accounts/sign-in-by-code-page.tsx')).SignInByCodePage),
+  providerReply: lazyPage(async () => (await import('./pages/accounts/provider-reply-page.tsx')).ProviderReplyPage),
+  signUp: lazyPage(async () => (await import('./pages/accounts/sign-up-page.tsx')).SignUpPage),
   dashboard: lazyPage(async () => (await import('./pages/dashboard-page.tsx')).DashboardPage),
-  contexts: lazyPage(async () => (await import('./pages/contexts-page.tsx')).ContextsPage),
-  newContext: lazyPage(async () => (await import('./pages/new-context-page.tsx')).NewContextPage),
-  context: lazyPage(async () => (await import('./pages/context-page.tsx')).ContextPage),
-  editContext: lazyPage(async () => (await import('./pages/edit-context-page.tsx')).EditContextPage),
-  pair: lazyPage(async () => (await import('./pages/pair-page.tsx')).PairPage),
-  machines: lazyPage(async () => (await import('./pages/machines-page.tsx')).MachinesPage),
-  machine: lazyPage(async () => (await import('./pages/machine-page.tsx')).MachinePage),
-  applying: lazyPage(async () => (await import('./pages/apply-page.tsx')).ApplyPage),
-  clusters: lazyPage(async () => (await import('./pages/clusters-page.tsx')).ClustersPage),
-  newCluster: lazyPage(async () => (await import('./pages/new-cluster-page.tsx')).NewClusterPage),
-  cluster: lazyPage(async () => (await import('./pages/cluster-page.tsx')).ClusterPage),
-  clouds: lazyPage(async () => (await import('./pages/clouds-page.tsx')).CloudsPage),
-  cloud: lazyPage(async () => (await import('./pages/cloud-page.tsx')).CloudPage),
-  market: lazyPage(async () => (await import('./pages/market-page.tsx')).MarketPage),
-  namedEntry: lazyPage(async () => (await import('./pages/named-entry-page.tsx')).NamedEntryPage),
-  entry: lazyPage(async () => (await import('./pages/entry-page.tsx')).EntryPage),
-  groups: lazyPage(async () => (await import('./pages/groups-page.tsx')).GroupsPage),
-  group: lazyPage(async () => (await import('./pages/group-page.tsx')).GroupPage),
-  joinGroup: lazyPage(async () => (await import('./pages/join-group-page.tsx')).JoinGroupPage),
-  administration: lazyPage(async () => (await import('./pages/administration-page.tsx')).AdministrationPage),
-  device: lazyPage(async () => (await import('./pages/device-page.tsx')).DevicePage),
-  settings: lazyPage(async () => (await import('./pages/settings-page.tsx')).SettingsPage),
+  contexts: lazyPage(async () => (await import('./pages/contexts/contexts-page.tsx')).ContextsPage),
+  newContext: lazyPage(async () => (await import('./pages/contexts/new-context-page.tsx')).NewContextPage),
+  context: lazyPage(async () => (await import('./pages/contexts/context-page.tsx')).ContextPage),
+  editContext: lazyPage(async () => (await import('./pages/contexts/edit-context-page.tsx')).EditContextPage),
+  pair: lazyPage(async () => (await import('./pages/machines/pair-page.tsx')).PairPage),
+  machines: lazyPage(async () => (await import('./pages/machines/machines-page.tsx')).MachinesPage),
+  machine: lazyPage(async () => (await import('./pages/machines/machine-page.tsx')).MachinePage),
+  applying: lazyPage(async () => (await import('./pages/machines/apply-page.tsx')).ApplyPage),
+  clusters: lazyPage(async () => (await import('./pages/clusters/clusters-page.tsx')).ClustersPage),
+  newCluster: lazyPage(async () => (await import('./pages/clusters/new-cluster-page.tsx')).NewClusterPage),
+  cluster: lazyPage(async () => (await import('./pages/clusters/cluster-page.tsx')).ClusterPage),
+  clouds: lazyPage(async () => (await import('./pages/clouds/clouds-page.tsx')).CloudsPage),
+  cloud: lazyPage(async () => (await import('./pages/clouds/cloud-page.tsx')).CloudPage),
+  market: lazyPage(async () => (await import('./pages/market/market-page.tsx')).MarketPage),
+  namedEntry: lazyPage(async () => (await import('./pages/market/named-entry-page.tsx')).NamedEntryPage),
+  entry: lazyPage(async () => (await import('./pages/market/entry-page.tsx')).EntryPage),
+  groups: lazyPage(async () => (await import('./pages/groups/groups-page.tsx')).GroupsPage),
+  group: lazyPage(async () => (await import('./pages/groups/group-page.tsx')).GroupPage),
+  joinGroup: lazyPage(async () => (await import('./pages/groups/join-group-page.tsx')).JoinGroupPage),
+  administration: lazyPage(async () => (await import('./pages/accounts/administration-page.tsx')).AdministrationPage),
+  device: lazyPage(async () => (await import('./pages/accounts/device-page.tsx')).DevicePage),
+  settings: lazyPage(async () => (await import('./pages/accounts/settings-page.tsx')).SettingsPage),
 }
 
 const root = createRootRouteWithContext<RouterContext>()({
@@ -53,7 +53,7 @@ const root = createRootRouteWithContext<RouterContext>()({
   errorComponent: CrashPage,
 })
 
-/** Where to go after signing in. */
+/** Parses the page to open after sign-in. */
 function decodeNext(search: Search): { readonly next?: string } {
   return typeof search['next'] === 'string' ? { next: search['next'] } : {}
 }
@@ -85,7 +85,7 @@ const signUp = createRoute({
   component: pages.signUp,
 })
 
-/** Everything below needs a session; without one the sign-in page comes first and leads back. */
+/** Parent of all routes that require a session. Without one, it redirects to the sign-in page and back. */
 const signedIn = createRoute({
   getParentRoute: () => root,
   id: 'signed-in',
@@ -200,7 +200,7 @@ const market = createRoute({
   getParentRoute: () => signedIn,
   path: '/market',
   validateSearch: (search: Search): MarketSearch => ({
-    // Numbers come as such from the address.
+    // The router parses numeric parameters as numbers.
     ...(search['query'] === undefined ? {} : { query: String(search['query']) }),
     ...(typeof search['tag'] === 'string' ? { tag: search['tag'] } : {}),
   }),
@@ -289,11 +289,11 @@ const routeTree = root.addChildren([
   ]),
 ])
 
-/** Fetches the pages that nobody has visited yet, so that they are there when the coordinator is not. */
+/** Preloaders for all pages, so that they stay available if the coordinator becomes unreachable. */
 export const pageFetches = Object.values(pages).map((page) => page.preload)
 
-/** The pages by their addresses. */
-export function createPages(client: QueryClient) {
+/** Creates the router. */
+export function createAppRouter(client: QueryClient) {
   return createRouter({
     routeTree,
     context: { client },
@@ -307,6 +307,6 @@ export function createPages(client: QueryClient) {
 
 declare module '@tanstack/react-router' {
   interface Register {
-    router: ReturnType<typeof createPages>
+    router: ReturnType<typeof createAppRouter>
   }
 }

@@ -11,7 +11,9 @@ interface CredentialsFormProps {
   readonly onSubmit: (credentials: { login: string; password: string }) => void
 }
 
-/** Name and password; a new account's are checked here first, so that the person learns it beside the field. */
+/**
+ * Username and password form. New credentials are validated in the browser first, so errors appear next to the field.
+ */
 export function CredentialsForm({ action, isNew, isPending, error, onSubmit }: CredentialsFormProps) {
   const [login, setLogin] = useState('')
   const [password, setPassword] = useState('')

@@ -1,4 +1,7 @@
-/** What is wrong with a wished sign-in name, or nothing. The coordinator decides; this only tells earlier. */
+/**
+ * Validates a username and returns an error message, if any. This only gives early feedback. The coordinator enforces
+ * the rules.
+ */
 export function loginProblem(login: string): string | undefined {
   if (login.length < 2 || login.length > 40) return 'Username must be 2 to 40 characters long.'
   if (!/^[a-z]/.test(login)) return 'Username must start with a letter.'
@@ -6,7 +9,7 @@ export function loginProblem(login: string): string | undefined {
   return undefined
 }
 
-/** What is wrong with a wished password, or nothing. */
+/** Validates a new password and returns an error message, if any. */
 export function passwordProblem(password: string): string | undefined {
   if (password.length < 10) return 'Use at least 10 characters.'
   if (password.length > 200) return 'Password must be at most 200 characters long.'

@@ -1,6 +1,6 @@
 /**
- * Page to go to after signing in, from the `next` parameter: a path of this site only, so that a link cannot lead a
- * person elsewhere after she gave her password here.
+ * Returns the page to open after sign-in, from the `next` parameter. Only same-origin paths are accepted, to prevent
+ * open redirects.
  */
 export function nextPage(next: unknown): string {
   return typeof next === 'string' && /^\/(?![/\\])/.test(next) && next.length <= 2000 ? next : '/'

@@ -1,14 +1,14 @@
 import { Button, Divider, Stack } from '@mantine/core'
 import { IconLogin2 } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
-import { useLeaveForProvider } from '../api/provider-mutations.ts'
+import { useRedirectToProvider } from '../api/provider-mutations.ts'
 import { metaQuery } from '../api/queries.ts'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 
-/** A button for each identity provider, above the form for those who have a password; nothing when there is none. */
+/** Shows one sign-in button per identity provider above the password form. Renders nothing if none is configured. */
 export function ProviderButtons({ next }: { readonly next: string }) {
   const { data: meta } = useQuery(metaQuery)
-  const leave = useLeaveForProvider()
+  const leave = useRedirectToProvider()
   const providers = meta?.providers ?? []
   if (providers.length === 0) return null
   return (
@@ -20,7 +20,7 @@ export function ProviderButtons({ next }: { readonly next: string }) {
           variant="default"
           fullWidth
           leftSection={<IconLogin2 size={18} />}
-          // The browser stays here until the provider answers.
+          // Keep the spinner until the provider's page has loaded.
           loading={(leave.isPending || leave.isSuccess) && leave.variables.provider === name}
           onClick={() => leave.mutate({ provider: name, purpose: 'sign-in', next })}
         >

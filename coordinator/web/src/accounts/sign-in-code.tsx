@@ -6,7 +6,7 @@ import { signInCodeQuery } from '../api/queries.ts'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { QueryView } from '../shell/query-view.tsx'
 
-/** A code to type where one is signed in; waits until that has been done. */
+/** Shows a code to enter in a signed-in browser, and waits for approval. */
 export function SignInCode({ onSignedIn }: { readonly onSignedIn: () => void }) {
   const code = useQuery(signInCodeQuery)
   const { mutate, error } = useSignInByCode()

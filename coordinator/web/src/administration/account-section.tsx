@@ -4,20 +4,20 @@ import type { AdministeredAccount } from '@muster/protocol/wire/administration.t
 import { IconSearch } from '@tabler/icons-react'
 import { useInfiniteQuery } from '@tanstack/react-query'
 import { useState } from 'react'
-import { AgeText } from '../shell/age-text.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import type { Column } from '../shell/row-table.tsx'
+import { AgeText } from '../shell/time/age-text.tsx'
 import { accountPages, useChangeOperator } from './administration-queries.ts'
 import { PagedTable } from './paged-table.tsx'
 
-/** Keys typed within this time are one search. */
-const TYPING_MS = 250
+/** Debounce delay for the search field. */
+const DEBOUNCE_MS = 250
 
-/** Everybody who has an account; operators appoint others here. */
+/** Lists all accounts, and lets operators grant or remove the operator role. */
 export function AccountSection({ ownLogin }: { readonly ownLogin: string }) {
   const [login, setLogin] = useState('')
-  const [wanted] = useDebouncedValue(login.trim().toLowerCase(), TYPING_MS)
-  const accounts = useInfiniteQuery(accountPages(wanted))
+  const [filter] = useDebouncedValue(login.trim().toLowerCase(), DEBOUNCE_MS)
+  const accounts = useInfiniteQuery(accountPages(filter))
   const change = useChangeOperator()
   const columns: readonly Column<AdministeredAccount>[] = [
     ...FACTS,
@@ -44,9 +44,9 @@ export function AccountSection({ ownLogin }: { readonly ownLogin: string }) {
   )
 }
 
-/** Told to one whose identity provider has taken the role back, and who keeps it since nobody else has it. */
+/** Warns a user who lost the operator role at the identity provider but keeps it because there is no other operator. */
 function LastOperatorNote({ login }: { readonly login: string }) {
-  // Asked for by name: the table below may begin with others.
+  // Query by name, because the user may not be on the table's first page.
   const { data } = useInfiniteQuery(accountPages(login))
   const self = data?.pages.flatMap(({ items }) => items).find((account) => account.login === login)
   if (self?.operator !== 'kept') return null

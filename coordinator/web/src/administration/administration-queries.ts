@@ -2,13 +2,13 @@ import type { Page } from '@muster/protocol/wire/common.ts'
 import { infiniteQueryOptions, queryOptions, useMutation, useQueryClient } from '@tanstack/react-query'
 import { api } from '../api/api.ts'
 
-interface Asked {
+interface PageRequest {
   readonly cursor?: string
   readonly signal: AbortSignal
 }
 
-/** Lists of a whole coordinator may be long: they come page by page. */
-function pagesOf<Item>(key: readonly unknown[], read: (page: Asked) => Promise<Page<Item>>) {
+/** Builds a paginated query. Coordinator-wide lists can be long. */
+function pagesOf<Item>(key: readonly unknown[], read: (page: PageRequest) => Promise<Page<Item>>) {
   return infiniteQueryOptions({
     queryKey: ['administration', ...key],
     queryFn: ({ pageParam, signal }) => read({ signal, ...(pageParam === '' ? {} : { cursor: pageParam }) }),
@@ -17,30 +17,38 @@ function pagesOf<Item>(key: readonly unknown[], read: (page: Asked) => Promise<P
   })
 }
 
-/** @param login - part of the sign-in name */
+/**
+ * Paginated query for accounts.
+ *
+ * @param login - substring of the username to filter by
+ */
 export function accountPages(login: string) {
   return pagesOf(['accounts', login], (page) => api.administration.accounts({ ...page, ...(login && { login }) }))
 }
 
-/** @param hasFailed - only those whose last apply has */
+/**
+ * Paginated query for machines.
+ *
+ * @param hasFailed - return only machines whose last apply failed
+ */
 export function machinePages(hasFailed: boolean) {
   return pagesOf(['machines', hasFailed], (page) => api.administration.machines({ ...page, hasFailed }))
 }
 
-/** All groups. */
+/** Paginated query for all groups. */
 export const groupPages = pagesOf(['groups'], (page) => api.administration.groups(page))
 
-/** Entries of the market that were reported or hidden. */
+/** Paginated query for reported or hidden market listings. */
 export const moderatedPages = pagesOf(['market'], (page) => api.administration.market(page))
 
-/** Each is asked whether it works, so not again at every look. */
+/** Identity providers and their health. Cached for a minute, because each request probes every provider. */
 export const providersQuery = queryOptions({
   queryKey: ['administration', 'providers'],
   queryFn: ({ signal }) => api.administration.providers({ signal }),
   staleTime: 60_000,
 })
 
-/** Makes somebody an operator, or a plain user again. */
+/** Grants or removes the operator role. */
 export function useChangeOperator() {
   const client = useQueryClient()
   return useMutation({

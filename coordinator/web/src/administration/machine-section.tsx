@@ -3,8 +3,8 @@ import type { AdministeredMachine } from '@muster/protocol/wire/administration.t
 import { useInfiniteQuery } from '@tanstack/react-query'
 import { useState } from 'react'
 import { describeOutcome } from '../machines/apply-outcome.ts'
-import { AgeText } from '../shell/age-text.tsx'
 import type { Column } from '../shell/row-table.tsx'
+import { AgeText } from '../shell/time/age-text.tsx'
 import { machinePages } from './administration-queries.ts'
 import { PagedTable } from './paged-table.tsx'
 
@@ -21,7 +21,7 @@ const COLUMNS: readonly Column<AdministeredMachine>[] = [
   { label: 'Last seen', cell: ({ lastSeenAt }) => <AgeText at={lastSeenAt} /> },
 ]
 
-/** How the machines of all people do. */
+/** Shows the status of all users' machines. */
 export function MachineSection() {
   const [hasFailed, setFailed] = useState(false)
   const machines = useInfiniteQuery(machinePages(hasFailed))

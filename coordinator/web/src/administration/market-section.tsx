@@ -15,7 +15,7 @@ const COLUMNS: readonly Column<ModeratedEntry>[] = [
   { label: 'Actions', cell: (entry) => <Decision entry={entry} /> },
 ]
 
-/** Entries of the market that people have reported, or that are hidden. */
+/** Lists reported or hidden market listings for moderation. */
 export function MarketSection() {
   const entries = useInfiniteQuery(moderatedPages)
   return (

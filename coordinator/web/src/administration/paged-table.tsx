@@ -9,11 +9,11 @@ interface PagedTableProps<Row extends { readonly id: string }> {
   readonly label: string
   readonly pages: UseInfiniteQueryResult<InfiniteData<Page<Row>>>
   readonly columns: readonly Column<Row>[]
-  /** Said when there is nothing. */
+  /** Message shown when there are no rows. */
   readonly none: string
 }
 
-/** A table that gets longer when asked. */
+/** Table with a "Show more" button that loads the next page. */
 export function PagedTable<Row extends { readonly id: string }>(props: PagedTableProps<Row>) {
   const { label, pages, columns, none } = props
   if (pages.data === undefined) {

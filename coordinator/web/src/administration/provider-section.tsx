@@ -13,7 +13,7 @@ const COLUMNS: readonly Column<AdministeredProvider>[] = [
   { label: 'State', cell: (provider) => <State provider={provider} /> },
 ]
 
-/** Where people sign in beside their passwords, and whether that works now. */
+/** Lists the configured identity providers and their health. */
 export function ProviderSection() {
   const providers = useQuery(providersQuery)
   return (

@@ -4,18 +4,18 @@ import { type QueryClient, useMutation, useQueryClient } from '@tanstack/react-q
 import { api } from './api.ts'
 import { browserClock } from './browser-clock.ts'
 import { sessionQuery } from './queries.ts'
-import { markSignedIn } from './session-mark.ts'
+import { setSignedInHint } from './session-hint.ts'
 
-/** Begins a session. */
+/** Signs in with a password. */
 export function useSignIn() {
   const client = useQueryClient()
   return useMutation({
     mutationFn: (credentials: { login: string; password: string }) => api.accounts.signIn(credentials),
-    onSuccess: (session) => enter(client, session),
+    onSuccess: (session) => startSession(client, session),
   })
 }
 
-/** Begins a session as soon as its code is approved in another browser. */
+/** Signs in as soon as the code is approved in another browser. */
 export function useSignInByCode() {
   const client = useQueryClient()
   return useMutation({
@@ -24,27 +24,27 @@ export function useSignInByCode() {
         clock: browserClock,
         signal,
       }),
-    onSuccess: (session) => enter(client, session),
+    onSuccess: (session) => startSession(client, session),
   })
 }
 
-/** Makes an account and begins a session. */
+/** Creates an account and signs in. */
 export function useSignUp() {
   const client = useQueryClient()
   return useMutation({
     mutationFn: (credentials: { login: string; password: string }) => api.accounts.signUp(credentials),
-    onSuccess: (session) => enter(client, session),
+    onSuccess: (session) => startSession(client, session),
   })
 }
 
-/** Begins with a new session: what another account left on this page must not be seen by this one. */
-export function enter(client: QueryClient, session: Session): void {
-  markSignedIn(true)
+/** Switches to a new session. Clears the cache so that no data from a previous account is visible. */
+export function startSession(client: QueryClient, session: Session): void {
+  setSignedInHint(true)
   client.clear()
   client.setQueryData(sessionQuery.queryKey, session)
 }
 
-/** Gives the account another password; the other sessions end. */
+/** Changes the password, which ends all other sessions. */
 export function useChangePassword() {
   const client = useQueryClient()
   return useMutation({
@@ -62,7 +62,7 @@ export function useEndSession() {
   })
 }
 
-/** Makes an API token. */
+/** Creates an API token. */
 export function useCreateToken() {
   const client = useQueryClient()
   return useMutation({
@@ -71,7 +71,7 @@ export function useCreateToken() {
   })
 }
 
-/** Ends an API token. */
+/** Revokes an API token. */
 export function useRevokeToken() {
   const client = useQueryClient()
   return useMutation({
@@ -80,7 +80,7 @@ export function useRevokeToken() {
   })
 }
 
-/** Lets a command line or another browser in. */
+/** Approves a device code from a CLI or another browser. */
 export function useApproveDevice() {
   const client = useQueryClient()
   return useMutation({

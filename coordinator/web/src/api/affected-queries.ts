@@ -1,6 +1,6 @@
 import type { EventType } from '@muster/protocol/wire/events.ts'
 
-/** First part of a query's key: what it is about. */
+/** The first element of a query key, which names the resource type. */
 export type QuerySubject =
   | 'session'
   | 'sessions'
@@ -13,7 +13,7 @@ export type QuerySubject =
   | 'tokens'
   | 'identities'
 
-/** What has to be asked again after an event; every type of the log must be decided here. */
+/** Queries to invalidate for each event type. Every event type must be listed. */
 export const AFFECTED_BY_EVENT: Readonly<Record<EventType, readonly QuerySubject[]>> = {
   'account-created': [],
   'password-changed': ['session', 'sessions'],
@@ -32,20 +32,20 @@ export const AFFECTED_BY_EVENT: Readonly<Record<EventType, readonly QuerySubject
   'market-changed': ['market', 'contexts', 'clusters'],
   'share-changed': ['contexts', 'clusters', 'machines', 'clouds'],
   'owner-changed': ['contexts', 'clusters', 'machines', 'clouds'],
-  // What is shared with a group comes and goes with its members.
+  // Group membership determines access to everything shared with the group.
   'group-changed': ['groups', 'contexts', 'clusters', 'machines', 'clouds'],
   'pairing-claimed': [],
   'pairing-rejected': [],
   'pairing-completed': ['machines'],
-  // Machine counts of versions follow the machines.
+  // Context versions include machine counts.
   'machine-status': ['machines', 'contexts'],
   'machine-renamed': ['machines'],
   'machine-pin-requested': [],
   'machine-forgotten': ['machines', 'contexts'],
   'machine-keys': ['machines'],
-  // Whoever has sent an order waits for its answer; the others see what it changed in the machine's status.
+  // The sender of an order waits for its response. Other clients see the result in the machine's status.
   'machine-order': [],
-  // The first list changes the deployments, and with them the plans that are shown.
+  // The first keyring changes deployments, and therefore the displayed plans.
   'keyring-changed': ['machines', 'clouds', 'clusters'],
   'cluster-created': ['clusters'],
   'cluster-changed': ['clusters'],
@@ -59,7 +59,7 @@ export const AFFECTED_BY_EVENT: Readonly<Record<EventType, readonly QuerySubject
   'cloud-changed': ['clouds'],
   'cloud-deleted': ['clouds'],
   'cloud-enrolled': ['clouds'],
-  // A cluster tells of each cloud whether its agent answers.
+  // Cluster data includes whether each cloud's agent is online.
   'cloud-online': ['clouds', 'clusters'],
   'cloud-offline': ['clouds', 'clusters'],
 }

@@ -1,6 +1,6 @@
 import type { PollClock } from '@muster/protocol/ports.ts'
 
-/** Time of the browser, for polling. */
+/** The browser's clock, used for polling. */
 export const browserClock: PollClock = {
   monotonic: () => performance.now(),
   sleep: (ms, signal) =>

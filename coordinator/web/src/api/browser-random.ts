@@ -1,4 +1,4 @@
 import type { RandomBytes } from '@muster/protocol/ports.ts'
 
-/** Random bytes of the browser. */
+/** The browser's cryptographically secure random source. */
 export const browserRandom: RandomBytes = { bytes: (length) => crypto.getRandomValues(new Uint8Array(length)) }

@@ -3,18 +3,18 @@ import { type QueryClient, useMutation, useQueryClient } from '@tanstack/react-q
 import { api } from './api.ts'
 import { cloudQuery } from './cloud-queries.ts'
 
-/** Makes a cloud known. The answer has the token of its agent. */
+/** Registers a cloud. The response contains the agent's enrollment token. */
 export function useAddCloud() {
   const client = useQueryClient()
   return useMutation({
     mutationFn: (name: string) => api.clouds.create({ name }),
-    // A token lives with the dialog, not in the memory of the pages.
+    // Do not keep the token in the cache after the dialog closes.
     gcTime: 0,
     onSuccess: ({ cloud }: EnrollmentToken) => takeCloud(client, cloud),
   })
 }
 
-/** Makes a new token for a cloud; the agent that was there is no longer believed. */
+/** Creates a new enrollment token for a cloud and revokes its current agent. */
 export function useRenewToken(id: string) {
   const client = useQueryClient()
   return useMutation({
@@ -24,7 +24,7 @@ export function useRenewToken(id: string) {
   })
 }
 
-/** Switches a cloud on or off. */
+/** Enables or disables a cloud. */
 export function useSwitchCloud(id: string) {
   const client = useQueryClient()
   return useMutation({
@@ -33,7 +33,7 @@ export function useSwitchCloud(id: string) {
   })
 }
 
-/** Removes a cloud; code `cloud-in-use` while a cluster may have machines there. */
+/** Removes a cloud. Fails with `cloud-in-use` while a cluster may have machines there. */
 export function useRemoveCloud(id: string) {
   const client = useQueryClient()
   return useMutation({
@@ -46,8 +46,8 @@ export function useRemoveCloud(id: string) {
   })
 }
 
-/** Gives back a cloud that somebody else shares; code `cloud-in-use` while own clusters may have machines there. */
-export function useGiveCloudBack(id: string) {
+/** Gives up access to a shared cloud. Fails with `cloud-in-use` while the user's clusters may have machines there. */
+export function useRemoveSharedCloud(id: string) {
   const client = useQueryClient()
   return useMutation({
     mutationFn: () => api.clouds.giveBack(id),
@@ -55,8 +55,8 @@ export function useGiveCloudBack(id: string) {
   })
 }
 
-/** Says no to somebody who offers a cloud to take over. */
-export function useDeclineCloudOffer(id: string) {
+/** Declines an incoming ownership transfer of a cloud. */
+export function useDeclineTransfer(id: string) {
   const client = useQueryClient()
   return useMutation({
     mutationFn: () => api.clouds.declineTransfer(id),

@@ -4,7 +4,7 @@ import type { StoredCatalog } from '@muster/protocol/wire/cloud-agents.ts'
 import { queryOptions } from '@tanstack/react-query'
 import { api } from './api.ts'
 
-/** All clouds of the account, by name. */
+/** All of the account's clouds, sorted by name. */
 export const cloudsQuery = queryOptions({
   queryKey: ['clouds', 'list'],
   queryFn: async ({ signal }) => {
@@ -14,7 +14,7 @@ export const cloudsQuery = queryOptions({
   refetchInterval: 30_000,
 })
 
-/** One cloud with what its agent has told last. */
+/** One cloud, with its agent's latest report. */
 export function cloudQuery(id: string) {
   return queryOptions({
     queryKey: ['clouds', 'one', id],
@@ -23,8 +23,8 @@ export function cloudQuery(id: string) {
   })
 }
 
-/** What can be had in a cloud; null before its agent has said so. */
-export function offerQuery(id: string) {
+/** A cloud's catalog of flavors and images, or null until its agent has reported it. */
+export function catalogQuery(id: string) {
   return queryOptions({
     queryKey: ['clouds', 'catalog', id],
     queryFn: async ({ signal }): Promise<StoredCatalog | null> => {

@@ -1,21 +1,21 @@
-import { noteFileOrigin } from '@muster/clusters/definition/note-origin.ts'
+import { noteFileOrigin } from '@muster/clusters/sharing/record-origin.ts'
 import type { ClusterDefinition, NewCluster, NewClusterMachine } from '@muster/protocol/wire/clusters.ts'
 import { useMutation, useQueryClient } from '@tanstack/react-query'
 import { api } from './api.ts'
 import { clusterQuery } from './queries.ts'
 
-/** A cluster to make. */
-interface DeploymentInput {
+/** Input for creating a cluster. */
+interface CreateClusterInput {
   readonly cluster: NewCluster
-  /** From which definition it is copied: `OWNER/NAME@VERSION`. */
+  /** The definition that it is copied from, as `OWNER/NAME@VERSION`. */
   readonly origin?: string | undefined
 }
 
-/** Makes a cluster with version 1 of its definition. */
+/** Creates a cluster with version 1 of its definition. */
 export function useCreateCluster() {
   const client = useQueryClient()
   return useMutation({
-    mutationFn: async ({ cluster, origin }: DeploymentInput) => {
+    mutationFn: async ({ cluster, origin }: CreateClusterInput) => {
       const created = await api.clusters.create(cluster)
       await noteFileOrigin(api, created.value.id, origin, {})
       return created
@@ -27,18 +27,20 @@ export function useCreateCluster() {
   })
 }
 
-/** What a further version of a definition is published on top of. */
-interface DefinitionWish {
+/** Input for saving a new version of a definition. */
+interface SaveDefinitionInput {
   readonly definition: ClusterDefinition
-  /** Validator of the definition that the writer saw. */
+  /** ETag of the definition that the edit is based on. */
   readonly etag: string
 }
 
-/** Publishes a further version of the definition; code `precondition-failed` when somebody else did so meanwhile. */
+/**
+ * Saves a new version of the definition. Fails with `precondition-failed` if someone else saved one in the meantime.
+ */
 export function useDefineCluster(id: string) {
   const client = useQueryClient()
   return useMutation({
-    mutationFn: ({ definition, etag }: DefinitionWish) => api.clusters.define(id, definition, etag),
+    mutationFn: ({ definition, etag }: SaveDefinitionInput) => api.clusters.define(id, definition, etag),
     onSuccess: (changed) => {
       client.setQueryData(clusterQuery(id).queryKey, changed)
       return client.invalidateQueries({ queryKey: ['clusters'] })
@@ -46,7 +48,7 @@ export function useDefineCluster(id: string) {
   })
 }
 
-/** Deletes a cluster; its machines are not touched. */
+/** Deletes a cluster without affecting its machines. */
 export function useDeleteCluster(id: string) {
   const client = useQueryClient()
   return useMutation({
@@ -59,18 +61,18 @@ export function useDeleteCluster(id: string) {
   })
 }
 
-/** Lets one machine join. */
+/** Authorizes one machine to join. */
 export function useAuthorizeMachine(id: string) {
   const client = useQueryClient()
   return useMutation({
     mutationFn: (machine: NewClusterMachine) => api.clusters.authorize(id, machine),
-    // The answer has a token: it lives with the dialog, not in the memory of the pages.
+    // Do not keep the token in the cache after the dialog closes.
     gcTime: 0,
     onSuccess: () => client.invalidateQueries({ queryKey: ['clusters', 'mesh', id] }),
   })
 }
 
-/** Cuts a member off. */
+/** Revokes a member. */
 export function useRevokeMember(id: string) {
   const client = useQueryClient()
   return useMutation({

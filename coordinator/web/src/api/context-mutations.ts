@@ -4,7 +4,7 @@ import { sendToFollowers } from '../orders/send-to-followers.ts'
 import { api } from './api.ts'
 import { contextQuery } from './queries.ts'
 
-/** Makes a context with its version 1. */
+/** Creates a context with its first version. */
 export function useCreateContext() {
   const client = useQueryClient()
   return useMutation({
@@ -16,20 +16,20 @@ export function useCreateContext() {
   })
 }
 
-/** What a new version is saved on top of. */
-interface VersionWish {
+/** Input for saving a new version of a context. */
+interface SaveVersionInput {
   readonly version: NewContextVersion
-  /** Its plain text, which goes to the machines that follow the context. */
+  /** The plain text, which is sent to machines that follow the context. */
   readonly text: string
-  /** Validator of the context that the writer saw. */
+  /** ETag of the context that the edit is based on. */
   readonly etag: string
 }
 
-/** Saves a further version; code `precondition-failed` when somebody else saved meanwhile. */
+/** Saves a new version. Fails with `precondition-failed` if someone else saved one in the meantime. */
 export function usePublishVersion(id: string) {
   const client = useQueryClient()
   return useMutation({
-    mutationFn: async ({ version, text, etag }: VersionWish) => {
+    mutationFn: async ({ version, text, etag }: SaveVersionInput) => {
       const saved = await api.contexts.publish(id, version, etag)
       await sendToFollowers(client, saved.value, text)
       return saved
@@ -41,7 +41,7 @@ export function usePublishVersion(id: string) {
   })
 }
 
-/** Changes name or description. */
+/** Changes a context's name or description. */
 export function useChangeContext(id: string) {
   const client = useQueryClient()
   return useMutation({

@@ -1,5 +1,5 @@
+import type { BundleContents } from '@muster/clusters/deploy/context-bundle.ts'
 import { type DeploymentDraft, startDeployment } from '@muster/clusters/deploy/deploy-cluster.ts'
-import type { BundleContents } from '@muster/clusters/deploy/parcel.ts'
 import { reviseDeployment } from '@muster/clusters/deploy/revise-deployment.ts'
 import { drainMachines } from '@muster/clusters/operations/drain-machines.ts'
 import { planMigration } from '@muster/clusters/operations/move-workers.ts'
@@ -9,33 +9,37 @@ import type { Owner } from '../orders/owner-query.ts'
 import { api } from './api.ts'
 import { deploymentQuery } from './deployment-queries.ts'
 
-/** A plan that was agreed to. */
-interface AgreedDeployment {
+/** A plan that the user has approved. */
+interface ApprovedDeployment {
   readonly draft: DeploymentDraft
-  /** Undefined: contexts and secrets stay as they were sealed last. */
+  /** Undefined keeps the previously sealed contexts and secrets. */
   readonly contents: BundleContents | undefined
   readonly owner: Owner
 }
 
-/** Hands a deployment to the agents; code `deployment-changed` when somebody else was faster. */
+/** Sends a deployment to the agents. Fails with `deployment-changed` if someone else changed it first. */
 export function useStartDeployment() {
   const client = useQueryClient()
   return useMutation({
-    mutationFn: ({ draft, contents, owner }: AgreedDeployment) => {
+    mutationFn: ({ draft, contents, owner }: ApprovedDeployment) => {
       const clients = owner.client.keyring().clients.map(({ sealing }) => sealing)
       return startDeployment(api, draft, { contents, clients }, {})
     },
-    // Its variables hold contexts as plain text.
+    // The mutation's variables contain plain-text contexts.
     gcTime: 0,
     onSuccess: ({ cluster, deployment }) => {
       client.setQueryData(deploymentQuery(cluster.id).queryKey, deployment)
-      // Not waited for: the plan that was agreed to would be made anew meanwhile.
+      // Not awaited, because the approved plan would be recomputed in the meantime.
       void client.invalidateQueries({ queryKey: ['clusters'] })
     },
   })
 }
 
-/** Gives a machine no new work, or work again. @param machine - `SERVICE-SLOT@CLOUD` */
+/**
+ * Drains or resumes a machine.
+ *
+ * @param machine - `SERVICE-SLOT@CLOUD`
+ */
 export function useDrainMachine(clusterId: string, machine: string) {
   const client = useQueryClient()
   return useMutation({
@@ -44,7 +48,7 @@ export function useDrainMachine(clusterId: string, machine: string) {
   })
 }
 
-/** Stops the start of machines for a cluster, or allows it again. */
+/** Pauses or resumes machine launches for a cluster. */
 export function usePauseCluster(clusterId: string) {
   const client = useQueryClient()
   return useMutation({
@@ -53,7 +57,7 @@ export function usePauseCluster(clusterId: string) {
   })
 }
 
-/** Replaces the one machine of a service, which its owner knows to be gone for good. */
+/** Forces the replacement of a singleton machine that the owner knows is permanently gone. */
 export function useReplaceMachine(clusterId: string) {
   const client = useQueryClient()
   return useMutation({
@@ -62,7 +66,11 @@ export function useReplaceMachine(clusterId: string) {
   })
 }
 
-/** Has workers of a queue leave a cloud, or come back. @param cloud - its name in the definition */
+/**
+ * Moves queue-driven workers out of a cloud, or allows them to return.
+ *
+ * @param cloud - the cloud's name in the definition
+ */
 export function useLeaveCloud(clusterId: string, definition: ClusterDefinition, cloud: string) {
   const client = useQueryClient()
   return useMutation({

@@ -5,18 +5,18 @@ import type { ClusterLogEntry, Deployment } from '@muster/protocol/wire/deployme
 import { queryOptions } from '@tanstack/react-query'
 import { api } from './api.ts'
 
-/** Machines of all clusters that have any, by name of the cluster. */
+/** Machines of all clusters that have any, sorted by cluster name. */
 export const clusterMachinesQuery = queryOptions({
   queryKey: ['clusters', 'machines'],
   queryFn: async ({ signal }) => {
     const clusters = await allItems((page) => api.clusters.machines(page), { signal })
     return clusters.filter(({ machines }) => machines.length > 0).toSorted((a, b) => a.name.localeCompare(b.name))
   },
-  // They come and go without events.
+  // Poll, because these machines change without events.
   refetchInterval: 15_000,
 })
 
-/** What a cluster has in each cloud; null before it was deployed. */
+/** A cluster's deployment in each cloud, or null if it was never deployed. */
 export function deploymentQuery(clusterId: string) {
   return queryOptions({
     queryKey: ['clusters', 'deployment', clusterId],
@@ -32,7 +32,7 @@ export function deploymentQuery(clusterId: string) {
   })
 }
 
-/** What agents have told of a cluster, oldest first. Only what is new is fetched when it is asked again. */
+/** Events that agents have reported for a cluster, oldest first. A refetch loads only new entries. */
 export function clusterLogQuery(clusterId: string) {
   const queryKey = ['clusters', 'log', clusterId] as const
   return queryOptions({
@@ -48,7 +48,7 @@ export function clusterLogQuery(clusterId: string) {
   })
 }
 
-/** Machine time and money of the last days, by cloud. Agents tell it every ten minutes. */
+/** Machine hours and cost over the last `days` days, by cloud. Agents report them every ten minutes. */
 export function clusterCostsQuery(clusterId: string, days: number) {
   return queryOptions({
     queryKey: ['clusters', 'costs', clusterId, days],
@@ -60,7 +60,7 @@ export function clusterCostsQuery(clusterId: string, days: number) {
   })
 }
 
-/** How many machines a cluster had, wanted and needed in each cloud. */
+/** History of a cluster's running, desired and needed machine counts in each cloud. */
 export function clusterHistoryQuery(clusterId: string, hours: number) {
   return queryOptions({
     queryKey: ['clusters', 'history', clusterId, hours],

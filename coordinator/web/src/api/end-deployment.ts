@@ -2,7 +2,10 @@ import { useMutation, useQueryClient } from '@tanstack/react-query'
 import { api } from './api.ts'
 import { deploymentQuery } from './deployment-queries.ts'
 
-/** Ends all machines of a cluster; takes the names of clouds whose agents never come back. */
+/**
+ * Terminates all of a cluster's machines. The argument names the clouds to abandon because their agents are permanently
+ * gone.
+ */
 export function useEndDeployment(clusterId: string) {
   const client = useQueryClient()
   return useMutation({

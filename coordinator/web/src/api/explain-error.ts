@@ -1,18 +1,18 @@
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 
-/** An error as a person reads it. */
-export interface Explained {
+/** An error prepared for display. */
+export interface ExplainedError {
   readonly title: string
-  /** Undefined when the title says it all. */
+  /** Undefined if the title is sufficient. */
   readonly detail: string | undefined
   /** What to do next. */
   readonly hint: string | undefined
-  /** Problems of single fields. */
+  /** Validation errors for individual fields. */
   readonly items: readonly string[]
 }
 
-/** Titles of errors that a person can do something about; others get a general one. */
+/** Titles for errors that the user can act on. Other errors get a generic title. */
 const TITLES: Readonly<Record<string, string>> = {
   unreachable: 'Cannot reach the coordinator',
   unavailable: 'The coordinator is not ready',
@@ -92,7 +92,7 @@ const TITLES: Readonly<Record<string, string>> = {
   damaged: 'The sealed text is corrupted',
 }
 
-/** Words that fit a page better than those for a command line. */
+/** Hints that replace the CLI-oriented ones in the web UI. */
 const PAGE_HINTS: Readonly<Record<string, string>> = {
   unreachable: 'Check your network connection, then try again.',
   'slow-down': 'You can try again now.',
@@ -104,18 +104,18 @@ const PAGE_HINTS: Readonly<Record<string, string>> = {
   'not-signed-in': 'Sign in again. Your input is kept until you leave this page.',
 }
 
-/** Details that differ on a page, or that the title makes needless there. */
+/** Details that are replaced in the web UI, or omitted because the title is sufficient. */
 const PAGE_DETAILS: ReadonlyMap<string, string | undefined> = new Map([
   ['unreachable', 'The request got no response.'],
   ['wrong-credentials', undefined],
   ['wrong-password', undefined],
 ])
 
-/** Turns anything thrown into words: what happened, and what to do. Never shows a stack. */
-export function explainError(error: unknown): Explained {
+/** Converts any thrown value into a message with a suggested next step. Never exposes a stack trace. */
+export function explainError(error: unknown): ExplainedError {
   if (error instanceof CodedError) {
     const code: string = error.code
-    // The request was well-formed, and yet makes no sense: no field is named, and the detail says it all.
+    // The request was well-formed but not acceptable. No field is named, so the detail is the whole explanation.
     if (code === 'invalid-request' && error instanceof ApiError && error.errors.length === 0) {
       return { title: 'Invalid request', detail: error.message, hint: error.hint, items: [] }
     }
@@ -135,8 +135,8 @@ export function explainError(error: unknown): Explained {
   }
 }
 
-/** How long to wait before the next try, in whole seconds; 0 when the error asks for no pause. */
-export function pauseSeconds(error: unknown): number {
+/** Returns the seconds to wait before retrying, or 0 if the error specifies no delay. */
+export function retryAfterSeconds(error: unknown): number {
   if (!(error instanceof ApiError)) return 0
   return Math.ceil((error.retryAfterMs ?? 0) / 1000)
 }

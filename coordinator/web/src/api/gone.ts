@@ -1,19 +1,19 @@
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { UseMutationResult, UseQueryResult } from '@tanstack/react-query'
 
-/** Whether a thing was deleted, or may not be seen any more; to those who ask, both are the same. */
+/** Whether a resource was deleted or is no longer accessible. The API does not distinguish the two. */
 export function isGone({ error }: Pick<UseQueryResult, 'error'>): boolean {
   return error instanceof ApiError && error.code === 'not-found'
 }
 
-/** What a query has found, as long as it may be seen: queries keep their data when a later answer is an error. */
+/** Returns a query's data unless the resource is gone. Queries otherwise keep their old data after a failed refetch. */
 export function presentData<T>(query: Pick<UseQueryResult<T>, 'data' | 'error'>): T | undefined {
   return isGone(query) ? undefined : query.data
 }
 
 /**
- * Takes a thing away, then leaves its page. The coordinator tells of it at once, and the page may be empty before the answer is there:
- * what a button gives to `mutate` is not called any more then. Errors are those of the mutation.
+ * Runs a removal, then calls `leave`. Callbacks passed to `mutate` are not reliable here: the coordinator's event can
+ * unmount the component before the response arrives. Errors are reported through the mutation.
  */
 export function leaveAfter<T>(
   removal: Pick<UseMutationResult<unknown, Error, T>, 'mutateAsync'>,

@@ -3,13 +3,13 @@ import { type QueryClient, useQueryClient } from '@tanstack/react-query'
 import { useEffect, useState } from 'react'
 import { AFFECTED_BY_EVENT, type QuerySubject } from './affected-queries.ts'
 
-/** `opening` at first · `live` events arrive · `lost` the stream broke and is being opened again. */
+/** `opening`: initial connection. `live`: receiving events. `lost`: disconnected and reconnecting. */
 export type ConnectionState = 'opening' | 'live' | 'lost'
 
-/** Wait before a stream that the server refused is opened anew; the browser itself retries only broken ones. */
+/** Delay before reopening a stream that the server rejected. Browsers only retry dropped connections on their own. */
 const REOPEN_AFTER_MS = 5_000
-/** A stream that comes back within this time is not reported as lost. */
-const PATIENCE_MS = 2_500
+/** Time that a stream may be disconnected before it is reported as lost. */
+const GRACE_MS = 2_500
 const ALL_SUBJECTS: readonly QuerySubject[] = [
   'session',
   'sessions',
@@ -21,7 +21,7 @@ const ALL_SUBJECTS: readonly QuerySubject[] = [
   'tokens',
 ]
 
-/** Keeps the page's data fresh by the coordinator's event stream, and tells how the stream is. */
+/** Invalidates queries in response to the coordinator's event stream, and returns the stream's state. */
 export function useLiveUpdates(): ConnectionState {
   const client = useQueryClient()
   const [state, setState] = useState<ConnectionState>('opening')
@@ -47,11 +47,11 @@ function openStream(client: QueryClient, report: (state: ConnectionState) => voi
       window.clearTimeout(lostTimer)
       lostTimer = undefined
       report('live')
-      // What changed between reading a list and this moment was told to nobody.
+      // Events were missed between the last fetch and the stream opening.
       refresh(ALL_SUBJECTS)
     }
     stream.onerror = () => {
-      lostTimer ??= window.setTimeout(() => report('lost'), PATIENCE_MS)
+      lostTimer ??= window.setTimeout(() => report('lost'), GRACE_MS)
       if (stream.readyState === EventSource.CLOSED) reopenTimer = window.setTimeout(connect, REOPEN_AFTER_MS)
     }
     for (const [type, subjects] of Object.entries(AFFECTED_BY_EVENT)) {

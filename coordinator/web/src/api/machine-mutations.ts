@@ -1,7 +1,7 @@
 import { useMutation, useQueryClient } from '@tanstack/react-query'
 import { api } from './api.ts'
 
-/** Gives a machine another name. */
+/** Renames a machine. */
 export function useRenameMachine() {
   const client = useQueryClient()
   return useMutation({
@@ -23,7 +23,7 @@ export function useForgetMachine() {
   })
 }
 
-/** Says no to an account that waits to be let in to a machine. */
+/** Declines another user's request for access to a machine. */
 export function useDeclineAccess(id: string) {
   const client = useQueryClient()
   return useMutation({
@@ -32,7 +32,7 @@ export function useDeclineAccess(id: string) {
   })
 }
 
-/** Asks the owner of a machine to be let in. */
+/** Requests access to a machine from its owner. */
 export function useRequestAccess(id: string) {
   const client = useQueryClient()
   return useMutation({

@@ -1,21 +1,21 @@
 import type { AcceptedReply, ProviderPurpose } from '@muster/protocol/wire/providers.ts'
 import { useMutation, useQueryClient } from '@tanstack/react-query'
-import { rememberNext } from '../accounts/provider-trip.ts'
-import { enter } from './account-mutations.ts'
+import { rememberNext } from '../accounts/provider-redirect.ts'
+import { startSession } from './account-mutations.ts'
 import { api } from './api.ts'
 
-/** How somebody leaves for an identity provider. */
-interface Departure {
+/** Parameters for a redirect to an identity provider. */
+interface ProviderRedirect {
   readonly provider: string
   readonly purpose: ProviderPurpose
-  /** Page to come back to. */
+  /** Page to return to. */
   readonly next: string
 }
 
-/** Leaves for an identity provider, which sends the browser back to `/signin/with/PROVIDER`. */
-export function useLeaveForProvider() {
+/** Redirects to an identity provider, which sends the browser back to `/signin/with/PROVIDER`. */
+export function useRedirectToProvider() {
   return useMutation({
-    mutationFn: ({ provider, purpose }: Departure) => api.providers.begin(provider, purpose),
+    mutationFn: ({ provider, purpose }: ProviderRedirect) => api.providers.begin(provider, purpose),
     onSuccess: (url, { next }) => {
       rememberNext(next)
       window.location.assign(url)
@@ -23,19 +23,19 @@ export function useLeaveForProvider() {
   })
 }
 
-/** Hands in the reply of an identity provider. */
+/** Submits an identity provider's response to the coordinator. */
 export function useAcceptReply() {
   const client = useQueryClient()
   return useMutation({
     mutationFn: ({ provider, query }: { readonly provider: string; readonly query: string }) =>
       api.providers.accept(provider, query),
     onSuccess: ({ purpose, session }: AcceptedReply) => {
-      if (purpose === 'sign-in') enter(client, session)
+      if (purpose === 'sign-in') startSession(client, session)
     },
   })
 }
 
-/** No longer lets somebody at an identity provider sign in. */
+/** Unlinks an identity from the account. */
 export function useRemoveIdentity() {
   const client = useQueryClient()
   return useMutation({
@@ -44,7 +44,7 @@ export function useRemoveIdentity() {
   })
 }
 
-/** Confirms with the password that it is still the owner who sits here. */
+/** Reauthenticates the user with their password. */
 export function useConfirm() {
   return useMutation({ mutationFn: (password: string) => api.accounts.confirm(password) })
 }

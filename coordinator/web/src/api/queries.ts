@@ -1,5 +1,5 @@
 import { readableContexts } from '@muster/contexts/context/readable-contexts.ts'
-import { contextNotices } from '@muster/contexts/market/context-notices.ts'
+import { contextNotices } from '@muster/contexts/market/notices.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
 import { browserName } from '@muster/protocol/format/browser-name.ts'
@@ -8,9 +8,9 @@ import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
 import { includesRight } from '@muster/protocol/wire/sharing.ts'
 import { queryOptions } from '@tanstack/react-query'
 import { api } from './api.ts'
-import { markSignedIn, maybeSignedIn } from './session-mark.ts'
+import { maybeSignedIn, setSignedInHint } from './session-hint.ts'
 
-/** Who is signed in; null when nobody is. */
+/** The current session, or null if signed out. */
 export const sessionQuery = queryOptions({
   queryKey: ['session'],
   queryFn: async ({ signal }): Promise<Session | null> => {
@@ -19,16 +19,16 @@ export const sessionQuery = queryOptions({
       return await api.accounts.session({ signal })
     } catch (error) {
       if (!(error instanceof ApiError && error.status === 401)) throw error
-      markSignedIn(false)
+      setSignedInHint(false)
       return null
     }
   },
   staleTime: 60_000,
-  // She may have signed in or out in another tab.
+  // The user may have signed in or out in another tab.
   refetchOnWindowFocus: 'always',
 })
 
-/** All contexts of the account, newest change first. */
+/** All of the account's contexts, most recently updated first. */
 export const contextsQuery = queryOptions({
   queryKey: ['contexts', 'list'],
   queryFn: async ({ signal }) => {
@@ -37,7 +37,7 @@ export const contextsQuery = queryOptions({
   },
 })
 
-/** Contexts that others share with the account, newest change first. */
+/** Contexts shared with the account, most recently updated first. */
 export const sharedContextsQuery = queryOptions({
   queryKey: ['contexts', 'shared'],
   queryFn: async ({ signal }) => {
@@ -47,8 +47,8 @@ export const sharedContextsQuery = queryOptions({
 })
 
 /**
- * Contexts that may be applied: those of the account, then those that others let it use, then those of the market that its machines
- * have.
+ * Contexts that the account can apply: its own, then those shared with the `use` right, then market contexts that its
+ * machines already use.
  */
 export const usableContextsQuery = queryOptions({
   queryKey: ['contexts', 'usable'],
@@ -63,7 +63,7 @@ export const usableContextsQuery = queryOptions({
   },
 })
 
-/** One context with its validator. */
+/** One context with its ETag. */
 export function contextQuery(id: string) {
   return queryOptions({
     queryKey: ['contexts', 'one', id],
@@ -71,7 +71,7 @@ export function contextQuery(id: string) {
   })
 }
 
-/** Where a context was copied from; null when it is no copy. */
+/** The context that this one was copied from, or null if it is not a copy. */
 export function originQuery(id: string) {
   return queryOptions({
     queryKey: ['contexts', 'origin', id],
@@ -90,7 +90,7 @@ export function versionsQuery(id: string) {
   })
 }
 
-/** One version with its text, which never changes: the key begins apart, so that events do not fetch it again. */
+/** One version with its text. Versions are immutable, so the key has its own prefix that events do not invalidate. */
 export function versionQuery(id: string, version: number) {
   return queryOptions({
     queryKey: ['version-text', id, version],
@@ -99,19 +99,19 @@ export function versionQuery(id: string, version: number) {
   })
 }
 
-/** All machines of the account, paired last first. */
+/** All of the account's machines, most recently paired first. */
 export const machinesQuery = queryOptions({
   queryKey: ['machines', 'list'],
   queryFn: async ({ signal }) => {
     const items = await allItems((page) => api.machines.list(page), { signal })
-    // Paired last comes first: a row keeps its place while reports come in.
+    // Sort by pairing time so that rows do not move as reports arrive.
     return items.toSorted((a, b) => b.pairedAt.localeCompare(a.pairedAt))
   },
-  // A machine that falls silent causes no event; ages are told from this.
+  // Poll, because no event is emitted when a machine goes offline.
   refetchInterval: 30_000,
 })
 
-/** Machines that others share with the account, paired last first. */
+/** Machines shared with the account, most recently paired first. */
 export const sharedMachinesQuery = queryOptions({
   queryKey: ['machines', 'shared'],
   queryFn: async ({ signal }) => {
@@ -121,7 +121,7 @@ export const sharedMachinesQuery = queryOptions({
   refetchInterval: 30_000,
 })
 
-/** One machine with its validator. */
+/** One machine with its ETag. */
 export function machineQuery(id: string) {
   return queryOptions({
     queryKey: ['machines', 'one', id],
@@ -130,7 +130,7 @@ export function machineQuery(id: string) {
   })
 }
 
-/** All clusters of the account, newest change first. */
+/** All of the account's clusters, most recently updated first. */
 export const clustersQuery = queryOptions({
   queryKey: ['clusters', 'list'],
   queryFn: async ({ signal }) => {
@@ -139,7 +139,7 @@ export const clustersQuery = queryOptions({
   },
 })
 
-/** Clusters whose definition others share with the account, newest change first. */
+/** Clusters whose definitions are shared with the account, most recently updated first. */
 export const sharedClustersQuery = queryOptions({
   queryKey: ['clusters', 'shared'],
   queryFn: async ({ signal }) => {
@@ -148,7 +148,7 @@ export const sharedClustersQuery = queryOptions({
   },
 })
 
-/** One cluster with the validator of its definition. */
+/** One cluster with the ETag of its definition. */
 export function clusterQuery(id: string) {
   return queryOptions({
     queryKey: ['clusters', 'one', id],
@@ -164,7 +164,7 @@ export function clusterVersionsQuery(id: string) {
   })
 }
 
-/** One of them, which never changes: the key begins apart, so that events do not fetch it again. */
+/** One version of a definition. Versions are immutable, so the key has its own prefix that events do not invalidate. */
 export function clusterVersionQuery(id: string, version: number) {
   return queryOptions({
     queryKey: ['definition-version', id, version],
@@ -173,7 +173,7 @@ export function clusterVersionQuery(id: string, version: number) {
   })
 }
 
-/** From which definition a cluster was copied; null when it is no copy. */
+/** The definition that a cluster was copied from, or null if it is not a copy. */
 export function clusterOriginQuery(id: string) {
   return queryOptions({
     queryKey: ['clusters', 'origin', id],
@@ -181,7 +181,7 @@ export function clusterOriginQuery(id: string) {
   })
 }
 
-/** What there is to say about the contexts that a definition names. */
+/** Deprecation and withdrawal notices for the contexts that a definition references. */
 export function contextNoticesQuery({ services }: Pick<ClusterDefinition, 'services'>) {
   return queryOptions({
     queryKey: ['market', 'notices', services.map(({ context = '' }) => context)],
@@ -189,7 +189,7 @@ export function contextNoticesQuery({ services }: Pick<ClusterDefinition, 'servi
   })
 }
 
-/** The mesh of a cluster as the coordinator sees it. Ages grow without events, so it is asked again and again. */
+/** The coordinator's view of a cluster's mesh. It is polled because ages change without events. */
 export function meshQuery(id: string) {
   return queryOptions({
     queryKey: ['clusters', 'mesh', id],
@@ -199,7 +199,7 @@ export function meshQuery(id: string) {
   })
 }
 
-/** API tokens of the account, newest first. */
+/** The account's API tokens, newest first. */
 export const tokensQuery = queryOptions({
   queryKey: ['tokens'],
   queryFn: async ({ signal }) => {
@@ -208,7 +208,7 @@ export const tokensQuery = queryOptions({
   },
 })
 
-/** Browsers that are signed in, last sign-in first. */
+/** The account's browser sessions, newest first. */
 export const sessionsQuery = queryOptions({
   queryKey: ['sessions'],
   queryFn: async ({ signal }) => {
@@ -217,13 +217,13 @@ export const sessionsQuery = queryOptions({
   },
 })
 
-/** The ways to sign in to the account. */
+/** The account's sign-in methods. */
 export const identitiesQuery = queryOptions({
   queryKey: ['identities'],
   queryFn: ({ signal }) => api.providers.identities({ signal }),
 })
 
-/** Who asks to be signed in with a device code. */
+/** The pending sign-in request for a device code. */
 export function pendingDeviceQuery(userCode: string) {
   return queryOptions({
     queryKey: ['pending-device', userCode],
@@ -232,7 +232,7 @@ export function pendingDeviceQuery(userCode: string) {
   })
 }
 
-/** A code by which this browser is signed in elsewhere; each visit of the page gets its own. */
+/** A device code for signing in this browser from another one. Each page visit gets a new code. */
 export const signInCodeQuery = queryOptions({
   queryKey: ['sign-in-code'],
   queryFn: ({ signal }) => {
@@ -242,14 +242,14 @@ export const signInCodeQuery = queryOptions({
   gcTime: 0,
 })
 
-/** The agents that machines can install from here. */
+/** Agent releases that machines can install from this coordinator. */
 export const releasesQuery = queryOptions({
   queryKey: ['releases'],
   queryFn: ({ signal }) => api.releases.list({ signal }),
   staleTime: 60_000,
 })
 
-/** What this coordinator says of itself. */
+/** The coordinator's metadata, such as its URL and identity providers. */
 export const metaQuery = queryOptions({
   queryKey: ['meta'],
   queryFn: ({ signal }) => api.meta({ signal }),

@@ -4,15 +4,15 @@ import { forgetDrafts } from '../drafts/drafts.ts'
 import { forgetOpened } from '../sealing/opened-texts.ts'
 import { api } from './api.ts'
 import { sessionQuery } from './queries.ts'
-import { markSignedIn } from './session-mark.ts'
+import { setSignedInHint } from './session-hint.ts'
 
-/** Ends the session and leaves. */
+/** Signs out and redirects to the sign-in page. */
 export function useSignOut() {
   const leave = useLeave()
   return useMutation({ mutationFn: () => api.accounts.signOut(), onSettled: leave })
 }
 
-/** Deletes the account with all it owns and leaves; when that fails, nothing has changed. */
+/** Deletes the account and everything it owns, then redirects to the sign-in page. Nothing changes on failure. */
 export function useDeleteAccount() {
   const leave = useLeave()
   return useMutation({
@@ -22,12 +22,12 @@ export function useDeleteAccount() {
   })
 }
 
-/** Forgets what the page knew and goes to the sign-in page. */
+/** Clears all cached data and redirects to the sign-in page. */
 function useLeave(): () => Promise<void> {
   const client = useQueryClient()
   const navigate = useNavigate()
   return async () => {
-    markSignedIn(false)
+    setSignedInHint(false)
     forgetOpened()
     forgetDrafts(sessionStorage)
     client.clear()

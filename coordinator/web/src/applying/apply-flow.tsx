@@ -7,7 +7,7 @@ import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { ApplyProgress } from './apply-progress.tsx'
 import { ApplyResult } from './apply-result.tsx'
 import type { ApplyState } from './apply-state.ts'
-import { ContextChoiceForm, type WantedContext } from './context-choice-form.tsx'
+import { ContextChoiceForm, type InitialContext } from './context-choice-form.tsx'
 import { MachinePlanCard } from './machine-plan-card.tsx'
 import { ParameterForm } from './parameter-form.tsx'
 import { Steps } from './steps.tsx'
@@ -16,9 +16,9 @@ import { useApplying } from './use-applying.ts'
 interface ApplyFlowProps {
   readonly owner: Owner
   readonly machine: Machine
-  readonly desired: WantedContext
-  /** Told what is proposed, so that the address of the page can lead back to it. */
-  readonly onProposed: (wanted: WantedContext) => void
+  readonly initial: InitialContext
+  /** Called with the selected context, so that the page can keep it in the URL. */
+  readonly onProposed: (initial: InitialContext) => void
 }
 
 const POSITION: Readonly<Record<ApplyState['step'], number>> = {
@@ -31,8 +31,8 @@ const POSITION: Readonly<Record<ApplyState['step'], number>> = {
   stopped: -1,
 }
 
-/** From the choice of a context to a machine that has it. */
-export function ApplyFlow({ owner, machine, desired: wanted, onProposed }: ApplyFlowProps) {
+/** Wizard that takes the user from choosing a context to applying it on a machine. */
+export function ApplyFlow({ owner, machine, initial, onProposed }: ApplyFlowProps) {
   const [state, actions] = useApplying(owner, machine)
   const filling = fillingOf(state)
   return (
@@ -50,7 +50,7 @@ export function ApplyFlow({ owner, machine, desired: wanted, onProposed }: Apply
       )}
       {(state.step === 'context' || state.step === 'planning') && filling === undefined && (
         <ContextChoiceForm
-          desired={wanted}
+          initial={initial}
           present={machine.status.context?.id}
           refusal={state.step === 'context' ? state.refusal : undefined}
           isPending={state.step === 'planning'}
@@ -79,7 +79,10 @@ export function ApplyFlow({ owner, machine, desired: wanted, onProposed }: Apply
   )
 }
 
-/** The state in which the form of the parameters is shown: it stays while the machine plans with them. */
+/**
+ * Returns the state if the parameter form should be shown. The form stays visible while the machine plans with its
+ * values.
+ */
 function fillingOf(state: ApplyState): Extract<ApplyState, { step: 'parameters' | 'planning' }> | undefined {
   if (state.step === 'parameters') return state
   return state.step === 'planning' && state.choice.parameters !== undefined ? state : undefined

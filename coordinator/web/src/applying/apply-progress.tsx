@@ -6,7 +6,7 @@ import { MilestoneList } from './milestone-list.tsx'
 import { StepLine } from './step-line.tsx'
 import { StepTitle } from './step-title.tsx'
 
-/** Steps while the machine applies: fetched, verified and planned are done by now, each change follows. */
+/** Shows the progress of an apply: the completed preparation steps, then each change. */
 export function ApplyProgress({ state }: { readonly state: Extract<ApplyState, { step: 'applying' }> }) {
   const { steps, finished, total } = viewProgress(state.plan.changes, state.progress)
   const end = useRef<HTMLDivElement>(null)

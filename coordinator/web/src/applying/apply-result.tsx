@@ -15,27 +15,27 @@ interface ApplyResultProps {
   readonly state: Extract<ApplyState, { step: 'finished' }>
 }
 
-/** How the apply ended, with the machine's report and the way to the machine. */
+/** Shows the result of an apply, with the machine's report and a link to the machine. */
 export function ApplyResult({ machine, state }: ApplyResultProps) {
   const { choice, plan, progress, result } = state
-  const words = describeOutcome(result.summary)
+  const outcome = describeOutcome(result.summary)
   const { steps, total } = viewProgress(plan.changes, progress)
-  const hasFailed = words.color === 'red'
+  const hasFailed = outcome.color === 'red'
   const unusual = steps.filter((step) => step.phase === 'not-done' || step.phase === 'failed')
   return (
     <Paper withBorder p={{ base: 'md', sm: 'xl' }} component="section" aria-label="Result">
       <Stack>
-        <StepTitle>{words.title}</StepTitle>
+        <StepTitle>{outcome.title}</StepTitle>
         <Alert
-          color={words.color}
+          color={outcome.color}
           variant="light"
-          icon={words.color === 'teal' ? <IconCheck /> : <IconAlertTriangle />}
+          icon={outcome.color === 'teal' ? <IconCheck /> : <IconAlertTriangle />}
           role="status"
         >
           <Text size="sm">
             {hasFailed
-              ? `${choice.name}, version ${choice.version}, on ${machine.name}: ${words.text}`
-              : `${machine.name} now uses ${choice.name}, version ${choice.version}. ${words.text}`}
+              ? `${choice.name}, version ${choice.version}, on ${machine.name}: ${outcome.text}`
+              : `${machine.name} now uses ${choice.name}, version ${choice.version}. ${outcome.text}`}
           </Text>
           <Text size="sm">
             {formatCount(result.summary.changes, 'change')} in {(result.summary.durationMs / 1000).toFixed(1)} s,{' '}
@@ -45,7 +45,7 @@ export function ApplyResult({ machine, state }: ApplyResultProps) {
         <MilestoneList
           last={{
             phase: hasFailed ? 'failed' : 'done',
-            text: hasFailed ? words.title : total === 0 ? 'Nothing to apply' : 'Applied',
+            text: hasFailed ? outcome.title : total === 0 ? 'Nothing to apply' : 'Applied',
           }}
         />
         {unusual.length > 0 && (

@@ -2,29 +2,29 @@ import type { FinishedApply, ProgressStep } from '@muster/protocol/orders/owned-
 import type { Planned, Refused } from '@muster/protocol/wire/order-messages.ts'
 import type { ParameterRecord, ParameterState } from '@muster/protocol/wire/parameters.ts'
 
-/** Which version of which context is proposed, and its text, opened if it was sealed. */
+/** The selected context version and its unsealed text. */
 export interface ContextChoice {
   readonly id: string
   readonly name: string
   readonly version: number
   readonly text: string
-  /** Values that were filled in for its parameters; undefined before the person was asked. */
+  /** Parameter values entered by the user. Undefined until the user has been prompted. */
   readonly parameters?: ParameterRecord
-  /** Values with which the form of its parameters begins. */
+  /** Initial values for the parameter form. */
   readonly suggested?: ParameterRecord
 }
 
 /**
- * How far a machine is on its way to a context: `context` (choose) → `parameters` (fill in, if it has any) → `planning` →
- * `plan` (look) → `applying` → `finished`. A refused context leads back to `context`, a value that is missing or unfit to
- * `parameters`, and anything else that fails to `stopped`.
+ * State of the apply wizard: `context` (choose) → `parameters` (if there are any) → `planning` → `plan` (review) →
+ * `applying` → `finished`. A rejected context returns to `context`, a missing or invalid value returns to `parameters`,
+ * and any other failure leads to `stopped`.
  */
 export type ApplyState =
   | { readonly step: 'context'; readonly refusal?: Refused }
   | {
       readonly step: 'parameters'
       readonly choice: ContextChoice
-      /** What the machine has; empty before it was asked. */
+      /** Parameter states reported by the machine. Empty before the first plan request. */
       readonly states: readonly ParameterState[]
       readonly refusal?: Refused
     }
@@ -45,19 +45,23 @@ export type ApplyState =
     }
   | { readonly step: 'stopped'; readonly error: unknown }
 
-/** What happens on the way. */
+/** Events that drive the apply wizard. */
 export type ApplyEvent =
   | { readonly type: 'proposed'; readonly choice: ContextChoice }
-  /** Its parameters are to be filled in, or others than before. */
-  | { readonly type: 'asked'; readonly choice: ContextChoice; readonly states: readonly ParameterState[] }
-  | { readonly type: 'answered'; readonly answer: Planned | Refused }
+  /** The user needs to enter or change parameter values. */
+  | {
+      readonly type: 'parameters-requested'
+      readonly choice: ContextChoice
+      readonly states: readonly ParameterState[]
+    }
+  | { readonly type: 'responded'; readonly response: Planned | Refused }
   | { readonly type: 'approved' }
   | { readonly type: 'progressed'; readonly step: ProgressStep }
   | { readonly type: 'finished'; readonly result: FinishedApply }
   | { readonly type: 'failed'; readonly error: unknown }
   | { readonly type: 'restarted' }
 
-/** The state after an event; an event that does not fit the state changes nothing. */
+/** Reducer for the apply wizard. Events that are invalid in the current state are ignored. */
 export function nextApplyState(state: ApplyState, event: ApplyEvent): ApplyState {
   switch (event.type) {
     case 'restarted':
@@ -67,12 +71,12 @@ export function nextApplyState(state: ApplyState, event: ApplyEvent): ApplyState
     case 'proposed':
       if (state.step !== 'context' && state.step !== 'parameters') return state
       return { step: 'planning', choice: event.choice, states: state.step === 'parameters' ? state.states : [] }
-    case 'asked':
+    case 'parameters-requested':
       return state.step === 'context' || state.step === 'plan'
         ? { step: 'parameters', choice: event.choice, states: event.states }
         : state
-    case 'answered':
-      return state.step === 'planning' ? afterAnswer(state.choice, event.answer) : state
+    case 'responded':
+      return state.step === 'planning' ? afterResponse(state.choice, event.response) : state
     case 'approved':
       return state.step === 'plan' ? { ...state, step: 'applying', progress: [] } : state
     case 'progressed':
@@ -82,10 +86,10 @@ export function nextApplyState(state: ApplyState, event: ApplyEvent): ApplyState
   }
 }
 
-function afterAnswer(choice: ContextChoice, answer: Planned | Refused): ApplyState {
-  if (answer.type === 'planned') return { step: 'plan', choice, plan: answer }
-  const states = answer.parameters ?? []
-  if (answer.code === 'parameters-missing') return { step: 'parameters', choice, states }
-  if (answer.code === 'parameters-refused') return { step: 'parameters', choice, states, refusal: answer }
-  return { step: 'context', refusal: answer }
+function afterResponse(choice: ContextChoice, response: Planned | Refused): ApplyState {
+  if (response.type === 'planned') return { step: 'plan', choice, plan: response }
+  const states = response.parameters ?? []
+  if (response.code === 'parameters-missing') return { step: 'parameters', choice, states }
+  if (response.code === 'parameters-refused') return { step: 'parameters', choice, states, refusal: response }
+  return { step: 'context', refusal: response }
 }

@@ -1,16 +1,16 @@
 import type { ProgressStep } from '@muster/protocol/orders/owned-machine.ts'
 import type { WireChange } from '@muster/protocol/wire/order-messages.ts'
 
-/** One change while it is applied. */
+/** Progress of one change. */
 export interface ApplyStep {
   readonly index: number
-  /** What the change is, from the plan; the bare address when the plan has no such change and something went wrong. */
+  /** The change's summary from the plan, or its address if an unplanned step failed. */
   readonly text: string
   readonly phase: ProgressStep['phase']
   readonly message: string | undefined
 }
 
-/** How far the machine is: last word on each change, in order. */
+/** Progress of an apply: the latest status of each change, in order. */
 export interface ApplyView {
   readonly steps: readonly ApplyStep[]
   readonly finished: number
@@ -18,8 +18,8 @@ export interface ApplyView {
 }
 
 /**
- * Folds what the machine told into one line for each change of its plan. It looks at things that are as wanted, too: they count,
- * and have no line unless something goes wrong there.
+ * Reduces the machine's progress reports to one line per planned change. The machine also checks resources that are
+ * already up to date. Those count toward the total but are listed only if they fail.
  */
 export function viewProgress(changes: readonly WireChange[], progress: readonly ProgressStep[]): ApplyView {
   const summaries = new Map(changes.map((change) => [change.address, change.summary]))

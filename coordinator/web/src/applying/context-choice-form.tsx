@@ -7,7 +7,7 @@ import { useInfiniteQuery, useQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'
 import { useEffect, useRef, useState } from 'react'
 import { contextQuery, machinesQuery, usableContextsQuery, versionsQuery } from '../api/queries.ts'
-import { VersionText } from '../contexts/version-text.tsx'
+import { VersionText } from '../contexts/versions/version-text.tsx'
 import { linkedValues } from '../market/linked-values.ts'
 import { marketQuery } from '../market/market-queries.ts'
 import { WireDiagnostics } from '../plan/wire-diagnostics.tsx'
@@ -17,22 +17,22 @@ import type { ContextChoice } from './apply-state.ts'
 import { contextGroups, labelOf, narrowGroups } from './context-options.ts'
 import { StepTitle } from './step-title.tsx'
 
-/** What to begin with. With a version its plan is asked for at once: the person has chosen it before. */
-export interface WantedContext {
+/** The preselected context. If a version is given, the user has already chosen it and planning starts immediately. */
+export interface InitialContext {
   readonly id: string | undefined
   readonly version: number | undefined
 }
 
 interface ContextChoiceFormProps {
-  readonly desired: WantedContext
-  /** Context that the machine has now, by id. */
+  readonly initial: InitialContext
+  /** ID of the machine's current context. */
   readonly present: string | undefined
   readonly refusal: Refused | undefined
   readonly isPending: boolean
   readonly onPropose: (choice: ContextChoice) => void
 }
 
-/** Chooses the context and version that the machine shall get; a sealed one is opened here. */
+/** Form for choosing the context and version to apply. Sealed versions are unsealed here. */
 export function ContextChoiceForm(props: ContextChoiceFormProps) {
   const contexts = useQuery(usableContextsQuery)
   return (
@@ -68,22 +68,22 @@ export function ContextChoiceForm(props: ContextChoiceFormProps) {
 
 function Choice({
   contexts,
-  desired: wanted,
+  initial,
   present,
   refusal,
   isPending,
   onPropose,
 }: ContextChoiceFormProps & { readonly contexts: readonly Context[] }) {
-  const [id, setId] = useState(wanted.id ?? present ?? '')
-  const [wish, setWish] = useState(wanted.version)
+  const [id, setId] = useState(initial.id ?? present ?? '')
+  const [chosenVersion, setChosenVersion] = useState(initial.version)
   const [search, setSearch] = useState('')
   const machines = useQuery(machinesQuery)
   const listed = contexts.find((candidate) => candidate.id === id)
-  // One of the market, chosen here or on its page.
+  // Fetch a market context that was selected here or on its listing page.
   const fetched = useQuery({ ...contextQuery(id), enabled: id !== '' && listed === undefined })
   const found = fetched.data?.value
   const context = listed ?? (found !== undefined && includesRight(found.right, 'use') ? found : undefined)
-  // The name of the chosen one stands in the field, and is no search.
+  // The field shows the selected context's name, which is not a search query.
   const query = context !== undefined && search === labelOf(context, present) ? '' : search
   const market = useInfiniteQuery(marketQuery({ query: query === '' ? undefined : query }))
   const entries = market.data?.pages.flatMap(({ items }) => items) ?? []
@@ -96,8 +96,8 @@ function Choice({
   })
   const aboutOf = (one: string) =>
     contexts.find((other) => other.id === one)?.description ?? entries.find((entry) => entry.id === one)?.summary
-  const version = wish ?? context?.latest.version ?? 1
-  const isWanted = refusal === undefined && !isPending && id === wanted.id && version === wanted.version
+  const version = chosenVersion ?? context?.latest.version ?? 1
+  const isPreselected = refusal === undefined && !isPending && id === initial.id && version === initial.version
   return (
     <Stack>
       <Group grow align="flex-start" preventGrowOverflow={false}>
@@ -107,19 +107,19 @@ function Choice({
           data={groups}
           filter={({ search: typed }) => narrowGroups(groups, typed)}
           onSearchChange={setSearch}
-          // What is typed next replaces the name.
+          // Select the text so that typing replaces it.
           onClick={(event) => event.currentTarget.select()}
           value={id === '' ? null : id}
           onChange={(chosen) => {
             setId(chosen ?? '')
-            setWish(undefined)
+            setChosenVersion(undefined)
           }}
           searchable
           nothingFoundMessage="No matching contexts."
           renderOption={({ option }) => <Option label={option.label} about={aboutOf(option.value)} />}
           flex="2 1 220px"
         />
-        {context !== undefined && <VersionChoice context={context} version={version} onChange={setWish} />}
+        {context !== undefined && <VersionChoice context={context} version={version} onChange={setChosenVersion} />}
       </Group>
       {context !== undefined && context.description !== '' && (
         <Text size="sm" c="dimmed">
@@ -134,7 +134,7 @@ function Choice({
             const propose = () => onPropose({ id: context.id, name, version, text, suggested })
             return (
               <Group justify="flex-end">
-                {isWanted && <AtOnce act={propose} />}
+                {isPreselected && <RunOnMount act={propose} />}
                 <Button loading={isPending} onClick={propose}>
                   Preview changes
                 </Button>
@@ -147,8 +147,8 @@ function Choice({
   )
 }
 
-/** Does what a button beside it does, once, when it comes onto the page. */
-function AtOnce({ act }: { readonly act: () => void }) {
+/** Calls `act` once on mount. */
+function RunOnMount({ act }: { readonly act: () => void }) {
   const first = useRef(act)
   useEffect(() => first.current(), [])
   return null
@@ -176,8 +176,8 @@ interface VersionChoiceProps {
 function VersionChoice({ context, version, onChange }: VersionChoiceProps) {
   const versions = useQuery(versionsQuery(context.id))
   const data = (versions.data ?? [context.latest]).map((one) => {
-    const marks = [one.version === context.latest.version ? ', latest' : '', one.format === 'age' ? ', sealed' : '']
-    return { value: String(one.version), label: `Version ${one.version}${marks.join('')}` }
+    const suffixes = [one.version === context.latest.version ? ', latest' : '', one.format === 'age' ? ', sealed' : '']
+    return { value: String(one.version), label: `Version ${one.version}${suffixes.join('')}` }
   })
   return (
     <NativeSelect

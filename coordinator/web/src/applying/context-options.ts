@@ -2,16 +2,16 @@ import type { Context } from '@muster/protocol/wire/contexts.ts'
 import type { Machine } from '@muster/protocol/wire/machines.ts'
 import { isCluster, type MarketEntry } from '@muster/protocol/wire/market.ts'
 import { referenceOf } from '@muster/protocol/wire/sharing.ts'
-import { byLastUse } from '../contexts/context-order.ts'
+import { byLastUse } from '../contexts/sort-contexts.ts'
 
-/** A context that can be chosen for a machine. */
+/** A context that can be selected for a machine. */
 export interface ContextOption {
-  /** Its id. */
+  /** The context's ID. */
   readonly value: string
   readonly label: string
 }
 
-/** Choices below one heading. */
+/** A group of options under one heading. */
 export interface ContextGroup {
   readonly group: string
   readonly items: ContextOption[]
@@ -20,23 +20,26 @@ export interface ContextGroup {
 const FROM_MARKET = 'From the market'
 
 interface Choices {
-  /** Own ones, and those of others that the account has already. */
+  /** The account's own contexts and other users' contexts that it already has access to. */
   readonly contexts: readonly Context[]
   readonly machines: readonly Machine[]
-  /** What the market has found. */
+  /** Market search results. */
   readonly entries: readonly MarketEntry[]
-  /** What is chosen, wherever it is from. */
+  /** The selected context, from either source. */
   readonly chosen: Context | undefined
-  /** Id of the context that the machine has now. */
+  /** ID of the machine's current context. */
   readonly present: string | undefined
 }
 
-/** Contexts for a machine: first those that are at hand, then others of the market, so that nobody has to write one first. */
+/**
+ * Groups the options for a machine: the account's contexts first, then market contexts, so that new users need not
+ * write their own.
+ */
 export function contextGroups({ contexts, machines, entries, chosen, present }: Choices): ContextGroup[] {
   const known = new Set(contexts.map(({ id }) => id))
-  const offered: (Context | MarketEntry)[] = entries.filter((one) => !isCluster(one) && one.deprecation === undefined)
-  if (chosen !== undefined && offered.every(({ id }) => id !== chosen.id)) offered.unshift(chosen)
-  const others = offered.filter(({ id }) => !known.has(id))
+  const available: (Context | MarketEntry)[] = entries.filter((one) => !isCluster(one) && one.deprecation === undefined)
+  if (chosen !== undefined && available.every(({ id }) => id !== chosen.id)) available.unshift(chosen)
+  const others = available.filter(({ id }) => !known.has(id))
   const optionOf = (one: Context | MarketEntry) => ({ value: one.id, label: labelOf(one, present) })
   const groups = [
     { group: 'Your contexts', items: byLastUse(contexts, machines).map(optionOf) },
@@ -45,16 +48,23 @@ export function contextGroups({ contexts, machines, entries, chosen, present }: 
   return groups.filter(({ items }) => items.length > 0)
 }
 
-/** A context as the choice names it. @param present - id of the one that the machine has */
+/**
+ * Returns a context's label in the selector.
+ *
+ * @param present - ID of the machine's current context
+ */
 export function labelOf(one: Context | MarketEntry, present: string | undefined): string {
   return one.id === present ? `${referenceOf(one)} (current)` : referenceOf(one)
 }
 
-/** Narrows the choices to a name. The market has searched already, in summaries and tags too. */
+/**
+ * Filters the options by name. Market results are left alone, because the server has already searched their names,
+ * summaries and tags.
+ */
 export function narrowGroups(groups: readonly ContextGroup[], search: string): ContextGroup[] {
-  const wanted = search.trim().toLowerCase()
+  const filter = search.trim().toLowerCase()
   return groups.map(({ group, items }) => ({
     group,
-    items: group === FROM_MARKET ? items : items.filter(({ label }) => label.toLowerCase().includes(wanted)),
+    items: group === FROM_MARKET ? items : items.filter(({ label }) => label.toLowerCase().includes(filter)),
   }))
 }

@@ -11,12 +11,12 @@ interface MachinePlanCardProps {
   readonly machine: string
   readonly state: Extract<ApplyState, { step: 'plan' }>
   readonly onApprove: () => void
-  /** Other values for the parameters. */
+  /** Called when the user wants to change parameter values. */
   readonly onChange: () => void
   readonly onBack: () => void
 }
 
-/** The machine's plan, and the button that starts it. */
+/** Shows the machine's plan with a button to apply it. */
 export function MachinePlanCard({ machine, state, onApprove, onChange, onBack }: MachinePlanCardProps) {
   const { choice, plan } = state
   const hasChanges = plan.changes.length > 0
@@ -33,7 +33,7 @@ export function MachinePlanCard({ machine, state, onApprove, onChange, onBack }:
             {choice.name}, version {choice.version}. This plan was computed on the machine. Passwords are masked.
           </Text>
         </Stack>
-        <FilledIn states={plan.parameters ?? []} onChange={onChange} />
+        <ParameterValues states={plan.parameters ?? []} onChange={onChange} />
         <MachinePlanView plan={plan} context={choice.text} />
         <ActionBar>
           <Button variant="default" onClick={onBack}>
@@ -53,8 +53,14 @@ const SOURCE: Readonly<Record<ParameterState['source'], string>> = {
   missing: '',
 }
 
-/** The values that the context was filled in with. */
-function FilledIn({ states, onChange }: { readonly states: readonly ParameterState[]; readonly onChange: () => void }) {
+/** Lists the parameter values used for the plan. */
+function ParameterValues({
+  states,
+  onChange,
+}: {
+  readonly states: readonly ParameterState[]
+  readonly onChange: () => void
+}) {
   if (states.length === 0) return null
   return (
     <Group justify="space-between" align="flex-start" component="section" aria-label="Parameters">

@@ -2,13 +2,13 @@ import { Stack } from '@mantine/core'
 import type { ProgressStep } from '@muster/protocol/orders/owned-machine.ts'
 import { StepLine } from './step-line.tsx'
 
-/** The last milestone: how the applying itself went. */
+/** The final milestone, which is the outcome of the apply. */
 interface LastMilestone {
   readonly phase: ProgressStep['phase']
   readonly text: string
 }
 
-/** What comes before applying, done by now, and at the end how the applying went. */
+/** Lists the completed preparation steps, followed by the outcome once it is known. */
 export function MilestoneList({ last }: { readonly last: LastMilestone | undefined }) {
   return (
     <Stack gap={4} component="ol" p={0} m={0} style={{ listStyle: 'none' }} aria-label="Steps">

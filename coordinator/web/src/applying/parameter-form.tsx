@@ -20,14 +20,17 @@ interface ParameterFormProps {
   readonly onBack: () => void
 }
 
-/** A value with which the context would leave something out. */
+/** A parameter value that would cause part of the context to be skipped. */
 interface UnusableValue {
   readonly name: string
   readonly value: string
   readonly reason: string
 }
 
-/** Asks for the values that a context leaves open. Those that the machine has already are below, and can be changed. */
+/**
+ * Form for a context's parameters. Values already stored on the machine appear in a separate section and can be
+ * changed.
+ */
 export function ParameterForm({ state, onFilledIn, onBack }: ParameterFormProps) {
   const { choice, states } = state
   const refusal = state.step === 'parameters' ? state.refusal : undefined
@@ -36,7 +39,7 @@ export function ParameterForm({ state, onFilledIn, onBack }: ParameterFormProps)
   const isTried = tries > 0
   const [unusable, setUnusable] = useState<readonly UnusableValue[]>([])
   const form = useRef<HTMLDivElement>(null)
-  // The first field with a problem may be far above the button.
+  // Focus the first invalid field, which may be far above the button.
   useEffect(() => {
     if (tries > 0) form.current?.querySelector<HTMLElement>('[aria-invalid="true"]')?.focus()
   }, [tries])
@@ -62,7 +65,7 @@ export function ParameterForm({ state, onFilledIn, onBack }: ParameterFormProps)
     if (reasons.size === 0) onFilledIn(values)
   }
   const isKnown = (one: Parameter) => stateOf(one)?.source === 'kept' && values[one.key] === undefined
-  const asked = parameters.filter((one) => !isKnown(one))
+  const prompted = parameters.filter((one) => !isKnown(one))
   const known = parameters.filter(isKnown)
   const fieldsOf = (some: readonly Parameter[]) => (
     <Fields
@@ -90,9 +93,9 @@ export function ParameterForm({ state, onFilledIn, onBack }: ParameterFormProps)
             <WireDiagnostics diagnostics={refusal.diagnostics.filter(({ code }) => code === 'parameter-refused')} />
           </Alert>
         )}
-        {fieldsOf(asked)}
+        {fieldsOf(prompted)}
         {known.length > 0 && (
-          <Accordion variant="contained" defaultValue={asked.length === 0 ? 'known' : null}>
+          <Accordion variant="contained" defaultValue={prompted.length === 0 ? 'known' : null}>
             <Accordion.Item value="known">
               <Accordion.Control>Values stored on the machine</Accordion.Control>
               <Accordion.Panel>{fieldsOf(known)}</Accordion.Panel>
@@ -120,7 +123,7 @@ interface FieldsProps {
   readonly onChange: (parameter: Parameter, value: string | undefined) => void
 }
 
-/** The fields, below the headings of their groups. */
+/** Renders the fields under their group headings. */
 function Fields({ parameters, problemOf, valueFor, isKept, onChange }: FieldsProps) {
   const groups = Map.groupBy(parameters, ({ group }) => group ?? '')
   return Array.from(groups, ([group, members]) => (
@@ -132,7 +135,7 @@ function Fields({ parameters, problemOf, valueFor, isKept, onChange }: FieldsPro
       )}
       {members.map((one) => {
         const shared = { problem: problemOf(one), onChange: (value: string | undefined) => onChange(one, value) }
-        // What the machine keeps is not shown, and a table would look as if there were nothing.
+        // Stored secrets are never shown, so a table would misleadingly look empty.
         const isHidden = isKept(one) && one.isSecret === true
         return hasTable(one.type) && !isHidden ? (
           <EntryTable key={one.key} schema={one} type={one.type} value={valueFor(one) ?? ''} {...shared} />
@@ -141,7 +144,7 @@ function Fields({ parameters, problemOf, valueFor, isKept, onChange }: FieldsPro
             key={one.key}
             schema={isHidden ? { ...one, example: 'unchanged' } : one}
             value={valueFor(one)}
-            pace="letter"
+            commitMode="change"
             {...shared}
           />
         )

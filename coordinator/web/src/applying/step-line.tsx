@@ -8,21 +8,21 @@ interface StepLineProps {
   readonly detail?: string | undefined
 }
 
-const WORDS: Readonly<Record<ProgressStep['phase'], string>> = {
+const LABELS: Readonly<Record<ProgressStep['phase'], string>> = {
   started: 'in progress',
   done: 'done',
   'not-done': 'not applied',
   failed: 'failed',
 }
 
-/** One step of an apply with its state in words and as an icon. */
+/** Shows one step of an apply with its status as text and as an icon. */
 export function StepLine({ phase, text, detail }: StepLineProps) {
   return (
     <Group gap="xs" wrap="nowrap" align="flex-start">
       <StepIcon phase={phase} />
       <Text size="sm" className="breakable">
         {text}
-        {phase !== 'done' && ` (${WORDS[phase]})`}
+        {phase !== 'done' && ` (${LABELS[phase]})`}
         {detail !== undefined && (
           <Text span size="sm" c="dimmed">
             {' '}
@@ -35,9 +35,9 @@ export function StepLine({ phase, text, detail }: StepLineProps) {
 }
 
 function StepIcon({ phase }: { readonly phase: ProgressStep['phase'] }) {
-  if (phase === 'started') return <Loader size={16} aria-label={WORDS.started} />
-  if (phase === 'done') return <IconCheck size={17} color="var(--mantine-color-teal-text)" aria-label={WORDS.done} />
+  if (phase === 'started') return <Loader size={16} aria-label={LABELS.started} />
+  if (phase === 'done') return <IconCheck size={17} color="var(--mantine-color-teal-text)" aria-label={LABELS.done} />
   if (phase === 'failed')
-    return <IconCircleX size={17} color="var(--mantine-color-red-text)" aria-label={WORDS.failed} />
-  return <IconAlertTriangle size={17} color="var(--mantine-color-orange-text)" aria-label={WORDS['not-done']} />
+    return <IconCircleX size={17} color="var(--mantine-color-red-text)" aria-label={LABELS.failed} />
+  return <IconAlertTriangle size={17} color="var(--mantine-color-orange-text)" aria-label={LABELS['not-done']} />
 }

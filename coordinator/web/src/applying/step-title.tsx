@@ -1,7 +1,7 @@
 import { Title } from '@mantine/core'
 import { type ReactNode, useEffect, useRef } from 'react'
 
-/** Heading of a step; takes the focus when the step begins, so that keyboard and screen reader follow the pairing. */
+/** Heading of a wizard step. It takes focus on mount so that keyboard and screen reader users follow along. */
 export function StepTitle({ children }: { readonly children: ReactNode }) {
   const heading = useRef<HTMLHeadingElement>(null)
   useEffect(() => heading.current?.focus(), [])

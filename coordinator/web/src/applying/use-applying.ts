@@ -5,20 +5,20 @@ import type { OwnedMachine } from '@muster/protocol/orders/owned-machine.ts'
 import type { Machine } from '@muster/protocol/wire/machines.ts'
 import type { ParameterState } from '@muster/protocol/wire/parameters.ts'
 import { useEffect, useMemo, useReducer, useRef } from 'react'
-import { type Owner, speakWith } from '../orders/owner-query.ts'
+import { connectTo, type Owner } from '../orders/owner-query.ts'
 import { type ApplyState, type ContextChoice, nextApplyState } from './apply-state.ts'
 
-/** What the page can do. Each call returns at once; the state tells what came of it. */
+/** Actions of the apply wizard. Each returns immediately and reports its result through the state. */
 export interface ApplyActions {
   propose(choice: ContextChoice): void
-  /** Back to the parameters, with the values that the machine has. */
+  /** Returns to the parameter form, prefilled with the machine's values. */
   change(choice: ContextChoice, states: readonly ParameterState[]): void
   approve(): void
-  /** Back to the choice of a context. */
+  /** Returns to context selection. */
   restart(): void
 }
 
-/** Brings a machine to a context, step by step. Leaving the page stops nothing that the machine has begun. */
+/** Runs the apply wizard for a machine. Leaving the page does not cancel an apply that has started. */
 export function useApplying(owner: Owner, machine: Machine): readonly [ApplyState, ApplyActions] {
   const [state, dispatch] = useReducer(nextApplyState, { step: 'context' })
   const ticket = useRef('')
@@ -26,30 +26,30 @@ export function useApplying(owner: Owner, machine: Machine): readonly [ApplyStat
   useEffect(() => () => life.current?.abort(new DOMException('The page was closed', 'AbortError')), [])
 
   const actions = useMemo<ApplyActions>(() => {
-    /** Runs one step; its error is told unless the page has gone on meanwhile. */
+    /** Runs one step and reports its error, unless the step has been superseded. */
     const run = (step: (owned: OwnedMachine) => Promise<void>) => {
       const current = new AbortController()
       life.current?.abort(new DOMException('Superseded by another step', 'AbortError'))
       life.current = current
-      const speak = async () => step(speakWith(owner, machine, current.signal))
-      speak().catch((error: unknown) => {
+      const start = async () => step(connectTo(owner, machine, current.signal))
+      start().catch((error: unknown) => {
         if (!current.signal.aborted) dispatch({ type: 'failed', error })
       })
     }
     return {
-      change: (choice, states) => dispatch({ type: 'asked', choice, states }),
+      change: (choice, states) => dispatch({ type: 'parameters-requested', choice, states }),
       propose(choice) {
         const { id, name, version, text, parameters } = choice
-        // A machine that has the context knows the values, and asks for new ones itself.
+        // A machine that already uses this context has the values, and reports any that are missing.
         if (parameters === undefined && machine.status.context?.id !== id && hasParameters(text)) {
-          return dispatch({ type: 'asked', choice, states: [] })
+          return dispatch({ type: 'parameters-requested', choice, states: [] })
         }
         dispatch({ type: 'proposed', choice })
         run(async (owned) => {
           const context = { id, name, version, digest: digestText(text) }
-          const answer = await owned.plan({ context, text, isStrict: false, ...(parameters && { parameters }) })
-          if (answer.type === 'planned') ticket.current = answer.ticket
-          dispatch({ type: 'answered', answer })
+          const response = await owned.plan({ context, text, isStrict: false, ...(parameters && { parameters }) })
+          if (response.type === 'planned') ticket.current = response.ticket
+          dispatch({ type: 'responded', response })
         })
       },
       approve() {

@@ -12,13 +12,13 @@ import { isLocalAddress } from './local-address.ts'
 import { UserDataView } from './user-data-view.tsx'
 
 interface BootPanelProps {
-  /** Text of a context that rides along. @default none: the machine shows a PIN */
+  /** Text of a context to embed in the user-data. @default none, and the machine only shows a PIN */
   readonly context?: string
 }
 
-const FORMAT_WORDS: Readonly<Record<UserDataFormat, string>> = { 'cloud-config': 'cloud-init', script: 'Shell script' }
+const FORMAT_LABELS: Readonly<Record<UserDataFormat, string>> = { 'cloud-config': 'cloud-init', script: 'Shell script' }
 
-/** User-data with which a stock image installs the agent; made in this browser. */
+/** Generates user-data in the browser that installs the agent on a stock image. */
 export function BootPanel({ context }: BootPanelProps) {
   const releases = useQuery(releasesQuery)
   const meta = useQuery(metaQuery)
@@ -65,14 +65,14 @@ function BootForm({ releases, coordinatorUrl, context }: BootFormProps) {
   const [channel, setChannel] = useState(DEFAULT_CHANNEL)
   const release = releases.find((one) => one.channel === channel) ?? releases[0]
   if (release === undefined) return null
-  const wish = { release, coordinatorUrl, format }
+  const input = { release, coordinatorUrl, format }
   return (
     <Stack gap="sm">
       <SegmentedControl
         aria-label="Format"
         value={format}
         onChange={(value) => setFormat(USER_DATA_FORMATS.find((one) => one === value) ?? 'cloud-config')}
-        data={USER_DATA_FORMATS.map((value) => ({ value, label: FORMAT_WORDS[value] }))}
+        data={USER_DATA_FORMATS.map((value) => ({ value, label: FORMAT_LABELS[value] }))}
         style={{ alignSelf: 'flex-start' }}
       />
       {releases.length > 1 && (
@@ -98,9 +98,9 @@ function BootForm({ releases, coordinatorUrl, context }: BootFormProps) {
         </Alert>
       )}
       {context === undefined ? (
-        <UserDataView {...wish} />
+        <UserDataView {...input} />
       ) : (
-        <FilledContext text={context}>{(filled) => <UserDataView {...wish} context={filled} />}</FilledContext>
+        <FilledContext text={context}>{(filled) => <UserDataView {...input} context={filled} />}</FilledContext>
       )}
     </Stack>
   )

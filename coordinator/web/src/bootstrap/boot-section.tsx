@@ -2,7 +2,7 @@ import { Accordion, Text } from '@mantine/core'
 import { IconCloudUpload } from '@tabler/icons-react'
 import { BootPanel } from './boot-panel.tsx'
 
-/** How a machine of a stock image comes to have the agent; closed until it is asked for. */
+/** Collapsible section that explains how to install the agent on a stock image. */
 export function BootSection() {
   return (
     <Accordion variant="contained" keepMounted={false}>

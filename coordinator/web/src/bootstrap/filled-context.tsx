@@ -4,7 +4,7 @@ import { NO_VALUES } from '@muster/contexts/parameters/fill-in.ts'
 import { renderContext } from '@muster/contexts/parameters/render-context.ts'
 import { valueProblem } from '@muster/contexts/parameters/value-problem.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
-import { isError } from '@muster/contexts/userdata/diagnostic.ts'
+import { isError } from '@muster/contexts/userdata/diagnostics/diagnostic.ts'
 import type { ParameterRecord } from '@muster/protocol/wire/parameters.ts'
 import { type ReactNode, useMemo, useState } from 'react'
 import { KeyField } from '../context-form/key-field.tsx'
@@ -14,7 +14,10 @@ interface FilledContextProps {
   readonly children: (filled: string) => ReactNode
 }
 
-/** Asks for the parameters of a context that goes into user-data: a machine could not ask before it has an owner. */
+/**
+ * Prompts for the parameters of a context that is embedded in user-data. An unpaired machine has no owner to prompt
+ * later.
+ */
 export function FilledContext({ text, children }: FilledContextProps) {
   const [values, setValues] = useState<ParameterRecord>({})
   const parameters = useMemo(() => readParameters(decodeContext(text)).parameters, [text])
@@ -24,10 +27,12 @@ export function FilledContext({ text, children }: FilledContextProps) {
   )
   if (parameters.length === 0) return children(text)
   const problemOf = (one: Parameter) => valueProblem(one, values[one.key] ?? '')?.message
-  const isAsked = filled.diagnostics.some(({ code }) => code === 'parameter-missing')
-  // What a field says by itself is not said again.
-  const isTold = parameters.some((one) => problemOf(one) !== undefined)
-  const problems = filled.diagnostics.filter((one) => isError(one) && one.code !== 'parameter-missing' && !isTold)
+  const hasMissingValues = filled.diagnostics.some(({ code }) => code === 'parameter-missing')
+  // Do not repeat errors that a field already shows.
+  const hasFieldError = parameters.some((one) => problemOf(one) !== undefined)
+  const problems = filled.diagnostics.filter(
+    (one) => isError(one) && one.code !== 'parameter-missing' && !hasFieldError,
+  )
   return (
     <>
       <Stack gap="sm" component="section" aria-label="Context parameters" maw={560}>
@@ -41,12 +46,12 @@ export function FilledContext({ text, children }: FilledContextProps) {
               const { [one.key]: _, ...others } = values
               setValues(value === undefined ? others : { ...others, [one.key]: value })
             }}
-            pace="letter"
+            commitMode="change"
           />
         ))}
       </Stack>
       {filled.text !== undefined && children(filled.text)}
-      {isAsked && <Text size="sm">The user-data appears here once all required parameters are set.</Text>}
+      {hasMissingValues && <Text size="sm">The user-data appears here once all required parameters are set.</Text>}
       {problems.map(({ message }) => (
         <Text key={message} size="sm" c="red" role="alert">
           {message}.

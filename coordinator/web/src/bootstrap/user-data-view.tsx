@@ -1,9 +1,9 @@
 import { Button, Code, CopyButton, Group, List, Stack, Text } from '@mantine/core'
 import {
+  checkUserDataSize,
   compressUserData,
   MAX_USER_DATA_BYTES,
   renderUserData,
-  requireFit,
   type UserDataFormat,
 } from '@muster/contexts/bootstrap/user-data.ts'
 import type { AvailableRelease } from '@muster/protocol/wire/releases.ts'
@@ -19,7 +19,7 @@ interface UserDataViewProps {
   readonly context?: string
 }
 
-/** What the text does, how large it is, the text itself, and the ways to take it. */
+/** Shows the user-data with a description, its size, and copy and download buttons. */
 export function UserDataView(props: UserDataViewProps) {
   const { release, coordinatorUrl, format, context } = props
   const made = useMemo(
@@ -27,7 +27,7 @@ export function UserDataView(props: UserDataViewProps) {
     [release, coordinatorUrl, format, context],
   )
   if ('error' in made) return <ProblemAlert error={made.error} title="Could not generate user-data" />
-  // With a context it is a message of several parts, which only cloud-init takes apart.
+  // With a context, the user-data is a MIME multipart message that only cloud-init can process.
   const isRunnable = format === 'script' && context === undefined
   const isTooLarge = made.sizeBytes > MAX_USER_DATA_BYTES
   return (
@@ -52,15 +52,15 @@ export function UserDataView(props: UserDataViewProps) {
         {made.sizeBytes} of {MAX_USER_DATA_BYTES} bytes allowed for user-data.
       </Text>
       {isTooLarge ? (
-        <Packed text={made.text} />
+        <GzipDownload text={made.text} />
       ) : (
-        <Plain text={made.text} fileName={isRunnable ? 'user-data.sh' : 'user-data'} />
+        <PlainDownload text={made.text} fileName={isRunnable ? 'user-data.sh' : 'user-data'} />
       )}
     </Stack>
   )
 }
 
-function Plain({ text, fileName }: { readonly text: string; readonly fileName: string }) {
+function PlainDownload({ text, fileName }: { readonly text: string; readonly fileName: string }) {
   const download = useMemo(() => `data:text/plain;charset=utf-8,${encodeURIComponent(text)}`, [text])
   return (
     <>
@@ -83,8 +83,8 @@ function Plain({ text, fileName }: { readonly text: string; readonly fileName: s
   )
 }
 
-/** Offers the text as gzip, which cloud-init undoes, when it fits in that way. */
-function Packed({ text }: { readonly text: string }) {
+/** Provides a gzip download if compression makes the user-data fit. cloud-init decompresses it. */
+function GzipDownload({ text }: { readonly text: string }) {
   const packed = useQuery({
     queryKey: ['packed-user-data', text],
     queryFn: () => compressUserData(text),
@@ -115,7 +115,7 @@ function Packed({ text }: { readonly text: string }) {
 
 function tryFit(packedBytes: number): unknown {
   try {
-    return requireFit(packedBytes, true)
+    return checkUserDataSize(packedBytes, true)
   } catch (error) {
     return error
   }

@@ -8,7 +8,7 @@ import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { cloudNameProblem } from './cloud-name-problem.ts'
 import { EnrollmentView } from './enrollment-view.tsx'
 
-/** Button and dialog that make a cloud known, and wait for its agent. The token is forgotten when the dialog closes. */
+/** Button and dialog that register a cloud and wait for its agent. The token is discarded when the dialog closes. */
 export function AddCloud() {
   const [isOpen, dialog] = useDisclosure(false)
   const add = useAddCloud()

@@ -1,7 +1,7 @@
 import { ClusterLabel } from '@muster/protocol/wire/clusters.ts'
 import { Value } from 'typebox/value'
 
-/** What is wrong with a wished name of a cloud, which definitions of clusters name; undefined when it is fine. */
+/** Validates a cloud name as used in cluster definitions, and returns an error message, if any. */
 export function cloudNameProblem(name: string): string | undefined {
   if (name === '') return 'Enter a name.'
   if (name.length > 63) return 'Name must be at most 63 characters long.'

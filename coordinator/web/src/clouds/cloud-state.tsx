@@ -1,17 +1,17 @@
 import type { Cloud } from '@muster/protocol/wire/cloud-agents.ts'
 import { IconAlertTriangle, IconCheck, IconHourglass, IconPower, IconWifiOff } from '@tabler/icons-react'
-import { type Look, StateBadge } from '../shell/state-badge.tsx'
+import { StateBadge, type StatusStyle } from '../shell/state-badge.tsx'
 import { type CloudHealth, healthOf } from './cloud-health.ts'
 
-const LOOKS: Readonly<Record<CloudHealth, Look>> = {
-  ready: { words: 'Ready', color: 'teal', icon: IconCheck },
-  problem: { words: 'Degraded', color: 'orange', icon: IconAlertTriangle },
-  off: { words: 'Disabled', color: 'gray', icon: IconPower },
-  silent: { words: 'Offline', color: 'yellow', icon: IconWifiOff },
-  'no-agent': { words: 'No agent yet', color: 'blue', icon: IconHourglass },
+const STYLES: Readonly<Record<CloudHealth, StatusStyle>> = {
+  ready: { label: 'Ready', color: 'teal', icon: IconCheck },
+  problem: { label: 'Degraded', color: 'orange', icon: IconAlertTriangle },
+  off: { label: 'Disabled', color: 'gray', icon: IconPower },
+  silent: { label: 'Offline', color: 'yellow', icon: IconWifiOff },
+  'no-agent': { label: 'No agent yet', color: 'blue', icon: IconHourglass },
 }
 
-/** How a cloud is, in words, with an icon and a color. */
+/** Badge for a cloud's health. */
 export function CloudStateBadge({ cloud }: { readonly cloud: Cloud }) {
-  return <StateBadge look={LOOKS[healthOf(cloud)]} />
+  return <StateBadge appearance={STYLES[healthOf(cloud)]} />
 }

@@ -5,14 +5,14 @@ import { ProblemAlert } from '../shell/problem-alert.tsx'
 
 interface CloudSwitchProps {
   readonly cloud: Cloud
-  /** In a table, whose heading says what it is. @default false */
+  /** Omits the visible label, for use in a table column. @default false */
   readonly isCompact?: boolean
 }
 
-/** Lets a cloud start new machines, or not. It shows what is wished at once. */
+/** Switch that enables or disables launches in a cloud. It updates optimistically. */
 export function CloudSwitch({ cloud, isCompact = false }: CloudSwitchProps) {
   const change = useSwitchCloud(cloud.id)
-  const words = isCompact
+  const labels = isCompact
     ? { 'aria-label': `Launch machines in ${cloud.name}` }
     : {
         label: 'Launch machines here',
@@ -21,7 +21,7 @@ export function CloudSwitch({ cloud, isCompact = false }: CloudSwitchProps) {
   return (
     <Stack gap="xs">
       <Switch
-        {...words}
+        {...labels}
         checked={change.isPending ? change.variables : cloud.isEnabled}
         onChange={(event) => change.mutate(event.currentTarget.checked)}
       />

@@ -1,13 +1,13 @@
 import { Text } from '@mantine/core'
-import { quotaIn } from '@muster/clusters/planning/cloud-share.ts'
-import { formatQuota } from '@muster/clusters/planning/offer-words.ts'
+import { formatQuota } from '@muster/clusters/planning/format-catalog.ts'
+import { quotaIn } from '@muster/clusters/planning/shared-cloud-quota.ts'
 import type { Cloud } from '@muster/protocol/wire/cloud-agents.ts'
 import { referenceOf } from '@muster/protocol/wire/sharing.ts'
 import { useQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'
-import { offerQuery } from '../api/cloud-queries.ts'
-import { AgeText } from '../shell/age-text.tsx'
+import { catalogQuery } from '../api/cloud-queries.ts'
 import { type Column, RowTable } from '../shell/row-table.tsx'
+import { AgeText } from '../shell/time/age-text.tsx'
 import { CloudStateBadge } from './cloud-state.tsx'
 import { CloudSwitch } from './cloud-switch.tsx'
 
@@ -22,7 +22,7 @@ const COLUMNS: readonly Column<Cloud>[] = [
     label: 'Remaining quota',
     cell: (cloud) => (
       <span data-stale={!cloud.isOnline || undefined}>
-        <RoomText cloud={cloud} />
+        <QuotaText cloud={cloud} />
       </span>
     ),
   },
@@ -30,27 +30,27 @@ const COLUMNS: readonly Column<Cloud>[] = [
   { label: 'Enabled', cell: (cloud) => cloud.owner === undefined && <CloudSwitch cloud={cloud} isCompact /> },
 ]
 
-/** Clouds and how much room they have. */
+/** Table of clouds with their status and remaining quota. */
 export function CloudTable({ clouds }: { readonly clouds: readonly Cloud[] }) {
   return <RowTable label="Clouds" columns={COLUMNS} rows={clouds} keyOf={({ id }) => id} cardsBelow="md" />
 }
 
 function CloudName({ cloud }: { readonly cloud: Cloud }) {
   const { driver, account } = cloud.report ?? {}
-  const offered = cloud.transferVersion === undefined ? undefined : 'transfer pending'
+  const transferNote = cloud.transferVersion === undefined ? undefined : 'transfer pending'
   return (
     <div>
       <Link to="/clouds/$id" params={{ id: cloud.id }} className="row-link breakable">
         {referenceOf(cloud)}
       </Link>
       <Text size="xs" c="dimmed" className="breakable">
-        {[offered, driver, account?.id, account?.region].filter((part) => part !== undefined).join(' · ')}
+        {[transferNote, driver, account?.id, account?.region].filter((part) => part !== undefined).join(' · ')}
       </Text>
     </div>
   )
 }
 
-function RoomText({ cloud }: { readonly cloud: Cloud }) {
-  const offer = useQuery({ ...offerQuery(cloud.id), enabled: cloud.report !== undefined })
-  return offer.data ? formatQuota(quotaIn(cloud, offer.data.catalog.quota)) : 'unknown'
+function QuotaText({ cloud }: { readonly cloud: Cloud }) {
+  const catalog = useQuery({ ...catalogQuery(cloud.id), enabled: cloud.report !== undefined })
+  return catalog.data ? formatQuota(quotaIn(cloud, catalog.data.catalog.quota)) : 'unknown'
 }

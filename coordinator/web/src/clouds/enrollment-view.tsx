@@ -7,14 +7,14 @@ import { metaQuery } from '../api/queries.ts'
 import { isLocalAddress } from '../bootstrap/local-address.ts'
 import { HelpLink } from '../shell/help-link.tsx'
 import { ShownOnce } from '../shell/shown-once.tsx'
-import { describeTime } from '../shell/time-text.ts'
+import { describeTime } from '../shell/time/format-time.ts'
 
 interface EnrollmentViewProps {
   readonly enrollment: EnrollmentToken
   readonly onClose: () => void
 }
 
-/** The token of an agent, shown this once, what to run on its host, and whether it has come. */
+/** Shows the one-time enrollment token, the command to run on the agent's host, and the enrollment status. */
 export function EnrollmentView({ enrollment, onClose }: EnrollmentViewProps) {
   const { cloud, token, expiresAt } = enrollment
   const { data: meta } = useQuery(metaQuery)
@@ -36,7 +36,7 @@ export function EnrollmentView({ enrollment, onClose }: EnrollmentViewProps) {
           To use an agent on another host, the operator must set <code>public-url</code>.
         </Alert>
       )}
-      <Arrival cloudId={cloud.id} />
+      <ConnectionStatus cloudId={cloud.id} />
     </ShownOnce>
   )
 }
@@ -58,11 +58,11 @@ function Command({ text }: { readonly text: string }) {
   )
 }
 
-/** Follows the agent from the first sign of it until it serves the cloud. */
-function Arrival({ cloudId }: { readonly cloudId: string }) {
+/** Shows the agent's progress from enrollment until it is connected. */
+function ConnectionStatus({ cloudId }: { readonly cloudId: string }) {
   const { data: cloud } = useQuery(cloudQuery(cloudId))
   const isHere = cloud?.isOnline === true && cloud.report !== undefined
-  const words = isHere
+  const message = isHere
     ? `The agent for ${cloud.name} is connected.`
     : cloud?.isEnrolled === true
       ? 'The agent has enrolled. Start it now: muster-cloud-agent run'
@@ -74,7 +74,7 @@ function Arrival({ cloudId }: { readonly cloudId: string }) {
       ) : (
         <Loader size={14} aria-hidden />
       )}
-      <Text size="sm">{words}</Text>
+      <Text size="sm">{message}</Text>
     </Group>
   )
 }

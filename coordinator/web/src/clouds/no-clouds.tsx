@@ -2,7 +2,7 @@ import { Code, EmptyState, Stack, Text } from '@mantine/core'
 import { IconCloud } from '@tabler/icons-react'
 import { AddCloud } from './add-cloud.tsx'
 
-/** What an account without clouds sees: what one is good for, and how to get it. */
+/** Empty state for the cloud list. */
 export function NoClouds() {
   return (
     <Stack align="center" gap="xs" py="xl">

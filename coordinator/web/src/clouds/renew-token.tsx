@@ -7,7 +7,7 @@ import { Dialog } from '../shell/dialog.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { EnrollmentView } from './enrollment-view.tsx'
 
-/** Button and dialog that let another agent serve a cloud, or the first one when its token was lost. */
+/** Button and dialog that create a new enrollment token, to replace the agent or a lost token. */
 export function RenewToken({ cloud }: { readonly cloud: Cloud }) {
   const [isOpen, dialog] = useDisclosure(false)
   const renew = useRenewToken(cloud.id)

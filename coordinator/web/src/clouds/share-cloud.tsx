@@ -1,7 +1,7 @@
 import { Autocomplete, Button, Group, NumberInput, SimpleGrid, Stack, Text, TextInput } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
-import { parseBudget } from '@muster/clusters/costs/read-budget.ts'
-import type { CloudGuest } from '@muster/clusters/planning/cloud-guests.ts'
+import { parseBudget } from '@muster/clusters/costs/parse-budget.ts'
+import type { CloudGuest } from '@muster/clusters/sharing/cloud-guests.ts'
 import { referenceOf } from '@muster/protocol/wire/sharing.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { useQuery } from '@tanstack/react-query'
@@ -14,19 +14,24 @@ import { useShareCloud } from './use-cloud-users.ts'
 interface ShareCloudProps {
   readonly cloudId: string
   readonly guests: readonly CloudGuest[]
-  /** Whose limits are changed; undefined: somebody new. */
+  /** The user whose limits are being edited. Undefined when adding a user. */
   readonly guest?: CloudGuest
 }
 
-/** Button and dialog that let somebody use a cloud, or change how much. */
+/** Button and dialog that share a cloud or edit a user's limits. */
 export function ShareCloud({ cloudId, guests, guest }: ShareCloudProps) {
   const [isOpen, dialog] = useDisclosure(false)
   const again = { label: 'Share again with', button: 'Share again…' }
-  const words = guest?.hasDeclined ? again : { label: 'Edit limits for', button: 'Edit…' }
+  const labels = guest?.hasDeclined ? again : { label: 'Edit limits for', button: 'Edit…' }
   return (
     <>
-      <Button variant="default" size="xs" onClick={dialog.open} aria-label={guest && `${words.label} ${guest.account}`}>
-        {guest === undefined ? 'Share…' : words.button}
+      <Button
+        variant="default"
+        size="xs"
+        onClick={dialog.open}
+        aria-label={guest && `${labels.label} ${guest.account}`}
+      >
+        {guest === undefined ? 'Share…' : labels.button}
       </Button>
       <Dialog
         isOpen={isOpen}

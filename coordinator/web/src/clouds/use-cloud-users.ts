@@ -12,7 +12,7 @@ import type { CloudAllowance } from '@muster/protocol/wire/clouds.ts'
 import { useMutation, useQuery, useQueryClient } from '@tanstack/react-query'
 import { type Owner, useOwner } from '../orders/owner-query.ts'
 
-/** Who may use a cloud by the list that the owner has signed. */
+/** Reads a cloud's access list, which is signed by its owner. */
 export function useCloudUsers(cloudId: string) {
   const { data: owner } = useOwner()
   return useQuery({
@@ -22,46 +22,46 @@ export function useCloudUsers(cloudId: string) {
   })
 }
 
-/** Lets somebody use a cloud, with these limits. */
+/** Shares a cloud with a user or group, subject to limits. */
 export function useShareCloud(cloudId: string) {
   return useSigned(({ client }, { account, allowance }: { account: string; allowance: CloudAllowance }) =>
     shareCloud(client, cloudId, account, () => allowance),
   )
 }
 
-/** Takes a cloud back from somebody. */
+/** Revokes a user's or group's access to a cloud. */
 export function useUnshareCloud(cloudId: string) {
   return useSigned(({ client }, account: string) => unshareCloud(client, cloudId, account))
 }
 
-/** Signs a list again that no longer counts, for those of its accounts who are meant. */
+/** Re-signs an access list that is no longer valid, keeping only the given accounts. */
 export function useRenewUsers(cloudId: string) {
   return useSigned(({ client }, accounts: readonly string[]) =>
     renewCloudUsers(client, cloudId, ({ account }) => accounts.includes(account)),
   )
 }
 
-/** Offers a cloud to somebody by sign-in name. */
-export function useOfferCloud(cloudId: string) {
+/** Requests an ownership transfer to the given username. */
+export function useRequestTransfer(cloudId: string) {
   return useSigned(({ client }, login: string) => proposeCloudTransfer(client, cloudId, login))
 }
 
-/** Takes such an offer back. */
-export function useTakeOfferBack(cloudId: string) {
+/** Cancels a pending ownership transfer. */
+export function useCancelTransfer(cloudId: string) {
   return useSigned<void, void>(({ client }) => cancelCloudTransfer(client, cloudId))
 }
 
-/** Takes a cloud over that somebody offers. */
-export function useTakeOverCloud(cloudId: string) {
+/** Accepts an incoming ownership transfer. */
+export function useAcceptTransfer(cloudId: string) {
   return useSigned<void, void>(({ client }) => takeOverCloud(client, cloudId))
 }
 
-/** A change that this browser signs. */
-function useSigned<Wish, Answer>(change: (owner: Owner, wish: Wish) => Promise<Answer>) {
+/** Wraps a mutation that needs this browser's signing key. */
+function useSigned<Input, Result>(change: (owner: Owner, input: Input) => Promise<Result>) {
   const { data: owner } = useOwner()
   const queries = useQueryClient()
   return useMutation({
-    mutationFn: (wish: Wish) => change(known(owner), wish),
+    mutationFn: (input: Input) => change(known(owner), input),
     onSettled: () => queries.invalidateQueries({ queryKey: ['clouds'] }),
   })
 }

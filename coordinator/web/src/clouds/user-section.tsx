@@ -1,21 +1,24 @@
 import { Button, Code, Group, Paper, Stack, Text, Title } from '@mantine/core'
-import { type CloudGuest, type GuestState, guestsOf } from '@muster/clusters/planning/cloud-guests.ts'
-import { formatAllowance, formatPrice, formatQuota } from '@muster/clusters/planning/offer-words.ts'
+import { formatAllowance, formatPrice, formatQuota } from '@muster/clusters/planning/format-catalog.ts'
+import { type CloudGuest, type GuestState, guestsOf } from '@muster/clusters/sharing/cloud-guests.ts'
 import type { Cloud } from '@muster/protocol/wire/cloud-agents.ts'
 import { SignAgain } from '../orders/sign-again.tsx'
 import { GroupShareNote } from '../sharing/group-share-note.tsx'
 import { HelpLink } from '../shell/help-link.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { type Column, RowTable } from '../shell/row-table.tsx'
-import { GiveBackCloud } from './give-back-cloud.tsx'
-import { HandOverCloud } from './hand-over-cloud.tsx'
+import { RemoveSharedCloud } from './remove-shared-cloud.tsx'
 import { ShareCloud } from './share-cloud.tsx'
+import { TransferCloud } from './transfer-cloud.tsx'
 import { useCloudUsers, useRenewUsers, useUnshareCloud } from './use-cloud-users.ts'
 
-/** Who may use a cloud, how much, and what they use now. One of them sees only the own line. */
+/**
+ * Shows who has access to a cloud, with their limits and current usage. Users other than the owner see only their own
+ * row.
+ */
 export function UserSection({ cloud }: { readonly cloud: Cloud }) {
   const title = cloud.owner === undefined ? 'Access' : 'Your limits'
-  // Somebody to whom it is only offered.
+  // The recipient of a pending transfer has no access yet.
   if (cloud.owner !== undefined && guestsOf(cloud, undefined).length === 0) return null
   return (
     <Paper component="section" withBorder p="md" aria-label={title}>
@@ -25,7 +28,7 @@ export function UserSection({ cloud }: { readonly cloud: Cloud }) {
         <Stack gap="sm">
           <Group justify="space-between">
             <Title order={2}>{title}</Title>
-            {cloud.through === undefined && <GiveBackCloud cloud={cloud} />}
+            {cloud.through === undefined && <RemoveSharedCloud cloud={cloud} />}
           </Group>
           <GuestTable label={title} guests={guestsOf(cloud, undefined)} columns={COLUMNS} />
           {cloud.through !== undefined && <GroupShareNote through={cloud.through} />}
@@ -35,7 +38,7 @@ export function UserSection({ cloud }: { readonly cloud: Cloud }) {
   )
 }
 
-/** Why somebody cannot use the cloud as the line says, or why it cannot be changed here. */
+/** Notes for entries that are not in effect or cannot be edited here. */
 const NOTES: Readonly<Partial<Record<GuestState, string>>> = {
   'in-file': 'set in the agent’s config file',
   waiting: 'waiting for the agent to sync',
@@ -62,11 +65,11 @@ const COLUMNS: readonly Column<CloudGuest>[] = [
     ),
   },
   { label: 'Limits', cell: ({ allowance }) => formatAllowance(allowance) },
-  { label: 'Current usage', cell: ({ use }) => useWords(use) },
+  { label: 'Current usage', cell: ({ use }) => formatUsage(use) },
   { label: 'Spent this month', cell: ({ use }) => use?.spent.map(formatPrice).join(' and ') || 'no known costs' },
 ]
 
-function useWords(use: CloudGuest['use']): string {
+function formatUsage(use: CloudGuest['use']): string {
   if (use === undefined || use.machines === 0) return 'none'
   return formatQuota({ instances: use.machines, cpus: use.cpus, memoryMiB: use.memoryMiB })
 }
@@ -91,7 +94,7 @@ function GuestTable({ label, guests, columns }: GuestTableProps) {
   )
 }
 
-/** For the owner, who changes it here unless the agent forbids that. */
+/** The owner's view. It is editable unless the agent's configuration forbids that. */
 function OwnUsers({ cloud, title }: { readonly cloud: Cloud; readonly title: string }) {
   const { id, report } = cloud
   const list = useCloudUsers(id)
@@ -152,7 +155,7 @@ function OwnUsers({ cloud, title }: { readonly cloud: Cloud; readonly title: str
         />
       )}
       <GuestTable label={title} guests={guests} columns={canChange ? [...COLUMNS, change] : COLUMNS} />
-      {canChange && <HandOverCloud cloudId={id} users={list.data} />}
+      {canChange && <TransferCloud cloudId={id} users={list.data} />}
     </Stack>
   )
 }

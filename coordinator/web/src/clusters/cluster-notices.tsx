@@ -1,6 +1,6 @@
 import { Alert, Anchor, Text } from '@mantine/core'
-import { copyDefinition } from '@muster/clusters/definition/copy-definition.ts'
-import { contextNoticeWords } from '@muster/contexts/market/notice-words.ts'
+import { copyDefinition } from '@muster/clusters/sharing/copy-definition.ts'
+import { formatContextNotices } from '@muster/contexts/market/notices.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters.ts'
 import { referenceOf } from '@muster/protocol/wire/sharing.ts'
 import { IconAlertTriangle } from '@tabler/icons-react'
@@ -8,7 +8,7 @@ import { useQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'
 import { contextNoticesQuery } from '../api/queries.ts'
 
-/** Says which contexts of a cluster are outdated, and leads to those that take their places. */
+/** Warns about a cluster's outdated contexts and links to their replacements. */
 export function ClusterNotices({ cluster }: { readonly cluster: Pick<Cluster, 'owner' | 'definition'> }) {
   const { data: notices = [] } = useQuery(contextNoticesQuery(copyDefinition(cluster)))
   if (notices.length === 0) return null
@@ -16,7 +16,7 @@ export function ClusterNotices({ cluster }: { readonly cluster: Pick<Cluster, 'o
     <Alert color="yellow" variant="light" icon={<IconAlertTriangle />} title="This cluster uses outdated contexts">
       {notices.map((notice) => (
         <Text key={notice.context} size="sm" className="breakable">
-          {contextNoticeWords([notice]).join(' ')}{' '}
+          {formatContextNotices([notice]).join(' ')}{' '}
           {notice.deprecation?.successor !== undefined && <Successor entry={notice.deprecation.successor} />}
         </Text>
       ))}

@@ -5,12 +5,12 @@ import { Link } from '@tanstack/react-router'
 import { api } from '../api/api.ts'
 import { clusterOriginQuery } from '../api/queries.ts'
 import { OriginBox } from '../market/origin-box.tsx'
-import { CompareDefinitionVersions } from './compare-definition-versions.tsx'
+import { CompareDefinitionVersions } from './definition/compare-definition-versions.tsx'
 
-/** From which definition a cluster was copied, and what came since; nothing for one that is no copy. */
+/** Shows which definition a cluster was copied from and what has changed since. Renders nothing if it is not a copy. */
 export function ClusterOrigin({ clusterId }: { readonly clusterId: string }) {
   const { data: origin } = useQuery(clusterOriginQuery(clusterId))
-  const [isOpen, news] = useDisclosure(false)
+  const [isOpen, changes] = useDisclosure(false)
   const client = useQueryClient()
   const note = useMutation({
     mutationFn: (version: number) => api.clusters.noteOrigin(clusterId, { version }),
@@ -30,7 +30,7 @@ export function ClusterOrigin({ clusterId }: { readonly clusterId: string }) {
         </Anchor>
       }
       action={
-        <Button size="xs" aria-expanded={isOpen} onClick={news.toggle}>
+        <Button size="xs" aria-expanded={isOpen} onClick={changes.toggle}>
           {isOpen ? 'Hide changes' : 'View changes'}
         </Button>
       }

@@ -1,20 +1,20 @@
 const TABS = ['picture', 'machines', 'members', 'services', 'usage', 'definition', 'sharing', 'market'] as const
 
-/** Tab of the page of a cluster. */
+/** A tab on the cluster page. */
 export type ClusterTab = (typeof TABS)[number]
 
-/** What the address of a cluster's page keeps. */
+/** Query parameters of the cluster page. */
 export interface ClusterSearch {
   readonly tab?: ClusterTab | undefined
 }
 
-/** Reads the address of a cluster's page; what does not fit is left out. */
+/** Parses the cluster page's query parameters, dropping invalid values. */
 export function decodeClusterSearch(search: Readonly<Record<string, unknown>>): ClusterSearch {
   const tab = findTab(search['tab'])
   return tab === undefined ? {} : { tab }
 }
 
-/** The tab of that name. */
+/** Returns the tab with the given name, if there is one. */
 export function findTab(value: unknown): ClusterTab | undefined {
   return TABS.find((candidate) => candidate === value)
 }

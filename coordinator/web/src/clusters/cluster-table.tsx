@@ -3,16 +3,16 @@ import type { Cluster } from '@muster/protocol/wire/clusters.ts'
 import { useQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'
 import { meshQuery } from '../api/queries.ts'
-import { AgeText } from '../shell/age-text.tsx'
 import { type Column, RowTable } from '../shell/row-table.tsx'
-import { countStatuses } from './member-list.ts'
-import { StatusCountsText } from './status-counts.tsx'
+import { AgeText } from '../shell/time/age-text.tsx'
+import { countStatuses } from './members/member-list.ts'
+import { StatusCountsText } from './members/status-counts.tsx'
 
-/** Meshes that a list asks for at most; an account with more clusters sees counts on the page of each. */
+/** Maximum number of clusters whose member counts the list fetches. The rest show counts only on their own pages. */
 const MAX_COUNTED = 20
-const COUNT_EVERY_MS = 15_000
+const COUNT_INTERVAL_MS = 15_000
 
-/** Clusters with their members. */
+/** Table of clusters with member counts. */
 export function ClusterTable({ clusters }: { readonly clusters: readonly Cluster[] }) {
   const counted = new Set(clusters.slice(0, MAX_COUNTED))
   const columns: readonly Column<Cluster>[] = [
@@ -29,7 +29,7 @@ export function ClusterTable({ clusters }: { readonly clusters: readonly Cluster
   return <RowTable label="Clusters" columns={columns} rows={clusters} keyOf={({ id }) => id} />
 }
 
-/** A cluster's name, which leads to it, and the version of its definition. */
+/** Shows a link to a cluster and its definition version. */
 export function ClusterName({ cluster }: { readonly cluster: Cluster }) {
   return (
     <div>
@@ -44,12 +44,12 @@ export function ClusterName({ cluster }: { readonly cluster: Cluster }) {
 }
 
 function MemberCounts({ id, isCounted }: { readonly id: string; readonly isCounted: boolean }) {
-  const mesh = useQuery({ ...meshQuery(id), enabled: isCounted, refetchInterval: COUNT_EVERY_MS, retry: false })
+  const mesh = useQuery({ ...meshQuery(id), enabled: isCounted, refetchInterval: COUNT_INTERVAL_MS, retry: false })
   if (mesh.data === undefined || mesh.data.phase !== 'member') {
-    const words = !isCounted ? 'see cluster page' : mesh.isPending ? '…' : 'unavailable'
+    const label = !isCounted ? 'see cluster page' : mesh.isPending ? '…' : 'unavailable'
     return (
       <Text size="sm" c="dimmed">
-        {words}
+        {label}
       </Text>
     )
   }

@@ -12,19 +12,19 @@ import { PublishCluster } from '../market/publish-cluster.tsx'
 import { ShareSection } from '../sharing/share-section.tsx'
 import { Loading } from '../shell/loading.tsx'
 import { QueryView } from '../shell/query-view.tsx'
-import { useNow } from '../shell/use-now.ts'
+import { useNow } from '../shell/time/use-now.ts'
 import { findTab } from './cluster-search.ts'
-import { DefinitionView } from './definition-view.tsx'
-import { findStaleness } from './freshness.ts'
-import { hasMachines } from './member-list.ts'
-import { MemberListView } from './member-list-view.tsx'
-import { MemberPanel } from './member-panel.tsx'
-import { MeshHead } from './mesh-head.tsx'
-import { MeshPicture } from './mesh-picture.tsx'
-import { ServiceList } from './service-list.tsx'
-import { SHARED_CLUSTERS } from './shared-clusters.ts'
+import { SHARED_CLUSTERS } from './cluster-sharing.ts'
+import { DefinitionView } from './definition/definition-view.tsx'
+import { ClusterMap } from './map/cluster-map.tsx'
+import { findStaleness } from './members/freshness.ts'
+import { hasMachines } from './members/member-list.ts'
+import { MemberListView } from './members/member-list-view.tsx'
+import { MemberPanel } from './members/member-panel.tsx'
+import { MeshSummary } from './members/mesh-summary.tsx'
+import { ServiceList } from './members/service-list.tsx'
 
-/** It brings tables and a graph that few look at. */
+/** Loaded lazily because most visits do not need its tables and charts. */
 const UsageTab = lazy(async () => ({ default: (await import('../usage/usage-tab.tsx')).UsageTab }))
 
 interface ClusterTabsProps {
@@ -33,7 +33,7 @@ interface ClusterTabsProps {
   readonly mesh: UseQueryResult<ClusterMesh>
 }
 
-/** Everything about one cluster; the address keeps which part is shown. */
+/** Tabs of the cluster page. The active tab is kept in the URL. */
 export function ClusterTabs({ cluster, etag, mesh }: ClusterTabsProps) {
   const { tab = 'picture' } = useSearch({ from: '/signed-in/clusters/$id' })
   const navigate = useNavigate({ from: '/clusters/$id' })
@@ -41,7 +41,7 @@ export function ClusterTabs({ cluster, etag, mesh }: ClusterTabsProps) {
     const next = findTab(value)
     void navigate({ search: { tab: next === 'picture' ? undefined : next }, replace: true })
   }
-  /** What is being planned: other numbers of machines than now, if any. */
+  /** Machine count overrides for the plan under review. Undefined when no plan is open. */
   const [planned, setPlanned] = useState<readonly CountOverride[]>()
   const plan = () => {
     setPlanned([])
@@ -84,7 +84,7 @@ interface MeshTabProps {
   readonly onPlan: () => void
 }
 
-/** What the coordinator knows of the mesh; in place of an empty map, how the cluster gets machines. */
+/** Shows the coordinator's view of the mesh, or deployment instructions if the map would be empty. */
 function MeshTab({ cluster, mesh, tab, onPlan }: MeshTabProps) {
   const { data: deployment } = useDeployment(cluster)
   const isIdle = deployment === null || deployment?.state === 'ended'
@@ -106,7 +106,7 @@ interface LiveMeshProps extends Pick<MeshTabProps, 'cluster' | 'tab'> {
   readonly receivedAt: number
 }
 
-/** What changes by itself: its age stands above, and it is grayed out when it may no longer hold. */
+/** Shows live mesh data with its age, grayed out when stale. */
 function LiveMesh({ cluster, mesh, receivedAt, tab }: LiveMeshProps) {
   const now = useNow(1_000)
   const [chosen, setChosen] = useState<string>()
@@ -115,9 +115,9 @@ function LiveMesh({ cluster, mesh, receivedAt, tab }: LiveMeshProps) {
   const open = setChosen
   return (
     <Stack gap="md">
-      <MeshHead mesh={mesh} staleness={staleness} ageMs={Math.max(0, now - receivedAt)} />
+      <MeshSummary mesh={mesh} staleness={staleness} ageMs={Math.max(0, now - receivedAt)} />
       {tab === 'picture' ? (
-        <MeshPicture mesh={mesh} definition={cluster.definition} isStale={isStale} chosen={chosen} onOpen={open} />
+        <ClusterMap mesh={mesh} definition={cluster.definition} isStale={isStale} chosen={chosen} onOpen={open} />
       ) : (
         <div data-stale={isStale || undefined}>
           {tab === 'members' ? (

@@ -1,6 +1,6 @@
 import { Button, Group, Stack, Text, TextInput } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
-import { copyDefinition } from '@muster/clusters/definition/copy-definition.ts'
+import { copyDefinition } from '@muster/clusters/sharing/copy-definition.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters.ts'
 import { referenceOf } from '@muster/protocol/wire/sharing.ts'
 import { IconCopy } from '@tabler/icons-react'
@@ -11,7 +11,7 @@ import { cloudNameProblem } from '../clouds/cloud-name-problem.ts'
 import { Dialog } from '../shell/dialog.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 
-/** Button and dialog that make a cluster of one's own from the definition of another. */
+/** Button and dialog that create a cluster from another user's definition. */
 export function CopyCluster({ cluster }: { readonly cluster: Cluster }) {
   const [isOpen, dialog] = useDisclosure(false)
   return (

@@ -20,7 +20,9 @@ interface DeleteClusterProps {
   readonly etag: string
 }
 
-/** Button and dialog that delete a cluster. Machines in clouds are ended first, since nobody could do so afterwards. */
+/**
+ * Button and dialog that delete a cluster. Cloud machines are terminated first, because that is impossible afterward.
+ */
 export function DeleteCluster({ cluster, etag }: DeleteClusterProps) {
   const [isOpen, dialog] = useDisclosure(false)
   const { data: deployment, isPending } = useDeployment(cluster)

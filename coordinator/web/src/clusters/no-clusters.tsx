@@ -2,7 +2,7 @@ import { Button, Code, EmptyState, Stack, Text } from '@mantine/core'
 import { IconTopologyStar3 } from '@tabler/icons-react'
 import { Link } from '@tanstack/react-router'
 
-/** What an account without clusters sees: how to get one. */
+/** Empty state for the cluster list. */
 export function NoClusters() {
   return (
     <Stack align="center" gap="xs" py="xl">

@@ -2,8 +2,8 @@ import type { Cluster } from '@muster/protocol/wire/clusters.ts'
 import { useQuery } from '@tanstack/react-query'
 import { sharedClustersQuery } from '../api/queries.ts'
 import { SHARED_COLUMNS, SharedTable } from '../sharing/shared-table.tsx'
-import { AgeText } from '../shell/age-text.tsx'
 import type { Column } from '../shell/row-table.tsx'
+import { AgeText } from '../shell/time/age-text.tsx'
 import { ClusterName } from './cluster-table.tsx'
 
 const COLUMNS: readonly Column<Cluster>[] = [
@@ -12,7 +12,7 @@ const COLUMNS: readonly Column<Cluster>[] = [
   { label: 'Updated', cell: ({ updatedAt }) => <AgeText at={updatedAt} /> },
 ]
 
-/** Definitions of others that the account may read. */
+/** Table of definitions shared with the account. */
 export function SharedClusters() {
   const { data = [] } = useQuery(sharedClustersQuery)
   return <SharedTable what="Definitions" columns={COLUMNS} rows={data} />

@@ -5,10 +5,10 @@ import { DeprecationNote } from '../market/deprecation-note.tsx'
 import { PublishedNote } from '../market/published-note.tsx'
 import { SharedNote } from '../sharing/shared-note.tsx'
 import { ClusterNotices } from './cluster-notices.tsx'
-import { DefinitionView } from './definition-view.tsx'
-import { SHARED_CLUSTERS } from './shared-clusters.ts'
+import { SHARED_CLUSTERS } from './cluster-sharing.ts'
+import { DefinitionView } from './definition/definition-view.tsx'
 
-/** The cluster of somebody else: its definition, without machines and members. */
+/** View of another user's cluster. It shows the definition but no machines or members. */
 export function SharedCluster({ cluster, etag }: { readonly cluster: Cluster; readonly etag: string }) {
   const navigate = useNavigate()
   return (

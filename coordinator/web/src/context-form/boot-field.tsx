@@ -1,9 +1,9 @@
 import { TextInput } from '@mantine/core'
 import { setBootSetting } from '@muster/contexts/editing/edit-boot-block.ts'
-import type { BootKey } from '@muster/contexts/userdata/boot-keys.ts'
+import type { BootKey } from '@muster/contexts/userdata/boot/boot-keys.ts'
 import { useState } from 'react'
-import { UNFIT } from './option-field.tsx'
-import { useTyped } from './use-typed.ts'
+import { INVALID_VALUE } from './option-field.tsx'
+import { useTextField } from './use-text-field.ts'
 
 interface BootFieldProps {
   readonly boot: BootKey
@@ -12,12 +12,12 @@ interface BootFieldProps {
   readonly onChange: (text: string) => void
 }
 
-/** Field for one setting of the boot loader. */
+/** Field for one boot loader setting. */
 export function BootField({ boot, text, value, onChange }: BootFieldProps) {
-  const [isUnfit, setUnfit] = useState(false)
-  const typed = useTyped(value ?? '', (wished) => {
-    const edited = setBootSetting(text, boot.key, wished.trim() === '' ? undefined : wished.trim())
-    setUnfit(edited === undefined)
+  const [isInvalid, setInvalid] = useState(false)
+  const typed = useTextField(value ?? '', (input) => {
+    const edited = setBootSetting(text, boot.key, input.trim() === '' ? undefined : input.trim())
+    setInvalid(edited === undefined)
     if (edited !== undefined) onChange(edited)
   })
   return (
@@ -25,7 +25,7 @@ export function BootField({ boot, text, value, onChange }: BootFieldProps) {
       label={boot.key}
       description={boot.description}
       placeholder={boot.values}
-      error={isUnfit ? UNFIT : undefined}
+      error={isInvalid ? INVALID_VALUE : undefined}
       {...typed}
     />
   )

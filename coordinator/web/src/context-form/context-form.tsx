@@ -3,14 +3,14 @@ import { settingOf } from '@muster/contexts/editing/edit-boot-block.ts'
 import { optionOf } from '@muster/contexts/editing/edit-option.ts'
 import { isSelected, selectPlugin } from '@muster/contexts/editing/select-plugin.ts'
 import type { AnyContextPlugin } from '@muster/contexts/plugins/plugin.ts'
-import { BOOT_KEYS } from '@muster/contexts/userdata/boot-keys.ts'
+import { BOOT_KEYS } from '@muster/contexts/userdata/boot/boot-keys.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
-import type { Diagnostic } from '@muster/contexts/userdata/diagnostic.ts'
+import type { Diagnostic } from '@muster/contexts/userdata/diagnostics/diagnostic.ts'
 import { useMemo } from 'react'
 import { EDITOR_PLUGINS } from '../editor/plugins.ts'
 import { BootField } from './boot-field.tsx'
+import { CHAPTERS, type Chapter, type ChapterPart, partsOf } from './chapters.ts'
 import { OptionField } from './option-field.tsx'
-import { CHAPTERS, type Chapter, type ChapterPart, partsOf } from './purposes.ts'
 
 interface ContextFormProps {
   readonly text: string
@@ -19,8 +19,8 @@ interface ContextFormProps {
 }
 
 /**
- * The whole context as questions. The text stays the truth: each answer changes its own lines, and comments, order and the script
- * stay as they are written.
+ * Form view of a context. The text remains the source of truth: each field edits only its own lines and preserves
+ * comments, ordering and scripts.
  */
 export function ContextForm(props: ContextFormProps) {
   const document = useMemo(() => decodeContext(props.text), [props.text])
@@ -40,7 +40,7 @@ export function ContextForm(props: ContextFormProps) {
                 <Group gap="xs">
                   <Text fw={600}>{chapter.title}</Text>
                   <Text size="sm" c="dimmed">
-                    {chapter.question}
+                    {chapter.subtitle}
                   </Text>
                   {count > 0 && (
                     <Badge variant="light" color="gray" tt="none">
@@ -50,7 +50,7 @@ export function ContextForm(props: ContextFormProps) {
                 </Group>
               </Accordion.Control>
               <Accordion.Panel>
-                <Questions {...props} chapter={chapter} parts={parts} />
+                <ChapterFields {...props} chapter={chapter} parts={parts} />
               </Accordion.Panel>
             </Accordion.Item>
           )
@@ -64,12 +64,12 @@ export function ContextForm(props: ContextFormProps) {
   )
 }
 
-interface QuestionsProps extends ContextFormProps {
+interface ChapterFieldsProps extends ContextFormProps {
   readonly chapter: Chapter
   readonly parts: readonly ChapterPart[]
 }
 
-function Questions({ chapter, parts, ...form }: QuestionsProps) {
+function ChapterFields({ chapter, parts, ...form }: ChapterFieldsProps) {
   return (
     <Stack gap="lg">
       {parts.map((part) => (
@@ -89,7 +89,7 @@ function Questions({ chapter, parts, ...form }: QuestionsProps) {
   )
 }
 
-/** Plugins of every image: they have no switch where they have keys. */
+/** Plugins that are part of every image and have no on/off switch. */
 const ALWAYS: readonly string[] = ['cernvm']
 
 function Part({ text, onChange, diagnostics, plugin, keys }: ContextFormProps & ChapterPart) {

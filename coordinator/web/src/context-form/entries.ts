@@ -3,14 +3,14 @@ import { hashPassword } from '@muster/contexts/plugins/cernvm/hash-password.ts'
 import { readPassword } from '@muster/contexts/plugins/cernvm/users.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 
-/** Lists that are shown as tables. */
+/** List types that are edited as tables. */
 export type TableType = 'users' | 'ssh-keys' | 'environment' | 'repositories'
 
-/** Columns of a table, and what stands between them in an entry. */
+/** A table's columns and the separator between an entry's fields. */
 export interface TableForm {
   readonly columns: readonly { readonly name: string; readonly placeholder: string; readonly isPassword?: true }[]
   readonly separator: string
-  /** What one row is. */
+  /** Noun for one row, such as "account". */
   readonly what: string
 }
 
@@ -51,7 +51,7 @@ export const TABLES: Readonly<Record<TableType, TableForm>> = {
   },
 }
 
-/** Fields of each entry; one with too many keeps the rest in the last. */
+/** Splits a value into rows and fields. Any extra fields remain in the last column. */
 export function rowsOf(value: string, type: TableType): readonly (readonly string[])[] {
   const { columns, separator } = TABLES[type]
   return entriesOf(value, type).map((entry) => {
@@ -61,16 +61,19 @@ export function rowsOf(value: string, type: TableType): readonly (readonly strin
   })
 }
 
-/** A cell of a table, and the text for it. */
-export interface CellWish {
-  /** The number of rows stands for a new one. */
+/** An edit to one table cell. */
+export interface CellEdit {
+  /** Row index. An index equal to the row count appends a row. */
   readonly row: number
   readonly column: number
   readonly text: string
 }
 
-/** The value with one cell changed; a row that becomes empty goes. Undefined when the text would be more than a field. */
-export function setCell(value: string, type: TableType, { row, column, text }: CellWish): string | undefined {
+/**
+ * Returns the value with one cell changed, removing the row if it becomes empty. Returns undefined if the text would
+ * spill into another field.
+ */
+export function setCell(value: string, type: TableType, { row, column, text }: CellEdit): string | undefined {
   const { columns, separator } = TABLES[type]
   const fields = rowsOf(value, type)[row] ?? columns.map(() => '')
   const isLast = column === columns.length - 1
@@ -80,14 +83,14 @@ export function setCell(value: string, type: TableType, { row, column, text }: C
   return setEntry(value, type, { index: row, entry })
 }
 
-/** A password as it is written into the text: hashed, unless it is a hash already or filled in later. */
+/** Returns the password as it is stored in the text: hashed, unless it is already a hash or a placeholder. */
 export function writtenPassword(typed: string, random: Uint8Array): string {
   if (typed === '' || /^\{\{[a-z.-]+\}\}$/.test(typed) || readPassword(typed).form === 'hash') return typed
   return hashPassword(new Secret(typed), random)
 }
 
-/** What a password cell says about a password that it does not show. */
-export function passwordWords(written: string): string | undefined {
+/** Returns the placeholder text for a password cell that hides its value. */
+export function describePassword(written: string): string | undefined {
   if (written === '') return undefined
   return readPassword(written).form === 'hash' ? 'set (hashed)' : 'set (plain text)'
 }

@@ -4,37 +4,44 @@ import type { KeySchema } from '@muster/contexts/sections/schema.ts'
 import { IconTrash } from '@tabler/icons-react'
 import { useState } from 'react'
 import { browserRandom } from '../api/browser-random.ts'
-import { passwordWords, rowsOf, setCell, TABLES, type TableType, writtenPassword } from './entries.ts'
-import { useTyped } from './use-typed.ts'
+import { describePassword, rowsOf, setCell, TABLES, type TableType, writtenPassword } from './entries.ts'
+import { useTextField } from './use-text-field.ts'
 
 interface EntryTableProps {
   readonly schema: KeySchema
   readonly type: TableType
-  /** Of the option. */
+  /** The option's value. */
   readonly value: string
   readonly problem: string | undefined
   readonly onChange: (value: string | undefined) => void
 }
 
-const UNFIT = 'A field cannot contain commas or the field separator.'
+const INVALID_VALUE = 'A field cannot contain commas or the field separator.'
 
 /** Whether entries of this type are shown as a table. */
 export function hasTable(type: KeySchema['type']): type is TableType {
   return type in TABLES
 }
 
-/** Entries of a list, a row for each and an empty one for a new one. Entries that are not touched stay as they are written. */
+/**
+ * Edits a list as a table, with an empty last row for adding an entry. Unedited entries keep their original formatting.
+ */
 export function EntryTable({ schema, type, value, problem, onChange }: EntryTableProps) {
-  const [isUnfit, setUnfit] = useState(false)
+  const [isInvalid, setInvalid] = useState(false)
   const { columns, what } = TABLES[type]
   const rows = rowsOf(value, type)
   const label = schema.label ?? schema.key
   const change = (edited: string | undefined) => {
-    setUnfit(edited === undefined)
+    setInvalid(edited === undefined)
     if (edited !== undefined && edited !== value) onChange(edited === '' ? undefined : edited)
   }
   return (
-    <Input.Wrapper label={label} description={schema.description} error={isUnfit ? UNFIT : problem} labelElement="div">
+    <Input.Wrapper
+      label={label}
+      description={schema.description}
+      error={isInvalid ? INVALID_VALUE : problem}
+      labelElement="div"
+    >
       <Table.ScrollContainer minWidth={420}>
         <Table layout="fixed" aria-label={label} verticalSpacing={4} horizontalSpacing={4} withRowBorders={false}>
           <Table.Thead>
@@ -47,7 +54,7 @@ export function EntryTable({ schema, type, value, problem, onChange }: EntryTabl
           </Table.Thead>
           <Table.Tbody>
             {[...rows, undefined].map((fields, row) => (
-              // biome-ignore lint/suspicious/noArrayIndexKey: a row is its place in the list
+              // biome-ignore lint/suspicious/noArrayIndexKey: rows are identified by their position
               <Table.Tr key={row}>
                 {columns.map((column, index) => (
                   <Table.Td key={column.name}>
@@ -89,15 +96,15 @@ interface CellProps {
   readonly onTyped: (text: string) => void
 }
 
-/** A password is hashed as it is entered, and never shown again. */
+/** One table cell. Passwords are hashed on entry and never shown again. */
 function Cell({ label, placeholder, isPassword, value, onTyped }: CellProps) {
   const commit = (text: string) => onTyped(isPassword ? writtenPassword(text, browserRandom.bytes(16)) : text.trim())
-  const typed = useTyped(isPassword ? '' : value, commit, isPassword ? 'cleared' : 'left')
+  const typed = useTextField(isPassword ? '' : value, commit, isPassword ? 'blur-and-clear' : 'blur')
   if (!isPassword) return <TextInput aria-label={label} placeholder={placeholder} {...typed} />
   return (
     <PasswordInput
       aria-label={label}
-      placeholder={passwordWords(value) ?? placeholder}
+      placeholder={describePassword(value) ?? placeholder}
       visibilityToggleButtonProps={{ 'aria-label': `Show ${label}` }}
       {...typed}
     />

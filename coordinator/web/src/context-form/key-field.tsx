@@ -1,20 +1,20 @@
 import { Group, NativeSelect, PasswordInput, Text, TextInput } from '@mantine/core'
 import type { KeySchema } from '@muster/contexts/sections/schema.ts'
-import { type Pace, useTyped } from './use-typed.ts'
+import { type CommitMode, useTextField } from './use-text-field.ts'
 
 interface KeyFieldProps {
   readonly schema: KeySchema
-  /** As written, or undefined when the text has no such key. */
+  /** The raw value, or undefined if the key is not in the text. */
   readonly value: string | undefined
   readonly problem: string | undefined
-  /** Undefined takes the key out. */
+  /** Undefined removes the key. */
   readonly onChange: (value: string | undefined) => void
-  /** @default left */
-  readonly pace?: Pace
+  /** @default blur */
+  readonly commitMode?: CommitMode
 }
 
-/** Field for one key, by its type. */
-export function KeyField({ schema, value, problem, onChange, pace }: KeyFieldProps) {
+/** Renders the appropriate input for a key's type. */
+export function KeyField({ schema, value, problem, onChange, commitMode }: KeyFieldProps) {
   const shared = {
     label: schema.label ?? schema.key,
     description:
@@ -37,7 +37,7 @@ export function KeyField({ schema, value, problem, onChange, pace }: KeyFieldPro
       />
     )
   }
-  return <TextField schema={schema} value={value ?? ''} shared={shared} onChange={onChange} pace={pace} />
+  return <TextField schema={schema} value={value ?? ''} shared={shared} onChange={onChange} commitMode={commitMode} />
 }
 
 interface TextFieldProps {
@@ -50,11 +50,11 @@ interface TextFieldProps {
     readonly withAsterisk: boolean
   }
   readonly onChange: (value: string | undefined) => void
-  readonly pace: Pace | undefined
+  readonly commitMode: CommitMode | undefined
 }
 
-function TextField({ schema, value, shared, onChange, pace }: TextFieldProps) {
-  const typed = useTyped(value, (text) => onChange(text.trim() === '' ? undefined : text.trim()), pace)
+function TextField({ schema, value, shared, onChange, commitMode }: TextFieldProps) {
+  const typed = useTextField(value, (text) => onChange(text.trim() === '' ? undefined : text.trim()), commitMode)
   const field = { ...shared, ...typed, ...(schema.example === undefined ? {} : { placeholder: schema.example }) }
   if (schema.isSecret === true || schema.type === 'users') {
     return <PasswordInput {...field} visibilityToggleButtonProps={{ 'aria-label': `Show ${shared.label}` }} />

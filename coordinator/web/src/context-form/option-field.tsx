@@ -3,8 +3,8 @@ import { selectPlugin } from '@muster/contexts/editing/select-plugin.ts'
 import type { AnyContextPlugin } from '@muster/contexts/plugins/plugin.ts'
 import type { KeySchema } from '@muster/contexts/sections/schema.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
-import type { Diagnostic } from '@muster/contexts/userdata/diagnostic.ts'
-import type { Option } from '@muster/contexts/userdata/ini.ts'
+import type { Diagnostic } from '@muster/contexts/userdata/diagnostics/diagnostic.ts'
+import type { Option } from '@muster/contexts/userdata/ini/ini.ts'
 import { useMemo, useState } from 'react'
 import { EntryTable, hasTable } from './entry-table.tsx'
 import { KeyField } from './key-field.tsx'
@@ -17,24 +17,25 @@ interface OptionFieldProps {
   readonly onChange: (text: string) => void
 }
 
-/** Why the text was not changed. */
-export const UNFIT = 'This value cannot contain line breaks or a ";" after a space. Remove them, or use the text view.'
+/** Error shown when a value cannot be written to the text. */
+export const INVALID_VALUE =
+  'This value cannot contain line breaks or a ";" after a space. Remove them, or use the text view.'
 
-/** Field for one key of a section, which reads and writes the text. */
+/** Field that reads and writes one key of a section in the text. */
 export function OptionField({ text, plugin, schema, diagnostics, onChange }: OptionFieldProps) {
-  const [isUnfit, setUnfit] = useState(false)
-  const place = { section: plugin.section, key: schema }
+  const [isInvalid, setInvalid] = useState(false)
+  const target = { section: plugin.section, key: schema }
   const option = useMemo(
     () => optionOf(decodeContext(text), { section: plugin.section, key: schema }),
     [text, plugin, schema],
   )
   const change = (value: string | undefined) => {
     const selected = value === undefined ? text : selectPlugin(text, plugin.name)
-    const edited = selected === undefined ? undefined : setOption(selected, place, value)
-    setUnfit(edited === undefined)
+    const edited = selected === undefined ? undefined : setOption(selected, target, value)
+    setInvalid(edited === undefined)
     if (edited !== undefined) onChange(edited)
   }
-  const problem = isUnfit ? UNFIT : option && problemAt(option, diagnostics)
+  const problem = isInvalid ? INVALID_VALUE : option && problemAt(option, diagnostics)
   if (hasTable(schema.type)) {
     return (
       <EntryTable schema={schema} type={schema.type} value={option?.value ?? ''} problem={problem} onChange={change} />

@@ -5,7 +5,7 @@ import { useChangeContext } from '../api/context-mutations.ts'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { nameProblem } from './name-problem.ts'
 
-/** Name and description, to change. */
+/** Form for editing a context's name and description. */
 export function ContextDetails({ context, etag }: { readonly context: Context; readonly etag: string }) {
   const [name, setName] = useState(context.name)
   const [description, setDescription] = useState(context.description)
@@ -14,8 +14,8 @@ export function ContextDetails({ context, etag }: { readonly context: Context; r
   const isSame = name.trim() === context.name && description.trim() === context.description
   const submit = (event: FormEvent) => {
     event.preventDefault()
-    const wish = { name: name.trim(), description: description.trim() }
-    if (problem === undefined) change.mutate({ change: wish, etag })
+    const input = { name: name.trim(), description: description.trim() }
+    if (problem === undefined) change.mutate({ change: input, etag })
   }
   return (
     <form onSubmit={submit}>

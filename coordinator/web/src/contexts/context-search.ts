@@ -2,18 +2,18 @@ import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 
 const TABS = ['text', 'plan', 'versions', 'compare', 'boot', 'sharing', 'market', 'details'] as const
 
-/** Tab of the page of a context. */
+/** A tab on the context page. */
 export type ContextTab = (typeof TABS)[number]
 
-/** What the address of a context's page keeps. */
+/** Query parameters of the context page. */
 export interface ContextSearch {
   readonly version?: number | undefined
-  /** First version of a comparison. */
+  /** Base version of a comparison. */
   readonly from?: number | undefined
   readonly tab?: ContextTab | undefined
 }
 
-/** Reads the address of a context's page; what does not fit is left out. */
+/** Parses the context page's query parameters, dropping invalid values. */
 export function decodeContextSearch(search: Readonly<Record<string, unknown>>): ContextSearch {
   const version = decodeVersion(search['version'])
   const from = decodeVersion(search['from'])
@@ -23,7 +23,7 @@ export function decodeContextSearch(search: Readonly<Record<string, unknown>>): 
   }
 }
 
-/** A version number in an address, or undefined. */
+/** Parses a version number from a query parameter. Returns undefined if it is invalid. */
 export function decodeVersion(value: unknown): number | undefined {
   const number = Number(value)
   return Number.isInteger(number) && number >= 1 && number <= 1_000_000 ? number : undefined

@@ -3,10 +3,10 @@ import type { Context } from '@muster/protocol/wire/contexts.ts'
 import { useQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'
 import { clustersQuery } from '../api/queries.ts'
-import { AgeText } from '../shell/age-text.tsx'
 import { type Column, RowTable } from '../shell/row-table.tsx'
-import { FormatBadge } from './format-badge.tsx'
-import { usedByWords } from './used-by.ts'
+import { AgeText } from '../shell/time/age-text.tsx'
+import { formatUsedBy } from './used-by.ts'
+import { FormatBadge } from './versions/format-badge.tsx'
 
 const COLUMNS: readonly Column<Context>[] = [
   { label: 'Name', isPlain: true, cell: (context) => <ContextName context={context} /> },
@@ -15,12 +15,12 @@ const COLUMNS: readonly Column<Context>[] = [
   { label: 'Updated', cell: (context) => <AgeText at={context.updatedAt} /> },
 ]
 
-/** Contexts with their latest versions. */
+/** Table of contexts with their latest versions. */
 export function ContextTable({ contexts }: { readonly contexts: readonly Context[] }) {
   return <RowTable label="Contexts" columns={COLUMNS} rows={contexts} keyOf={({ id }) => id} />
 }
 
-/** A context's name, which leads to it, and its description. */
+/** Shows a link to a context and its description. */
 export function ContextName({ context }: { readonly context: Context }) {
   return (
     <div>
@@ -38,10 +38,10 @@ export function ContextName({ context }: { readonly context: Context }) {
 
 function UsedBy({ context }: { readonly context: Context }) {
   const { data: clusters = [] } = useQuery(clustersQuery)
-  return <span className="breakable">{usedByWords(context, clusters) || 'nothing yet'}</span>
+  return <span className="breakable">{formatUsedBy(context, clusters) || 'nothing yet'}</span>
 }
 
-/** Number of the latest version, and whether it is sealed. */
+/** Shows the latest version number and whether it is sealed. */
 export function LatestVersion({ context }: { readonly context: Context }) {
   return (
     <Text size="sm" component="div">

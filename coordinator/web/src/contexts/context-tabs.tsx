@@ -8,17 +8,17 @@ import { BootPanel } from '../bootstrap/boot-panel.tsx'
 import { TextView } from '../editor/text-view.tsx'
 import { PublishSection } from '../market/publish-section.tsx'
 import { ShareSection } from '../sharing/share-section.tsx'
-import { AgeText } from '../shell/age-text.tsx'
-import { CompareVersions } from './compare-versions.tsx'
+import { AgeText } from '../shell/time/age-text.tsx'
 import { ContextDetails } from './context-details.tsx'
 import type { ContextTab } from './context-search.ts'
+import { SHARED_CONTEXTS } from './context-sharing.ts'
 import { DeleteContext } from './delete-context.tsx'
-import { FormatBadge } from './format-badge.tsx'
-import { SHARED_CONTEXTS } from './shared-contexts.ts'
-import { TextErrors } from './text-errors.tsx'
-import { TextPlan } from './text-plan.tsx'
-import { VersionTable } from './version-table.tsx'
-import { VersionText } from './version-text.tsx'
+import { CompareVersions } from './versions/compare-versions.tsx'
+import { FormatBadge } from './versions/format-badge.tsx'
+import { TextErrors } from './versions/text-errors.tsx'
+import { TextPlan } from './versions/text-plan.tsx'
+import { VersionTable } from './versions/version-table.tsx'
+import { VersionText } from './versions/version-text.tsx'
 
 interface ContextTabsProps {
   readonly context: Context
@@ -26,7 +26,7 @@ interface ContextTabsProps {
   readonly versions: readonly ContextVersionInfo[]
 }
 
-/** Everything about one context: text, plan, history, difference, details. The address keeps what is shown. */
+/** Tabs of the context page. The active tab and version are kept in the URL. */
 export function ContextTabs({ context, etag, versions }: ContextTabsProps) {
   const { id } = context
   const isOwn = context.owner === undefined

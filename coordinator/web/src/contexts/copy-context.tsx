@@ -12,7 +12,7 @@ import { Dialog } from '../shell/dialog.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { nameProblem } from './name-problem.ts'
 
-/** Button and dialog that make a context of one's own from the latest version of another. */
+/** Button and dialog that copy the latest version of a context into the user's account. */
 export function CopyContext({ context }: { readonly context: Context }) {
   const [isOpen, dialog] = useDisclosure(false)
   return (

@@ -11,7 +11,7 @@ import { TypedConfirmation } from '../shell/typed-confirmation.tsx'
 interface DeleteContextProps {
   readonly context: Context
   readonly etag: string
-  /** Machines that have one of its versions. */
+  /** Number of machines that use any version of the context. */
   readonly machineCount: number
 }
 

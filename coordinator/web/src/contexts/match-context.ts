@@ -1,8 +1,8 @@
 import type { Context } from '@muster/protocol/wire/contexts.ts'
 
-/** Whether a context has each word of a search in its name, description or owner. */
+/** Whether every search term occurs in the context's name, description or owner. */
 export function matchesContext(context: Context, search: string): boolean {
   const text = `${context.name} ${context.description} ${context.owner ?? ''}`.toLowerCase()
-  const words = search.toLowerCase().split(/\s+/)
-  return words.every((word) => text.includes(word))
+  const terms = search.toLowerCase().split(/\s+/)
+  return terms.every((terms) => text.includes(terms))
 }

@@ -1,4 +1,4 @@
-/** What is wrong with a wished name of a context or machine, or nothing (`DisplayName` of the wire). */
+/** Validates a context or machine name against the `DisplayName` wire type, and returns an error message, if any. */
 export function nameProblem(name: string): string | undefined {
   const text = name.trim()
   if (text === '') return 'Enter a name.'

@@ -2,7 +2,7 @@ import { Button, EmptyState } from '@mantine/core'
 import { IconFileText } from '@tabler/icons-react'
 import { Link } from '@tanstack/react-router'
 
-/** What an account without contexts sees: what a context is and how to write one. */
+/** Empty state for the context list. */
 export function NoContexts() {
   return (
     <EmptyState

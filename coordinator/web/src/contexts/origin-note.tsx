@@ -5,7 +5,9 @@ import { api } from '../api/api.ts'
 import { originQuery } from '../api/queries.ts'
 import { OriginBox } from '../market/origin-box.tsx'
 
-/** From where a copy comes, and what came since; nothing for a context that is none. */
+/**
+ * Shows which context this one was copied from and whether it has newer versions. Renders nothing if it is not a copy.
+ */
 export function OriginNote({ contextId }: { readonly contextId: string }) {
   const { data: origin } = useQuery(originQuery(contextId))
   const client = useQueryClient()

@@ -8,7 +8,7 @@ import { Link } from '@tanstack/react-router'
 import { machinesQuery } from '../api/queries.ts'
 import { UpdateMachines } from './update-machines.tsx'
 
-/** Says which machines have an older version of a context, and leads to their update. */
+/** Lists the machines that use an older version of a context, with a button to update them. */
 export function OutdatedMachines({ context }: { readonly context: Context }) {
   const { data: machines = [] } = useQuery(machinesQuery)
   const [isOpen, dialog] = useDisclosure(false)

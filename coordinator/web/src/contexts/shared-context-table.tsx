@@ -2,8 +2,8 @@ import type { Context } from '@muster/protocol/wire/contexts.ts'
 import { useQuery } from '@tanstack/react-query'
 import { sharedContextsQuery } from '../api/queries.ts'
 import { SHARED_COLUMNS, SharedTable } from '../sharing/shared-table.tsx'
-import { AgeText } from '../shell/age-text.tsx'
 import type { Column } from '../shell/row-table.tsx'
+import { AgeText } from '../shell/time/age-text.tsx'
 import { ContextName, LatestVersion } from './context-table.tsx'
 import { matchesContext } from './match-context.ts'
 
@@ -14,7 +14,7 @@ const COLUMNS: readonly Column<Context>[] = [
   { label: 'Updated', cell: (context) => <AgeText at={context.updatedAt} /> },
 ]
 
-/** Contexts of others that the account may read. */
+/** Table of contexts shared with the account. */
 export function SharedContexts({ search }: { readonly search: string }) {
   const { data = [] } = useQuery(sharedContextsQuery)
   const shown = data.filter((context) => matchesContext(context, search))

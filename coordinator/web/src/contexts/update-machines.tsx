@@ -10,10 +10,10 @@ import { useMutation } from '@tanstack/react-query'
 import { useState } from 'react'
 import { explainError } from '../api/explain-error.ts'
 import { describeOutcome } from '../machines/apply-outcome.ts'
-import { type Owner, speakWith, useOwner } from '../orders/owner-query.ts'
+import { connectTo, type Owner, useOwner } from '../orders/owner-query.ts'
 import { Dialog } from '../shell/dialog.tsx'
 import { QueryView } from '../shell/query-view.tsx'
-import { VersionText } from './version-text.tsx'
+import { VersionText } from './versions/version-text.tsx'
 
 interface UpdateMachinesProps {
   readonly context: Context
@@ -22,7 +22,10 @@ interface UpdateMachinesProps {
   readonly onClose: () => void
 }
 
-/** Dialog that brings several machines to the latest version: one first, the others after its success. */
+/**
+ * Dialog that updates several machines to the latest version. One machine goes first as a canary, and the rest follow
+ * if it succeeds.
+ */
 export function UpdateMachines({ context, machines, isOpen, onClose }: UpdateMachinesProps) {
   const owner = useOwner()
   const { version } = context.latest
@@ -50,7 +53,7 @@ interface RollOutProps {
 type RolledMachine = Rolled<Machine, FinishedApply>
 
 function RollOut({ owner, context, text, machines: outdated, onClose }: RollOutProps) {
-  // Those that are brought up to date leave the list of the page, but not this one.
+  // Snapshot the list, because updated machines drop out of the prop.
   const [machines] = useState(() => [...outdated].sort((a, b) => Number(b.isOnline) - Number(a.isOnline)))
   const [ended, setEnded] = useState<readonly RolledMachine[]>([])
   const update = useMutation({
@@ -73,7 +76,7 @@ function RollOut({ owner, context, text, machines: outdated, onClose }: RollOutP
             <Text size="sm" className="breakable">
               {machine.name}
             </Text>
-            <MachineEnd
+            <UpdateResult
               rolled={(update.data ?? ended).find((one) => one.machine.id === machine.id)}
               isPending={update.isPending}
             />
@@ -94,13 +97,13 @@ function RollOut({ owner, context, text, machines: outdated, onClose }: RollOutP
   )
 }
 
-function MachineEnd({ rolled, isPending }: { rolled: RolledMachine | undefined; isPending: boolean }) {
+function UpdateResult({ rolled, isPending }: { rolled: RolledMachine | undefined; isPending: boolean }) {
   if (rolled === undefined) return isPending ? <Loader size={16} aria-label="in progress" /> : null
   if (rolled.isDone) {
-    const words = describeOutcome(rolled.result.summary)
+    const outcome = describeOutcome(rolled.result.summary)
     return (
-      <Badge variant="light" color={words.color} tt="none">
-        {words.title}
+      <Badge variant="light" color={outcome.color} tt="none">
+        {outcome.title}
       </Badge>
     )
   }
@@ -112,7 +115,7 @@ function MachineEnd({ rolled, isPending }: { rolled: RolledMachine | undefined; 
 }
 
 async function applyTo(owner: Owner, machine: Machine, { id, name, latest }: Context, text: string) {
-  const owned = speakWith(owner, machine, new AbortController().signal)
+  const owned = connectTo(owner, machine, new AbortController().signal)
   const context = { id, name, version: latest.version, digest: digestText(text) }
   const plan = await owned.plan({ context, text, isStrict: false })
   if (plan.type === 'refused') throw new OrderError('refused', plan.message, { details: { reason: plan.code } })

@@ -4,12 +4,12 @@ import type { Cluster } from '@muster/protocol/wire/clusters.ts'
 import { type Context, machinesWith } from '@muster/protocol/wire/contexts.ts'
 
 /**
- * What has a context, in words: paired machines, and clusters whose services start with it. How many machines those have changes
- * with their work.
+ * Describes what uses a context: paired machines and clusters. Cluster machines are not counted, because their number
+ * changes with load.
  *
- * @returns empty for one that nothing uses
+ * @returns an empty string if the context is unused
  */
-export function usedByWords(
+export function formatUsedBy(
   context: Pick<Context, 'name' | 'owner' | 'uses'>,
   clusters: readonly Pick<Cluster, 'name' | 'definition'>[],
 ): string {

@@ -8,7 +8,7 @@ interface DashboardSectionProps {
   readonly children: ReactNode
 }
 
-/** One card of the dashboard, with the way to the whole list. */
+/** A dashboard card with a link to the full list. */
 export function DashboardSection({ title, to, children }: DashboardSectionProps) {
   return (
     <Paper component="section" withBorder p="md" aria-label={title}>

@@ -7,7 +7,7 @@ interface NextStepsProps {
   readonly hasMachines: boolean
 }
 
-/** The way of a new user in three steps; done ones are ticked. */
+/** Three-step onboarding checklist. */
 export function NextSteps({ hasContexts, hasMachines }: NextStepsProps) {
   const steps = [
     {
@@ -53,11 +53,11 @@ export function NextSteps({ hasContexts, hasMachines }: NextStepsProps) {
               </Text>
               {!step.isDone && (
                 <Group mt={6} gap="sm">
-                  {step.actions.map(({ to, label }, place) => (
+                  {step.actions.map(({ to, label }, position) => (
                     <Button
                       key={to}
                       size="sm"
-                      variant={index === current && place === 0 ? 'filled' : 'default'}
+                      variant={index === current && position === 0 ? 'filled' : 'default'}
                       renderRoot={(props) => <Link to={to} {...props} />}
                     >
                       {label}

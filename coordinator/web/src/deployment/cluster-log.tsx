@@ -1,20 +1,20 @@
 import { Button, Code, Group, Paper, Stack, Switch, Text, Title } from '@mantine/core'
-import { sortByTime } from '@muster/clusters/status/log-order.ts'
+import { sortByTime } from '@muster/clusters/status/sort-events.ts'
 import type { ClusterLogEntry } from '@muster/protocol/wire/deployments.ts'
 import { IconAlertTriangle, IconPoint } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import { useState } from 'react'
 import { clusterLogQuery } from '../api/deployment-queries.ts'
-import { AgeText } from '../shell/age-text.tsx'
 import { QueryView } from '../shell/query-view.tsx'
+import { AgeText } from '../shell/time/age-text.tsx'
 
-/** Entries at first, and more with each request. */
+/** Number of entries shown initially and added by each "Show older". */
 const STEP = 20
 
-/** What has happened to the machines of a cluster, newest first. */
+/** A cluster's event log, newest first. */
 export function ClusterLog({ clusterId }: { readonly clusterId: string }) {
   const log = useQuery(clusterLogQuery(clusterId))
-  const [isTroubleOnly, setTroubleOnly] = useState(false)
+  const [showsProblemsOnly, setProblemsOnly] = useState(false)
   const [count, setCount] = useState(STEP)
   return (
     <Paper component="section" withBorder p="md" aria-label="Events">
@@ -23,27 +23,27 @@ export function ClusterLog({ clusterId }: { readonly clusterId: string }) {
           <Title order={2}>Events</Title>
           <Switch
             label="Problems only"
-            checked={isTroubleOnly}
-            onChange={(event) => setTroubleOnly(event.currentTarget.checked)}
+            checked={showsProblemsOnly}
+            onChange={(event) => setProblemsOnly(event.currentTarget.checked)}
           />
         </Group>
         <QueryView query={log} what="events">
           {(all) => {
-            const found = sortByTime(all.filter(({ isProblem }) => isProblem || !isTroubleOnly)).toReversed()
+            const found = sortByTime(all.filter(({ isProblem }) => isProblem || !showsProblemsOnly)).toReversed()
             if (found.length === 0) {
               return (
                 <Text size="sm" c="dimmed">
-                  {isTroubleOnly ? 'No problems so far.' : 'No events yet.'}
+                  {showsProblemsOnly ? 'No problems so far.' : 'No events yet.'}
                 </Text>
               )
             }
-            const lastTrouble = found.find(({ isProblem }) => isProblem)
+            const lastProblem = found.find(({ isProblem }) => isProblem)
             return (
               <>
                 <Stack gap="xs" component="ol" p={0} m={0} style={{ listStyle: 'none' }} aria-label="Events">
                   {found.slice(0, count).map((entry) => (
                     <li key={entry.number}>
-                      <LogEntry entry={entry} isOpen={entry === lastTrouble} />
+                      <LogEntry entry={entry} isOpen={entry === lastProblem} />
                     </li>
                   ))}
                 </Stack>
@@ -68,7 +68,7 @@ export function ClusterLog({ clusterId }: { readonly clusterId: string }) {
 
 interface LogEntryProps {
   readonly entry: ClusterLogEntry
-  /** Its details are shown at first. */
+  /** Whether the details start expanded. */
   readonly isOpen: boolean
 }
 

@@ -1,12 +1,17 @@
-import { isSingleInstance } from '@muster/clusters/failover/one-machine.ts'
+import { isSingleInstance } from '@muster/clusters/failover/single-instance.ts'
 import type { DeploymentProgress } from '@muster/clusters/status/deployment-progress.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
 import type { Deployment } from '@muster/protocol/wire/deployments.ts'
 
 /**
- * `silent` what is known of some machines is old · `ready` · `drained` the same, but for machines that take no work ·
- * `failed` nothing more happens by itself · `growing` machines are on their way · `shrinking` only fewer are wanted ·
- * `waiting` those that are missing are kept from being started · `ending`, `ended` of the whole cluster
+ * Overall state of a deployment.
+ * - `silent`: an agent is offline, so some data is stale
+ * - `ready`: all machines are ready
+ * - `drained`: ready, except for drained machines
+ * - `failed`: stuck until the user intervenes
+ * - `growing`, `shrinking`: scaling up or down
+ * - `waiting`: the missing machines are blocked from launching
+ * - `ending`, `ended`: the whole cluster is stopping or has stopped
  */
 export type DeploymentState =
   | 'silent'
@@ -19,7 +24,7 @@ export type DeploymentState =
   | 'ending'
   | 'ended'
 
-/** How a deployment is as a whole. Machines of a silent agent are not said to be ready. */
+/** Returns a deployment's overall state. It is never `ready` while an agent with machines is offline. */
 export function stateOfDeployment(deployment: Deployment, progress: DeploymentProgress): DeploymentState {
   if (deployment.state !== 'running') return deployment.state
   if (silentClouds(deployment).length > 0) return 'silent'
@@ -30,19 +35,19 @@ export function stateOfDeployment(deployment: Deployment, progress: DeploymentPr
   return services.some(({ waiting }) => waiting > 0) ? 'waiting' : 'shrinking'
 }
 
-/** Names of clouds with machines, whose agents do not answer. */
+/** Returns the names of clouds that have machines and an offline agent. */
 export function silentClouds({ clouds, machines }: Deployment): readonly string[] {
   const isUsed = (name: string) => machines.some(({ cloud, count }) => cloud === name && count > 0)
   return clouds.filter((one) => !one.isOnline && (one.machines.length > 0 || isUsed(one.name))).map(({ name }) => name)
 }
 
-/** The one machine of a service, in a cloud that does not answer. */
+/** A singleton machine in a cloud whose agent is offline. */
 export interface SilentMachine {
   readonly service: string
   readonly cloud: string
 }
 
-/** Machines that may still run where nobody can be asked, and could be in another cloud. */
+/** Returns the singleton machines that may still be running in an offline cloud and could fail over to another. */
 export function silentMachines(
   { services }: Pick<ClusterDefinition, 'services'>,
   { machines, clouds }: Pick<Deployment, 'machines' | 'clouds'>,

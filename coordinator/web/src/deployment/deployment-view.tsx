@@ -1,35 +1,35 @@
-import { Alert, Button, Group, SimpleGrid, Stack } from '@mantine/core'
-import { isSelfScaling, queueOwner } from '@muster/clusters/autoscaler/scalable-services.ts'
+import { Alert, Button, Group, SimpleGrid, Stack, Text } from '@mantine/core'
+import { isSelfScaling, queueOwner } from '@muster/clusters/definition/scalable-services.ts'
 import type { CountOverride } from '@muster/clusters/planning/machine-targets.ts'
 import { deploymentProgress } from '@muster/clusters/status/deployment-progress.ts'
 import { neededMachines } from '@muster/clusters/status/needed-machines.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters.ts'
 import type { DeployedCloud, Deployment } from '@muster/protocol/wire/deployments.ts'
-import { IconClockPause } from '@tabler/icons-react'
+import { IconAlertTriangle, IconCheck, IconClockPause, IconHourglass, IconTool, IconWifiOff } from '@tabler/icons-react'
 import { Link } from '@tanstack/react-router'
-import { STALE_AFTER_MS } from '../clusters/freshness.ts'
-import { shortSpan } from '../clusters/member-words.ts'
-import { useNow } from '../shell/use-now.ts'
-import { CloudMachines } from './cloud-machines.tsx'
+import { formatShortDuration } from '../clusters/members/format-member.ts'
+import { STALE_AFTER_MS } from '../clusters/members/freshness.ts'
+import type { StatusStyle } from '../shell/state-badge.tsx'
+import { useNow } from '../shell/time/use-now.ts'
 import { ClusterLog } from './cluster-log.tsx'
-import { silentClouds, silentMachines, stateOfDeployment } from './deployment-state.ts'
-import { DeploymentSummary } from './deployment-summary.tsx'
+import { type DeploymentState, silentClouds, silentMachines, stateOfDeployment } from './deployment-state.ts'
 import { EndingClouds } from './ending-clouds.tsx'
 import { LeaveCloud } from './leave-cloud.tsx'
+import { CloudMachines } from './machines/cloud-machines.tsx'
+import { SilentMachines } from './machines/silent-machines.tsx'
 import { PauseCluster } from './pause-cluster.tsx'
 import { ServiceCard } from './service-card.tsx'
-import { SilentMachines } from './silent-machines.tsx'
 
 interface DeploymentViewProps {
   readonly cluster: Cluster
   readonly deployment: Deployment
   /** Epoch milliseconds. */
   readonly receivedAt: number
-  /** Asks to see what a change would do: other numbers of machines, or none of them. */
+  /** Opens a plan with the given machine count overrides, which may be empty. */
   readonly onPlan: (counts: readonly CountOverride[]) => void
 }
 
-/** Machines of a deployed cluster, by service and by cloud, and what has happened to them. */
+/** Shows a deployed cluster's machines by service and by cloud, followed by its event log. */
 export function DeploymentView({ cluster, deployment, receivedAt, onPlan }: DeploymentViewProps) {
   const now = useNow(5_000)
   const ageMs = now - receivedAt
@@ -39,7 +39,7 @@ export function DeploymentView({ cluster, deployment, receivedAt, onPlan }: Depl
   const isRunning = deployment.state === 'running'
   const needed = neededMachines(deployment, cluster.definition.services)
   const isFollowing = isSelfScaling(cluster.definition.services)
-  // Those that scale by themselves are shown without a machine, too: people wonder why there is none.
+  // Show autoscaled services even at zero machines, so that users can see why there are none.
   const shown = new Set([...services.keys(), ...needed.map(({ service }) => service)])
   return (
     <Stack gap="lg">
@@ -51,7 +51,7 @@ export function DeploymentView({ cluster, deployment, receivedAt, onPlan }: Depl
           title="This data may be out of date"
           role="status"
         >
-          No response from the coordinator for {shortSpan(ageMs)}. The machines keep running without it.
+          No response from the coordinator for {formatShortDuration(ageMs)}. The machines keep running without it.
         </Alert>
       )}
       <Group justify="space-between">
@@ -96,7 +96,7 @@ export function DeploymentView({ cluster, deployment, receivedAt, onPlan }: Depl
                   key={service}
                   service={cluster.definition.services.find(({ name }) => name === service)}
                   name={service}
-                  places={services.get(service) ?? []}
+                  placements={services.get(service) ?? []}
                   silentClouds={silentClouds(deployment)}
                   queueOf={queueOwner(cluster.definition.services)?.name}
                   why={needed.find((one) => one.service === service)?.why ?? []}
@@ -106,7 +106,7 @@ export function DeploymentView({ cluster, deployment, receivedAt, onPlan }: Depl
             </SimpleGrid>
           )}
           {deployment.clouds
-            .filter((cloud) => hasNews(cloud) || !isAware(cloud, deployment))
+            .filter((cloud) => hasActivity(cloud) || !isSynced(cloud, deployment))
             .map((cloud) => (
               <CloudMachines
                 key={cloud.name}
@@ -114,7 +114,7 @@ export function DeploymentView({ cluster, deployment, receivedAt, onPlan }: Depl
                 drained={deployment.drained ?? []}
                 cloud={cloud}
                 services={isRunning ? cluster.definition.services : []}
-                isAware={isAware(cloud, deployment)}
+                isSynced={isSynced(cloud, deployment)}
                 changedAt={deployment.changedAt}
               >
                 {isRunning && isFollowing && cluster.definition.clouds.length > 1 && (
@@ -129,11 +129,36 @@ export function DeploymentView({ cluster, deployment, receivedAt, onPlan }: Depl
   )
 }
 
-function hasNews({ machines, phase, problem: trouble }: DeployedCloud): boolean {
-  return machines.length > 0 || phase !== undefined || trouble !== undefined
+function hasActivity({ machines, phase, problem }: DeployedCloud): boolean {
+  return machines.length > 0 || phase !== undefined || problem !== undefined
 }
 
-/** Whether the agent of a cloud has heard of the last change. One that leaves the cluster gets an end of its own. */
-function isAware({ revision = 0, ending }: DeployedCloud, deployment: Deployment): boolean {
+/**
+ * Whether a cloud's agent has received the latest change. A cloud that is leaving the cluster is tracked separately.
+ */
+function isSynced({ revision = 0, ending }: DeployedCloud, deployment: Deployment): boolean {
   return ending !== undefined || revision >= deployment.revision
+}
+
+const STYLES: Readonly<Record<DeploymentState, StatusStyle>> = {
+  silent: { label: 'An agent is offline: its last report may be out of date', color: 'yellow', icon: IconWifiOff },
+  ready: { label: 'All machines are ready', color: 'teal', icon: IconCheck },
+  drained: { label: 'Ready, with some machines drained', color: 'yellow', icon: IconTool },
+  failed: { label: 'Some contexts failed to apply', color: 'red', icon: IconAlertTriangle },
+  growing: { label: 'Machines are starting', color: 'blue', icon: IconHourglass },
+  waiting: { label: 'Machines are waiting to launch', color: 'yellow', icon: IconClockPause },
+  shrinking: { label: 'Scaling down', color: 'gray', icon: IconHourglass },
+  ending: { label: 'Terminating all machines', color: 'gray', icon: IconClockPause },
+  ended: { label: 'The cluster is stopped', color: 'gray', icon: IconCheck },
+}
+
+/** One-line deployment status. Screen readers announce changes to it. */
+function DeploymentSummary({ state }: { readonly state: DeploymentState }) {
+  const { label, color, icon: Icon } = STYLES[state]
+  return (
+    <Group gap={8} role="status" wrap="nowrap">
+      <Icon size={20} color={`var(--mantine-color-${color}-text)`} aria-hidden style={{ flexShrink: 0 }} />
+      <Text fw={600}>{label}</Text>
+    </Group>
+  )
 }

@@ -1,12 +1,16 @@
-import { Group, Paper, Stack, Text } from '@mantine/core'
+import { Button, Group, List, Paper, Stack, Text } from '@mantine/core'
+import { useDisclosure } from '@mantine/hooks'
+import { machineName } from '@muster/clusters/definition/slots.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import type { DeployedCloud, Deployment } from '@muster/protocol/wire/deployments.ts'
 import { IconCheck, IconHourglass, IconMinus, IconWifiOff } from '@tabler/icons-react'
-import { AgeText } from '../shell/age-text.tsx'
-import { type EndingState, endingStateOf } from './left-machines.ts'
-import { WriteOff } from './write-off.tsx'
+import { useEndDeployment } from '../api/end-deployment.ts'
+import { Dialog } from '../shell/dialog.tsx'
+import { AgeText } from '../shell/time/age-text.tsx'
+import { TypedConfirmation } from '../shell/typed-confirmation.tsx'
+import { type EndingState, endingStateOf } from './ending-state.ts'
 
-const LOOKS: Readonly<Record<EndingState, { readonly color: string; readonly icon: typeof IconCheck }>> = {
+const STYLES: Readonly<Record<EndingState, { readonly color: string; readonly icon: typeof IconCheck }>> = {
   gone: { color: 'teal', icon: IconCheck },
   waiting: { color: 'blue', icon: IconHourglass },
   silent: { color: 'yellow', icon: IconWifiOff },
@@ -18,7 +22,7 @@ interface EndingCloudsProps {
   readonly deployment: Deployment
 }
 
-/** What may still run where, until every cloud has confirmed that nothing is left. */
+/** Lists the machines that may still be running in each cloud, until every cloud confirms termination. */
 export function EndingClouds({ clusterId, deployment }: EndingCloudsProps) {
   if (deployment.clouds.length === 0) return null
   return (
@@ -26,7 +30,7 @@ export function EndingClouds({ clusterId, deployment }: EndingCloudsProps) {
       <Stack gap="sm" component="ul" p={0} m={0} style={{ listStyle: 'none' }} aria-label="Remaining machines">
         {deployment.clouds.map((cloud) => {
           const state = endingStateOf(cloud)
-          const { color, icon: Icon } = LOOKS[state]
+          const { color, icon: Icon } = STYLES[state]
           return (
             <Group key={cloud.name} component="li" justify="space-between" gap="sm">
               <Group gap={8} wrap="nowrap" align="flex-start" flex="1 1 220px">
@@ -37,10 +41,10 @@ export function EndingClouds({ clusterId, deployment }: EndingCloudsProps) {
                   style={{ flexShrink: 0, marginTop: 2 }}
                 />
                 <Text size="sm" component="div" className="breakable">
-                  <b>{cloud.name}</b>: <Left cloud={cloud} state={state} />
+                  <b>{cloud.name}</b>: <RemainingMachines cloud={cloud} state={state} />
                 </Text>
               </Group>
-              {state === 'silent' && <WriteOff clusterId={clusterId} cloud={cloud} />}
+              {state === 'silent' && <AbandonCloud clusterId={clusterId} cloud={cloud} />}
             </Group>
           )
         })}
@@ -49,7 +53,7 @@ export function EndingClouds({ clusterId, deployment }: EndingCloudsProps) {
   )
 }
 
-function Left({ cloud, state }: { readonly cloud: DeployedCloud; readonly state: EndingState }) {
+function RemainingMachines({ cloud, state }: { readonly cloud: DeployedCloud; readonly state: EndingState }) {
   const { machines, seenAt } = cloud
   const left = formatCount(machines.length, 'machine')
   if (state === 'gone') return 'all machines terminated.'
@@ -64,6 +68,52 @@ function Left({ cloud, state }: { readonly cloud: DeployedCloud; readonly state:
         </>
       )}
       .
+    </>
+  )
+}
+
+interface AbandonCloudProps {
+  readonly clusterId: string
+  readonly cloud: DeployedCloud
+}
+
+/** Button and dialog that stop waiting for the machines of a cloud whose agent is permanently gone. */
+function AbandonCloud({ clusterId, cloud: { name, machines } }: AbandonCloudProps) {
+  const [isOpen, dialog] = useDisclosure(false)
+  const end = useEndDeployment(clusterId)
+  return (
+    <>
+      <Button size="xs" variant="light" color="red" onClick={dialog.open} aria-label={`Abandon ${name}`}>
+        Abandon…
+      </Button>
+      <Dialog isOpen={isOpen} onClose={dialog.close} title={`Abandon the machines in ${name}?`}>
+        <TypedConfirmation
+          name={name}
+          action="Abandon"
+          isPending={end.isPending}
+          error={end.error}
+          onCancel={dialog.close}
+          onConfirm={() => end.mutate([name], { onSuccess: dialog.close })}
+        >
+          <Stack gap="xs">
+            <Text size="sm">
+              Continue only if the agent for {name} is permanently gone. This does not terminate its machines. Delete
+              them at the provider yourself, or you will keep paying for them.
+            </Text>
+            {machines.length > 0 && (
+              <List size="sm" className="breakable">
+                {machines.map((machine) => (
+                  <List.Item key={`${machineName(machine)}-${machine.generation}`}>
+                    {[machineName(machine), machine.instance, ...machine.addresses]
+                      .filter((part) => part !== undefined)
+                      .join(', ')}
+                  </List.Item>
+                ))}
+              </List>
+            )}
+          </Stack>
+        </TypedConfirmation>
+      </Dialog>
     </>
   )
 }

@@ -11,7 +11,7 @@ interface LeaveCloudProps {
   readonly cloud: string
 }
 
-/** Has workers that follow a queue leave a cloud, or says that they do and takes it back. */
+/** Button that moves queue-driven workers out of a cloud, or shows a move in progress and lets the user cancel it. */
 export function LeaveCloud({ cluster: { id, definition }, deployment, cloud }: LeaveCloudProps) {
   const leave = useLeaveCloud(id, definition, cloud)
   const isLeaving = deployment.leaving?.includes(cloud) === true

@@ -7,17 +7,17 @@ import { DeploymentView } from './deployment-view.tsx'
 import { NotDeployed } from './not-deployed.tsx'
 import { useDeployment } from './use-deployment.ts'
 
-/** It brings the code that seals, which those who only look do not need. */
-const DeployPlan = lazy(async () => ({ default: (await import('./deploy-plan.tsx')).DeployPlan }))
+/** Loaded lazily because it pulls in the encryption code, which viewing does not need. */
+const DeployPlan = lazy(async () => ({ default: (await import('./plan/deploy-plan.tsx')).DeployPlan }))
 
 interface MachinesTabProps {
   readonly cluster: Cluster
-  /** What is being planned: other numbers of machines than now, if any. */
+  /** Machine count overrides for the plan under review. Undefined when no plan is open. */
   readonly planned: readonly CountOverride[] | undefined
   readonly onPlan: (counts: readonly CountOverride[] | undefined) => void
 }
 
-/** Machines of a cluster that its clouds have started, and the way to change them. */
+/** The Machines tab: a cluster's cloud machines, or the plan for changing them. */
 export function MachinesTab({ cluster, planned, onPlan }: MachinesTabProps) {
   const deployment = useDeployment(cluster)
   if (planned !== undefined) {

@@ -5,7 +5,7 @@ import { Link } from '@tanstack/react-router'
 import { cloudsQuery } from '../api/cloud-queries.ts'
 import { QueryView } from '../shell/query-view.tsx'
 
-/** A cluster without machines in clouds: how it gets them. */
+/** Empty state for a cluster that has not been deployed. */
 export function NotDeployed({ onPlan }: { readonly onPlan: () => void }) {
   const clouds = useQuery(cloudsQuery)
   return (

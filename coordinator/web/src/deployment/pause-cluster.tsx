@@ -8,7 +8,7 @@ interface PauseClusterProps {
   readonly isPaused: boolean
 }
 
-/** Stops the start of machines, or says that it is stopped and ends that. */
+/** Button that pauses launches, or a notice with a resume button while the cluster is paused. */
 export function PauseCluster({ clusterId, isPaused }: PauseClusterProps) {
   const pause = usePauseCluster(clusterId)
   if (pause.error !== null) return <ProblemAlert error={pause.error} />

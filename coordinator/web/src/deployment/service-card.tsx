@@ -2,31 +2,31 @@ import { Button, Group, NumberInput, Paper, Progress, Stack, Text, Title } from 
 import type { MachineState, ServiceProgress } from '@muster/clusters/status/deployment-progress.ts'
 import type { ClusterService } from '@muster/protocol/wire/clusters.ts'
 import { type FormEvent, useState } from 'react'
-import { MACHINE_LOOKS, StateCounts } from './machine-state.tsx'
+import { MACHINE_STYLES, StateCounts } from './machines/machine-state.tsx'
 
 const STATES: readonly MachineState[] = ['ready', 'starting', 'waiting', 'updating', 'failed', 'drained', 'leaving']
 
 interface ServiceCardProps {
   readonly name: string
-  /** Undefined when the definition no longer has it. */
+  /** Undefined if the service is no longer in the definition. */
   readonly service: ClusterService | undefined
-  /** Each cloud with machines of it. */
-  readonly places: readonly ServiceProgress[]
-  /** Where numbers may be old. */
+  /** Machine counts for each cloud that runs the service. */
+  readonly placements: readonly ServiceProgress[]
+  /** Clouds whose counts may be stale. */
   readonly silentClouds: readonly string[]
-  /** Service whose queue decides how many workers there are; undefined without one. */
+  /** The service whose queue drives the worker count, if any. */
   readonly queueOf: string | undefined
-  /** How the number of workers that scale by themselves came about, and what is in the way of more. */
+  /** Reasons for the autoscaled worker count, and anything that limits it. */
   readonly why: readonly string[]
-  /** Shows what another number of machines would do. */
+  /** Opens a plan for a different machine count. */
   readonly onScale: (count: number) => void
 }
 
-/** How many machines of a service are wanted and how they are, in all and for each cloud. */
-export function ServiceCard({ name, service, places, silentClouds, queueOf, why, onScale }: ServiceCardProps) {
-  const sum = (key: MachineState | 'wanted') => places.reduce((total, place) => total + place[key], 0)
+/** Shows a service's desired machine count and machine states, in total and per cloud. */
+export function ServiceCard({ name, service, placements, silentClouds, queueOf, why, onScale }: ServiceCardProps) {
+  const sum = (key: MachineState | 'desired') => placements.reduce((total, placement) => total + placement[key], 0)
   const all = Math.max(
-    sum('wanted'),
+    sum('desired'),
     STATES.reduce((total, state) => total + sum(state), 0),
   )
   const isVacuum = service?.vacuum === true
@@ -39,31 +39,31 @@ export function ServiceCard({ name, service, places, silentClouds, queueOf, why,
             {name}
           </Title>
           <Text size="sm">
-            {sum('ready') > sum('wanted')
-              ? `${sum('ready')} ready, ${sum('wanted')} desired`
-              : `${sum('ready')} of ${sum('wanted')} ready`}
+            {sum('ready') > sum('desired')
+              ? `${sum('ready')} ready, ${sum('desired')} desired`
+              : `${sum('ready')} of ${sum('desired')} ready`}
           </Text>
         </Group>
-        {/* The numbers below say the same. */}
+        {/* Decorative: the counts below carry the same information. */}
         <Progress.Root size="sm" aria-hidden>
           {STATES.map((state) => (
             <Progress.Section
               key={state}
               value={all === 0 ? 0 : (sum(state) / all) * 100}
-              color={MACHINE_LOOKS[state].color}
-              aria-label={MACHINE_LOOKS[state].words}
+              color={MACHINE_STYLES[state].color}
+              aria-label={MACHINE_STYLES[state].label}
             />
           ))}
         </Progress.Root>
         <Stack gap={4} component="ul" p={0} m={0} style={{ listStyle: 'none' }}>
-          {places.map((place) => (
-            <li key={place.cloud} data-stale={silentClouds.includes(place.cloud) || undefined}>
-              <PlaceCounts place={place} />
+          {placements.map((placement) => (
+            <li key={placement.cloud} data-stale={silentClouds.includes(placement.cloud) || undefined}>
+              <CloudCounts placement={placement} />
             </li>
           ))}
         </Stack>
         {service?.kind === 'scalable' && !isSelfScaling && (
-          <ScaleForm key={sum('wanted')} service={service} present={sum('wanted')} onScale={onScale} />
+          <ScaleForm key={sum('desired')} service={service} present={sum('desired')} onScale={onScale} />
         )}
         {service?.kind === 'scalable' && isSelfScaling && (
           <Text size="sm" c="dimmed" component="div">
@@ -82,13 +82,13 @@ function rangeOf({ min = 0, max }: ClusterService): string {
   return max === undefined ? `${min} machines or more` : `${min} to ${max} machines`
 }
 
-function PlaceCounts({ place }: { readonly place: ServiceProgress }) {
+function CloudCounts({ placement }: { readonly placement: ServiceProgress }) {
   return (
     <Group gap="sm">
       <Text size="sm" className="breakable">
-        <b>{place.cloud}</b>: {place.desired} desired
+        <b>{placement.cloud}</b>: {placement.desired} desired
       </Text>
-      <StateCounts counts={place} />
+      <StateCounts counts={placement} />
     </Group>
   )
 }
@@ -99,7 +99,7 @@ interface ScaleFormProps {
   readonly onScale: (count: number) => void
 }
 
-/** Asks for another number of workers. Nothing changes before the plan for it was agreed to. */
+/** Form for entering a new worker count. Nothing changes until the resulting plan is approved. */
 function ScaleForm({ service: { name, min = 0, max = 100_000 }, present, onScale }: ScaleFormProps) {
   const [count, setCount] = useState<number | string>(present)
   const isOther = typeof count === 'number' && count !== present

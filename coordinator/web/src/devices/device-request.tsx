@@ -1,13 +1,15 @@
-import { Alert, Stack, Text } from '@mantine/core'
+import { Alert, Button, Group, Stack, Text } from '@mantine/core'
 import type { DeviceKind } from '@muster/protocol/wire/accounts.ts'
 import { IconShieldExclamation } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import type { ReactNode } from 'react'
-import { pendingDeviceQuery } from '../api/queries.ts'
+import { useApproveDevice } from '../api/account-mutations.ts'
+import { identitiesQuery, pendingDeviceQuery } from '../api/queries.ts'
+import { ConfirmOwner } from '../settings/confirm-owner.tsx'
 import { FactList } from '../shell/fact-list.tsx'
+import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { QueryView } from '../shell/query-view.tsx'
-import { describeTime } from '../shell/time-text.ts'
-import { ApproveDevice } from './approve-device.tsx'
+import { describeTime } from '../shell/time/format-time.ts'
 
 interface DeviceRequestProps {
   readonly code: string
@@ -38,7 +40,7 @@ const WARNINGS: Readonly<Record<DeviceKind, ReactNode>> = {
   ),
 }
 
-/** Who asks to be let in with a code, and the button that lets them. */
+/** Shows the request behind a device code, with a button to approve it. */
 export function DeviceRequest({ code, onApproved, onCancel }: DeviceRequestProps) {
   const pending = useQuery(pendingDeviceQuery(code))
   return (
@@ -59,5 +61,49 @@ export function DeviceRequest({ code, onApproved, onCancel }: DeviceRequestProps
         </Stack>
       )}
     </QueryView>
+  )
+}
+
+interface ApproveDeviceProps {
+  readonly code: string
+  readonly kind: DeviceKind
+  readonly onApproved: () => void
+  readonly onCancel: () => void
+}
+
+/**
+ * Approves a device code. Commands that modify the account require reauthentication first, in case someone else is
+ * using this browser.
+ */
+function ApproveDevice({ code, kind, onApproved, onCancel }: ApproveDeviceProps) {
+  const approve = useApproveDevice()
+  const { data: identities } = useQuery({ ...identitiesQuery, enabled: kind === 'command' })
+  const submit = () => approve.mutate(code, { onSuccess: onApproved })
+  return (
+    <Stack>
+      {approve.error !== null && <ProblemAlert error={approve.error} />}
+      {kind === 'command' && identities?.isConfirmed === false ? (
+        <ConfirmOwner
+          identities={identities}
+          action="Approve"
+          page={`/device?code=${encodeURIComponent(code)}`}
+          onConfirmed={submit}
+          onCancel={onCancel}
+        />
+      ) : (
+        <Group justify="flex-end">
+          <Button variant="default" onClick={onCancel}>
+            Cancel
+          </Button>
+          <Button
+            loading={approve.isPending}
+            disabled={kind === 'command' && identities === undefined}
+            onClick={submit}
+          >
+            Approve
+          </Button>
+        </Group>
+      )}
+    </Stack>
   )
 }

@@ -1,7 +1,7 @@
 import { Alert, Button, Group, Text } from '@mantine/core'
 import { IconRestore } from '@tabler/icons-react'
 
-/** Says that a form shows what was typed before the page was reloaded, and offers to begin again. */
+/** Notice that unsaved input was restored after a reload, with a button to discard it. */
 export function DraftNote({ onDiscard }: { readonly onDiscard: () => void }) {
   return (
     <Alert color="blue" variant="light" icon={<IconRestore />} role="status" py="xs">

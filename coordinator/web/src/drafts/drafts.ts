@@ -1,12 +1,12 @@
 /** Unsaved fields of a form, by name. */
 export type Draft = Readonly<Record<string, string>>
 
-/** Where drafts are kept: the `sessionStorage` of a browser, which ends with its tab. */
+/** Storage for drafts. In the browser this is `sessionStorage`, which is cleared when the tab closes. */
 export type DraftStorage = Pick<Storage, 'getItem' | 'setItem' | 'removeItem' | 'key' | 'length'>
 
 const PREFIX = 'muster-draft:'
 
-/** The draft of a form, or undefined when there is none that can be read. */
+/** Returns a form's draft, or undefined if it is missing or unreadable. */
 export function readDraft(storage: DraftStorage, form: string): Draft | undefined {
   const kept = storage.getItem(PREFIX + form)
   if (kept === null) return undefined
@@ -18,7 +18,7 @@ export function readDraft(storage: DraftStorage, form: string): Draft | undefine
   }
 }
 
-/** Keeps the draft of a form in place of the one before; undefined removes it. */
+/** Saves a form's draft, replacing the previous one. Undefined removes it. */
 export function writeDraft(storage: DraftStorage, form: string, draft: Draft | undefined): void {
   if (draft === undefined) {
     storage.removeItem(PREFIX + form)
@@ -27,12 +27,12 @@ export function writeDraft(storage: DraftStorage, form: string, draft: Draft | u
   try {
     storage.setItem(PREFIX + form, JSON.stringify(draft))
   } catch {
-    // The storage is full or closed. An old draft in place of the present one would only mislead.
+    // Storage is full or unavailable. Remove the old draft, which would now be misleading.
     storage.removeItem(PREFIX + form)
   }
 }
 
-/** Removes the drafts of all forms: at sign-out. */
+/** Removes all drafts. Called at sign-out. */
 export function forgetDrafts(storage: DraftStorage): void {
   const keys = Array.from({ length: storage.length }, (_, index) => storage.key(index))
   for (const key of keys) if (key?.startsWith(PREFIX)) storage.removeItem(key)

@@ -4,19 +4,19 @@ import { sessionQuery } from '../api/queries.ts'
 import { type Draft, readDraft, writeDraft } from './drafts.ts'
 
 interface KeptDraft {
-  /** The draft that was there when the form was opened. */
+  /** The draft that existed when the form was opened. */
   readonly found: Draft | undefined
-  /** Keeps these fields in place of those before; undefined when there is nothing unsaved, or nothing may be kept. */
+  /** Replaces the draft. Pass undefined if there are no unsaved changes or they must not be stored. */
   readonly keep: (draft: Draft | undefined) => void
 }
 
 /**
- * What the signed-in person has typed into a form, kept over a reload of its tab. It is stored as it is: a text that was
- * or will be sealed must never be given to `keep`.
+ * Preserves the current user's form input across reloads of the tab. Drafts are stored unencrypted, so never pass text
+ * that was or will be sealed to `keep`.
  */
 export function useDraft(form: string): KeptDraft {
   const { data: session } = useQuery(sessionQuery)
-  // The person of the first moment: when the session ends meanwhile, the draft is still hers.
+  // Capture the account once, so that the draft keeps its key if the session ends.
   const [draft] = useState(() => {
     const name = `${session?.account.id ?? ''} ${form}`
     const keep = (fields: Draft | undefined) => writeDraft(sessionStorage, name, fields)

@@ -1,27 +1,27 @@
 import type { Plan } from '@muster/contexts/plan/plan.ts'
 import { planContext } from '@muster/contexts/plan/plan-context.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
-import type { Diagnostic } from '@muster/contexts/userdata/diagnostic.ts'
+import type { Diagnostic } from '@muster/contexts/userdata/diagnostics/diagnostic.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { SAMPLE_FACTS } from '../plan/sample-facts.ts'
 
-/** What the same code as the agent's and the command line's makes of a text. */
+/** Result of analyzing a context with the same code that the agent and the CLI use. */
 export interface ContextAnalysis {
-  /** By place; errors, warnings and notes. */
+  /** Errors, warnings and notes, sorted by position. */
   readonly diagnostics: readonly Diagnostic[]
-  /** Of what can be used; undefined when that is nothing. */
+  /** Plan for the valid parts of the text, or undefined if there are none. */
   readonly plan: Plan | undefined
 }
 
-/** Decodes and plans a text for a sample machine; pure, a few milliseconds for a usual context. */
+/** Decodes and plans a text for a sample machine. It is pure and takes a few milliseconds for a typical context. */
 export function analyzeContext(text: string): ContextAnalysis {
-  // Nobody has made a mistake before the first letter.
+  // An empty editor is not an error.
   if (text.trim() === '') return { diagnostics: [], plan: undefined }
   const { plan, diagnostics } = planContext(decodeContext(text), SAMPLE_FACTS)
   return { plan, diagnostics: diagnostics.toSorted((a, b) => a.span.start.offset - b.span.start.offset) }
 }
 
-/** How many problems there are of each kind, in words. */
+/** Formats the number of problems of each severity. */
 export function summarizeProblems(diagnostics: readonly Diagnostic[]): string {
   const errors = diagnostics.filter((diagnostic) => diagnostic.severity === 'error').length
   const warnings = diagnostics.filter((diagnostic) => diagnostic.severity === 'warning').length

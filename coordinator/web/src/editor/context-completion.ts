@@ -28,7 +28,7 @@ export function completeContext(plugins: readonly AnyContextPlugin[]) {
   }
 }
 
-/** The schema of a key of a plugin by any of its spellings, in any case. */
+/** Finds the schema of a plugin key by its name or an alias, ignoring case. */
 export function findKey(plugin: AnyContextPlugin, key: string): KeySchema | undefined {
   const name = key.toLowerCase()
   return plugin.schema.keys.find((schema) => schema.key === name || schema.aliases?.includes(name) === true)

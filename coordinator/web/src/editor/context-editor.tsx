@@ -12,7 +12,7 @@ import {
   lineNumbers,
 } from '@codemirror/view'
 import type { AnyContextPlugin } from '@muster/contexts/plugins/plugin.ts'
-import type { Diagnostic } from '@muster/contexts/userdata/diagnostic.ts'
+import type { Diagnostic } from '@muster/contexts/userdata/diagnostics/diagnostic.ts'
 import { type RefObject, useEffect, useImperativeHandle, useRef } from 'react'
 import { completeContext } from './context-completion.ts'
 import { explainOnHover } from './context-hover.ts'
@@ -20,13 +20,13 @@ import { contextLanguage } from './context-language.ts'
 import { toEditorDiagnostics } from './editor-diagnostics.ts'
 import { editorTheme } from './editor-theme.ts'
 
-/** What a page can ask of the editor. */
+/** Imperative handle for the editor. */
 export interface EditorHandle {
-  /** Puts the cursor on a line (from 1), shows it and focuses the editor. */
+  /** Moves the cursor to a 1-based line, scrolls it into view and focuses the editor. */
   goTo(line: number, column?: number): void
 }
 
-/** High enough to work in, low enough that it fits the window with the buttons below it. */
+/** Editor height. It leaves space in the window for the buttons below. */
 const EDITOR_HEIGHT = 'clamp(18rem, calc(100dvh - 22rem), 60rem)'
 
 interface ContextEditorProps {
@@ -37,7 +37,7 @@ interface ContextEditorProps {
   readonly handle: RefObject<EditorHandle | null>
 }
 
-/** Text editor of a context: colors, problems in the gutter, completion and explanations from the plugins. */
+/** Context editor with syntax highlighting, diagnostics, completion and hover help from the plugins' schemas. */
 export function ContextEditor({ text, onChange, diagnostics, plugins, handle }: ContextEditorProps) {
   const box = useRef<HTMLDivElement>(null)
   const view = useRef<EditorView>(null)

@@ -5,7 +5,7 @@ import { findKey } from './context-completion.ts'
 import { explainDeclaration } from './parameter-help.ts'
 import { sectionAt } from './section-at.ts'
 
-/** Explains the key or section under the mouse from the plugins' schemas. */
+/** Shows hover help for keys and sections, from the plugins' schemas. */
 export function explainOnHover(plugins: readonly AnyContextPlugin[]) {
   return hoverTooltip((view, position): Tooltip | null => {
     const line = view.state.doc.lineAt(position)

@@ -11,7 +11,10 @@ interface ContextMode {
 
 const HEADER = /^\[[^\]\s]+\]/
 
-/** Colors of a context: the leading script as shell, then sections, keys, values and comments. Never decides meaning. */
+/**
+ * Tokenizer for contexts: the leading script as shell, then sections, keys, values and comments. It is used only for
+ * highlighting.
+ */
 const contextMode: StreamParser<ContextMode> = {
   name: 'muster-context',
   startState: () => ({ script: undefined, isFirstLine: true, isValue: false }),
@@ -62,5 +65,5 @@ const colors = HighlightStyle.define([
   { tag: tags.operator, color: 'var(--mantine-color-dimmed)' },
 ])
 
-/** CodeMirror extensions that color a context. */
+/** CodeMirror extensions for highlighting contexts. */
 export const contextLanguage = [StreamLanguage.define(contextMode), syntaxHighlighting(colors)]

@@ -1,16 +1,16 @@
 import { Badge, Box, Grid, Paper, SegmentedControl, Stack, Text, Title } from '@mantine/core'
-import { type RefObject, useImperativeHandle, useRef, useState } from 'react'
+import { useDebouncedValue } from '@mantine/hooks'
+import { type RefObject, useImperativeHandle, useMemo, useRef, useState } from 'react'
 import { ContextForm } from '../context-form/context-form.tsx'
 import { ContextPlanView } from '../plan/context-plan-view.tsx'
-import { summarizeProblems } from './analyze-context.ts'
+import { analyzeContext, type ContextAnalysis, summarizeProblems } from './analyze-context.ts'
 import { ContextEditor, type EditorHandle } from './context-editor.tsx'
 import { EDITOR_PLUGINS } from './plugins.ts'
 import { ProblemList } from './problem-list.tsx'
-import { useAnalysis } from './use-analysis.ts'
 
-/** What a page can ask of the workspace. */
+/** Imperative handle for the workspace. */
 export interface WorkspaceHandle {
-  /** Shows the text and puts the cursor into it. */
+  /** Switches to the text view and focuses it. */
   focusText(): void
 }
 
@@ -20,7 +20,7 @@ interface ContextWorkspaceProps {
   readonly handle?: RefObject<WorkspaceHandle | null>
 }
 
-/** The editor with everything that helps to write: problems, what the text does, and the same text as a form. */
+/** The context editor together with its problem list, plan preview and form view. */
 export function ContextWorkspace({ text, onChange, handle }: ContextWorkspaceProps) {
   const editor = useRef<EditorHandle>(null)
   const [view, setView] = useState('text')
@@ -28,7 +28,7 @@ export function ContextWorkspace({ text, onChange, handle }: ContextWorkspacePro
   const errors = diagnostics.filter((diagnostic) => diagnostic.severity === 'error').length
   const goTo = (line: number, column = 1) => {
     setView('text')
-    // After the text view is shown again.
+    // Wait until the text view is visible again.
     requestAnimationFrame(() => editor.current?.goTo(line, column))
   }
   useImperativeHandle(handle, () => ({ focusText: () => goTo(1) }))
@@ -82,4 +82,13 @@ export function ContextWorkspace({ text, onChange, handle }: ContextWorkspacePro
       </Grid.Col>
     </Grid>
   )
+}
+
+/** Debounce delay before the text is analyzed again. */
+const DEBOUNCE_MS = 200
+
+/** Returns a debounced analysis of the text. */
+function useAnalysis(text: string): ContextAnalysis {
+  const [settled] = useDebouncedValue(text, DEBOUNCE_MS)
+  return useMemo(() => analyzeContext(settled), [settled])
 }

@@ -1,23 +1,28 @@
 import type { Diagnostic as EditorDiagnostic } from '@codemirror/lint'
 import type { Text } from '@codemirror/state'
-import type { Diagnostic } from '@muster/contexts/userdata/diagnostic.ts'
+import type { Diagnostic } from '@muster/contexts/userdata/diagnostics/diagnostic.ts'
 
-/** Marks beyond these are left out of the editor, which draws each one; the list says how many there are. */
-const MAX_MARKS = 1000
+/**
+ * Maximum number of diagnostics shown in the editor, which renders each one. The problem list still shows the total.
+ */
+const MAX_DIAGNOSTICS = 1000
 
-/** Problems as CodeMirror marks them; places beyond the text (typed meanwhile) are moved to its end. */
+/**
+ * Converts diagnostics to CodeMirror's format. Positions past the end are clamped, because the text may have changed
+ * since the analysis.
+ */
 export function toEditorDiagnostics(diagnostics: readonly Diagnostic[], doc: Text): EditorDiagnostic[] {
-  const place = (line: number, column: number) => {
+  const offsetAt = (line: number, column: number) => {
     if (line > doc.lines) return doc.length
     const target = doc.line(Math.max(line, 1))
     return Math.min(target.from + Math.max(column, 1) - 1, target.to)
   }
-  return diagnostics.slice(0, MAX_MARKS).map((diagnostic) => {
+  return diagnostics.slice(0, MAX_DIAGNOSTICS).map((diagnostic) => {
     const { start, end } = diagnostic.span
-    const from = place(start.line, start.column)
+    const from = offsetAt(start.line, start.column)
     return {
       from,
-      to: Math.max(from, place(end.line, end.column)),
+      to: Math.max(from, offsetAt(end.line, end.column)),
       severity: diagnostic.severity,
       source: diagnostic.code,
       message: diagnostic.hint === undefined ? diagnostic.message : `${diagnostic.message}\n${diagnostic.hint}`,

@@ -1,12 +1,12 @@
 import { EditorView } from '@codemirror/view'
 
-/** Looks of every code view, by the page's own color variables, so that both color schemes fit. */
+/** Theme for all code views. It uses the page's CSS variables, so it works in both color schemes. */
 export const editorTheme = EditorView.theme({
   '&': { fontSize: 'var(--muster-mono-size)', backgroundColor: 'transparent', color: 'var(--mantine-color-text)' },
   '.cm-content': { fontFamily: 'var(--mantine-font-family-monospace)', caretColor: 'var(--mantine-color-text)' },
   '.cm-cursor, .cm-dropCursor': { borderLeftColor: 'var(--mantine-color-text)' },
   '.cm-gutters': {
-    // Not transparent: long lines are scrolled below it.
+    // Opaque, because long lines scroll underneath it.
     backgroundColor: 'var(--mantine-color-body)',
     color: 'var(--mantine-color-dimmed)',
     border: 'none',

@@ -2,7 +2,11 @@ import type { Completion, CompletionResult } from '@codemirror/autocomplete'
 import { PARAMETER_ATTRIBUTES, PARAMETER_TYPES, readParameters } from '@muster/contexts/parameters/declarations.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
 
-/** Completes types and attributes in the section that declares parameters. @param at - offset of the cursor */
+/**
+ * Completes types and attributes in the `[parameters]` section.
+ *
+ * @param at - cursor offset
+ */
 export function completeDeclaration(before: string, at: number): CompletionResult | null {
   const type = /^[\w-]+\s*[=:]\s*([\w-]*)$/.exec(before)
   if (type !== null) return { from: at - (type[1] ?? '').length, options: TYPES }
@@ -25,7 +29,7 @@ export function completeReference(before: string, at: number, text: () => string
   return options.length === 0 ? null : { from: at - typed.length, options }
 }
 
-/** Explains a line of that section; undefined when it is none. */
+/** Returns hover help for a line in the `[parameters]` section, or undefined if the line is not recognized. */
 export function explainDeclaration(line: string): readonly string[] | undefined {
   if (line.startsWith('[')) return ['Parameters', 'Values that are set when the context is applied.']
   const [, name = '', attribute, value = ''] = /^([\w-]+)(?:\.(\w+))?\s*[=:]\s*(.*)$/.exec(line) ?? []

@@ -1,5 +1,5 @@
 import { Group, Stack, Text, UnstyledButton } from '@mantine/core'
-import type { Diagnostic, Severity } from '@muster/contexts/userdata/diagnostic.ts'
+import type { Diagnostic, Severity } from '@muster/contexts/userdata/diagnostics/diagnostic.ts'
 import { IconAlertTriangle, IconCircleCheck, IconCircleX, IconInfoCircle } from '@tabler/icons-react'
 
 interface ProblemListProps {
@@ -7,16 +7,16 @@ interface ProblemListProps {
   readonly onGoTo: (line: number, column: number) => void
 }
 
-/** Longer lists help nobody and slow the page down. */
+/** Maximum number of problems listed. Longer lists slow the page down. */
 const MAX_SHOWN = 200
 
-const LOOKS: Readonly<Record<Severity, { icon: typeof IconInfoCircle; color: string; word: string }>> = {
-  error: { icon: IconCircleX, color: 'var(--mantine-color-red-text)', word: 'Error' },
-  warning: { icon: IconAlertTriangle, color: 'var(--mantine-color-orange-text)', word: 'Warning' },
-  info: { icon: IconInfoCircle, color: 'var(--mantine-color-blue-text)', word: 'Note' },
+const STYLES: Readonly<Record<Severity, { icon: typeof IconInfoCircle; color: string; label: string }>> = {
+  error: { icon: IconCircleX, color: 'var(--mantine-color-red-text)', label: 'Error' },
+  warning: { icon: IconAlertTriangle, color: 'var(--mantine-color-orange-text)', label: 'Warning' },
+  info: { icon: IconInfoCircle, color: 'var(--mantine-color-blue-text)', label: 'Note' },
 }
 
-/** Problems of the text by line; each goes to its place in the editor. */
+/** Lists problems by line. Selecting one moves the cursor to it. */
 export function ProblemList({ diagnostics, onGoTo }: ProblemListProps) {
   if (diagnostics.length === 0) {
     return (
@@ -29,7 +29,7 @@ export function ProblemList({ diagnostics, onGoTo }: ProblemListProps) {
   return (
     <Stack gap={2} component="ul" p={0} m={0} style={{ listStyle: 'none' }} aria-label="Problems">
       {diagnostics.slice(0, MAX_SHOWN).map((diagnostic) => {
-        const { icon: Icon, color, word } = LOOKS[diagnostic.severity]
+        const { icon: Icon, color, label } = STYLES[diagnostic.severity]
         const { line, column } = diagnostic.span.start
         return (
           <li key={`${diagnostic.code}-${diagnostic.span.start.offset}-${diagnostic.message}`}>
@@ -39,7 +39,7 @@ export function ProblemList({ diagnostics, onGoTo }: ProblemListProps) {
                 <div>
                   <Text size="sm" className="breakable">
                     <Text span fw={600} inherit>
-                      {word}, line {line}:
+                      {label}, line {line}:
                     </Text>{' '}
                     {diagnostic.message}
                   </Text>

@@ -1,10 +1,10 @@
 const HEADER = /^\[([^\]\s]+)\]/
 
 /**
- * Section to which a line belongs, lower case, as typing needs it: the nearest header above. Undefined in the leading
- * script and before the first header. The decoder decides what a text means; this only guides completion and hovers.
+ * Returns the lowercase name of the nearest section header at or above a line, or undefined if there is none. This is
+ * only a heuristic for completion and hover help. The decoder is authoritative.
  *
- * @param lineText - text of line n, from 1
+ * @param lineText - returns the text of a 1-based line
  */
 export function sectionAt(lineText: (line: number) => string, line: number): string | undefined {
   for (let number = line; number >= 1; number -= 1) {

@@ -23,7 +23,7 @@ const SHARED = [
 ]
 const COLLAPSE = { margin: 3, minSize: 6 }
 
-/** Two texts and what differs: side by side, or in one column on small screens. Equal parts are folded. */
+/** Shows a diff of two texts, side by side or unified on small screens. Unchanged parts are collapsed. */
 export function TextDifference({ before, after, labels }: TextDifferenceProps) {
   const box = useRef<HTMLDivElement>(null)
   const isWide = useMediaQuery('(min-width: 62em)', true, { getInitialValueInEffect: false })

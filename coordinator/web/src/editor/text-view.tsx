@@ -4,7 +4,7 @@ import { useEffect, useRef } from 'react'
 import { contextLanguage } from './context-language.ts'
 import { editorTheme } from './editor-theme.ts'
 
-/** A context text to read, with colors and line numbers; can be selected, not changed. */
+/** Read-only view of a context, with syntax highlighting and line numbers. */
 export function TextView({ text, label = 'Context text' }: { readonly text: string; readonly label?: string }) {
   const box = useRef<HTMLDivElement>(null)
   useEffect(() => {

@@ -2,13 +2,13 @@ import type { NewInvitation } from '@muster/protocol/wire/groups.ts'
 import { queryOptions, useMutation, useQueryClient } from '@tanstack/react-query'
 import { api } from '../api/api.ts'
 
-/** Groups in which the account is. */
+/** Groups that the account belongs to. */
 export const groupsQuery = queryOptions({
   queryKey: ['groups', 'list'],
   queryFn: ({ signal }) => api.groups.list({ signal }),
 })
 
-/** Who is in a group. */
+/** A group's members. */
 export function membersQuery(id: string) {
   return queryOptions({
     queryKey: ['groups', 'members', id],
@@ -16,7 +16,7 @@ export function membersQuery(id: string) {
   })
 }
 
-/** Links by which people can join a group of one's own. */
+/** Active invitation links for a group that the user owns. */
 export function invitationsQuery(id: string) {
   return queryOptions({
     queryKey: ['groups', 'invitations', id],
@@ -24,7 +24,7 @@ export function invitationsQuery(id: string) {
   })
 }
 
-/** The group into which an invitation leads. */
+/** The group that an invitation token belongs to. */
 export function invitedQuery(token: string) {
   return queryOptions({
     queryKey: ['invited', token],
@@ -34,8 +34,8 @@ export function invitedQuery(token: string) {
   })
 }
 
-/** Something that changes groups, and with them what others share with the account. */
-export function useGroupChange<Wish, Result>(change: (wish: Wish) => Promise<Result>) {
+/** Wraps a mutation that changes groups, and refreshes everything that may be shared through them. */
+export function useGroupChange<Input, Result>(change: (input: Input) => Promise<Result>) {
   const client = useQueryClient()
   return useMutation({
     mutationFn: change,
@@ -47,11 +47,11 @@ export function useGroupChange<Wish, Result>(change: (wish: Wish) => Promise<Res
   })
 }
 
-/** Makes a link by which people join; its secret lives with the dialog, not in the memory of the pages. */
+/** Creates an invitation link. Its token is not kept in the cache. */
 export function useInvite(id: string) {
   const client = useQueryClient()
   return useMutation({
-    mutationFn: (wish: NewInvitation) => api.groups.invite(id, wish),
+    mutationFn: (input: NewInvitation) => api.groups.invite(id, input),
     gcTime: 0,
     onSuccess: () => client.invalidateQueries({ queryKey: ['groups', 'invitations', id] }),
   })

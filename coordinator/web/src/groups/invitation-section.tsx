@@ -16,16 +16,16 @@ import { useQuery } from '@tanstack/react-query'
 import { type FormEvent, useState } from 'react'
 import { api } from '../api/api.ts'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
-import { describeDay } from '../shell/time-text.ts'
+import { describeDay } from '../shell/time/format-time.ts'
 import { invitationsQuery, useGroupChange, useInvite } from './group-queries.ts'
 
-const LIVES = [
+const LIFETIMES = [
   { value: '1', label: '1 day' },
   { value: '7', label: '7 days' },
   { value: '30', label: '30 days' },
 ]
 
-/** Links by which people join a group: to make, and to take back. */
+/** Section for creating and revoking invitation links. */
 export function InvitationSection({ group }: { readonly group: Group }) {
   const invite = useInvite(group.id)
   return (
@@ -43,7 +43,7 @@ export function InvitationSection({ group }: { readonly group: Group }) {
 
 interface InviteFormProps {
   readonly isPending: boolean
-  readonly onInvite: (wish: { readonly uses: number; readonly expiresInDays: number }) => void
+  readonly onInvite: (input: { readonly uses: number; readonly expiresInDays: number }) => void
 }
 
 function InviteForm({ isPending, onInvite }: InviteFormProps) {
@@ -61,7 +61,7 @@ function InviteForm({ isPending, onInvite }: InviteFormProps) {
         <NumberInput label="Maximum uses" value={uses} min={1} max={500} onChange={setUses} w={180} />
         <NativeSelect
           label="Expires after"
-          data={LIVES}
+          data={LIFETIMES}
           value={days}
           onChange={(event) => setDays(event.currentTarget.value)}
         />

@@ -3,23 +3,23 @@ import { readInvitation } from '@muster/protocol/wire/groups.ts'
 const KEY = 'muster-invitation'
 
 /**
- * Takes an invitation out of the address of `/groups/join` before anything else reads it, so that it gets into no history, no
- * bookmark and no later request. It stays in this tab until it is used: the person may have to sign in elsewhere first. Called
- * once, when the program starts.
+ * Moves the invitation token from the `/groups/join` URL into session storage, so that it stays out of history,
+ * bookmarks and later requests but survives a sign-in redirect. Call once at startup, before anything else reads the
+ * URL.
  */
-export function takeInvitationFromAddress(): void {
+export function takeInvitationFromUrl(): void {
   if (window.location.pathname !== '/groups/join' || window.location.hash === '') return
   const token = readInvitation(window.location.hash)
   if (token !== undefined) window.sessionStorage.setItem(KEY, token)
   window.history.replaceState(window.history.state, '', window.location.pathname)
 }
 
-/** The invitation of the link that led here, or empty. */
+/** The invitation token from the URL, or an empty string. */
 export function linkedInvitation(): string {
   return window.sessionStorage.getItem(KEY) ?? ''
 }
 
-/** Forgets it, once it was used. */
+/** Clears the invitation token after use. */
 export function forgetLinkedInvitation(): void {
   window.sessionStorage.removeItem(KEY)
 }

@@ -2,9 +2,9 @@ import { Button, Paper, Group as Row, Stack, Text, Title } from '@mantine/core'
 import type { Group } from '@muster/protocol/wire/groups.ts'
 import { useQuery } from '@tanstack/react-query'
 import { api } from '../api/api.ts'
-import { AgeText } from '../shell/age-text.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { QueryView } from '../shell/query-view.tsx'
+import { AgeText } from '../shell/time/age-text.tsx'
 import { membersQuery, useGroupChange } from './group-queries.ts'
 
 interface MemberSectionProps {
@@ -12,7 +12,7 @@ interface MemberSectionProps {
   readonly isOwner: boolean
 }
 
-/** Who is in a group; its owner can remove the others. */
+/** Lists a group's members. The owner can remove the others. */
 export function MemberSection({ group, isOwner }: MemberSectionProps) {
   const members = useQuery(membersQuery(group.id))
   const remove = useGroupChange((login: string) => api.groups.removeMember(group.id, login))

@@ -8,7 +8,7 @@ import { Dialog } from '../shell/dialog.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { useGroupChange } from './group-queries.ts'
 
-/** Button and dialog that make a group. */
+/** Button and dialog that create a group. */
 export function NewGroup() {
   const [isOpen, dialog] = useDisclosure(false)
   return (
@@ -26,7 +26,7 @@ export function NewGroup() {
 function GroupForm({ onCancel }: { readonly onCancel: () => void }) {
   const [name, setName] = useState('')
   const navigate = useNavigate()
-  const create = useGroupChange((wish: string) => api.groups.create({ name: wish }))
+  const create = useGroupChange((input: string) => api.groups.create({ name: input }))
   const isValid = /^[a-z0-9][a-z0-9._-]{0,62}$/.test(name)
   const submit = (event: FormEvent) => {
     event.preventDefault()

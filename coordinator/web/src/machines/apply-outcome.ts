@@ -4,14 +4,14 @@ import { formatInterruptedApply, interruptedApply } from '@muster/protocol/wire/
 import type { ApplySummary } from '@muster/protocol/wire/machines.ts'
 import { waitsForValues } from '@muster/protocol/wire/unfilled-apply.ts'
 
-/** How an apply ended, for people. */
-export interface OutcomeWords {
+/** The outcome of an apply, prepared for display. */
+export interface OutcomeMessage {
   readonly title: string
   readonly text: string
   readonly color: 'teal' | 'yellow' | 'red'
 }
 
-const WORDS: Readonly<Record<ApplySummary['outcome'], OutcomeWords>> = {
+const MESSAGES: Readonly<Record<ApplySummary['outcome'], OutcomeMessage>> = {
   applied: { title: 'Applied', text: 'The machine matches its context.', color: 'teal' },
   unchanged: { title: 'Nothing to change', text: 'The machine already matched its context.', color: 'teal' },
   'rolled-back': {
@@ -33,30 +33,30 @@ const WORDS: Readonly<Record<ApplySummary['outcome'], OutcomeWords>> = {
   },
 }
 
-const NOT_FILLED_IN: OutcomeWords = {
+const NOT_FILLED_IN: OutcomeMessage = {
   title: 'Waiting for parameters',
   text: 'The context requires a value that this machine does not have. Apply it manually to enter the value. Nothing was changed.',
   color: 'yellow',
 }
 
-/** Words for a summary; steps that failed or were left out turn a success into a warning. */
-export function describeOutcome(summary: ApplySummary): OutcomeWords {
+/** Returns the message for an apply summary. Failed or skipped steps turn a success into a warning. */
+export function describeOutcome(summary: ApplySummary): OutcomeMessage {
   const interrupted = interruptedApply(summary)
   if (interrupted !== undefined) {
     const title = interrupted.isTakenBack ? 'Interrupted and rolled back' : 'Interrupted, rollback incomplete'
     return { title, text: formatInterruptedApply(interrupted), color: 'red' }
   }
   if (waitsForValues(summary)) return NOT_FILLED_IN
-  const words = WORDS[summary.outcome]
-  if (words.color !== 'teal' || hasSucceeded(summary)) return words
+  const outcome = MESSAGES[summary.outcome]
+  if (outcome.color !== 'teal' || hasSucceeded(summary)) return outcome
   const { failures = 0 } = summary
   if (failures > 0) {
     const text = `${formatCount(failures, 'step')} failed or timed out on this machine. See the warnings for details.`
-    return { title: `${words.title}, with failures`, text, color: 'yellow' }
+    return { title: `${outcome.title}, with failures`, text, color: 'yellow' }
   }
   const steps = summary.notDone === 1 ? '1 step was' : `${summary.notDone} steps were`
   return {
-    title: `${words.title}, incomplete`,
+    title: `${outcome.title}, incomplete`,
     text: `${steps} not applied on this machine. See the report for details.`,
     color: 'yellow',
   }

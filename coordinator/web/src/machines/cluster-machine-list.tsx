@@ -2,10 +2,10 @@ import { Anchor, Group, Paper, Stack, Text, Title } from '@mantine/core'
 import { machineName } from '@muster/clusters/definition/slots.ts'
 import type { ClusterMachine, ClusterMachines } from '@muster/protocol/wire/cluster-machines.ts'
 import { Link } from '@tanstack/react-router'
-import { MachineStateBadge, StateCounts } from '../deployment/machine-state.tsx'
+import { MachineStateBadge, StateCounts } from '../deployment/machines/machine-state.tsx'
 import { type Column, RowTable } from '../shell/row-table.tsx'
 
-/** Machines of one cluster that are shown; its own page has them all. */
+/** Number of machines shown per cluster. The cluster page lists all of them. */
 const SHOWN = 8
 
 const COLUMNS: readonly Column<ClusterMachine>[] = [
@@ -15,7 +15,7 @@ const COLUMNS: readonly Column<ClusterMachine>[] = [
   { label: 'Address', cell: ({ address }) => <span className="breakable">{address ?? 'none yet'}</span> },
 ]
 
-/** Machines of clusters, each cluster with the way to its page. */
+/** Lists machines grouped by cluster, with a link to each cluster. */
 export function ClusterMachineList({ clusters }: { readonly clusters: readonly ClusterMachines[] }) {
   return clusters.map(({ clusterId, name, machines }) => (
     <Paper key={clusterId} component="section" withBorder p="md" aria-label={`Machines of ${name}`}>
@@ -38,7 +38,7 @@ export function ClusterMachineList({ clusters }: { readonly clusters: readonly C
   ))
 }
 
-/** Name of a cluster, which leads to its page, and how its machines are. */
+/** Shows a link to a cluster and its machine counts by state. */
 export function ClusterMachineCounts({ clusterId, name, machines }: ClusterMachines) {
   const counts = Object.fromEntries(
     Map.groupBy(machines, ({ state }) => state)

@@ -13,22 +13,23 @@ import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { LastApply } from './last-apply.tsx'
 import { MachineContext } from './machine-context.tsx'
 import { UndoApply } from './undo-apply.tsx'
-import { type MachineTalk, useFollow } from './use-machine.ts'
+import { type MachineConnection, useFollow } from './use-machine.ts'
 
 interface ContextSectionProps {
   readonly machine: Machine
-  /** Undefined while the machine does not answer this browser. */
-  readonly talk: MachineTalk | undefined
+  /** Undefined if the machine does not trust this browser. */
+  readonly connection: MachineConnection | undefined
   readonly view: View | undefined
 }
 
-/** The context of a machine: which version, whether there is a newer one, and everything that can be done about it. */
-export function ContextSection({ machine, talk, view }: ContextSectionProps) {
+/** Shows a machine's context, any available update, and the related actions. */
+export function ContextSection({ machine, connection, view }: ContextSectionProps) {
   const { data: contexts } = useQuery(usableContextsQuery)
   const { context } = machine.status
   const latest = newerVersion(machine, contexts)
   const isUnfilled = waitsForValues(machine.status.lastApply)
-  // Versions are sent by whoever saves them: those of others are offered, and never follow by themselves.
+  // New versions are sent by the client that saves them, so only contexts that the user can edit can be applied
+  // automatically.
   const known = contexts?.find(({ id }) => id === context?.id)
   const isFollowable = machine.owner === undefined && known !== undefined && includesRight(known.right, 'edit')
   return (
@@ -40,8 +41,10 @@ export function ContextSection({ machine, talk, view }: ContextSectionProps) {
             <MachineContext context={context} />
           </Stack>
           <Group gap="xs">
-            {talk !== undefined && view?.undo !== undefined && <UndoApply talk={talk} view={view} undo={view.undo} />}
-            {(machine.owner === undefined || talk !== undefined) && (
+            {connection !== undefined && view?.undo !== undefined && (
+              <UndoApply connection={connection} view={view} undo={view.undo} />
+            )}
+            {(machine.owner === undefined || connection !== undefined) && (
               <Button
                 variant={context === undefined ? 'filled' : 'default'}
                 leftSection={<IconSwitchHorizontal size={16} />}
@@ -59,7 +62,9 @@ export function ContextSection({ machine, talk, view }: ContextSectionProps) {
           <NewVersion machineId={machine.id} contextId={context.id} version={latest} isRefused={isUnfilled} />
         )}
         {!(isUnfilled && latest !== undefined) && <LastApply summary={machine.status.lastApply} />}
-        {isFollowable && talk !== undefined && view !== undefined && <Follow talk={talk} view={view} />}
+        {isFollowable && connection !== undefined && view !== undefined && (
+          <Follow connection={connection} view={view} />
+        )}
       </Stack>
     </Paper>
   )
@@ -69,7 +74,7 @@ interface NewVersionProps {
   readonly machineId: string
   readonly contextId: string
   readonly version: number
-  /** The machine has got it, and lacks a value that it asks for. */
+  /** Whether the machine received this version but is missing a parameter value. */
   readonly isRefused: boolean
 }
 
@@ -106,8 +111,8 @@ function NewVersion({ machineId, contextId, version, isRefused }: NewVersionProp
   )
 }
 
-function Follow({ talk, view }: { readonly talk: MachineTalk; readonly view: View }) {
-  const follow = useFollow(talk)
+function Follow({ connection, view }: { readonly connection: MachineConnection; readonly view: View }) {
+  const follow = useFollow(connection)
   return (
     <Stack gap="xs">
       {follow.error !== null && <ProblemAlert error={follow.error} />}

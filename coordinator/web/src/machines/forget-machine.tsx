@@ -8,7 +8,7 @@ import { useForgetMachine } from '../api/machine-mutations.ts'
 import { Dialog } from '../shell/dialog.tsx'
 import { TypedConfirmation } from '../shell/typed-confirmation.tsx'
 
-/** Button and dialog that end the pairing of a machine. */
+/** Button and dialog that unpair a machine. */
 export function ForgetMachine({ machine }: { readonly machine: Machine }) {
   const [isOpen, dialog] = useDisclosure(false)
   const navigate = useNavigate()

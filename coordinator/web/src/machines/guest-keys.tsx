@@ -15,12 +15,12 @@ interface GuestKeysProps {
   readonly machineId: string
 }
 
-/** Whose keys a machine obeys beside those of its owner, who is asked here to let new ones in. */
+/** Shows which other users' keys a machine trusts, and lets the owner approve new ones. */
 export function GuestKeys({ owner, machineId }: GuestKeysProps) {
   const { data } = useQuery({
     queryKey: ['machines', 'access', machineId],
     queryFn: ({ signal }) => readGuests(owner.client, machineId, signal),
-    // A new browser of somebody else causes no event here.
+    // Poll, because no event is emitted when another user adds a browser.
     refetchInterval: 30_000,
   })
   const { users = [], former = [] } = data ?? {}
@@ -45,7 +45,7 @@ export function GuestKeys({ owner, machineId }: GuestKeysProps) {
         .filter(({ admitted }) => admitted.length > 0)
         .map(({ accountId, login, admitted }) => (
           <Text key={accountId} size="sm" className="breakable">
-            The machine trusts <b>{login}</b>: {clientWords(admitted)}.
+            The machine trusts <b>{login}</b>: {formatClients(admitted)}.
           </Text>
         ))}
       {users
@@ -59,7 +59,10 @@ export function GuestKeys({ owner, machineId }: GuestKeysProps) {
   )
 }
 
-/** Signs the next list of guests. @param accountId - whose new keys are let in; undefined: nobody's */
+/**
+ * Signs an updated guest list. The mutation's argument is the account whose new keys are approved, or undefined to
+ * approve none.
+ */
 function useAdmit({ owner, machineId }: GuestKeysProps) {
   const queries = useQueryClient()
   return useMutation({
@@ -74,7 +77,7 @@ interface DoubtfulGuestsProps extends GuestKeysProps {
   readonly guests: readonly Guest[]
 }
 
-/** Nobody is let in above a list that is not the one of the machine. */
+/** Asks the owner to re-sign a guest list that may differ from the machine's. No one can be approved until then. */
 function DoubtfulGuests({ owner, machineId, doubt, guests }: DoubtfulGuestsProps) {
   const queries = useQueryClient()
   const renew = useMutation({
@@ -95,7 +98,10 @@ function DoubtfulGuests({ owner, machineId, doubt, guests }: DoubtfulGuestsProps
   )
 }
 
-/** The coordinator passes on none of their orders; the machine shall not know them either. */
+/**
+ * Prompts the owner to remove former users' keys. The coordinator already blocks their orders, but the machine should
+ * stop trusting them too.
+ */
 function FormerGuests({ logins, ...props }: GuestKeysProps & { readonly logins: readonly string[] }) {
   const admit = useAdmit(props)
   return (
@@ -132,7 +138,7 @@ function WaitingUser({ user, ...props }: UserProps) {
         <Group justify="space-between">
           <Text size="sm" flex="1 1 260px" className="breakable">
             {groups.length > 0 && `Member of ${groups.join(', ')}, using `}
-            {clientWords(waiting)}. To verify, ask {login} for the key shown in their settings.
+            {formatClients(waiting)}. To verify, ask {login} for the key shown in their settings.
           </Text>
           <Group gap="xs">
             <Button
@@ -154,7 +160,7 @@ function WaitingUser({ user, ...props }: UserProps) {
   )
 }
 
-/** Stays in view, for whoever thinks better of it. */
+/** Keeps a declined user visible, so that the owner can still approve them. */
 function DeclinedUser({ user: { accountId, login }, ...props }: UserProps) {
   const admit = useAdmit(props)
   return (
@@ -172,6 +178,6 @@ function DeclinedUser({ user: { accountId, login }, ...props }: UserProps) {
   )
 }
 
-function clientWords(clients: readonly Client[]): string {
+function formatClients(clients: readonly Client[]): string {
   return clients.map(({ name, signing }) => `${name} (key ${signing.slice(0, 8)})`).join(', ')
 }

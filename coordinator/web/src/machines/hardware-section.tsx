@@ -4,29 +4,29 @@ import type { Hardware } from '@muster/protocol/wire/order-messages.ts'
 import { IconCpu } from '@tabler/icons-react'
 import { FactList } from '../shell/fact-list.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
-import { type MachineTalk, useHardware } from './use-machine.ts'
+import { type MachineConnection, useHardware } from './use-machine.ts'
 
-/** What the machine is made of; read there when asked. */
-export function HardwareSection({ talk }: { readonly talk: MachineTalk }) {
-  const look = useHardware(talk)
-  const hardware = look.data?.hardware
+/** Shows a machine's hardware, fetched from the machine on demand. */
+export function HardwareSection({ connection }: { readonly connection: MachineConnection }) {
+  const request = useHardware(connection)
+  const hardware = request.data?.hardware
   return (
     <Stack gap="sm" align="flex-start">
-      {look.error !== null && <ProblemAlert error={look.error} />}
+      {request.error !== null && <ProblemAlert error={request.error} />}
       {hardware === undefined ? (
         <Button
           size="xs"
           variant="default"
           leftSection={<IconCpu size={16} />}
-          loading={look.isPending}
-          onClick={() => look.mutate()}
+          loading={request.isPending}
+          onClick={() => request.mutate()}
         >
           Show hardware
         </Button>
       ) : (
         <FactList facts={factsOf(hardware)} />
       )}
-      {look.isSuccess && hardware === undefined && <Text size="sm">The machine did not report its hardware.</Text>}
+      {request.isSuccess && hardware === undefined && <Text size="sm">The machine did not report its hardware.</Text>}
     </Stack>
   )
 }

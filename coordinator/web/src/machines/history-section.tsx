@@ -1,10 +1,10 @@
 import { Accordion, Badge, Code, Group, List, Paper, Stack, Text, Title } from '@mantine/core'
-import { programName } from '@muster/contexts/plan/program-name.ts'
+import { formatProgramAddress } from '@muster/contexts/plan/program-name.ts'
 import type { HistoryEntry, ProgramEnd } from '@muster/protocol/wire/order-messages.ts'
-import { AgeText } from '../shell/age-text.tsx'
+import { AgeText } from '../shell/time/age-text.tsx'
 import { describeOutcome } from './apply-outcome.ts'
 
-/** The last applies as the machine remembers them, each with what it changed and what its scripts printed last. */
+/** Shows the apply history stored on the machine, with each apply's changes and the end of its script output. */
 export function HistorySection({ history }: { readonly history: readonly HistoryEntry[] }) {
   return (
     <Paper component="section" withBorder p="md" aria-label="History">
@@ -38,11 +38,11 @@ export function HistorySection({ history }: { readonly history: readonly History
 
 function EntryTitle({ entry }: { readonly entry: HistoryEntry }) {
   const { context, by, summary } = entry
-  const words = describeOutcome(summary)
+  const outcome = describeOutcome(summary)
   return (
     <Group gap="xs">
-      <Badge variant="light" color={words.color} tt="none">
-        {words.title}
+      <Badge variant="light" color={outcome.color} tt="none">
+        {outcome.title}
       </Badge>
       <Text size="sm" className="breakable">
         {context.name}
@@ -89,7 +89,7 @@ function ProgramOutput({ program }: { readonly program: ProgramEnd }) {
   return (
     <div>
       <Text size="sm" mb={4}>
-        The <b>{programName(address)}</b> {end} after {(durationMs / 1000).toFixed(1)} s
+        The <b>{formatProgramAddress(address)}</b> {end} after {(durationMs / 1000).toFixed(1)} s
         {lastLines.length === 0 ? ' and printed nothing.' : '. Last lines of output:'}
       </Text>
       {lastLines.length > 0 && (

@@ -2,30 +2,30 @@ import { Alert, Stack, Text } from '@mantine/core'
 import { interruptedApply } from '@muster/protocol/wire/interrupted-apply.ts'
 import type { ApplySummary } from '@muster/protocol/wire/machines.ts'
 import { IconAlertTriangle, IconCheck } from '@tabler/icons-react'
-import { AgeText } from '../shell/age-text.tsx'
 import { FactList } from '../shell/fact-list.tsx'
+import { AgeText } from '../shell/time/age-text.tsx'
 import { describeOutcome } from './apply-outcome.ts'
 
-/** How the last apply went. */
+/** Shows the result of the last apply. */
 export function LastApply({ summary }: { readonly summary: ApplySummary | undefined }) {
   if (summary === undefined) return <Text c="dimmed">No context has been applied yet.</Text>
-  const words = describeOutcome(summary)
+  const outcome = describeOutcome(summary)
   return (
     <Stack gap="sm">
       <Alert
-        color={words.color}
+        color={outcome.color}
         variant="light"
-        title={words.title}
-        icon={words.color === 'teal' ? <IconCheck /> : <IconAlertTriangle />}
+        title={outcome.title}
+        icon={outcome.color === 'teal' ? <IconCheck /> : <IconAlertTriangle />}
       >
-        {words.text}
+        {outcome.text}
       </Alert>
       <FactList facts={factsOf(summary)} />
     </Stack>
   )
 }
 
-/** Of an apply that was cut off nobody knows how long it took. */
+/** Returns the details to list. An interrupted apply has no known duration. */
 function factsOf(summary: ApplySummary) {
   const interrupted = interruptedApply(summary)
   if (interrupted !== undefined) {

@@ -16,13 +16,13 @@ interface MachineAccessProps {
   readonly children: ReactNode
 }
 
-interface AskOwnerProps extends Pick<MachineAccessProps, 'owner' | 'machine'> {
-  /** Sign-in name of the machine's owner. */
+interface ApprovalNeededProps extends Pick<MachineAccessProps, 'owner' | 'machine'> {
+  /** Username of the machine's owner. */
   readonly of: string
 }
 
-/** For a machine of somebody else. */
-function AskOwner({ owner, machine, of }: AskOwnerProps) {
+/** Explains how to get access to another user's machine. */
+function ApprovalNeeded({ owner, machine, of }: ApprovalNeededProps) {
   const { accessRequest, through = '' } = machine
   const key = (
     <>
@@ -37,7 +37,7 @@ function AskOwner({ owner, machine, of }: AskOwnerProps) {
       icon={<IconKey />}
       title={isDeclined ? `${of} declined your request` : `${of} must approve this browser`}
     >
-      {/* The owner does not see all members of a group that an identity provider names, so each one says that she wants to be let in. */}
+      {/* The owner cannot list the members of an identity provider group, so each member must request access. */}
       {isDeclined || accessRequest === 'waiting' || isProvenGroup(through) ? (
         <RequestAccess machine={machine} of={of}>
           {key}
@@ -51,22 +51,26 @@ function AskOwner({ owner, machine, of }: AskOwnerProps) {
   )
 }
 
-function RequestAccess({ machine, of, children }: Omit<AskOwnerProps, 'owner'> & { readonly children: ReactNode }) {
-  const ask = useRequestAccess(machine.id)
-  const words = {
+function RequestAccess({
+  machine,
+  of,
+  children,
+}: Omit<ApprovalNeededProps, 'owner'> & { readonly children: ReactNode }) {
+  const request = useRequestAccess(machine.id)
+  const messages = {
     waiting: `Your request was sent to ${of}.`,
     declined: `If you still need this machine, contact ${of} and request access again.`,
     none: `You can apply contexts once ${of} approves your request.`,
   }
   return (
     <Stack gap="xs">
-      {ask.error !== null && <ProblemAlert error={ask.error} />}
+      {request.error !== null && <ProblemAlert error={request.error} />}
       <Group justify="space-between">
         <Text size="sm" flex="1 1 260px" role="status">
-          {words[machine.accessRequest ?? 'none']} {children}
+          {messages[machine.accessRequest ?? 'none']} {children}
         </Text>
         {machine.accessRequest !== 'waiting' && (
-          <Button size="xs" loading={ask.isPending} onClick={() => ask.mutate()}>
+          <Button size="xs" loading={request.isPending} onClick={() => request.mutate()}>
             {machine.accessRequest === 'declined' ? 'Request again' : 'Request access'}
           </Button>
         )}
@@ -75,10 +79,10 @@ function RequestAccess({ machine, of, children }: Omit<AskOwnerProps, 'owner'> &
   )
 }
 
-/** Shows its children when the machine obeys this browser; otherwise how to get there. */
+/** Renders its children if the machine trusts this browser, and otherwise explains how to get access. */
 export function MachineAccess({ owner, machine, children }: MachineAccessProps) {
   if (canSendOrdersTo(owner.client, machine)) return children
-  if (machine.owner !== undefined) return <AskOwner owner={owner} machine={machine} of={machine.owner} />
+  if (machine.owner !== undefined) return <ApprovalNeeded owner={owner} machine={machine} of={machine.owner} />
   return (
     <Alert color="blue" variant="light" icon={<IconKey />} title="This machine does not trust this browser yet">
       <Stack gap="xs">

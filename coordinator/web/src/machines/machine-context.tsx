@@ -4,7 +4,10 @@ import { useQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'
 import { usableContextsQuery } from '../api/queries.ts'
 
-/** Name and version of a machine's context, linked when the account can open it: others may have applied theirs. */
+/**
+ * Shows the name and version of a machine's context. It is linked only if the user can open it, because someone else
+ * may have applied their own.
+ */
 export function MachineContext({ context }: { readonly context: ReportedContext | undefined }) {
   const { data: contexts } = useQuery(usableContextsQuery)
   if (context === undefined)

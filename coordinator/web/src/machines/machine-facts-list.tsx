@@ -1,9 +1,9 @@
 import type { Machine } from '@muster/protocol/wire/machines.ts'
-import { AgeText } from '../shell/age-text.tsx'
 import { FactList } from '../shell/fact-list.tsx'
+import { AgeText } from '../shell/time/age-text.tsx'
 import { MachineContext } from './machine-context.tsx'
 
-/** What is known of a paired machine. */
+/** Lists a paired machine's details. */
 export function MachineFactsList({ machine }: { readonly machine: Machine }) {
   const { status } = machine
   return (

@@ -13,7 +13,7 @@ interface MachineListsProps {
   readonly clusters: readonly ClusterMachines[]
 }
 
-/** All machines of an account with one search: paired ones, then those of each cluster. */
+/** Searchable list of all of the account's machines: paired machines first, then those of each cluster. */
 export function MachineLists({ paired, clusters }: MachineListsProps) {
   const [search, setSearch] = useState('')
   const shown = paired.filter((machine) => matchesMachine(machine, search))

@@ -9,29 +9,29 @@ import {
   IconPlayerPlay,
   IconWifiOff,
 } from '@tabler/icons-react'
-import type { Look } from '../shell/state-badge.tsx'
+import type { StatusStyle } from '../shell/state-badge.tsx'
 
-const LOOKS: Readonly<Record<MachineState, Look>> = {
-  paired: { words: 'Paired, no context yet', color: 'gray', icon: IconCircleDashed },
-  applying: { words: 'Applying', color: 'blue', icon: IconPlayerPlay },
-  configured: { words: 'Configured', color: 'teal', icon: IconCheck },
-  failed: { words: 'Failed', color: 'red', icon: IconAlertTriangle },
+const STYLES: Readonly<Record<MachineState, StatusStyle>> = {
+  paired: { label: 'Paired, no context yet', color: 'gray', icon: IconCircleDashed },
+  applying: { label: 'Applying', color: 'blue', icon: IconPlayerPlay },
+  configured: { label: 'Configured', color: 'teal', icon: IconCheck },
+  failed: { label: 'Failed', color: 'red', icon: IconAlertTriangle },
 }
 
-const TO_FILL_IN: Look = { words: 'Needs parameters', color: 'yellow', icon: IconForms }
+const TO_FILL_IN: StatusStyle = { label: 'Needs parameters', color: 'yellow', icon: IconForms }
 
-/** Whether a machine goes on only when its owner does something: its context failed, or asks for a value. */
-export function needsOwner({ status }: Machine): boolean {
+/** Whether a machine needs its owner's attention, because its apply failed or a parameter value is missing. */
+export function needsAttention({ status }: Machine): boolean {
   return status.state === 'failed' || waitsForValues(status.lastApply)
 }
 
-function lookOf({ state, lastApply }: MachineStatus): Look {
-  return state !== 'applying' && waitsForValues(lastApply) ? TO_FILL_IN : LOOKS[state]
+function styleOf({ state, lastApply }: MachineStatus): StatusStyle {
+  return state !== 'applying' && waitsForValues(lastApply) ? TO_FILL_IN : STYLES[state]
 }
 
-/** State of a machine in words, with an icon and a color; a silent machine is said to be silent first. */
+/** Badge for a machine's state, with an additional badge if it is offline. */
 export function MachineStateBadge({ machine }: { readonly machine: Machine }) {
-  const { words, color, icon: Icon } = lookOf(machine.status)
+  const { label, color, icon: Icon } = styleOf(machine.status)
   const { progress } = machine.status
   const detail =
     machine.status.state === 'applying' && progress !== undefined ? ` ${progress.done}/${progress.total}` : ''
@@ -44,7 +44,7 @@ export function MachineStateBadge({ machine }: { readonly machine: Machine }) {
         tt="none"
         opacity={machine.isOnline ? 1 : 0.6}
       >
-        {words}
+        {label}
         {detail}
       </Badge>
       {!machine.isOnline && (

@@ -2,8 +2,8 @@ import { Stack, Text } from '@mantine/core'
 import type { Machine } from '@muster/protocol/wire/machines.ts'
 import { Link } from '@tanstack/react-router'
 import { NoticeBadge } from '../market/notice-badge.tsx'
-import { AgeText } from '../shell/age-text.tsx'
 import { type Column, RowTable } from '../shell/row-table.tsx'
+import { AgeText } from '../shell/time/age-text.tsx'
 import { MachineContext } from './machine-context.tsx'
 import { MachineStateBadge } from './machine-state.tsx'
 import { NewerVersion } from './newer-version.tsx'
@@ -25,12 +25,12 @@ const COLUMNS: readonly Column<Machine>[] = [
   { label: 'Last seen', cell: (machine) => <AgeText at={machine.lastSeenAt} /> },
 ]
 
-/** Paired machines and what they last reported. */
+/** Table of paired machines with their latest status. */
 export function MachineTable({ machines }: { readonly machines: readonly Machine[] }) {
   return <RowTable label="Machines" columns={COLUMNS} rows={machines} keyOf={({ id }) => id} />
 }
 
-/** Name of a machine, which leads to its page, and where it is. */
+/** Shows a link to a machine, with its hostname and address. */
 export function MachineName({ machine }: { readonly machine: Machine }) {
   const { hostname, addresses } = machine.status
   const where = [hostname === machine.name ? undefined : hostname, addresses[0]].filter((part) => part !== undefined)

@@ -5,7 +5,7 @@ import { useQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'
 import { usableContextsQuery } from '../api/queries.ts'
 
-/** Says in a list of machines that one has an older version, and leads to the update. */
+/** Link to update a machine that has an older version of its context. */
 export function NewerVersion({ machine }: { readonly machine: Machine }) {
   const { data: contexts } = useQuery(usableContextsQuery)
   const version = newerVersion(machine, contexts)

@@ -2,7 +2,7 @@ import { Button, EmptyState } from '@mantine/core'
 import { IconCpu } from '@tabler/icons-react'
 import { Link } from '@tanstack/react-router'
 
-/** What an account without machines sees: how to get one. */
+/** Empty state for the machine list. */
 export function NoMachines() {
   return (
     <EmptyState

@@ -8,7 +8,7 @@ import { nameProblem } from '../contexts/name-problem.ts'
 import { Dialog } from '../shell/dialog.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 
-/** Button and dialog that give a machine another name. */
+/** Button and dialog that rename a machine. */
 export function RenameMachine({ machine, etag }: { readonly machine: Machine; readonly etag: string }) {
   const [isOpen, dialog] = useDisclosure(false)
   const [name, setName] = useState(machine.name)

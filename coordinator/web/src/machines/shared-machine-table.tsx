@@ -4,8 +4,8 @@ import { useQuery } from '@tanstack/react-query'
 import { sharedMachinesQuery } from '../api/queries.ts'
 import { NoticeBadge } from '../market/notice-badge.tsx'
 import { SHARED_COLUMNS, SharedTable } from '../sharing/shared-table.tsx'
-import { AgeText } from '../shell/age-text.tsx'
 import type { Column } from '../shell/row-table.tsx'
+import { AgeText } from '../shell/time/age-text.tsx'
 import { MachineContext } from './machine-context.tsx'
 import { MachineStateBadge } from './machine-state.tsx'
 import { MachineName } from './machine-table.tsx'
@@ -27,7 +27,7 @@ const COLUMNS: readonly Column<Machine>[] = [
   { label: 'Last seen', cell: ({ lastSeenAt }) => <AgeText at={lastSeenAt} /> },
 ]
 
-/** Machines of others that the account may see. */
+/** Table of machines shared with the account. */
 export function SharedMachines() {
   const { data = [] } = useQuery(sharedMachinesQuery)
   return <SharedTable what="Machines" columns={COLUMNS} rows={data} />

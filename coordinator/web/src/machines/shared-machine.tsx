@@ -5,9 +5,9 @@ import { NoticeAlerts } from '../market/notice-alerts.tsx'
 import { SharedNote } from '../sharing/shared-note.tsx'
 import { LastApply } from './last-apply.tsx'
 import { MachineFactsList } from './machine-facts-list.tsx'
-import { sharedMachines } from './shared-machines.ts'
+import { sharedMachines } from './machine-sharing.ts'
 
-/** The machine of somebody else who only lets it be seen, as the coordinator knows it. */
+/** Read-only view of another user's machine, using only the coordinator's data. */
 export function SharedMachine({ machine }: { readonly machine: Machine }) {
   const navigate = useNavigate()
   return (

@@ -9,22 +9,25 @@ import { api } from '../api/api.ts'
 import { browserClock } from '../api/browser-clock.ts'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 
-/** How a PIN comes on the console of a machine that does not obey this browser: by a click, or by its administrator. */
+/**
+ * Helps the user get a PIN on a machine that does not trust this browser, either remotely or by running a command as
+ * root.
+ */
 export function ShowPin({ machine }: { readonly machine: Machine }) {
-  const canAsk = machine.isOnline && machine.status.pinRequests?.isAccepted === true
-  return canAsk ? <AskForPin machine={machine} /> : <RunCommand machine={machine} />
+  const canRequest = machine.isOnline && machine.status.pinRequests?.isAccepted === true
+  return canRequest ? <RequestPin machine={machine} /> : <RunCommand machine={machine} />
 }
 
-function AskForPin({ machine }: { readonly machine: Machine }) {
+function RequestPin({ machine }: { readonly machine: Machine }) {
   const leaving = useRef(new AbortController())
   useEffect(() => {
     leaving.current = new AbortController()
     return () => leaving.current.abort()
   }, [])
-  const ask = useMutation({
+  const request = useMutation({
     mutationFn: () => requestPin(api, machine.id, { clock: browserClock, signal: leaving.current.signal }),
   })
-  if (ask.isSuccess) {
+  if (request.isSuccess) {
     return (
       <Group gap="sm" role="status">
         <Text size="sm">The machine’s console now shows a PIN.</Text>
@@ -37,13 +40,13 @@ function AskForPin({ machine }: { readonly machine: Machine }) {
   return (
     <Stack gap="xs" align="flex-start">
       <Text size="sm">To authorize this browser for this machine only, enter a PIN from its console.</Text>
-      {ask.error !== null && <ProblemAlert error={ask.error} />}
+      {request.error !== null && <ProblemAlert error={request.error} />}
       <Button
         size="xs"
         variant="default"
         leftSection={<IconKeyboard size={16} />}
-        loading={ask.isPending}
-        onClick={() => ask.mutate()}
+        loading={request.isPending}
+        onClick={() => request.mutate()}
       >
         Show a PIN on the machine
       </Button>

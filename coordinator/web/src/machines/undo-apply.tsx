@@ -6,19 +6,19 @@ import { IconArrowBackUp, IconHistoryOff } from '@tabler/icons-react'
 import { useState } from 'react'
 import { Dialog } from '../shell/dialog.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
-import { type MachineTalk, useUndo } from './use-machine.ts'
+import { type MachineConnection, useUndo } from './use-machine.ts'
 
 interface UndoApplyProps {
-  readonly talk: MachineTalk
+  readonly connection: MachineConnection
   readonly view: View
   readonly undo: UndoView
 }
 
-/** Button and dialog that take the last apply back. */
-export function UndoApply({ talk, view, undo }: UndoApplyProps) {
+/** Button and dialog that undo the last apply. */
+export function UndoApply({ connection, view, undo }: UndoApplyProps) {
   const [isOpen, dialog] = useDisclosure(false)
   const [isForced, setForced] = useState(false)
-  const takeBack = useUndo(talk)
+  const takeBack = useUndo(connection)
   const { context, paths, irreversible, changedSince } = undo
   const before =
     context === undefined

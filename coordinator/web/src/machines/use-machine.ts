@@ -2,29 +2,29 @@ import { canSendOrdersTo } from '@muster/protocol/orders/followers.ts'
 import type { OwnedMachine } from '@muster/protocol/orders/owned-machine.ts'
 import type { Machine } from '@muster/protocol/wire/machines.ts'
 import { queryOptions, useMutation, useQuery, useQueryClient } from '@tanstack/react-query'
-import { type Owner, speakWith } from '../orders/owner-query.ts'
+import { connectTo, type Owner } from '../orders/owner-query.ts'
 
-/** A machine that answers this browser. */
-export interface MachineTalk {
+/** A machine that accepts orders from this browser. */
+export interface MachineConnection {
   readonly machine: Machine
-  speak(signal: AbortSignal): OwnedMachine
+  open(signal: AbortSignal): OwnedMachine
 }
 
-/** The talk with a machine; undefined when it does not obey this browser. */
-export function talkWith(owner: Owner | undefined, machine: Machine): MachineTalk | undefined {
+/** Returns a connection to a machine, or undefined if the machine does not trust this browser. */
+export function connectionTo(owner: Owner | undefined, machine: Machine): MachineConnection | undefined {
   if (owner === undefined || !canSendOrdersTo(owner.client, machine)) return undefined
-  return { machine, speak: (signal) => speakWith(owner, machine, signal) }
+  return { machine, open: (signal) => connectTo(owner, machine, signal) }
 }
 
-function viewQuery(talk: MachineTalk | undefined) {
-  const machine = talk?.machine
-  // Asked again when it reports another end of an apply, by whomever.
-  const mark = [machine?.status.lastApply?.finishedAt, machine?.status.isFollowing]
+function viewQuery(connection: MachineConnection | undefined) {
+  const machine = connection?.machine
+  // Refetch whenever the machine reports a newly finished apply, no matter who started it.
+  const revision = [machine?.status.lastApply?.finishedAt, machine?.status.isFollowing]
   return queryOptions({
-    queryKey: ['machine-view', machine?.id, ...mark],
+    queryKey: ['machine-view', machine?.id, ...revision],
     queryFn: async ({ signal }) => {
-      if (talk === undefined) throw new Error('no connection to the machine')
-      return talk.speak(signal).inspect(['history', 'undo'])
+      if (connection === undefined) throw new Error('no connection to the machine')
+      return connection.open(signal).inspect(['history', 'undo'])
     },
     enabled: machine?.isOnline === true && machine.status.state !== 'applying',
     retry: false,
@@ -32,34 +32,34 @@ function viewQuery(talk: MachineTalk | undefined) {
   })
 }
 
-/** How the machine itself says that it is: its history, and what undoing would do. */
-export function useMachineView(talk: MachineTalk | undefined) {
-  return useQuery(viewQuery(talk))
+/** Fetches the apply history and the undo preview from the machine itself. */
+export function useMachineView(connection: MachineConnection | undefined) {
+  return useQuery(viewQuery(connection))
 }
 
-/** What the machine is made of; asked for by a click, since it costs the machine a second. */
-export function useHardware(talk: MachineTalk) {
+/** Fetches a machine's hardware details. It runs on demand, because collecting them takes about a second. */
+export function useHardware(connection: MachineConnection) {
   return useMutation({
-    mutationFn: () => talk.speak(AbortSignal.timeout(60_000)).inspect(['hardware']),
+    mutationFn: () => connection.open(AbortSignal.timeout(60_000)).inspect(['hardware']),
   })
 }
 
-/** Turns following on or off. */
-export function useFollow(talk: MachineTalk) {
+/** Turns automatic application of new versions on or off. */
+export function useFollow(connection: MachineConnection) {
   const refresh = useRefresh()
   return useMutation({
     mutationFn: ({ ticket, isFollowing }: { ticket: string; isFollowing: boolean }) =>
-      talk.speak(AbortSignal.timeout(60_000)).follow(ticket, isFollowing),
+      connection.open(AbortSignal.timeout(60_000)).follow(ticket, isFollowing),
     onSettled: refresh,
   })
 }
 
-/** Takes the last apply back. */
-export function useUndo(talk: MachineTalk) {
+/** Undoes the last apply. */
+export function useUndo(connection: MachineConnection) {
   const refresh = useRefresh()
   return useMutation({
     mutationFn: ({ ticket, isForced }: { ticket: string; isForced: boolean }) =>
-      talk.speak(new AbortController().signal).undo(ticket, isForced, () => undefined),
+      connection.open(new AbortController().signal).undo(ticket, isForced, () => undefined),
     onSettled: refresh,
   })
 }

@@ -12,7 +12,7 @@ interface ApplyToMachineProps {
   readonly version: number
 }
 
-/** Button and dialog that lead to the plan of a machine that is paired already; nothing for somebody who has none. */
+/** Button and dialog for applying a context to an already paired machine. Renders nothing if the user has none. */
 export function ApplyToMachine({ contextId, version }: ApplyToMachineProps) {
   const { data: own = [] } = useQuery(machinesQuery)
   const { data: shared = [] } = useQuery(sharedMachinesQuery)

@@ -1,22 +1,22 @@
 import { Stack } from '@mantine/core'
-import { copyDefinition } from '@muster/clusters/definition/copy-definition.ts'
+import { copyDefinition } from '@muster/clusters/sharing/copy-definition.ts'
 import type { MarketEntry } from '@muster/protocol/wire/market.ts'
 import { useQuery } from '@tanstack/react-query'
 import { clusterQuery } from '../api/queries.ts'
 import { ClusterNotices } from '../clusters/cluster-notices.tsx'
-import { CompareDefinitionVersions } from '../clusters/compare-definition-versions.tsx'
 import { CopyCluster } from '../clusters/copy-cluster.tsx'
-import { DefinitionParts } from '../clusters/definition-view.tsx'
+import { CompareDefinitionVersions } from '../clusters/definition/compare-definition-versions.tsx'
+import { DefinitionParts } from '../clusters/definition/definition-view.tsx'
 import { QueryView } from '../shell/query-view.tsx'
 
-/** What can be done with a definition of the market. */
+/** Actions for a cluster listing. */
 export function ClusterActions({ id }: { readonly id: string }) {
   const { data: cluster } = useQuery(clusterQuery(id))
-  // Its owner has the cluster itself.
+  // The owner has no need for a copy.
   return cluster?.value.owner !== undefined && <CopyCluster cluster={cluster.value} />
 }
 
-/** Services and clouds of a definition of the market, and what its versions have changed. */
+/** Shows a cluster listing's services and clouds, and the changes between its versions. */
 export function ClusterContents({ entry: { id, owner } }: { readonly entry: MarketEntry }) {
   const cluster = useQuery(clusterQuery(id))
   return (

@@ -1,21 +1,23 @@
-import { Button, Stack, Title } from '@mantine/core'
+import { Alert, Button, Stack, Text, Title } from '@mantine/core'
+import { type Parameter, readParameters } from '@muster/contexts/parameters/declarations.ts'
+import { decodeContext } from '@muster/contexts/userdata/decode.ts'
 import type { MarketEntry } from '@muster/protocol/wire/market.ts'
 import { referenceOf } from '@muster/protocol/wire/sharing.ts'
-import { IconFileText, IconPlugConnected } from '@tabler/icons-react'
+import { IconFileText, IconLink, IconPlugConnected } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'
-import type { ReactNode } from 'react'
+import { type ReactNode, useMemo } from 'react'
 import { contextQuery, versionsQuery } from '../api/queries.ts'
 import { CopyContext } from '../contexts/copy-context.tsx'
-import { PlanDifference } from '../contexts/plan-difference.tsx'
-import { TextPlan } from '../contexts/text-plan.tsx'
-import { VersionText } from '../contexts/version-text.tsx'
+import { PlanDifference } from '../contexts/versions/plan-difference.tsx'
+import { TextPlan } from '../contexts/versions/text-plan.tsx'
+import { VersionText } from '../contexts/versions/version-text.tsx'
+import { type Column, RowTable } from '../shell/row-table.tsx'
 import { ApplyToMachine } from './apply-to-machine.tsx'
-import { AskedValues } from './asked-values.tsx'
-import { LinkedNote } from './linked-note.tsx'
-import { RunHere } from './run-here.tsx'
+import { linkedValues } from './linked-values.ts'
+import { RunLocally } from './run-locally.tsx'
 
-/** What can be done with a context of the market. */
+/** Actions for a context listing. */
 export function ContextActions({ entry }: { readonly entry: MarketEntry }) {
   const { id, version } = entry
   const { data: context } = useQuery(contextQuery(id))
@@ -29,7 +31,7 @@ export function ContextActions({ entry }: { readonly entry: MarketEntry }) {
         Text and versions
       </Button>
       {context !== undefined && <CopyContext context={context.value} />}
-      <RunHere context={referenceOf(entry)} />
+      <RunLocally context={referenceOf(entry)} />
       <ApplyToMachine contextId={id} version={version} />
       <Button
         leftSection={<IconPlugConnected size={16} />}
@@ -41,7 +43,7 @@ export function ContextActions({ entry }: { readonly entry: MarketEntry }) {
   )
 }
 
-/** What a context of the market asks for, and what it does. */
+/** Shows a context listing's parameters and plan preview. */
 export function ContextContents({ entry }: { readonly entry: MarketEntry }) {
   return (
     <VersionText contextId={entry.id} version={entry.version}>
@@ -49,22 +51,28 @@ export function ContextContents({ entry }: { readonly entry: MarketEntry }) {
         <Stack gap="xl">
           <LinkedNote entry={entry} text={text} />
           <Section title="Parameters">
-            <AskedValues text={text} />
+            <ParameterTable text={text} />
           </Section>
           <Section title="Preview">
             <TextPlan text={text} />
           </Section>
-          <News entry={entry} text={text} />
+          <ChangesSincePrevious entry={entry} text={text} />
         </Stack>
       )}
     </VersionText>
   )
 }
 
-/** What the version does differently from the one before; nothing for the first. */
-function News({ entry: { id, version }, text }: { readonly entry: MarketEntry; readonly text: string }) {
+/** Shows how this version's plan differs from the previous one. Renders nothing for the first version. */
+function ChangesSincePrevious({
+  entry: { id, version },
+  text,
+}: {
+  readonly entry: MarketEntry
+  readonly text: string
+}) {
   const { data: versions = [] } = useQuery(versionsQuery(id))
-  // The newest comes first. Its owner may have sealed ones in between.
+  // Versions are sorted newest first. Skip any sealed ones.
   const before = versions.find((one) => one.version < version && one.format === 'plain')
   if (before === undefined) return null
   return (
@@ -82,5 +90,35 @@ function Section({ title, children }: { readonly title: string; readonly childre
       <Title order={2}>{title}</Title>
       {children}
     </Stack>
+  )
+}
+
+const COLUMNS: readonly Column<Parameter>[] = [
+  { label: 'Name', isPlain: true, cell: ({ key }) => key },
+  { label: 'Description', cell: ({ description, isSecret }) => description || (isSecret === true ? 'A secret' : '') },
+  {
+    label: 'Default',
+    cell: ({ default: value }) => (value === undefined ? 'none (required)' : value || 'empty'),
+  },
+]
+
+/** Table of a context's parameters. */
+function ParameterTable({ text }: { readonly text: string }) {
+  const { parameters } = useMemo(() => readParameters(decodeContext(text)), [text])
+  if (parameters.length === 0) return <Text size="sm">This context has no parameters.</Text>
+  return <RowTable label="Parameters" columns={COLUMNS} rows={parameters} keyOf={({ key }) => key} />
+}
+
+/** Lists the parameter values prefilled by the link that led here. Renders nothing if there are none. */
+function LinkedNote({ entry, text }: { readonly entry: MarketEntry; readonly text: string }) {
+  const values = Object.entries(linkedValues(entry, text))
+  if (values.length === 0) return null
+  return (
+    <Alert color="blue" variant="light" icon={<IconLink />} title="Your link prefills some parameters">
+      <Text size="sm" className="breakable">
+        {values.map(([name, value]) => `${name}: ${value}`).join(' · ')}
+      </Text>
+      <Text size="sm">You can review and change them before the context is applied.</Text>
+    </Alert>
   )
 }

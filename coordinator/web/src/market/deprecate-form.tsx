@@ -8,7 +8,7 @@ import { type FormEvent, useState } from 'react'
 import { api } from '../api/api.ts'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 
-/** Where its owner says that an entry is outdated, and what to take instead. */
+/** Form that lets the owner deprecate a listing and name a replacement. */
 export function DeprecateForm({ entry }: { readonly entry: MarketEntryDetails }) {
   const { deprecation } = entry
   const [reason, setReason] = useState(deprecation?.reason ?? '')
@@ -18,10 +18,10 @@ export function DeprecateForm({ entry }: { readonly entry: MarketEntryDetails })
   const [isUnknown, setUnknown] = useState(false)
   const client = useQueryClient()
   const change = useMutation({
-    mutationFn: async (isWanted: boolean) => {
-      if (!isWanted) return await api.market.endDeprecation(entry.id)
-      const wanted = successor.trim() === '' ? undefined : readContextName(successor.trim())
-      const found = wanted === undefined ? undefined : await findEntry(api, wanted, {})
+    mutationFn: async (isDeprecated: boolean) => {
+      if (!isDeprecated) return await api.market.endDeprecation(entry.id)
+      const reference = successor.trim() === '' ? undefined : readContextName(successor.trim())
+      const found = reference === undefined ? undefined : await findEntry(api, reference, {})
       setUnknown(successor.trim() !== '' && found === undefined)
       if (successor.trim() !== '' && found === undefined) return
       await api.market.deprecate(entry.id, {

@@ -7,11 +7,11 @@ import type { ReactNode } from 'react'
 
 interface DeprecationNoteProps {
   readonly deprecation: Deprecation | undefined
-  /** What else there is to say about it. */
+  /** Additional notices. */
   readonly children?: ReactNode
 }
 
-/** Says that a context or cluster is outdated, why, and what to take instead. */
+/** Shows that a context or cluster is deprecated, with the reason and the replacement. */
 export function DeprecationNote({ deprecation, children }: DeprecationNoteProps) {
   if (deprecation === undefined) return null
   const { reason, successor } = deprecation

@@ -2,10 +2,10 @@ import { Badge, Group, Paper, Stack, Text } from '@mantine/core'
 import { isCluster, type MarketEntry } from '@muster/protocol/wire/market.ts'
 import { referenceOf } from '@muster/protocol/wire/sharing.ts'
 import { Link } from '@tanstack/react-router'
-import { AgeText } from '../shell/age-text.tsx'
+import { AgeText } from '../shell/time/age-text.tsx'
 import { NoticeBadge } from './notice-badge.tsx'
 
-/** An entry in the list of the market. */
+/** Card for one listing in the market. */
 export function EntryCard({ entry }: { readonly entry: MarketEntry }) {
   return (
     <Paper withBorder p="md" component="li">
@@ -37,7 +37,7 @@ export function EntryCard({ entry }: { readonly entry: MarketEntry }) {
   )
 }
 
-/** Marks an entry for which the operators of this coordinator stand. */
+/** Badge for a listing endorsed by this coordinator's operators. */
 export function OfficialBadge() {
   return (
     <Badge color="green" variant="light" tt="none">
@@ -46,7 +46,7 @@ export function OfficialBadge() {
   )
 }
 
-/** Tags of an entry; each leads to all entries that have it. */
+/** Shows a listing's tags. Each links to the market filtered by that tag. */
 export function TagList({ tags }: { readonly tags: readonly string[] }) {
   if (tags.length === 0) return null
   return (

@@ -1,8 +1,8 @@
 import { readLinkedValues, usableValues } from '@muster/contexts/market/entry-link.ts'
 import type { ParameterRecord } from '@muster/protocol/wire/parameters.ts'
-import { followedLink } from './linked-address.ts'
+import { followedLink } from './linked-url.ts'
 
-/** Values that a link has brought for this context and that it can take; they only fill in fields. */
+/** Returns the valid parameter values that a link provided for this context. They are only used to prefill fields. */
 export function linkedValues(
   { owner, name }: { readonly owner?: string | undefined; readonly name: string },
   text: string,

@@ -3,7 +3,7 @@ import { createElement, type ReactNode } from 'react'
 
 const markdown = new MarkdownIt({ html: false, linkify: false })
 
-/** Tags that a description may have; headings go below those of the page. */
+/** HTML tags allowed in a description. Headings are demoted below the page's own. */
 const TAGS: Readonly<Record<string, string>> = {
   ...Object.fromEntries(
     'p ul ol li blockquote em strong s code hr br table thead tbody tr th td'.split(' ').map((tag) => [tag, tag]),
@@ -23,8 +23,8 @@ interface OpenElement {
 }
 
 /**
- * Markdown of strangers as React elements. Nothing in it becomes HTML, runs, or is loaded from elsewhere: pictures are links to
- * them, and links lead to web pages and mail addresses only.
+ * Renders untrusted Markdown as React elements. It never emits raw HTML, runs scripts or loads remote content. Images
+ * become links, and only http, https and mailto links are allowed.
  */
 export function renderDescription(text: string): ReactNode {
   return toElements(markdown.parse(text, {}))
@@ -46,7 +46,7 @@ function toElements(tokens: readonly Token[]): ReactNode {
   return root.children
 }
 
-/** A link to where nobody shall go is its text alone. */
+/** Finishes an element. A link with a disallowed target is rendered as plain text. */
 function close({ tag, properties, children }: OpenElement): ReactNode {
   const isLink = tag !== 'a' || properties['href'] !== undefined
   return tag === undefined || !isLink ? children : createElement(tag, properties, ...children)
@@ -80,8 +80,8 @@ function leafOf(token: Token, key: number): ReactNode {
       return createElement('hr', { key })
     case 'image': {
       const link = linkTo(token.attrGet('src'))
-      const words = token.content === '' ? 'Image' : token.content
-      return link['href'] === undefined ? words : createElement('a', { key, ...link }, words)
+      const label = token.content === '' ? 'Image' : token.content
+      return link['href'] === undefined ? label : createElement('a', { key, ...link }, label)
     }
     default:
       return token.content

@@ -4,13 +4,13 @@ import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { infiniteQueryOptions, queryOptions, useMutation, useQueryClient } from '@tanstack/react-query'
 import { api } from '../api/api.ts'
 
-/** What the address of the market keeps. */
+/** Query parameters of the market page. */
 export interface MarketSearch {
   readonly query?: string | undefined
   readonly tag?: string | undefined
 }
 
-/** Entries page by page, the best matches first. */
+/** Paginated query for listings, best matches first. */
 export function marketQuery({ query, tag }: MarketSearch) {
   return infiniteQueryOptions({
     queryKey: ['market', 'list', query ?? '', tag ?? ''],
@@ -22,17 +22,17 @@ export function marketQuery({ query, tag }: MarketSearch) {
       }),
     initialPageParam: '',
     getNextPageParam: ({ nextCursor }) => nextCursor,
-    // The former result stays while the next one is fetched: the list does not jump at each letter.
+    // Keep the previous results while loading, so that the list does not flicker on every keystroke.
     placeholderData: (former) => former,
   })
 }
 
-/** One entry with its description. */
+/** One listing with its description. */
 export function entryQuery(id: string) {
   return queryOptions({ queryKey: ['market', 'one', id], queryFn: ({ signal }) => api.market.get(id, { signal }) })
 }
 
-/** The own entry of a context or cluster; null when it is not in the market. */
+/** The listing for one of the user's own contexts or clusters, or null if it is not published. */
 export function ownEntryQuery({ id, name }: { readonly id: string; readonly name: string }) {
   return queryOptions({
     queryKey: ['market', 'own', id],
@@ -40,7 +40,7 @@ export function ownEntryQuery({ id, name }: { readonly id: string; readonly name
   })
 }
 
-/** Publishes a version of a context. */
+/** Publishes a version to the market. */
 export function usePublish(id: string) {
   const client = useQueryClient()
   return useMutation({
@@ -49,7 +49,7 @@ export function usePublish(id: string) {
   })
 }
 
-/** Takes the version that is shown out of the market. */
+/** Withdraws a version from the market. */
 export function useWithdraw(id: string) {
   const client = useQueryClient()
   return useMutation({

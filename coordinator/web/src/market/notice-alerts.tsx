@@ -1,12 +1,12 @@
 import { Alert, Text } from '@mantine/core'
-import { WITHDRAWN_WORDS } from '@muster/contexts/market/notice-words.ts'
+import { WITHDRAWN_MESSAGE } from '@muster/contexts/market/notices.ts'
 import type { EntryNotice } from '@muster/protocol/wire/entry-notices.ts'
 import { IconAlertTriangle } from '@tabler/icons-react'
 import { DeprecationNote } from './deprecation-note.tsx'
 
-/** Tells those who use something of the market that it is deprecated, or that their version was withdrawn. */
+/** Warns users of a listing that it is deprecated or that their version was withdrawn. */
 export function NoticeAlerts({ notice }: { readonly notice: EntryNotice | undefined }) {
-  const withdrawn = notice?.isWithdrawn === true && <Text size="sm">{WITHDRAWN_WORDS}</Text>
+  const withdrawn = notice?.isWithdrawn === true && <Text size="sm">{WITHDRAWN_MESSAGE}</Text>
   if (notice?.deprecation !== undefined) {
     return <DeprecationNote deprecation={notice.deprecation}>{withdrawn}</DeprecationNote>
   }

@@ -1,14 +1,14 @@
 import { Badge } from '@mantine/core'
-import { noticeWord } from '@muster/contexts/market/notice-words.ts'
+import { noticeLabel } from '@muster/contexts/market/notices.ts'
 import type { EntryNotice } from '@muster/protocol/wire/entry-notices.ts'
 
-/** Marks in a list what should no longer be used; nothing without a notice. */
+/** Badge for a deprecated or withdrawn item. Renders nothing if there is no notice. */
 export function NoticeBadge({ notice }: { readonly notice: EntryNotice | undefined }) {
-  const word = noticeWord(notice)
-  if (word === undefined) return null
+  const label = noticeLabel(notice)
+  if (label === undefined) return null
   return (
     <Badge color="yellow" variant="light" tt="none">
-      {word}
+      {label}
     </Badge>
   )
 }

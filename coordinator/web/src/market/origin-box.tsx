@@ -1,5 +1,5 @@
 import { Alert, Button, Group, Stack, Text } from '@mantine/core'
-import { isBehind, originNotices } from '@muster/contexts/market/origin-words.ts'
+import { isBehind, originNotices } from '@muster/contexts/market/notices.ts'
 import type { Origin } from '@muster/protocol/wire/contexts.ts'
 import { IconCopy } from '@tabler/icons-react'
 import type { UseMutationResult } from '@tanstack/react-query'
@@ -8,17 +8,17 @@ import { ProblemAlert } from '../shell/problem-alert.tsx'
 
 interface OriginBoxProps {
   readonly origin: Origin
-  /** The name of the original, which leads there. */
+  /** The original's name, as a link if it is accessible. */
   readonly name: ReactNode
-  /** Notes that its owner knows the original up to this version. */
+  /** Mutation that marks the original as reviewed up to a version. */
   readonly note: Pick<UseMutationResult<void, Error, number>, 'mutate' | 'error' | 'isPending'>
-  /** Leads to what is new. */
+  /** Button that shows the changes. */
   readonly action: ReactNode
-  /** What is new itself, once it is wanted. */
+  /** The changes, when expanded. */
   readonly children?: ReactNode
 }
 
-/** From where a copy comes, what came since, and what there is to say about the original. */
+/** Shows where a copy came from, whether the original has a newer version, and any notices about the original. */
 export function OriginBox({ origin, name, note, action, children }: OriginBoxProps) {
   const { version, latest } = origin
   const notices = originNotices(origin).map((notice) => (

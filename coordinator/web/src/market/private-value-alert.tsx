@@ -3,28 +3,28 @@ import { IconAlertTriangle } from '@tabler/icons-react'
 import type { ReactNode } from 'react'
 
 interface PrivateValueAlertProps {
-  /** Where the values are, in words. */
-  readonly places: readonly string[]
+  /** Descriptions of where the values occur. */
+  readonly locations: readonly string[]
   readonly advice: string
-  /** Everybody may know them: it is published as it is. */
+  /** Called when the user chooses to publish the values anyway. */
   readonly onAccept: () => void
-  /** Buttons for something better. */
+  /** Buttons for safer alternatives. */
   readonly children?: ReactNode
 }
 
-/** Stands in the place of the button that would publish passwords, keys or private addresses. */
-export function PrivateValueAlert({ places, advice, onAccept, children }: PrivateValueAlertProps) {
+/** Warning shown instead of the publish form when passwords, keys or private addresses would be exposed. */
+export function PrivateValueAlert({ locations, advice, onAccept, children }: PrivateValueAlertProps) {
   return (
     <Alert
       color="yellow"
       variant="light"
       icon={<IconAlertTriangle />}
-      title={`Publishing would expose ${places.length === 1 ? 'a private value' : 'private values'}`}
+      title={`Publishing would expose ${locations.length === 1 ? 'a private value' : 'private values'}`}
     >
       <Stack gap="sm">
         <List size="sm">
-          {places.map((place) => (
-            <List.Item key={place}>{place}</List.Item>
+          {locations.map((location) => (
+            <List.Item key={location}>{location}</List.Item>
           ))}
         </List>
         <Text size="sm">{advice}</Text>

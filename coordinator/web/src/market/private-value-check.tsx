@@ -1,6 +1,6 @@
 import { Button, Stack } from '@mantine/core'
-import { checkPrivateValues, openPrivateValues } from '@muster/contexts/market/open-values.ts'
-import { type PrivateValue, privateValueWords } from '@muster/contexts/market/private-values.ts'
+import { checkPrivateValues, parameterizePrivateValues } from '@muster/contexts/market/parameterize-private-values.ts'
+import { formatPrivateValue, type PrivateValue } from '@muster/contexts/market/private-values.ts'
 import type { Context } from '@muster/protocol/wire/contexts.ts'
 import { useMutation, useQueryClient } from '@tanstack/react-query'
 import { type ReactNode, useMemo, useState } from 'react'
@@ -13,22 +13,25 @@ interface PrivateValueCheckProps {
   readonly context: Context
   readonly etag: string
   readonly text: string
-  /** Shown when everybody may see the text. */
+  /** Rendered once the text is cleared for publishing. */
   readonly children: ReactNode
 }
 
-/** Keeps a text with passwords, keys and private addresses from being published, until they are parameters or may be known. */
+/**
+ * Blocks publishing a text that contains passwords, keys or private addresses, until they are replaced with parameters
+ * or the user accepts the risk.
+ */
 export function PrivateValueCheck({ context, etag, text, children }: PrivateValueCheckProps) {
   const found = useMemo(() => checkPrivateValues(text), [text])
   const [isAccepted, setAccepted] = useState(false)
-  const open = useSaveOpened(context, etag)
+  const open = useSaveWithParameters(context, etag)
   if (found.length === 0 || isAccepted) return children
   const canOpen = found.some(({ fill }) => fill !== undefined)
   return (
     <Stack>
       {open.error !== null && <ProblemAlert error={open.error} />}
       <PrivateValueAlert
-        places={[...new Set(found.map(wordsFor))]}
+        locations={[...new Set(found.map(formatFinding))]}
         advice={
           canOpen
             ? 'You can replace each value with a parameter that users set when they apply the context. This saves a new version. Your own machines keep their current version.'
@@ -46,17 +49,20 @@ export function PrivateValueCheck({ context, etag, text, children }: PrivateValu
   )
 }
 
-function wordsFor(value: PrivateValue): string {
-  return `${privateValueWords(value)}${value.fill === undefined ? ' (remove manually)' : ''}`
+function formatFinding(value: PrivateValue): string {
+  return `${formatPrivateValue(value)}${value.fill === undefined ? ' (remove manually)' : ''}`
 }
 
-/** Saves a version that asks for its private values. Machines that follow the context are not sent it: they have the values. */
-function useSaveOpened({ id, latest }: Context, etag: string) {
+/**
+ * Saves a version with private values replaced by parameters. It is not sent to machines that follow the context,
+ * because they already have the values.
+ */
+function useSaveWithParameters({ id, latest }: Context, etag: string) {
   const client = useQueryClient()
   return useMutation({
     mutationFn: (text: string) => {
       const note = `Version ${latest.version} with private values replaced by parameters`
-      return api.contexts.publish(id, { format: 'plain', body: openPrivateValues(text).text, note }, etag)
+      return api.contexts.publish(id, { format: 'plain', body: parameterizePrivateValues(text).text, note }, etag)
     },
     onSuccess: (saved) => {
       client.setQueryData(contextQuery(id).queryKey, saved)

@@ -1,19 +1,19 @@
 import { Stack, Text, Title } from '@mantine/core'
-import { findPrivateInDefinition, privateInDefinitionWords } from '@muster/contexts/market/private-definition.ts'
+import { findPrivateInDefinition, formatPrivateInDefinition } from '@muster/contexts/market/private-definition.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters.ts'
 import { useQuery } from '@tanstack/react-query'
 import { useMemo, useState } from 'react'
 import { QueryView } from '../shell/query-view.tsx'
 import { DeprecateForm } from './deprecate-form.tsx'
-import { InMarket } from './in-market.tsx'
+import { ListingStatus } from './listing-status.tsx'
 import { ownEntryQuery } from './market-queries.ts'
 import { PrivateValueAlert } from './private-value-alert.tsx'
 import { PublishForm } from './publish-form.tsx'
 
-/** Where its owner publishes the latest definition of a cluster, and takes it back. */
+/** Lets the owner publish or withdraw a cluster's latest definition. */
 export function PublishCluster({ cluster: { id, name, version, definition } }: { readonly cluster: Cluster }) {
   const found = useMemo(
-    () => [...new Set(findPrivateInDefinition(definition).map(privateInDefinitionWords))],
+    () => [...new Set(findPrivateInDefinition(definition).map(formatPrivateInDefinition))],
     [definition],
   )
   const [isAccepted, setAccepted] = useState(false)
@@ -28,12 +28,12 @@ export function PublishCluster({ cluster: { id, name, version, definition } }: {
       <QueryView query={entry} what="listing">
         {(published) => (
           <>
-            {published !== null && <InMarket entry={published} />}
+            {published !== null && <ListingStatus entry={published} />}
             {found.length === 0 || isAccepted || published?.version === version ? (
               <PublishForm thing={{ id, version, description: definition.description ?? '' }} entry={published} />
             ) : (
               <PrivateValueAlert
-                places={found}
+                locations={found}
                 advice="Remove them from the definition first."
                 onAccept={() => setAccepted(true)}
               />

@@ -4,20 +4,20 @@ import { type FormEvent, useState } from 'react'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { usePublish } from './market-queries.ts'
 
-/** What is published, in its latest version. */
-export interface ToPublish {
+/** The context or cluster to publish, at its latest version. */
+export interface Publishable {
   readonly id: string
   readonly version: number
-  /** What its owner says of it here; the summary begins with it. */
+  /** The owner's description, used as the initial summary. */
   readonly description: string
 }
 
 interface PublishFormProps {
-  readonly thing: ToPublish
+  readonly thing: Publishable
   readonly entry: MarketEntryDetails | null
 }
 
-/** What is said about an entry, and the button that publishes it; shown when everybody may see what it contains. */
+/** Form for a listing's details, with the publish button. It is shown only after the private value check. */
 export function PublishForm({ thing, entry }: PublishFormProps) {
   const [summary, setSummary] = useState(entry?.summary ?? thing.description.split('\n')[0]?.slice(0, 200) ?? '')
   const [license, setLicense] = useState(entry?.license ?? '')
@@ -29,9 +29,9 @@ export function PublishForm({ thing, entry }: PublishFormProps) {
   const submit = (event: FormEvent) => {
     event.preventDefault()
     if (!isComplete) return
-    const words = { summary: summary.trim(), license: license.trim(), tags: [...tags], description }
-    // Private values were found before, on this page.
-    publish.mutate({ version, ...words, isAllPublic: true })
+    const listing = { summary: summary.trim(), license: license.trim(), tags: [...tags], description }
+    // This page has already checked for private values.
+    publish.mutate({ version, ...listing, isAllPublic: true })
   }
   return (
     <form onSubmit={submit}>
@@ -59,7 +59,7 @@ export function PublishForm({ thing, entry }: PublishFormProps) {
           value={[...tags]}
           maxTags={MAX_TAGS}
           splitChars={[',', ' ']}
-          onChange={(words) => setTags([...new Set(words.map(tagOf).filter((tag) => tag !== ''))])}
+          onChange={(terms) => setTags([...new Set(terms.map(tagOf).filter((tag) => tag !== ''))])}
         />
         <Textarea
           label="Description"
@@ -81,9 +81,9 @@ export function PublishForm({ thing, entry }: PublishFormProps) {
   )
 }
 
-/** What somebody has typed, as tags are written. */
-function tagOf(word: string): string {
-  return word
+/** Normalizes user input into a valid tag. */
+function tagOf(term: string): string {
+  return term
     .toLowerCase()
     .replace(/[^a-z0-9]+/g, '-')
     .replace(/^-/, '')

@@ -1,10 +1,10 @@
 import { Stack, Text, Title } from '@mantine/core'
 import type { Context } from '@muster/protocol/wire/contexts.ts'
 import { useQuery } from '@tanstack/react-query'
-import { VersionText } from '../contexts/version-text.tsx'
+import { VersionText } from '../contexts/versions/version-text.tsx'
 import { QueryView } from '../shell/query-view.tsx'
 import { DeprecateForm } from './deprecate-form.tsx'
-import { InMarket } from './in-market.tsx'
+import { ListingStatus } from './listing-status.tsx'
 import { ownEntryQuery } from './market-queries.ts'
 import { PrivateValueCheck } from './private-value-check.tsx'
 import { PublishForm } from './publish-form.tsx'
@@ -14,7 +14,7 @@ interface PublishSectionProps {
   readonly etag: string
 }
 
-/** Where its owner publishes the latest version of a context, and takes it back. */
+/** Lets the owner publish or withdraw a context's latest version. */
 export function PublishSection({ context, etag }: PublishSectionProps) {
   const entry = useQuery(ownEntryQuery(context))
   const { version, format } = context.latest
@@ -28,7 +28,7 @@ export function PublishSection({ context, etag }: PublishSectionProps) {
         <QueryView query={entry} what="listing">
           {(published) => (
             <>
-              {published !== null && <InMarket entry={published} />}
+              {published !== null && <ListingStatus entry={published} />}
               {published?.version === version ? (
                 <PublishForm thing={thing} entry={published} />
               ) : (

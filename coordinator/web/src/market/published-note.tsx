@@ -2,13 +2,13 @@ import { Alert, Anchor, Text } from '@mantine/core'
 import { IconBuildingStore } from '@tabler/icons-react'
 import { Link } from '@tanstack/react-router'
 
-/** A context or cluster of somebody else. */
+/** Another user's context or cluster. */
 interface PublishedThing {
   readonly id: string
   readonly owner?: string
 }
 
-/** Says that a thing is one of the market, and leads to its entry. */
+/** Notice that an item comes from the market, with a link to its listing. */
 export function PublishedNote({ thing }: { readonly thing: PublishedThing }) {
   return (
     <Alert color="blue" variant="light" icon={<IconBuildingStore />} title={`Published by ${thing.owner}`}>

@@ -3,8 +3,8 @@ import { ClientRecord, type ClientStore } from '@muster/protocol/orders/client.t
 import { Value } from 'typebox/value'
 
 /**
- * Keeps the keys of this browser in its own storage, which other sites cannot read. Signing out leaves them: they are of
- * no use without a session, and machines would have to be paired again.
+ * Stores this browser's keys in local storage, which other sites cannot read. They survive sign-out: they are useless
+ * without a session, and losing them would mean pairing machines again.
  */
 export function createBrowserStore(accountId: string): ClientStore {
   const key = `muster-client ${accountId}`

@@ -1,28 +1,28 @@
-const MARK = '#client='
+const HASH_PREFIX = '#client='
 
 let linked = ''
 
 /**
- * Takes the keys of a new browser or command line out of the address of `/settings` before anything else reads it, so
- * that they get into no history and no bookmark. Called once, when the program starts.
+ * Removes a new client's keys from the `/settings` URL so that they stay out of history and bookmarks. Call once at
+ * startup, before anything else reads the URL.
  */
-export function takeClientFromAddress(): void {
-  if (window.location.pathname !== '/settings' || !window.location.hash.startsWith(MARK)) return
-  linked = window.location.hash.slice(MARK.length)
+export function takeClientFromUrl(): void {
+  if (window.location.pathname !== '/settings' || !window.location.hash.startsWith(HASH_PREFIX)) return
+  linked = window.location.hash.slice(HASH_PREFIX.length)
   window.history.replaceState(window.history.state, '', window.location.pathname)
 }
 
-/** What the link that led here holds, or empty. */
+/** The client keys from the URL, or an empty string. */
 export function linkedClient(): string {
   return linked
 }
 
-/** Forgets it, once it was used. */
+/** Clears the client keys after use. */
 export function forgetLinkedClient(): void {
   linked = ''
 }
 
-/** The link by which a known browser lets the client with these keys in. */
+/** Returns the link that an authorized browser opens to authorize the client with these keys. */
 export function linkOf(keys: string): string {
-  return `${window.location.origin}/settings${MARK}${keys}`
+  return `${window.location.origin}/settings${HASH_PREFIX}${keys}`
 }

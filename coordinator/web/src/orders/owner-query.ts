@@ -11,13 +11,16 @@ import { browserRandom } from '../api/browser-random.ts'
 import { sessionQuery } from '../api/queries.ts'
 import { createBrowserStore } from './browser-store.ts'
 
-/** This browser as a client of the account, and whether the account's other clients know it. */
+/** This browser as a client of the account, and whether it is on the account's keyring. */
 export interface Owner {
   readonly client: OwnerClient
   readonly isKnown: boolean
 }
 
-/** Opens this browser as a client; makes its keys at the first use. Read again when another client changes the list. */
+/**
+ * Opens this browser as a client, generating its keys on first use. It is refetched when another client changes the
+ * keyring.
+ */
 export function ownerQuery(accountId: string | undefined) {
   return queryOptions({
     queryKey: ['keyring', accountId],
@@ -34,24 +37,28 @@ export function ownerQuery(accountId: string | undefined) {
       return { client, isKnown: await client.synchronize(signal) }
     },
     enabled: accountId !== undefined,
-    // It holds functions, which are never equal.
+    // The result contains functions, which never compare equal.
     structuralSharing: false,
     staleTime: Number.POSITIVE_INFINITY,
   })
 }
 
-/** This browser as a client of who is signed in. */
+/** Returns this browser as a client of the signed-in account. */
 export function useOwner() {
   const { data: session } = useQuery(sessionQuery)
   return useQuery(ownerQuery(session?.account.id))
 }
 
-/** A machine to give orders to. @throws {OrderError} unknown-machine */
-export function speakWith(owner: Owner, machine: KeyedMachine, signal: AbortSignal): OwnedMachine {
+/**
+ * Opens a channel for sending orders to a machine.
+ *
+ * @throws {OrderError} unknown-machine
+ */
+export function connectTo(owner: Owner, machine: KeyedMachine, signal: AbortSignal): OwnedMachine {
   return openMachine(owner.client, owner.client.keysOf(machine), { clock: browserClock, signal })
 }
 
-/** Lets another browser or command line in. */
+/** Authorizes another browser or CLI. */
 export function useAdmitClient(owner: Owner) {
   const queries = useQueryClient()
   return useMutation({
@@ -60,7 +67,7 @@ export function useAdmitClient(owner: Owner) {
   })
 }
 
-/** Lets machines no longer obey a browser or command line. */
+/** Removes a browser or CLI from the keyring, so that machines stop trusting it. */
 export function useRemoveClient(owner: Owner) {
   const queries = useQueryClient()
   return useMutation({

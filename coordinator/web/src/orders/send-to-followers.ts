@@ -9,8 +9,8 @@ import { sessionQuery } from '../api/queries.ts'
 import { ownerQuery } from './owner-query.ts'
 
 /**
- * Sends a version that was just saved to the machines that follow its context. Where that fails the version is saved all
- * the same, and the pages say that these machines have an older one.
+ * Sends a newly saved version to the machines that follow its context. If that fails, the version stays saved and those
+ * machines are shown as outdated.
  */
 export async function sendToFollowers(queries: QueryClient, context: Context, text: string): Promise<void> {
   try {

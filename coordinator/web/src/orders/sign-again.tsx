@@ -1,25 +1,25 @@
 import { Alert, Button, Checkbox, Group, Stack, Text } from '@mantine/core'
-import { formatStaleList } from '@muster/protocol/orders/describe-doubt.ts'
+import { formatStaleList } from '@muster/protocol/orders/format-stale-list.ts'
 import type { StaleReason } from '@muster/protocol/orders/seen-lists.ts'
 import { IconKey } from '@tabler/icons-react'
 import { useState } from 'react'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 
 interface SignAgainProps {
-  /** Begins the heading. */
+  /** Name of the list, used at the start of the heading. */
   readonly what: string
   readonly doubt: StaleReason
-  /** That goes by the list, such as "machine". */
+  /** The party that enforces the list, such as "machine". */
   readonly follower: string
-  /** Who stands on it. */
+  /** Names currently on the list. */
   readonly names: readonly string[]
   readonly isPending: boolean
   readonly error: Error | null
-  /** Signs for these names, and nobody else. */
+  /** Signs a list that contains exactly these names. */
   readonly onSign: (names: readonly string[]) => void
 }
 
-/** A list of who may use something that counts no longer: its owner says who of those on it is still meant, and signs. */
+/** Lets the owner review an access list that is no longer valid, choose who stays on it, and sign it again. */
 export function SignAgain({ what, doubt, follower, names, isPending, error, onSign }: SignAgainProps) {
   const [left, setLeft] = useState<readonly string[]>([])
   const kept = names.filter((name) => !left.includes(name))

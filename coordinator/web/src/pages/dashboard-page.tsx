@@ -9,18 +9,18 @@ import { ContextTable } from '../contexts/context-table.tsx'
 import { DashboardSection } from '../dashboard/dashboard-section.tsx'
 import { NextSteps } from '../dashboard/next-steps.tsx'
 import { ClusterMachineCounts } from '../machines/cluster-machine-list.tsx'
-import { needsOwner } from '../machines/machine-state.tsx'
+import { needsAttention } from '../machines/machine-state.tsx'
 import { MachineTable } from '../machines/machine-table.tsx'
 import { SharedMachines } from '../machines/shared-machine-table.tsx'
 import { Page } from '../shell/page.tsx'
 import { QueryView } from '../shell/query-view.tsx'
 
-/** Rows that each card of the dashboard shows. */
+/** Number of rows in each dashboard card. */
 const SHOWN = 5
 
-/** Those that wait for their owner come first: there may be more than are shown. */
-function byNeed(left: Machine, right: Machine): number {
-  return Number(needsOwner(right)) - Number(needsOwner(left))
+/** Sorts machines that need attention first, because the list may be truncated. */
+function byAttention(left: Machine, right: Machine): number {
+  return Number(needsAttention(right)) - Number(needsAttention(left))
 }
 
 /** `/` */
@@ -29,7 +29,7 @@ export function DashboardPage() {
   const machines = useQuery(machinesQuery)
   const clusters = useQuery(clusterMachinesQuery)
   const hasNoMachines = machines.data?.length === 0 && clusters.data?.length === 0
-  // Those of others will do for a first machine.
+  // Shared and market contexts also count for a first machine.
   const usable = useQuery(usableContextsQuery)
   const isNew = usable.data?.length === 0 || hasNoMachines
   return (
@@ -61,7 +61,7 @@ export function DashboardPage() {
         {(all) =>
           all.length > 0 && (
             <DashboardSection title="Machines" to="/machines">
-              <MachineTable machines={all.toSorted(byNeed).slice(0, SHOWN)} />
+              <MachineTable machines={all.toSorted(byAttention).slice(0, SHOWN)} />
             </DashboardSection>
           )
         }

@@ -1,14 +1,14 @@
-import { pinFromAddress } from './pin-input.ts'
+import { pinFromUrl } from './pin-input.ts'
 
 let linked = ''
 
 /**
- * Takes a PIN out of the address of `/pair` before anything else reads it, so that it gets into no history, no
- * bookmark and no later request. Called once, when the program starts.
+ * Removes the PIN from the `/pair` URL so that it stays out of history, bookmarks and later requests. Call once at
+ * startup, before anything else reads the URL.
  */
-export function takePinFromAddress(): void {
+export function takePinFromUrl(): void {
   if (window.location.pathname !== '/pair') return
-  linked = pinFromAddress(window.location.search, window.location.hash)
+  linked = pinFromUrl(window.location.search, window.location.hash)
   if (linked === '') return
   const url = new URL(window.location.href)
   url.searchParams.delete('code')
@@ -16,12 +16,12 @@ export function takePinFromAddress(): void {
   window.history.replaceState(window.history.state, '', url)
 }
 
-/** The PIN of the link that led here, or empty. */
+/** The PIN from the URL, or an empty string. */
 export function linkedPin(): string {
   return linked
 }
 
-/** Forgets it, once it was used. */
+/** Clears the PIN after use. */
 export function forgetLinkedPin(): void {
   linked = ''
 }

@@ -2,7 +2,8 @@ import { Alert, Button, Group, Paper, Stack, Text } from '@mantine/core'
 import type { Claim } from '@muster/protocol/wire/pairings.ts'
 import { IconShieldExclamation } from '@tabler/icons-react'
 import { StepTitle } from '../applying/step-title.tsx'
-import { ClaimFacts } from './claim-facts.tsx'
+import { FactList } from '../shell/fact-list.tsx'
+import { AgeText } from '../shell/time/age-text.tsx'
 
 interface MachineCardProps {
   readonly claim: Claim
@@ -11,7 +12,7 @@ interface MachineCardProps {
   readonly onCancel: () => void
 }
 
-/** Facts of the found machine, and the question whether it is the person's own. */
+/** Shows the machine that was found and asks the user to confirm that it is theirs. */
 export function MachineCard({ claim, isPending, onConfirm, onCancel }: MachineCardProps) {
   return (
     <Paper withBorder p={{ base: 'md', sm: 'xl' }} component="section" aria-label="The machine">
@@ -41,4 +42,29 @@ export function MachineCard({ claim, isPending, onConfirm, onCancel }: MachineCa
       </Stack>
     </Paper>
   )
+}
+
+/** Lists the details that the machine reported, and the address it connected from. */
+function ClaimFacts({ claim }: { readonly claim: Claim }) {
+  const { facts } = claim
+  return (
+    <FactList
+      facts={[
+        { label: 'Hostname', value: <b>{facts.hostname}</b> },
+        { label: 'Operating system', value: facts.os },
+        { label: 'Addresses', value: facts.addresses.join(', ') },
+        { label: 'Connected from', value: claim.seenFrom },
+        { label: 'Size', value: describeMachineSize(facts.cpus, facts.memoryMiB, facts.architecture) },
+        { label: 'Booted', value: <AgeText at={facts.bootedAt} /> },
+        { label: 'Image', value: facts.image },
+        { label: 'MAC address', value: facts.mac },
+        { label: 'Machine ID', value: facts.machineUuid },
+      ]}
+    />
+  )
+}
+
+function describeMachineSize(cpus: number, memoryMiB: number, architecture: string): string {
+  const memory = memoryMiB >= 1024 ? `${(memoryMiB / 1024).toFixed(1).replace(/\.0$/, '')} GiB` : `${memoryMiB} MiB`
+  return `${cpus} ${cpus === 1 ? 'CPU' : 'CPUs'}, ${memory}, ${architecture}`
 }

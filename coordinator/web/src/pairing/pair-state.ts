@@ -1,8 +1,8 @@
 import type { Claim } from '@muster/protocol/wire/pairings.ts'
 
 /**
- * Where a pairing stands, as the page shows it: `pin` → `claiming` → `machine` (is it yours?) → `connecting` → `paired`,
- * from where the machine's own page goes on. Anything that fails leads back to `pin` with its error.
+ * State of the pairing wizard: `pin` → `claiming` → `machine` (user confirms) → `connecting` → `paired`. Any failure
+ * returns to `pin` with the error.
  */
 export type PairState =
   | { readonly step: 'pin'; readonly error?: unknown }
@@ -11,7 +11,7 @@ export type PairState =
   | { readonly step: 'connecting'; readonly claim: Claim }
   | { readonly step: 'paired'; readonly machineId: string }
 
-/** What happens to a pairing. */
+/** Events that drive the pairing wizard. */
 export type PairEvent =
   | { readonly type: 'pin-entered' }
   | { readonly type: 'claimed'; readonly claim: Claim }
@@ -20,7 +20,7 @@ export type PairEvent =
   | { readonly type: 'failed'; readonly error: unknown }
   | { readonly type: 'restarted' }
 
-/** The state after an event; an event that does not fit the state changes nothing. */
+/** Reducer for the pairing wizard. Events that are invalid in the current state are ignored. */
 export function nextPairState(state: PairState, event: PairEvent): PairState {
   if (state.step === 'paired') return state
   switch (event.type) {

@@ -1,11 +1,10 @@
 import { Button, Group, Paper, Stack, Text, TextInput } from '@mantine/core'
 import { type FormEvent, useState } from 'react'
-import { pauseSeconds } from '../api/explain-error.ts'
+import { retryAfterSeconds } from '../api/explain-error.ts'
 import { HelpLink } from '../shell/help-link.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
-import { useCountdown } from '../shell/use-countdown.ts'
-import { PIN_FIELD_PROPS } from './pin-field-props.ts'
-import { foreignLetters, formatPinInput, isWholePin } from './pin-input.ts'
+import { useCountdown } from '../shell/time/use-countdown.ts'
+import { formatPinInput, invalidLetters, isCompletePin, PIN_FIELD_PROPS } from './pin-input.ts'
 
 interface PinFormProps {
   readonly initialPin: string
@@ -14,22 +13,22 @@ interface PinFormProps {
   readonly onSubmit: (pin: string) => void
 }
 
-/** Field for the PIN on the machine's screen. Forgiving in what it takes; a link may fill it in, never submit it. */
+/** Form for the PIN on the machine's console. Input is normalized. A link can prefill the PIN but never submit it. */
 export function PinForm({ initialPin, isPending, error, onSubmit }: PinFormProps) {
   const [pin, setPin] = useState(initialPin)
-  const [foreign, setForeign] = useState<readonly string[]>([])
-  // A complaint about the last PIN is gone at the first key of the next, unless one has to wait.
+  const [invalid, setInvalid] = useState<readonly string[]>([])
+  // Hide the previous error on the next keystroke, unless a retry delay is still running.
   const [typedAfter, setTypedAfter] = useState<unknown>()
-  const pause = useCountdown(pauseSeconds(error), error)
+  const pause = useCountdown(retryAfterSeconds(error), error)
   const isTyping = pause === 0 && typedAfter === error
   const type = (typed: string) => {
     setTypedAfter(error)
     setPin(formatPinInput(typed))
-    setForeign(foreignLetters(typed))
+    setInvalid(invalidLetters(typed))
   }
   const submit = (event: FormEvent) => {
     event.preventDefault()
-    if (isWholePin(pin) && pause === 0) onSubmit(pin)
+    if (isCompletePin(pin) && pause === 0) onSubmit(pin)
   }
   return (
     <Paper withBorder p={{ base: 'md', sm: 'xl' }}>
@@ -44,16 +43,16 @@ export function PinForm({ initialPin, isPending, error, onSubmit }: PinFormProps
             onChange={(event) => type(event.currentTarget.value)}
             autoFocus
           />
-          {foreign.length > 0 && (
+          {invalid.length > 0 && (
             <Text size="sm" c="dimmed" role="status">
-              {describeForeign(foreign)}
+              {describeInvalid(invalid)}
             </Text>
           )}
           <Group justify="space-between">
             <Text size="sm" c="dimmed">
               No PIN on the console? <HelpLink document="guides/pairing" about="pairing" />
             </Text>
-            <Button type="submit" size="md" loading={isPending} disabled={!isWholePin(pin) || pause > 0}>
+            <Button type="submit" size="md" loading={isPending} disabled={!isCompletePin(pin) || pause > 0}>
               Find machine
             </Button>
           </Group>
@@ -63,8 +62,8 @@ export function PinForm({ initialPin, isPending, error, onSubmit }: PinFormProps
   )
 }
 
-/** Says why a character did not appear. */
-function describeForeign(characters: readonly string[]): string {
+/** Explains why typed characters were dropped. */
+function describeInvalid(characters: readonly string[]): string {
   const quoted = characters.map((character) => `“${character}”`).join(', ')
   return `PINs never contain ${quoted}, so ${characters.length === 1 ? 'it was' : 'they were'} removed.`
 }

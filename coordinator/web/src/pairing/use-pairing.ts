@@ -7,16 +7,16 @@ import { browserRandom } from '../api/browser-random.ts'
 import type { Owner } from '../orders/owner-query.ts'
 import { nextPairState, type PairState } from './pair-state.ts'
 
-/** What the page can do with a pairing. Each call returns at once; the state tells what came of it. */
+/** Actions of the pairing wizard. Each returns immediately and reports its result through the state. */
 export interface PairingActions {
   enterPin(pin: string): void
-  /** It is my machine: proves the PIN, and makes this browser known to it. */
+  /** Confirms the machine: proves knowledge of the PIN and sends it this browser's keys. */
   confirm(owner: Owner): void
-  /** Gives up what is under way and asks for a PIN again. */
+  /** Cancels the current attempt and returns to the PIN form. */
   restart(): void
 }
 
-/** One pairing, run by this page; leaving the page gives an unfinished claim up. */
+/** Runs the pairing wizard. Leaving the page cancels an unfinished claim. */
 export function usePairing(): readonly [PairState, PairingActions] {
   const [state, dispatch] = useReducer(nextPairState, { step: 'pin' })
   const session = useRef<PairingSession>(null)

@@ -1,7 +1,7 @@
 import type { Planned, WireChange } from '@muster/protocol/wire/order-messages.ts'
 import { arrangePlan, type PlanGroup } from './plan-groups.ts'
 
-/** A machine's plan for a context: its changes, and what it found in the text. */
+/** A machine's plan for a context: its changes and diagnostics. */
 export type MachinePlan = Pick<Planned, 'changes' | 'total' | 'diagnostics'>
 
 const HEADINGS: Readonly<Record<WireChange['action'], string>> = {
@@ -12,9 +12,9 @@ const HEADINGS: Readonly<Record<WireChange['action'], string>> = {
 }
 
 /**
- * The plan of a machine, by what happens.
+ * Groups a machine's planned changes by action.
  *
- * @param programs - full texts of scripts and commands, by address
+ * @param programs - full text of scripts and commands, keyed by address
  */
 export function groupChanges(
   changes: readonly WireChange[],

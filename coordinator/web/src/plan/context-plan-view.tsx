@@ -7,11 +7,11 @@ import { PlanView } from './plan-view.tsx'
 interface ContextPlanViewProps {
   /** Undefined while the text is empty or has errors. */
   readonly plan: Plan | undefined
-  /** Goes to the line that asks for a thing. */
+  /** Jumps to the line that defines a resource. */
   readonly onLine?: (line: number) => void
 }
 
-/** What a context does to a machine. */
+/** Previews what a context does to a machine. */
 export function ContextPlanView({ plan, onLine }: ContextPlanViewProps) {
   const groups = useMemo(() => groupPlan(plan?.resources ?? []), [plan])
   if (plan === undefined) {

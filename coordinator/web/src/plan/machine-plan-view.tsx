@@ -8,11 +8,11 @@ import { WireDiagnostics } from './wire-diagnostics.tsx'
 
 interface MachinePlanViewProps {
   readonly plan: MachinePlan
-  /** Text of the context that is planned, opened if it was sealed: scripts can be read from it. */
+  /** Unsealed text of the planned context, used to show script sources. */
   readonly context: string | undefined
 }
 
-/** What a machine says it would change, and what it warns of. */
+/** Shows the changes and warnings in a machine's plan. */
 export function MachinePlanView({ plan, context }: MachinePlanViewProps) {
   const { changes, diagnostics } = plan
   const programs = useMemo(() => (context === undefined ? undefined : readPrograms(context)), [context])

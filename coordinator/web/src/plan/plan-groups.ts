@@ -15,29 +15,29 @@ export interface PlanItem {
   readonly undo: Undo
   /** Full text of the script or command that is run. */
   readonly program?: string | undefined
-  /** Line of the context that asks for it, from 1. */
+  /** 1-based line of the context that defines the resource. */
   readonly line?: number | undefined
 }
 
-/** Lines of a plan under one heading, in the order of the plan. */
+/** Plan items under one heading, in plan order. */
 export interface PlanGroup {
   readonly name: string
-  /** One sentence on what the whole group means. */
+  /** One-sentence explanation of the group. */
   readonly note?: string
-  /** Somebody who reads one group only must read this one: it is never shortened. */
+  /** Whether the group needs careful review. Risky groups are never truncated. */
   readonly isRisky: boolean
   readonly items: readonly PlanItem[]
 }
 
 interface PlacedItem extends PlanItem {
-  /** Heading under which it stands, unless it is among the risky ones. */
+  /** The item's heading, unless it belongs to a risky group. */
   readonly heading: string
   readonly isRun: boolean
 }
 
 /**
- * Puts a plan into the order in which a person should read it: first what runs programs, then what else cannot be
- * undone, then the rest by heading. Empty groups are left out.
+ * Orders a plan for review: scripts and commands first, then other irreversible changes, then the rest by heading.
+ * Empty groups are omitted.
  */
 export function arrangePlan(items: readonly PlacedItem[], headings: readonly string[]): readonly PlanGroup[] {
   const runs = items.filter((item) => item.isRun)
@@ -75,7 +75,7 @@ const HEADING_OF_KIND: Readonly<Record<ResourceKind, (typeof HEADINGS)[number]>>
   script: 'System',
 }
 
-/** What a context wants, by subject; secrets are masked, except those that somebody wrote into a script. */
+/** Groups a context's resources by subject. Secrets are masked, except those written directly into a script. */
 export function groupPlan(resources: readonly Resource[]): readonly PlanGroup[] {
   const items = resources.map((resource) => ({
     address: addressOf(resource),

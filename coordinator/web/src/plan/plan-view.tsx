@@ -1,9 +1,10 @@
-import { Button, Stack, Text, Title } from '@mantine/core'
+import { Badge, Button, Code, Collapse, Group, Stack, Text, Title, UnstyledButton } from '@mantine/core'
+import { useDisclosure } from '@mantine/hooks'
+import type { Undo } from '@muster/contexts/resources/resource.ts'
 import { useState } from 'react'
-import type { PlanGroup } from './plan-groups.ts'
-import { PlanItemLine } from './plan-item-line.tsx'
+import type { PlanGroup, PlanItem } from './plan-groups.ts'
 
-/** Lines of a harmless group that are shown at first, and how many more each click adds: a plan may have thousands. */
+/** Number of items shown initially in a non-risky group. A plan can have thousands. */
 const FIRST_SHOWN = 12
 const MORE_SHOWN = 200
 
@@ -12,7 +13,7 @@ interface PlanViewProps {
   readonly onLine?: ((line: number) => void) | undefined
 }
 
-/** A plan by subject. What runs programs or cannot be undone stands first, framed, and always in full. */
+/** Shows a grouped plan. Scripts, commands and irreversible changes come first, highlighted and never truncated. */
 export function PlanView({ groups, onLine }: PlanViewProps) {
   return (
     <Stack gap="md">
@@ -53,5 +54,53 @@ function PlanSection({ group, onLine }: { readonly group: PlanGroup; readonly on
         </Button>
       )}
     </section>
+  )
+}
+
+const UNDO_STYLES: Readonly<Record<Undo, { readonly text: string; readonly color: string } | undefined>> = {
+  exact: undefined,
+  'best-effort': { text: 'undo may be incomplete', color: 'gray' },
+  none: { text: 'cannot be undone', color: 'orange' },
+}
+
+interface PlanItemLineProps {
+  readonly item: PlanItem
+  /** Jumps to the line of the context that defines the item. */
+  readonly onLine?: ((line: number) => void) | undefined
+}
+
+/** Shows one plan item, whether it can be undone, and the source of any program it runs. */
+function PlanItemLine({ item, onLine }: PlanItemLineProps) {
+  const [isOpen, program] = useDisclosure(false)
+  const { line } = item
+  const undo = UNDO_STYLES[item.undo]
+  return (
+    <>
+      <Group gap="xs">
+        <Code className="breakable plan-line">{item.text}</Code>
+        {undo !== undefined && (
+          <Badge size="sm" color={undo.color} variant="light" tt="none">
+            {undo.text}
+          </Badge>
+        )}
+        {item.program !== undefined && (
+          <UnstyledButton className="text-button" onClick={program.toggle} aria-expanded={isOpen}>
+            {isOpen ? 'Hide source' : 'Show source'}
+          </UnstyledButton>
+        )}
+        {line !== undefined && onLine !== undefined && (
+          <UnstyledButton className="text-button" onClick={() => onLine(line)} aria-label={`Go to line ${line}`}>
+            line {line}
+          </UnstyledButton>
+        )}
+      </Group>
+      {item.program !== undefined && (
+        <Collapse expanded={isOpen}>
+          <Code block mt={6} className="breakable program-text" aria-label="Source">
+            {item.program}
+          </Code>
+        </Collapse>
+      )}
+    </>
   )
 }

@@ -5,8 +5,8 @@ import { decodeContext } from '@muster/contexts/userdata/decode.ts'
 import { SAMPLE_FACTS } from './sample-facts.ts'
 
 /**
- * Full text of each script and command that a context runs, by the address of its change. A machine's plan only has
- * summaries of them. Scripts are as written, with their placeholders; commands have example values in place of those.
+ * Returns the full text of each script and command in a context, keyed by address. A machine's plan contains only
+ * summaries. Scripts keep their placeholders, while commands show sample values.
  */
 export function readPrograms(context: string): ReadonlyMap<string, string> {
   const document = decodeContext(context)
@@ -16,7 +16,7 @@ export function readPrograms(context: string): ReadonlyMap<string, string> {
   }
   for (const phase of ['before', 'after'] as const) {
     const scripts = document.scripts.filter((script) => script.phase === phase)
-    // Only further scripts of a phase are numbered, as their addresses are.
+    // The first script of a phase has no number in its address.
     for (const [index, { text }] of scripts.entries()) {
       programs.set(`script:${phase}${index === 0 ? '' : `:${index + 1}`}`, text)
     }
@@ -24,7 +24,7 @@ export function readPrograms(context: string): ReadonlyMap<string, string> {
   return programs
 }
 
-/** A command as one would type it: words are quoted where a shell needs it. */
+/** Formats a command for display, quoting arguments where a shell would require it. */
 export function writeCommand({ argv }: CommandResource): string {
-  return argv.map((word) => (/^[\w./:=@%+,-]+$/.test(word) ? word : quoteShell(word))).join(' ')
+  return argv.map((arg) => (/^[\w./:=@%+,-]+$/.test(arg) ? arg : quoteShell(arg))).join(' ')
 }

@@ -1,6 +1,6 @@
 import type { InstanceFacts } from '@muster/contexts/resources/facts.ts'
 
-/** Machine for which the editor previews a plan: a small VM; the real machine makes its own plan when it is paired. */
+/** Facts about the small sample VM used for plan previews. A real machine computes its own plan. */
 export const SAMPLE_FACTS: InstanceFacts = {
   hostname: 'example',
   fqdn: 'example',

@@ -6,15 +6,18 @@ import type { MachinePlan } from './change-groups.ts'
 
 interface WireDiagnosticsProps {
   readonly diagnostics: MachinePlan['diagnostics']
-  /** Text that they are about. Whoever fills in a context knows its parameters, and not its lines. */
+  /**
+   * The context's text, used to name parameters instead of line numbers, which mean little to someone who only enters
+   * values.
+   */
   readonly context?: string | undefined
 }
 
-/** Problems that the machine found in the context, by parameter or line. */
+/** Lists the problems that the machine found in a context, by parameter or line. */
 export function WireDiagnostics({ diagnostics, context }: WireDiagnosticsProps) {
   const document = useMemo(() => (context === undefined ? undefined : decodeContext(context)), [context])
   if (diagnostics.length === 0) return null
-  const placeOf = (line: number) => {
+  const locationOf = (line: number) => {
     const names = document === undefined ? [] : parametersInLine(document, line)
     return names.length > 0 ? names.join(', ') : `Line ${line}`
   }
@@ -23,7 +26,7 @@ export function WireDiagnostics({ diagnostics, context }: WireDiagnosticsProps) 
       {diagnostics.map((diagnostic) => (
         <List.Item key={`${diagnostic.code}-${diagnostic.line}-${diagnostic.column}-${diagnostic.message}`}>
           <Text span size="sm" className="breakable">
-            {diagnostic.line > 0 && <b>{placeOf(diagnostic.line)}: </b>}
+            {diagnostic.line > 0 && <b>{locationOf(diagnostic.line)}: </b>}
             {diagnostic.message}
           </Text>
           {diagnostic.hint !== undefined && (

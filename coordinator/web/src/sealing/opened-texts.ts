@@ -1,13 +1,13 @@
 import { useSyncExternalStore } from 'react'
 
 /**
- * Plain texts of sealed versions that were opened on this page, by digest of the sealed body. Only in memory: gone
- * when the page is left or the person signs out.
+ * Unsealed texts, keyed by the digest of the sealed body. They are kept only in memory, until the page closes or the
+ * user signs out.
  */
 const opened = new Map<string, string>()
 const listeners = new Set<() => void>()
 
-function tell(): void {
+function notify(): void {
   for (const listener of listeners) listener()
 }
 
@@ -16,36 +16,36 @@ function subscribe(listener: () => void): () => void {
   return () => listeners.delete(listener)
 }
 
-/** Remembers an opened text until the page is left. */
+/** Caches an unsealed text until the page closes. */
 export function rememberOpened(digest: string, text: string): void {
   opened.set(digest, text)
-  tell()
+  notify()
 }
 
-/** Forgets all opened texts: at sign-out. */
+/** Clears all unsealed texts. Called at sign-out. */
 export function forgetOpened(): void {
   opened.clear()
-  tell()
+  notify()
 }
 
-/** The opened text of a sealed version, or undefined when it has not been opened. */
+/** Returns a sealed version's text, or undefined if it has not been unsealed. */
 export function useOpened(digest: string | undefined): string | undefined {
   return useSyncExternalStore(subscribe, () => (digest === undefined ? undefined : opened.get(digest)))
 }
 
-/** The text of a sealed version as soon as it was opened; ends with the reason of the signal. */
+/** Resolves with a sealed version's text once it is unsealed. Rejects with the signal's reason if aborted. */
 export function textOnceOpened(digest: string, signal: AbortSignal): Promise<string> {
   return new Promise((resolve, reject) => {
-    const look = () => {
+    const check = () => {
       const text = opened.get(digest)
       if (text === undefined && !signal.aborted) return
       stop()
-      signal.removeEventListener('abort', look)
+      signal.removeEventListener('abort', check)
       if (text === undefined) reject(signal.reason)
       else resolve(text)
     }
-    const stop = subscribe(look)
-    signal.addEventListener('abort', look)
-    look()
+    const stop = subscribe(check)
+    signal.addEventListener('abort', check)
+    check()
   })
 }

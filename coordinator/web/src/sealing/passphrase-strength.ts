@@ -1,24 +1,27 @@
-/** Shortest passphrase that sealing accepts (`MIN_PASSPHRASE_CHARS` of contexts, whose module would bring age along). */
+/**
+ * Minimum passphrase length. It duplicates `MIN_PASSPHRASE_CHARS` in `contexts`, because importing that module would
+ * pull in the age library.
+ */
 export const MIN_PASSPHRASE_CHARS = 10
 
-/** How well a passphrase resists somebody who has the sealed text and time. */
+/** A passphrase's estimated resistance to offline guessing. */
 export interface Strength {
   readonly level: 0 | 1 | 2 | 3
-  readonly words: string
+  readonly message: string
 }
 
 /**
- * A rough estimate by length and variety, counting repeated and neighboring characters as little; it cannot know
- * whether the passphrase is in a dictionary.
+ * Roughly estimates strength from length and variety, discounting repeated and sequential characters. It does not check
+ * dictionaries.
  */
 export function estimateStrength(passphrase: string): Strength {
   if (passphrase.length < MIN_PASSPHRASE_CHARS) {
-    return { level: 0, words: `Too short: use at least ${MIN_PASSPHRASE_CHARS} characters.` }
+    return { level: 0, message: `Too short: use at least ${MIN_PASSPHRASE_CHARS} characters.` }
   }
   const bits = surprisingCharacters(passphrase) * Math.log2(alphabetSize(passphrase))
-  if (bits < 45) return { level: 1, words: 'Weak: someone who gets the sealed text could guess it.' }
-  if (bits < 70) return { level: 2, words: 'Fair. Add a few more unrelated words to make it stronger.' }
-  return { level: 3, words: 'Good, unless it is a quotation or used elsewhere.' }
+  if (bits < 45) return { level: 1, message: 'Weak: someone who gets the sealed text could guess it.' }
+  if (bits < 70) return { level: 2, message: 'Fair. Add a few more unrelated words to make it stronger.' }
+  return { level: 3, message: 'Good, unless it is a quotation or used elsewhere.' }
 }
 
 function surprisingCharacters(text: string): number {
@@ -32,7 +35,7 @@ function surprisingCharacters(text: string): number {
   return count
 }
 
-/** Characters among which each one was chosen, at a guess; letters of words are less random than they look. */
+/** Estimates the effective alphabet size. The values are low because letters in words are far from random. */
 function alphabetSize(text: string): number {
   const lower = /[a-z]/.test(text) ? 12 : 0
   const upper = /[A-Z]/.test(text) ? 12 : 0

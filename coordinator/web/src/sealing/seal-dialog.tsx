@@ -10,17 +10,17 @@ interface SealDialogProps {
   readonly isOpen: boolean
   readonly onClose: () => void
   readonly text: string
-  /** Number that the sealed version will get. */
+  /** Number of the new sealed version. */
   readonly version: number
   /** Earlier versions that the coordinator can read. */
   readonly plainVersions: readonly number[]
-  /** Stores the sealed text; the dialog shows its error. */
+  /** Saves the sealed text. The dialog shows any error. */
   readonly onSealed: (sealed: string) => Promise<unknown>
 }
 
 const COLORS = ['red', 'orange', 'yellow', 'teal'] as const
 
-/** Asks for a passphrase twice, seals in a worker and hands the sealed text on. */
+/** Prompts for a passphrase and its confirmation, seals the text in a worker, and passes the result to `onSealed`. */
 export function SealDialog(props: SealDialogProps) {
   return (
     <Dialog isOpen={props.isOpen} onClose={props.onClose} title={`Seal as version ${props.version}`}>
@@ -47,14 +47,14 @@ function SealForm({ text, version, plainVersions, onSealed, onClose }: SealDialo
   return (
     <form onSubmit={submit} noValidate>
       <Stack>
-        <ServerKnowledge plainVersions={plainVersions} />
+        <VisibilityNote plainVersions={plainVersions} />
         {sealing.error !== null && <ProblemAlert error={sealing.error} />}
         <PasswordInput
           label="Passphrase"
           name="seal-passphrase"
           autoComplete="new-password"
           value={passphrase}
-          error={isChecked && strength.level === 0 ? strength.words : undefined}
+          error={isChecked && strength.level === 0 ? strength.message : undefined}
           onChange={(event) => setPassphrase(event.currentTarget.value)}
           visibilityToggleButtonProps={{ 'aria-label': 'Show passphrase' }}
           data-autofocus
@@ -62,7 +62,7 @@ function SealForm({ text, version, plainVersions, onSealed, onClose }: SealDialo
         {passphrase !== '' && (
           <Stack gap={4} aria-live="polite">
             <Progress value={strength.level * 33 + 1} color={COLORS[strength.level]} size="sm" aria-label="Strength" />
-            <Text size="sm">{strength.words}</Text>
+            <Text size="sm">{strength.message}</Text>
           </Stack>
         )}
         <PasswordInput
@@ -90,7 +90,7 @@ function SealForm({ text, version, plainVersions, onSealed, onClose }: SealDialo
   )
 }
 
-function ServerKnowledge({ plainVersions }: { readonly plainVersions: readonly number[] }) {
+function VisibilityNote({ plainVersions }: { readonly plainVersions: readonly number[] }) {
   return (
     <Stack gap={6}>
       <Text size="sm">

@@ -1,14 +1,14 @@
-/** What the page asks of the sealing worker. Passphrases stay inside this browser. */
+/** A request to the sealing worker. Passphrases never leave the browser. */
 export type SealRequest =
   | { readonly id: number; readonly kind: 'seal'; readonly text: string; readonly passphrase: string }
   | { readonly id: number; readonly kind: 'open'; readonly sealed: string; readonly passphrase: string }
 
-/** Its answer: the sealed or opened text, or why not. */
-export type SealAnswer =
+/** The worker's response: the sealed or unsealed text, or an error. */
+export type SealResponse =
   | { readonly id: number; readonly isDone: true; readonly text: string }
   | { readonly id: number; readonly isDone: false; readonly fault: SealFault }
 
-/** An error as it crosses between worker and page. */
+/** An error serialized for transfer from the worker to the page. */
 export interface SealFault {
   readonly code: string
   readonly message: string

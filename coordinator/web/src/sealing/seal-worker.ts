@@ -1,14 +1,14 @@
 import { openText, sealText } from '@muster/contexts/context/seal.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { Secret } from '@muster/protocol/secret.ts'
-import type { SealAnswer, SealFault, SealRequest } from './seal-messages.ts'
+import type { SealFault, SealRequest, SealResponse } from './seal-messages.ts'
 
-// Sealing costs about two seconds of pure computing by design: here, beside the page, it freezes nothing.
+// Sealing deliberately takes about two seconds of CPU time, so it runs in a worker to keep the page responsive.
 self.addEventListener('message', (event: MessageEvent<SealRequest>) => {
-  void answer(event.data).then((reply) => self.postMessage(reply))
+  void handleRequest(event.data).then((reply) => self.postMessage(reply))
 })
 
-async function answer(request: SealRequest): Promise<SealAnswer> {
+async function handleRequest(request: SealRequest): Promise<SealResponse> {
   const { id } = request
   const passphrase = new Secret(request.passphrase)
   try {

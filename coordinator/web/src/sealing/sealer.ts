@@ -1,9 +1,9 @@
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
-import type { SealAnswer, SealRequest } from './seal-messages.ts'
+import type { SealRequest, SealResponse } from './seal-messages.ts'
 import workerUrl from './seal-worker.ts?worker&url'
 
-/** What is asked of the worker, before it gets its number. */
-type SealWish = SealRequest extends infer R ? (R extends SealRequest ? Omit<R, 'id'> : never) : never
+/** A worker request before its ID is assigned. */
+type SealInput = SealRequest extends infer R ? (R extends SealRequest ? Omit<R, 'id'> : never) : never
 
 interface Waiting {
   resolve(text: string): void
@@ -15,42 +15,42 @@ let worker: Worker | undefined
 let lastId = 0
 
 /**
- * Seals a text in the sealing worker; about two seconds.
+ * Seals a text in the worker. It takes about two seconds.
  *
  * @throws {CodedError} weak-passphrase, too-large, not-text; worker-failed - the browser could not run the worker
  */
 export function sealText(text: string, passphrase: string): Promise<string> {
-  return ask({ kind: 'seal', text, passphrase })
+  return send({ kind: 'seal', text, passphrase })
 }
 
 /**
- * Opens a sealed text in the sealing worker; about two seconds.
+ * Unseals a text in the worker. It takes about two seconds.
  *
  * @throws {CodedError} wrong-passphrase, damaged, too-large; worker-failed - the browser could not run the worker
  */
 export function openText(sealed: string, passphrase: string): Promise<string> {
-  return ask({ kind: 'open', sealed, passphrase })
+  return send({ kind: 'open', sealed, passphrase })
 }
 
-/** Fetches the program of the worker, so that the browser has it when a text is sealed, whatever happened meanwhile. */
+/** Prefetches the worker script, so that sealing works even if the coordinator becomes unreachable. */
 export async function fetchSealer(): Promise<void> {
   await fetch(workerUrl)
 }
 
-function ask(wish: SealWish): Promise<string> {
+function send(input: SealInput): Promise<string> {
   lastId += 1
   const id = lastId
   const target = startWorker()
   return new Promise((resolve, reject) => {
     waiting.set(id, { resolve, reject })
-    target.postMessage({ ...wish, id } satisfies SealRequest)
+    target.postMessage({ ...input, id } satisfies SealRequest)
   })
 }
 
 function startWorker(): Worker {
   if (worker !== undefined) return worker
   const started = new Worker(workerUrl, { type: 'module' })
-  started.addEventListener('message', (event: MessageEvent<SealAnswer>) => settle(event.data))
+  started.addEventListener('message', (event: MessageEvent<SealResponse>) => settle(event.data))
   started.addEventListener('error', () => {
     for (const { reject } of waiting.values()) {
       reject(new CodedError('worker-failed', 'The encryption worker failed to start.', { hint: 'Reload the page.' }))
@@ -62,13 +62,13 @@ function startWorker(): Worker {
   return started
 }
 
-function settle(answer: SealAnswer): void {
-  const asked = waiting.get(answer.id)
-  waiting.delete(answer.id)
-  if (asked === undefined) return
-  if (answer.isDone) asked.resolve(answer.text)
+function settle(response: SealResponse): void {
+  const pending = waiting.get(response.id)
+  waiting.delete(response.id)
+  if (pending === undefined) return
+  if (response.isDone) pending.resolve(response.text)
   else {
-    const { code, message, hint } = answer.fault
-    asked.reject(new CodedError(code, message, hint === undefined ? {} : { hint }))
+    const { code, message, hint } = response.fault
+    pending.reject(new CodedError(code, message, hint === undefined ? {} : { hint }))
   }
 }

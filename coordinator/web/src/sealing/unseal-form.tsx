@@ -10,11 +10,11 @@ interface UnsealFormProps {
   readonly sealed: string
   readonly digest: string
   readonly version: number
-  /** Name of the context, where there are several. */
+  /** Name of the context, for pages that involve several. */
   readonly name?: string
 }
 
-/** Notice of a sealed version, with the field that opens it in this browser. */
+/** Notice that a version is sealed, with a passphrase form that unseals it in this browser. */
 export function UnsealForm({ sealed, digest, version, name }: UnsealFormProps) {
   const [passphrase, setPassphrase] = useState('')
   const opening = useMutation({

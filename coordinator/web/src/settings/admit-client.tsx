@@ -7,7 +7,7 @@ import { forgetLinkedClient, linkedClient } from '../orders/linked-client.ts'
 import { type Owner, useAdmitClient } from '../orders/owner-query.ts'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 
-/** Lets a new browser or command line in, by the link that it shows: opened here, or pasted. */
+/** Authorizes a new browser or CLI from its link, which is either opened or pasted. */
 export function AdmitClient({ owner }: { readonly owner: Owner }) {
   const [text, setText] = useState(linkedClient)
   const admit = useAdmitClient(owner)

@@ -1,14 +1,14 @@
 import { Button, Group, PasswordInput, Stack, Text } from '@mantine/core'
 import type { IdentityList } from '@muster/protocol/wire/providers.ts'
 import { type FormEvent, useState } from 'react'
-import { useConfirm, useLeaveForProvider } from '../api/provider-mutations.ts'
+import { useConfirm, useRedirectToProvider } from '../api/provider-mutations.ts'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 
 interface ConfirmAtProviderProps {
   readonly identities: IdentityList
-  /** This page, to come back to. */
+  /** Page to return to. */
   readonly page: string
-  /** Adds a button that gives it up, where no dialog has one. */
+  /** Adds a Cancel button, for use outside a dialog. */
   readonly onCancel?: (() => void) | undefined
 }
 
@@ -17,7 +17,7 @@ interface ConfirmOwnerProps extends ConfirmAtProviderProps {
   readonly onConfirmed: () => void
 }
 
-/** Asks whether it is still the owner who sits here: for the password, or for a new sign-in at an identity provider. */
+/** Reauthenticates the user, with their password or by signing in again at an identity provider. */
 export function ConfirmOwner({ identities, action, page, onConfirmed, onCancel }: ConfirmOwnerProps) {
   const [password, setPassword] = useState('')
   const confirm = useConfirm()
@@ -58,9 +58,9 @@ function CancelButton({ onCancel }: Pick<ConfirmAtProviderProps, 'onCancel'>) {
   )
 }
 
-/** A button for each identity provider of the account, which asks her to sign in anew. */
+/** Shows a reauthentication button for each of the account's identity providers. */
 export function ConfirmAtProvider({ identities, page, onCancel }: ConfirmAtProviderProps) {
-  const leave = useLeaveForProvider()
+  const leave = useRedirectToProvider()
   const providers = new Map(
     identities.items.flatMap(({ provider }) => (provider ? [[provider.name, provider.title]] : [])),
   )

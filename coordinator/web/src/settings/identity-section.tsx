@@ -3,14 +3,14 @@ import type { IdentityList, Provider } from '@muster/protocol/wire/providers.ts'
 import { IconLink } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import { useState } from 'react'
-import { useLeaveForProvider, useRemoveIdentity } from '../api/provider-mutations.ts'
+import { useRedirectToProvider, useRemoveIdentity } from '../api/provider-mutations.ts'
 import { metaQuery } from '../api/queries.ts'
-import { AgeText } from '../shell/age-text.tsx'
 import { Dialog } from '../shell/dialog.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
+import { AgeText } from '../shell/time/age-text.tsx'
 import { ConfirmOwner } from './confirm-owner.tsx'
 
-/** People at identity providers who can sign in to the account; nothing where there are no providers. */
+/** Lists the account's linked identities. Renders nothing if there are no identity providers. */
 export function IdentitySection({ identities }: { readonly identities: IdentityList }) {
   const { data: meta } = useQuery(metaQuery)
   const linked = identities.items.map(({ provider }) => provider?.name)
@@ -78,7 +78,7 @@ function LinkedIdentities({ identities: { items, hasPassword } }: { readonly ide
   )
 }
 
-/** Groups that are shown; some people have thousands. */
+/** Maximum number of groups shown. Some users have thousands. */
 const SHOWN_GROUPS = 30
 
 function ProvenGroups({ groups }: { readonly groups: readonly string[] }) {
@@ -97,10 +97,10 @@ interface LinkButtonProps {
   readonly identities: IdentityList
 }
 
-/** Leaves for the provider, once it is clear that the owner wants it. */
+/** Button that links an identity provider, after reauthenticating the user if necessary. */
 function LinkButton({ provider, identities }: LinkButtonProps) {
-  const [isAsking, setAsking] = useState(false)
-  const leave = useLeaveForProvider()
+  const [isConfirming, setConfirming] = useState(false)
+  const leave = useRedirectToProvider()
   const link = () => leave.mutate({ provider: provider.name, purpose: 'link', next: '/settings' })
   return (
     <>
@@ -109,11 +109,11 @@ function LinkButton({ provider, identities }: LinkButtonProps) {
         variant="default"
         leftSection={<IconLink size={16} />}
         loading={leave.isPending || leave.isSuccess}
-        onClick={() => (identities.isConfirmed ? link() : setAsking(true))}
+        onClick={() => (identities.isConfirmed ? link() : setConfirming(true))}
       >
         Link {provider.title}
       </Button>
-      <Dialog isOpen={isAsking} onClose={() => setAsking(false)} title={`Link ${provider.title}?`}>
+      <Dialog isOpen={isConfirming} onClose={() => setConfirming(false)} title={`Link ${provider.title}?`}>
         <Stack>
           <Text size="sm">The identity you sign in with will have full access to this account.</Text>
           <ConfirmOwner
@@ -121,7 +121,7 @@ function LinkButton({ provider, identities }: LinkButtonProps) {
             action={`Continue to ${provider.title}`}
             page="/settings"
             onConfirmed={() => {
-              setAsking(false)
+              setConfirming(false)
               link()
             }}
           />

@@ -4,7 +4,7 @@ import { useQueryClient } from '@tanstack/react-query'
 import { linkOf } from '../orders/linked-client.ts'
 import type { Owner } from '../orders/owner-query.ts'
 
-/** Shows a browser that the others do not know yet how to be let in. */
+/** Shows an unauthorized browser the link that authorizes it. */
 export function OwnLink({ owner }: { readonly owner: Owner }) {
   const queries = useQueryClient()
   const link = linkOf(owner.client.link())

@@ -9,24 +9,24 @@ const SHOW = { 'aria-label': 'Show password' }
 /** Form that changes the password. */
 export function PasswordSection() {
   const [current, setCurrent] = useState('')
-  const [wished, setWished] = useState('')
+  const [newPassword, setNewPassword] = useState('')
   const [isChecked, setChecked] = useState(false)
   const change = useChangePassword()
   const problems = {
     current: current === '' ? 'Enter your current password.' : undefined,
-    wished: passwordProblem(wished),
+    newPassword: passwordProblem(newPassword),
   }
 
   const submit = (event: FormEvent) => {
     event.preventDefault()
     setChecked(true)
-    if (problems.current !== undefined || problems.wished !== undefined) return
+    if (problems.current !== undefined || problems.newPassword !== undefined) return
     const done = () => {
       setCurrent('')
-      setWished('')
+      setNewPassword('')
       setChecked(false)
     }
-    change.mutate({ currentPassword: current, newPassword: wished }, { onSuccess: done })
+    change.mutate({ currentPassword: current, newPassword }, { onSuccess: done })
   }
 
   return (
@@ -52,9 +52,9 @@ export function PasswordSection() {
             label="New password"
             description="At least 10 characters. A few unrelated words are strong and easy to remember."
             autoComplete="new-password"
-            value={wished}
-            error={isChecked ? problems.wished : undefined}
-            onChange={(event) => setWished(event.currentTarget.value)}
+            value={newPassword}
+            error={isChecked ? problems.newPassword : undefined}
+            onChange={(event) => setNewPassword(event.currentTarget.value)}
             visibilityToggleButtonProps={SHOW}
           />
           <Group justify="flex-end">

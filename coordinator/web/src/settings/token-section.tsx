@@ -1,14 +1,18 @@
-import { Button, Group, Paper, Stack, Text, Title } from '@mantine/core'
+import { Badge, Button, Group, Paper, Stack, Text, Title } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
+import type { ApiToken } from '@muster/protocol/wire/accounts.ts'
 import { IconPlus } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
+import { useRevokeToken } from '../api/account-mutations.ts'
 import { tokensQuery } from '../api/queries.ts'
 import { Dialog } from '../shell/dialog.tsx'
+import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { QueryView } from '../shell/query-view.tsx'
+import { AgeText } from '../shell/time/age-text.tsx'
+import { describeDay } from '../shell/time/format-time.ts'
 import { NewTokenForm } from './new-token-form.tsx'
-import { TokenList } from './token-list.tsx'
 
-/** API tokens of the account. */
+/** Section for the account's API tokens. */
 export function TokenSection() {
   const tokens = useQuery(tokensQuery)
   const [isOpen, dialog] = useDisclosure(false)
@@ -34,5 +38,54 @@ export function TokenSection() {
         <NewTokenForm onClose={dialog.close} />
       </Dialog>
     </Paper>
+  )
+}
+
+/** Lists tokens with their scopes and a revoke button. */
+function TokenList({ tokens }: { readonly tokens: readonly ApiToken[] }) {
+  const revoke = useRevokeToken()
+  return (
+    <Stack gap="xs" component="ul" p={0} m={0} style={{ listStyle: 'none' }} aria-label="Tokens">
+      {revoke.error !== null && <ProblemAlert error={revoke.error} />}
+      {tokens.map((token) => (
+        <Paper component="li" key={token.id} withBorder p="sm">
+          <Group justify="space-between" align="flex-start">
+            <Stack gap={4} flex="1 1 240px">
+              <Text fw={600} className="breakable">
+                {token.name}
+              </Text>
+              <Group gap={4}>
+                {token.scopes.map((scope) => (
+                  <Badge key={scope} size="sm" variant="light" color="gray" tt="none">
+                    {scope}
+                  </Badge>
+                ))}
+              </Group>
+              <Text size="xs" c="dimmed" component="div">
+                Created <AgeText at={token.createdAt} />,{' '}
+                {token.lastUsedAt === undefined ? (
+                  'never used'
+                ) : (
+                  <>
+                    last used <AgeText at={token.lastUsedAt} />
+                  </>
+                )}
+                , expires {describeDay(token.expiresAt)}
+              </Text>
+            </Stack>
+            <Button
+              size="xs"
+              variant="light"
+              color="red"
+              aria-label={`Revoke ${token.name}`}
+              loading={revoke.isPending && revoke.variables === token.id}
+              onClick={() => revoke.mutate(token.id)}
+            >
+              Revoke
+            </Button>
+          </Group>
+        </Paper>
+      ))}
+    </Stack>
   )
 }

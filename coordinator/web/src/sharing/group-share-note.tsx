@@ -2,7 +2,11 @@ import { Anchor, Text } from '@mantine/core'
 import { isProvenGroup } from '@muster/protocol/wire/sharing.ts'
 import { Link } from '@tanstack/react-router'
 
-/** Why somebody cannot give back what is shared with a group, and how to leave that. @param through - its name */
+/**
+ * Explains that access comes from a group, and how to leave it.
+ *
+ * @param through - the group's name
+ */
 export function GroupShareNote({ through }: { readonly through: string }) {
   return (
     <Text size="sm" c="dimmed" className="breakable">

@@ -1,8 +1,8 @@
 import { Button, Group, Paper, Stack, Text } from '@mantine/core'
 import type { Share } from '@muster/protocol/wire/sharing.ts'
-import { AgeText } from '../shell/age-text.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
-import { rightWord } from './right-words.ts'
+import { AgeText } from '../shell/time/age-text.tsx'
+import { formatRight } from './format-right.ts'
 import type { Shareable, SharedKind } from './shared-kind.ts'
 import { useUnshare } from './use-shares.ts'
 
@@ -12,7 +12,7 @@ interface ShareListProps {
   readonly shares: readonly Share[]
 }
 
-/** People with what they may do, and the button that ends it. */
+/** Lists the users and groups with access, each with a button to revoke it. */
 export function ShareList({ kind, thing, shares }: ShareListProps) {
   const unshare = useUnshare(kind, thing.id)
   return (
@@ -24,7 +24,7 @@ export function ShareList({ kind, thing, shares }: ShareListProps) {
             <Group justify="space-between">
               <Stack gap={2} flex="1 1 200px" miw={0}>
                 <Text className="breakable">
-                  <b>{share.with}</b> can {rightWord(share.right)}
+                  <b>{share.with}</b> can {formatRight(share.right)}
                 </Text>
                 <Text size="xs" c="dimmed" component="div">
                   {share.right === 'own' ? 'Transfer requested' : 'Shared'} <AgeText at={share.sharedAt} />

@@ -5,7 +5,7 @@ import { type FormEvent, type ReactNode, useState } from 'react'
 import { groupsQuery } from '../groups/group-queries.ts'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { QueryView } from '../shell/query-view.tsx'
-import { RIGHT_CHOICES } from './right-words.ts'
+import { RIGHT_CHOICES } from './format-right.ts'
 import { ShareList } from './share-list.tsx'
 import type { Shareable, SharedKind } from './shared-kind.ts'
 import { useShare, useShares } from './use-shares.ts'
@@ -13,11 +13,11 @@ import { useShare, useShares } from './use-shares.ts'
 interface ShareSectionProps {
   readonly kind: SharedKind
   readonly thing: Shareable
-  /** What people need besides. */
+  /** Additional notes or controls for this resource type. */
   readonly children?: ReactNode
 }
 
-/** With whom a thing is shared, for its owner: to see, add, change and end. */
+/** Lets the owner view, add, change and revoke a resource's shares. */
 export function ShareSection({ kind, thing, children }: ShareSectionProps) {
   const shares = useShares(kind, thing.id)
   return (
@@ -40,7 +40,7 @@ export function ShareSection({ kind, thing, children }: ShareSectionProps) {
 
 function ShareForm({ kind, thing }: Pick<ShareSectionProps, 'kind' | 'thing'>) {
   const [name, setName] = useState('')
-  const [right, setRight] = useState<Right>(kind.usualRight ?? 'use')
+  const [right, setRight] = useState<Right>(kind.defaultRight ?? 'use')
   const share = useShare(kind, thing.id)
   const { data: groups = { items: [], proven: [] } } = useQuery(groupsQuery)
   const target = name.trim()

@@ -2,27 +2,27 @@ import type { SharesApi } from '@muster/protocol/api/shares-api.ts'
 import type { Right } from '@muster/protocol/wire/sharing.ts'
 import type { QuerySubject } from '../api/affected-queries.ts'
 
-/** One kind of things that can be shared: how the pages ask about it, and what is asked again after a change. */
+/** Sharing configuration for one resource type: its API, its permissions and the queries to invalidate. */
 export interface SharedKind {
   readonly api: SharesApi
   readonly subject: QuerySubject
-  /** What can be allowed, and what each right means. */
+  /** The available permissions, each with a description. */
   readonly rights: Readonly<Partial<Record<Right, string>>>
-  /** Chosen at first. @default use */
-  readonly usualRight?: Right
-  /** What comes of taking one over. */
-  readonly offer?: string
-  /** Taken over, it has another address. @default false */
-  readonly isMovedByTakeOver?: boolean
+  /** The preselected permission. @default use */
+  readonly defaultRight?: Right
+  /** Explains the effect of accepting an ownership transfer. */
+  readonly transferNote?: string
+  /** Whether the resource's URL changes after a transfer. @default false */
+  readonly movesOnTransfer?: boolean
 }
 
-/** Something that can be shared. */
+/** A resource that can be shared. */
 export interface Shareable {
   readonly id: string
   readonly name: string
-  /** Left out when it is one's own. */
+  /** Omitted if the current user is the owner. */
   readonly owner?: string
   readonly right?: Right
-  /** The group that gives this right. */
+  /** The group that grants this permission. */
   readonly through?: string
 }

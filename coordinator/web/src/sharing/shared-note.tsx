@@ -4,33 +4,33 @@ import { useQuery } from '@tanstack/react-query'
 import { leaveAfter } from '../api/gone.ts'
 import { sessionQuery } from '../api/queries.ts'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
+import { formatRight } from './format-right.ts'
 import { GroupShareNote } from './group-share-note.tsx'
-import { rightWord } from './right-words.ts'
 import type { Shareable, SharedKind } from './shared-kind.ts'
-import { useTakeOver, useUnshare } from './use-shares.ts'
+import { useAcceptShareTransfer, useUnshare } from './use-shares.ts'
 
 interface SharedNoteProps {
   readonly kind: SharedKind
   readonly thing: Shareable
-  /** After it was given back, or has moved. */
+  /** Called after the user gives up access or the resource's URL changes. */
   readonly onGone: () => void
 }
 
-/** Says whose a thing is and what one may do with it; nothing for the owner. */
+/** Shows who owns a shared resource and the user's permission. Renders nothing for the owner. */
 export function SharedNote({ kind, thing, onGone }: SharedNoteProps) {
   const { data: session } = useQuery(sessionQuery)
-  const takeOver = useTakeOver(kind, thing.id)
+  const takeOver = useAcceptShareTransfer(kind, thing.id)
   const giveBack = useUnshare(kind, thing.id)
   const { owner, right, through } = thing
   if (owner === undefined || right === undefined) return null
-  const isOffered = right === 'own'
+  const isTransferPending = right === 'own'
   return (
     <Alert
       color="blue"
       variant="light"
       icon={<IconUsers />}
       title={
-        isOffered
+        isTransferPending
           ? `${owner} wants to transfer ownership to you`
           : `Shared by ${owner}${through === undefined ? '' : ` with ${through}`}`
       }
@@ -40,7 +40,7 @@ export function SharedNote({ kind, thing, onGone }: SharedNoteProps) {
         {giveBack.error !== null && <ProblemAlert error={giveBack.error} />}
         <Group justify="space-between">
           <Text size="sm" flex="1 1 260px">
-            {isOffered ? kind.offer : `You can ${rightWord(right)} it.`}
+            {isTransferPending ? kind.transferNote : `You can ${formatRight(right)} it.`}
           </Text>
           <Group gap="xs">
             {session && through === undefined && (
@@ -50,15 +50,15 @@ export function SharedNote({ kind, thing, onGone }: SharedNoteProps) {
                 loading={giveBack.isPending}
                 onClick={() => leaveAfter(giveBack, session.account.login, onGone)}
               >
-                {isOffered ? 'Decline' : 'Remove from my list'}
+                {isTransferPending ? 'Decline' : 'Remove from my list'}
               </Button>
             )}
-            {isOffered && (
+            {isTransferPending && (
               <Button
                 size="xs"
                 loading={takeOver.isPending}
                 onClick={() =>
-                  kind.isMovedByTakeOver === true ? leaveAfter(takeOver, undefined, onGone) : takeOver.mutate()
+                  kind.movesOnTransfer === true ? leaveAfter(takeOver, undefined, onGone) : takeOver.mutate()
                 }
               >
                 Accept transfer

@@ -2,12 +2,12 @@ import type { NewShare } from '@muster/protocol/wire/sharing.ts'
 import { useMutation, useQuery, useQueryClient } from '@tanstack/react-query'
 import type { SharedKind } from './shared-kind.ts'
 
-/** With whom a thing is shared. */
+/** Lists a resource's shares. */
 export function useShares({ api, subject }: SharedKind, id: string) {
   return useQuery({ queryKey: [subject, 'shares', id], queryFn: ({ signal }) => api.list(id, { signal }) })
 }
 
-/** Shares a thing, or changes what somebody may do with it. */
+/** Creates a share or changes its permission. */
 export function useShare({ api, subject }: SharedKind, id: string) {
   const client = useQueryClient()
   return useMutation({
@@ -16,7 +16,7 @@ export function useShare({ api, subject }: SharedKind, id: string) {
   })
 }
 
-/** Ends a share; with one's own name, gives it back. */
+/** Revokes a share. With the user's own name, it gives up their access. */
 export function useUnshare({ api, subject }: SharedKind, id: string) {
   const client = useQueryClient()
   return useMutation({
@@ -25,8 +25,8 @@ export function useUnshare({ api, subject }: SharedKind, id: string) {
   })
 }
 
-/** Takes a thing over that its owner offers. */
-export function useTakeOver({ api, subject }: SharedKind, id: string) {
+/** Accepts an incoming ownership transfer. */
+export function useAcceptShareTransfer({ api, subject }: SharedKind, id: string) {
   const client = useQueryClient()
   return useMutation({
     mutationFn: () => api.takeOver(id),

@@ -2,12 +2,12 @@ import { Group } from '@mantine/core'
 import type { ReactNode } from 'react'
 
 interface ActionBarProps {
-  /** Stands above the buttons: why the last try failed, or what to mind. */
+  /** An error or warning shown above the buttons. */
   readonly notice?: ReactNode
   readonly children: ReactNode
 }
 
-/** What a long page is for: stays at the lower edge of the window until its place is reached. */
+/** Sticky bar that keeps a long page's main buttons visible at the bottom of the window. */
 export function ActionBar({ notice, children }: ActionBarProps) {
   return (
     <div className="action-bar">

@@ -1,6 +1,6 @@
 import { ScrollArea, SimpleGrid, Text, UnstyledButton } from '@mantine/core'
 
-/** Something to start from. */
+/** A template. */
 interface Choice {
   readonly name: string
   readonly title?: string
@@ -12,10 +12,10 @@ interface ChoicesProps<C extends Choice> {
   readonly onChoose: (choice: C) => void
 }
 
-/** Higher than three rows, the list would push away what it is there for. */
+/** Maximum height in pixels, about three rows. A taller list would push the editor out of view. */
 const MAX_HEIGHT = 270
 
-/** Things to start from, each with one sentence that says what it is for. */
+/** Grid of templates, each with a one-sentence summary. */
 export function Choices<C extends Choice>({ choices, onChoose }: ChoicesProps<C>) {
   return (
     <ScrollArea.Autosize mah={MAX_HEIGHT} type="auto" offsetScrollbars>

@@ -9,7 +9,7 @@ interface DialogProps {
   readonly children: ReactNode
 }
 
-/** A dialog that holds the focus, closes with Escape and gives the focus back. */
+/** Modal dialog that traps focus, closes on Escape and restores focus afterward. */
 export function Dialog({ isOpen, onClose, title, size = 'lg', children }: DialogProps) {
   return (
     <Modal

@@ -1,13 +1,13 @@
 import { DataList } from '@mantine/core'
 import type { ReactNode } from 'react'
 
-/** Label and value; undefined values are left out. */
+/** A label and its value. Facts without a value are not shown. */
 export interface Fact {
   readonly label: string
   readonly value: ReactNode
 }
 
-/** Facts as a description list. */
+/** Renders facts as a description list. */
 export function FactList({ facts }: { readonly facts: readonly Fact[] }) {
   return (
     <DataList labelWidth={130} size="sm">

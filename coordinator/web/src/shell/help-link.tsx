@@ -1,13 +1,13 @@
 import { Anchor } from '@mantine/core'
 
 interface HelpLinkProps {
-  /** Path of a document below `docs/`, without its ending. */
+  /** Path of a document relative to `docs/`, without the extension. */
   readonly document: string
-  /** Says what one learns there, for those who hear links alone. */
+  /** The topic, used in the link's accessible name. */
   readonly about: string
 }
 
-/** Leads to a document of the help, in another tab: nothing that is typed here gets lost. */
+/** Link to a help page. It opens in a new tab so that unsaved input is kept. */
 export function HelpLink({ document, about }: HelpLinkProps) {
   return (
     <Anchor inherit href={`/help/${document}.html`} target="_blank" aria-label={`Learn more about ${about}`}>

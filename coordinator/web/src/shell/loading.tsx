@@ -1,6 +1,6 @@
 import { Skeleton, Stack, VisuallyHidden } from '@mantine/core'
 
-/** Place holder while something loads; says so to screen readers. */
+/** Loading skeleton that is announced to screen readers. */
 export function Loading({ what = 'page', lines = 4 }: { readonly what?: string; readonly lines?: number }) {
   return (
     <Stack gap="sm" role="status" aria-busy="true">

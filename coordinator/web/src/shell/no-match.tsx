@@ -1,7 +1,7 @@
 import { EmptyState } from '@mantine/core'
 import { IconSearchOff } from '@tabler/icons-react'
 
-/** A search that finds nothing. */
+/** Empty state for a search without results. */
 export function NoMatch({ search }: { readonly search: string }) {
   return (
     <EmptyState

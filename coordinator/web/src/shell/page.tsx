@@ -3,14 +3,14 @@ import { useDocumentTitle } from '@mantine/hooks'
 import { type ReactNode, useEffect, useRef } from 'react'
 
 interface PageProps {
-  /** Heading, and title of the browser window. */
+  /** Page heading and document title. */
   readonly title: string
   readonly lead?: ReactNode
   /** Buttons beside the heading. */
   readonly actions?: ReactNode
-  /** Largest width in pixels. @default 1080 */
+  /** Maximum width in pixels. @default 1080 */
   readonly width?: number
-  /** The page focuses a field of its own. */
+  /** Whether the page sets the initial focus itself. */
   readonly hasOwnFocus?: boolean
   readonly children: ReactNode
 }
@@ -18,8 +18,8 @@ interface PageProps {
 let isFirstPage = true
 
 /**
- * Frame of one page. After a change of page the heading gets the focus, so that keyboard and screen reader go on from
- * there; after the first load the focus stays where the browser puts it.
+ * Layout for one page. After client-side navigation, the heading receives focus so that keyboard and screen reader
+ * users continue from there. On the initial load, focus is left alone.
  */
 export function Page({ title, lead, actions, width = 1080, hasOwnFocus = false, children }: PageProps) {
   useDocumentTitle(`${title} · Muster`)

@@ -1,20 +1,20 @@
 import { Alert, Button, List, Stack, Text } from '@mantine/core'
 import { IconAlertTriangle } from '@tabler/icons-react'
-import { explainError, pauseSeconds } from '../api/explain-error.ts'
-import { describePause } from './time-text.ts'
-import { useCountdown } from './use-countdown.ts'
+import { explainError, retryAfterSeconds } from '../api/explain-error.ts'
+import { describePause } from './time/format-time.ts'
+import { useCountdown } from './time/use-countdown.ts'
 
 interface ProblemAlertProps {
   readonly error: unknown
-  /** Heading when the problem has none better. */
+  /** Overrides the error's default title. */
   readonly title?: string
   readonly onRetry?: () => void
 }
 
-/** An error in words: what happened, each field's problem, and what to do next. */
+/** Shows an error: what happened, any field errors, and what to do next. */
 export function ProblemAlert({ error, title, onRetry }: ProblemAlertProps) {
   const explained = explainError(error)
-  const pause = useCountdown(pauseSeconds(error), error)
+  const pause = useCountdown(retryAfterSeconds(error), error)
   const hint = pause > 0 ? `Try again in ${describePause(pause)}.` : explained.hint
   return (
     <Alert color="red" variant="light" icon={<IconAlertTriangle />} role="alert">

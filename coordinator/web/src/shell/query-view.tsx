@@ -8,16 +8,19 @@ import { ProblemAlert } from './problem-alert.tsx'
 
 interface QueryViewProps<T> {
   readonly query: UseQueryResult<T>
-  /** What is loaded, for screen readers and the error's heading. */
+  /** Noun for the data, used in the loading label and the error title. */
   readonly what: string
-  /** Goes on with its data when the thing is gone: somebody is typing. @default false */
-  readonly isHeld?: boolean
+  /** Keeps showing the data after the resource is gone, so that edits in progress are not lost. @default false */
+  readonly keepsData?: boolean
   readonly children: (data: T) => ReactNode
 }
 
-/** Shows a query: place holder, error with "try again", or its data; data already there stays during a failed refresh. */
-export function QueryView<T>({ query, what, isHeld = false, children }: QueryViewProps<T>) {
-  if (query.data !== undefined && (isHeld || !isGone(query))) return children(query.data)
+/**
+ * Renders a query's loading state, its error with a retry button, or its data. Existing data stays visible if a refresh
+ * fails.
+ */
+export function QueryView<T>({ query, what, keepsData = false, children }: QueryViewProps<T>) {
+  if (query.data !== undefined && (keepsData || !isGone(query))) return children(query.data)
   if (isGone(query)) return <Gone what={what} wasThere={query.data !== undefined} />
   if (query.isError) {
     return (

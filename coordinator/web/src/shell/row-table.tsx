@@ -2,35 +2,35 @@ import { Table } from '@mantine/core'
 import { useMediaQuery } from '@mantine/hooks'
 import type { ReactNode } from 'react'
 
-/** One fact about each row. */
+/** A table column. */
 export interface Column<Row> {
   readonly label: string
-  /** In place of the label, such as a button that sorts. */
+  /** Custom header content, such as a sort button. */
   readonly head?: ReactNode
   readonly sort?: 'ascending' | 'descending' | 'none'
   readonly cell: (row: Row) => ReactNode
-  /** On small screens the value says by itself what it is. @default false */
+  /** Omits the label in card layout, for self-explanatory values. @default false */
   readonly isPlain?: boolean
 }
 
-/** Narrower windows show cards. */
+/** Media queries below which rows are shown as cards. */
 const CARDS_BELOW = { sm: '(max-width: 47.99em)', md: '(max-width: 61.99em)' } as const
 
 interface RowTableProps<Row> {
-  /** What the rows are, for screen readers. */
+  /** Accessible name of the table. */
   readonly label: string
   readonly columns: readonly Column<Row>[]
   readonly rows: readonly Row[]
   readonly keyOf: (row: Row) => string
-  /** Narrower than this, each row is a card. @default sm */
+  /** Breakpoint below which each row is a card. @default sm */
   readonly cardsBelow?: keyof typeof CARDS_BELOW
   /** @default sm */
   readonly spacing?: 'xs' | 'sm'
 }
 
 /**
- * Rows as a table, on small screens as cards. Only the styles differ, so that what is open in a row, such as a dialog, stays open
- * when the window gets another width. Browsers forget the roles of a table that is not laid out as one, so they are given.
+ * Table that turns into cards on small screens. Only the styles change, so an open dialog in a row survives a resize.
+ * ARIA roles are explicit because browsers drop them when a table has a different `display` value.
  */
 export function RowTable<Row>(props: RowTableProps<Row>) {
   const { label, columns, rows, keyOf, cardsBelow = 'sm', spacing = 'sm' } = props

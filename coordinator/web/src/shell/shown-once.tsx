@@ -2,27 +2,27 @@ import { Alert, Button, Code, CopyButton, Group, Stack } from '@mantine/core'
 import type { ReactNode } from 'react'
 
 interface ShownOnceProps {
-  /** The secret; it is nowhere else and cannot be asked for again. */
+  /** The secret, which cannot be retrieved again. */
   readonly secret: string
-  /** What it is, for people who do not see it. */
+  /** Accessible name of the secret. */
   readonly label: string
-  /** What it is good for, or how to keep it: goes on after "This is the only time the token is shown." */
+  /** Sentence that follows "This is the only time the token is shown." */
   readonly advice: string
-  /** Under the secret: what to do with it. */
+  /** Instructions shown below the secret. */
   readonly children: ReactNode
-  /** Beside the button that copies: other ways to take it away. */
+  /** Extra buttons next to Copy, such as a download. */
   readonly actions?: ReactNode
   readonly onClose: () => void
 }
 
-/** A token, or a text with one, that is shown this once and has to be copied now. */
+/** Displays a token, or a text that contains one, which is shown only once and must be copied now. */
 export function ShownOnce({ secret, label, advice, children, actions, onClose }: ShownOnceProps) {
   return (
     <Stack>
       <Alert color="yellow" variant="light" title="Copy it now">
         This is the only time the token is shown. {advice}
       </Alert>
-      {/* A long one is scrolled, which the keyboard can do only where the focus can be. */}
+      {/* Focusable, so that keyboard users can scroll a long secret. */}
       <Code block className="breakable" style={{ whiteSpace: 'pre-wrap' }} aria-label={label} tabIndex={0}>
         {secret}
       </Code>

@@ -1,20 +1,20 @@
 import { Badge } from '@mantine/core'
 import type { IconCheck } from '@tabler/icons-react'
 
-/** How a state looks: never by color alone. */
-export interface Look {
-  readonly words: string
-  /** Of the theme. */
+/** Label, color and icon for a status. Color is never the only cue. */
+export interface StatusStyle {
+  readonly label: string
+  /** A theme color name. */
   readonly color: string
   readonly icon: typeof IconCheck
 }
 
-/** A state in words, with an icon and a color. It stays as wide as its words. */
-export function StateBadge({ look }: { readonly look: Look }) {
-  const { words, color, icon: Icon } = look
+/** Status badge with a label, an icon and a color. The label is never truncated. */
+export function StateBadge({ appearance }: { readonly appearance: StatusStyle }) {
+  const { label, color, icon: Icon } = appearance
   return (
     <Badge color={color} variant="light" leftSection={<Icon size={12} />} tt="none" miw="max-content">
-      {words}
+      {label}
     </Badge>
   )
 }

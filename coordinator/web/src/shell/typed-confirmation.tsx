@@ -3,11 +3,11 @@ import { type FormEvent, type ReactNode, useState } from 'react'
 import { ProblemAlert } from './problem-alert.tsx'
 
 interface TypedConfirmationProps {
-  /** What has to be typed. */
+  /** The text that the user must type. */
   readonly name: string
   readonly action: string
   readonly isPending: boolean
-  /** Something else is still missing. @default false */
+  /** Disables the button while another required field is empty. @default false */
   readonly isIncomplete?: boolean
   readonly error: unknown
   readonly onConfirm: () => void
@@ -15,7 +15,7 @@ interface TypedConfirmationProps {
   readonly children: ReactNode
 }
 
-/** Asks for a thing's name before it is destroyed, so that no slip of the mouse does it. */
+/** Confirms a destructive action by making the user type the resource's name. */
 export function TypedConfirmation(props: TypedConfirmationProps) {
   const [typed, setTyped] = useState('')
   const isReady = typed.trim() === props.name && props.isIncomplete !== true

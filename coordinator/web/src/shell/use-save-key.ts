@@ -1,6 +1,6 @@
 import { useHotkeys } from '@mantine/hooks'
 
-/** Saves with Ctrl+S (on a Mac, Command+S), wherever the cursor is; the browser's own dialog stays away. */
+/** Calls `save` on Ctrl+S (Command+S on macOS) regardless of focus, and suppresses the browser's save dialog. */
 export function useSaveKey(save: () => void): void {
   useHotkeys([['mod+S', save]], [], true)
 }

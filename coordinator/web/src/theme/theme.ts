@@ -1,6 +1,6 @@
 import { Anchor, type CSSVariablesResolver, createTheme, type MantineColorsTuple } from '@mantine/core'
 
-/** Petrol, the project's color; index 7 carries white text with a contrast above 4.5. */
+/** Petrol, the brand color. White text on shade 7 has a contrast ratio above 4.5. */
 const petrol: MantineColorsTuple = [
   '#e3fafc',
   '#c5f0f5',
@@ -14,7 +14,7 @@ const petrol: MantineColorsTuple = [
   '#084c59',
 ]
 
-/** Looks shared by all pages. Fonts are the system's, since the pages load nothing from elsewhere. */
+/** The shared theme. It uses system fonts, because the pages load no external resources. */
 export const theme = createTheme({
   primaryColor: 'petrol',
   colors: { petrol },
@@ -28,11 +28,11 @@ export const theme = createTheme({
     sizes: { h1: { fontSize: '1.6rem' }, h2: { fontSize: '1.15rem' }, h3: { fontSize: '1rem' } },
   },
   respectReducedMotion: true,
-  // Color alone does not tell a link from the text around it.
+  // Underline links, because color alone does not distinguish them from the surrounding text.
   components: { Anchor: Anchor.extend({ defaultProps: { underline: 'always' } }) },
 })
 
-/** Secondary text dark (or light) enough to be read: contrast above 4.5 on the page's background. */
+/** Overrides the secondary text color to keep its contrast ratio above 4.5 in both color schemes. */
 export const cssVariables: CSSVariablesResolver = () => ({
   variables: {},
   light: { '--mantine-color-dimmed': '#5a6570' },

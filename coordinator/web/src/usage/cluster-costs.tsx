@@ -1,5 +1,5 @@
 import { Group, Paper, SegmentedControl, Stack, Table, Text, Title } from '@mantine/core'
-import { costOverview, formatHours, formatMoney, type NamedCosts } from '@muster/clusters/costs/cost-words.ts'
+import { costOverview, formatHours, formatMoney, type NamedCosts } from '@muster/clusters/costs/format-costs.ts'
 import { useQuery } from '@tanstack/react-query'
 import { useState } from 'react'
 import { clusterCostsQuery } from '../api/deployment-queries.ts'
@@ -11,7 +11,7 @@ const SPANS = [
   { value: '365', label: 'Year' },
 ]
 
-/** Machine hours and money of a cluster by service, cloud and day. */
+/** Shows a cluster's machine hours and cost by service, cloud and day. */
 export function ClusterCosts({ clusterId }: { readonly clusterId: string }) {
   const [days, setDays] = useState('30')
   const costs = useQuery(clusterCostsQuery(clusterId, Number(days)))
@@ -23,8 +23,8 @@ export function ClusterCosts({ clusterId }: { readonly clusterId: string }) {
           <SegmentedControl data={SPANS} value={days} onChange={setDays} aria-label="Cost period" />
         </Group>
         <QueryView query={costs} what="costs">
-          {(told) => {
-            const { total, services, clouds, days: byDay } = costOverview(told)
+          {(reported) => {
+            const { total, services, clouds, days: byDay } = costOverview(reported)
             if (total.seconds === 0) {
               return (
                 <Text size="sm" c="dimmed">
@@ -53,7 +53,7 @@ export function ClusterCosts({ clusterId }: { readonly clusterId: string }) {
 interface CostTableProps {
   readonly head: string
   readonly rows: readonly NamedCosts[]
-  /** They stay on one line. */
+  /** Prevents names from wrapping. */
   readonly areNamesShort?: boolean
 }
 

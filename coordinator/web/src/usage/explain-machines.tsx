@@ -9,7 +9,7 @@ interface ExplainMachinesProps {
   readonly deployment: Deployment
 }
 
-/** Why there are as many machines as there are, and what would change it. */
+/** Explains each service's machine count and what would change it. */
 export function ExplainMachines({ definition, deployment }: ExplainMachinesProps) {
   return (
     <Paper component="section" withBorder p="md" aria-label="Scaling status">
@@ -24,11 +24,11 @@ export function ExplainMachines({ definition, deployment }: ExplainMachinesProps
 }
 
 function Explanation({ explanation }: { readonly explanation: ServiceExplanation }) {
-  const { service, desired: wanted, ready, why, obstacles, ways } = explanation
+  const { service, desired, ready, why, obstacles, ways } = explanation
   return (
     <div>
       <Text fw={600} className="breakable">
-        {service}: {formatCount(wanted, 'machine')} desired, {ready} ready
+        {service}: {formatCount(desired, 'machine')} desired, {ready} ready
       </Text>
       <Lines title="Reason" lines={why} />
       <Lines title="Limited by" lines={obstacles} />

@@ -2,51 +2,51 @@ import { Group, Text } from '@mantine/core'
 import type { ReactNode } from 'react'
 import { type Scale, type Step, stepPath, timeTicks, valueTicks } from './step-lines.ts'
 
-/** One line of a chart. Dashes tell lines apart without colors. */
+/** One series in a chart. Dash patterns distinguish series without relying on color. */
 export interface ChartLine {
   readonly name: string
-  /** Of the theme, such as `teal`. */
+  /** A theme color name, such as `teal`. */
   readonly color: string
   readonly dashes?: string
   readonly steps: readonly Step[]
 }
 
 interface StepChartProps {
-  /** What screen readers hear instead of the picture. */
+  /** Text alternative for screen readers. */
   readonly label: string
   readonly lines: readonly ChartLine[]
   readonly from: number
   readonly to: number
-  /** Of the picture, in pixels. */
+  /** Width of the chart, in pixels. */
   readonly width: number
-  readonly isWhole: boolean
-  /** Above the picture, placed by `placeOf`. */
-  readonly marks?: ReactNode
+  readonly isInteger: boolean
+  /** Content above the chart, positioned with `xOf`. */
+  readonly markers?: ReactNode
 }
 
-/** Space for the numbers at the left, and for the times below. */
+/** Left margin for the value labels, in pixels. `BOTTOM` is the margin for the time labels. */
 const LEFT = 36
 const BOTTOM = 20
 const TOP = 6
 const HEIGHT = 180
 
-/** Pixels from the left edge of a chart to a moment. */
-export function placeOf(at: number, from: number, to: number, width: number): number {
+/** Returns the x coordinate of a time, in pixels from the chart's left edge. */
+export function xOf(at: number, from: number, to: number, width: number): number {
   return LEFT + ((at - from) / (to - from)) * Math.max(1, width - LEFT - 2)
 }
 
-/** Lines in steps over time. What is not known stays empty. */
-export function StepChart({ label, lines, from, to, width, isWhole, marks }: StepChartProps) {
-  const most = Math.max(0, ...lines.flatMap(({ steps }) => steps.map(({ value = 0 }) => value)))
-  const ticks = valueTicks(most, isWhole)
+/** Step chart over time. Unknown values are drawn as gaps. */
+export function StepChart({ label, lines, from, to, width, isInteger, markers }: StepChartProps) {
+  const max = Math.max(0, ...lines.flatMap(({ steps }) => steps.map(({ value = 0 }) => value)))
+  const ticks = valueTicks(max, isInteger)
   const top = ticks.at(-1) ?? 1
   const scale: Scale = {
-    x: (at) => placeOf(at, from, to, width),
+    x: (at) => xOf(at, from, to, width),
     y: (value) => TOP + (1 - value / top) * (HEIGHT - TOP - BOTTOM),
   }
   return (
     <figure style={{ margin: 0 }}>
-      {marks}
+      {markers}
       <svg width={width} height={HEIGHT} role="img" aria-label={label} style={{ display: 'block' }}>
         <Axes
           ticks={ticks}
@@ -93,7 +93,7 @@ interface AxesProps {
   readonly times: readonly number[]
   readonly scale: Scale
   readonly width: number
-  /** Days are named, not hours. */
+  /** Labels the time axis with weekdays instead of hours. */
   readonly isDay: boolean
 }
 

@@ -1,19 +1,23 @@
 import { HOUR_MS } from '@muster/protocol/time/units.ts'
 
-/** A value that holds until the next one; undefined where it is not known. */
+/** A value that applies until the next step, or undefined if unknown. */
 export interface Step {
   /** Epoch milliseconds. */
   readonly at: number
   readonly value: number | undefined
 }
 
-/** Places values on the picture, in its own units. */
+/** Maps times and values to chart coordinates. */
 export interface Scale {
   x(at: number): number
   y(value: number): number
 }
 
-/** Path of a line in steps, as SVG has it; gaps stay empty. @param to - where the last value ends */
+/**
+ * Builds the SVG path for a step line, leaving gaps for unknown values.
+ *
+ * @param to - end time of the last step
+ */
 export function stepPath(steps: readonly Step[], to: number, { x, y }: Scale): string {
   const parts = steps.map(({ at, value }, index) => {
     if (value === undefined) return ''
@@ -24,20 +28,24 @@ export function stepPath(steps: readonly Step[], to: number, { x, y }: Scale): s
   return parts.join('')
 }
 
-const LEAPS = [1, 2, 5, 10]
+const TICK_STEPS = [1, 2, 5, 10]
 const MAX_TICKS = 4
 
-/** A few round values from 0 up to at least `most`. @param isWhole - without fractions */
-export function valueTicks(most: number, isWhole: boolean): readonly number[] {
-  const rough = Math.max(most, isWhole ? 1 : 0.01) / MAX_TICKS
+/**
+ * Returns a few round tick values from 0 to at least `max`.
+ *
+ * @param isInteger - use whole numbers only
+ */
+export function valueTicks(max: number, isInteger: boolean): readonly number[] {
+  const rough = Math.max(max, isInteger ? 1 : 0.01) / MAX_TICKS
   const magnitude = 10 ** Math.floor(Math.log10(rough))
-  const leap = (LEAPS.find((one) => one * magnitude >= rough) ?? 10) * magnitude
-  const step = isWhole ? Math.max(1, leap) : leap
-  const count = Math.ceil(Math.max(most, step) / step)
+  const leap = (TICK_STEPS.find((one) => one * magnitude >= rough) ?? 10) * magnitude
+  const step = isInteger ? Math.max(1, leap) : leap
+  const count = Math.ceil(Math.max(max, step) / step)
   return Array.from({ length: count + 1 }, (_, index) => Number((index * step).toPrecision(6)))
 }
 
-/** Round times of day between two moments, in the zone of the reader. */
+/** Returns round tick times between two timestamps, in the browser's time zone. */
 export function timeTicks(from: number, to: number): readonly number[] {
   const hours = (to - from) / HOUR_MS
   const stepMs = hours <= 1 ? HOUR_MS / 4 : hours <= 24 ? 6 * HOUR_MS : 24 * HOUR_MS

@@ -8,8 +8,8 @@ import { useQuery } from '@tanstack/react-query'
 import { useState } from 'react'
 import { clusterHistoryQuery } from '../api/deployment-queries.ts'
 import { QueryView } from '../shell/query-view.tsx'
-import { DecisionMarks } from './decision-marks.tsx'
-import { firstSpan } from './first-span.ts'
+import { DecisionMarkers } from './decision-markers.tsx'
+import { initialRangeHours } from './initial-range.ts'
 import { type ChartLine, StepChart } from './step-chart.tsx'
 
 const SPANS = [
@@ -18,9 +18,11 @@ const SPANS = [
   { value: '168', label: 'Week' },
 ]
 
-/** How many machines a cluster had, wanted and needed over time, what they cost, and why that changed. */
+/**
+ * Charts a cluster's running, desired and needed machines and its hourly cost over time, with scaling decisions marked.
+ */
 export function UsageGraph({ cluster }: { readonly cluster: Pick<Cluster, 'id' | 'createdAt'> }) {
-  const [hours, setHours] = useState(() => String(firstSpan(cluster.createdAt, Date.now())))
+  const [hours, setHours] = useState(() => String(initialRangeHours(cluster.createdAt, Date.now())))
   const history = useQuery(clusterHistoryQuery(cluster.id, Number(hours)))
   const { ref, width } = useElementSize()
   const to = history.dataUpdatedAt
@@ -48,16 +50,16 @@ export function UsageGraph({ cluster }: { readonly cluster: Pick<Cluster, 'id' |
                 <Stack gap="lg">
                   <StepChart
                     {...area}
-                    isWhole
+                    isInteger
                     label={summaryOf(moments)}
                     lines={machineLines(moments)}
-                    marks={<DecisionMarks key={hours} {...area} decisions={decisions} />}
+                    markers={<DecisionMarkers key={hours} {...area} decisions={decisions} />}
                   />
                   {currenciesIn(moments).map((currency) => (
                     <StepChart
                       key={currency}
                       {...area}
-                      isWhole={false}
+                      isInteger={false}
                       label={`Hourly cost in ${currency}`}
                       lines={[costLine(moments, currency)]}
                     />
@@ -80,7 +82,7 @@ function machineLines(moments: readonly UsageMoment[]): readonly ChartLine[] {
   return [
     ...(hasQueue ? [demand] : []),
     { name: 'Running', color: 'teal', steps: stepsOf(({ running }) => running) },
-    { name: 'Desired', color: 'gray', dashes: '7 4', steps: stepsOf(({ desired: wanted }) => wanted) },
+    { name: 'Desired', color: 'gray', dashes: '7 4', steps: stepsOf(({ desired }) => desired) },
     { name: 'Draining', color: 'orange', dashes: '10 3 2 3', steps: stepsOf(({ draining }) => draining) },
   ]
 }

@@ -5,7 +5,7 @@ import { ClusterCosts } from './cluster-costs.tsx'
 import { ExplainMachines } from './explain-machines.tsx'
 import { UsageGraph } from './usage-graph.tsx'
 
-/** What a cluster uses, why, and what it has cost. */
+/** The Usage tab: a cluster's scaling status, history and costs. */
 export function UsageTab({ cluster }: { readonly cluster: Cluster }) {
   const { data: deployment } = useDeployment(cluster)
   return (

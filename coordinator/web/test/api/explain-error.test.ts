@@ -1,17 +1,17 @@
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import { ContextError, PairingError } from '@muster/protocol/errors/coded-error.ts'
 import { describe, expect, test } from 'vitest'
-import { explainError, pauseSeconds } from '../../src/api/explain-error.ts'
+import { explainError, retryAfterSeconds } from '../../src/api/explain-error.ts'
 
 describe('an error in words', () => {
   test('has the coordinator’s detail and hint', () => {
-    const error = new ApiError('login-taken', 'Another account signs in with this name.', {
+    const error = new ApiError('login-taken', 'Another account already has this name.', {
       status: 409,
       hint: 'Choose another name.',
     })
     expect(explainError(error)).toEqual({
       title: 'This name is taken',
-      detail: 'Another account signs in with this name.',
+      detail: 'Another account already has this name.',
       hint: 'Choose another name.',
       items: [],
     })
@@ -27,8 +27,8 @@ describe('an error in words', () => {
   })
 
   test('speaks of no fields when none is named', () => {
-    const error = new ApiError('invalid-request', 'It is yours already.', { status: 400 })
-    const detail = 'It is yours already.'
+    const error = new ApiError('invalid-request', 'You already own it.', { status: 400 })
+    const detail = 'You already own it.'
     expect(explainError(error)).toEqual({ title: 'This is not possible', detail, hint: undefined, items: [] })
   })
 
@@ -63,11 +63,13 @@ describe('an error in words', () => {
 
 describe('a pause', () => {
   test('is what the coordinator asks for, in whole seconds', () => {
-    expect(pauseSeconds(new ApiError('slow-down', 'Too many tries', { status: 429, retryAfterMs: 4200 }))).toBe(5)
+    expect(retryAfterSeconds(new ApiError('slow-down', 'Too many attempts', { status: 429, retryAfterMs: 4200 }))).toBe(
+      5,
+    )
   })
 
   test('is none for other errors', () => {
-    expect(pauseSeconds(new ApiError('pin-unknown', 'No', { status: 404 }))).toBe(0)
-    expect(pauseSeconds(undefined)).toBe(0)
+    expect(retryAfterSeconds(new ApiError('pin-unknown', 'No', { status: 404 }))).toBe(0)
+    expect(retryAfterSeconds(undefined)).toBe(0)
   })
 })

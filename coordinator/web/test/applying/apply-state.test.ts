@@ -20,7 +20,7 @@ const RESULT = {
 
 const HAPPY = [
   { type: 'proposed', choice: CHOICE },
-  { type: 'answered', answer: { ...PLAN, changes: [], diagnostics: [] } },
+  { type: 'responded', response: { ...PLAN, changes: [], diagnostics: [] } },
   { type: 'approved' },
   { type: 'progressed', step: STEP },
   { type: 'finished', result: { ...RESULT, report: [...RESULT.report] } },
@@ -42,20 +42,23 @@ describe('giving a machine a context on the page', () => {
   })
 
   test('goes back to the choice with the reason when the machine refuses', () => {
-    const answer = { ...REFUSAL, diagnostics: [] }
-    expect(after([...HAPPY.slice(0, 1), { type: 'answered', answer }])).toEqual({ step: 'context', refusal: answer })
+    const response = { ...REFUSAL, diagnostics: [] }
+    expect(after([...HAPPY.slice(0, 1), { type: 'responded', response }])).toEqual({
+      step: 'context',
+      refusal: response,
+    })
   })
 
   test('asks for the values that the machine lacks, and plans again with them', () => {
     const states = [{ name: 'workers', source: 'missing' } as const]
-    const answer = { ...REFUSAL, code: 'parameters-missing', diagnostics: [], parameters: states }
-    const asked = after([...HAPPY.slice(0, 1), { type: 'answered', answer }])
-    expect(asked).toEqual({ step: 'parameters', choice: CHOICE, states })
+    const response = { ...REFUSAL, code: 'parameters-missing', diagnostics: [], parameters: states }
+    const prompted = after([...HAPPY.slice(0, 1), { type: 'responded', response }])
+    expect(prompted).toEqual({ step: 'parameters', choice: CHOICE, states })
     const choice = { ...CHOICE, parameters: { workers: '4' } }
-    const planning = nextApplyState(asked, { type: 'proposed', choice })
+    const planning = nextApplyState(prompted, { type: 'proposed', choice })
     expect(planning).toEqual({ step: 'planning', choice, states })
-    const unfit = { ...answer, code: 'parameters-refused' }
-    expect(nextApplyState(planning, { type: 'answered', answer: unfit })).toMatchObject({ refusal: unfit })
+    const unfit = { ...response, code: 'parameters-refused' }
+    expect(nextApplyState(planning, { type: 'responded', response: unfit })).toMatchObject({ refusal: unfit })
   })
 
   test.each([1, 2, 3, 4])('says so when it fails after %i events', (count) => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { passwordWords, rowsOf, setCell, writtenPassword } from '../../src/context-form/entries.ts'
+import { describePassword, rowsOf, setCell, writtenPassword } from '../../src/context-form/entries.ts'
 
 const USERS = 'alice:physics:$6$salt$hash,  bob::{{parameter.key}}'
 
@@ -25,6 +25,6 @@ test('a password is written as a hash, unless it is one or comes later', () => {
   expect(hash).toMatch(/^\$6\$\.{16}\$[./0-9A-Za-z]{86}$/)
   expect(writtenPassword(hash, random)).toBe(hash)
   expect(writtenPassword('{{parameter.key}}', random)).toBe('{{parameter.key}}')
-  expect(passwordWords(hash)).toContain('hash')
-  expect(passwordWords('plain')).toContain('readable')
+  expect(describePassword(hash)).toContain('hash')
+  expect(describePassword('plain')).toContain('readable')
 })

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { usedByWords } from '../../src/contexts/used-by.ts'
+import { formatUsedBy } from '../../src/contexts/used-by.ts'
 
 const cluster = (name: string, context: string) => ({
   name,
@@ -9,14 +9,14 @@ const CLUSTERS = [cluster('farm', 'worker@3'), cluster('other', 'bob/worker')]
 
 test('a context is used by machines that were paired, and by clusters whose definition names it', () => {
   const worker = { name: 'worker', uses: [] }
-  expect(usedByWords(worker, [])).toBe('')
-  expect(usedByWords(worker, CLUSTERS)).toBe('cluster farm')
-  expect(usedByWords({ ...worker, owner: 'bob' }, CLUSTERS)).toBe('cluster other')
+  expect(formatUsedBy(worker, [])).toBe('')
+  expect(formatUsedBy(worker, CLUSTERS)).toBe('cluster farm')
+  expect(formatUsedBy({ ...worker, owner: 'bob' }, CLUSTERS)).toBe('cluster other')
   const uses = [
     { version: 3, machineCount: 1 },
     { version: 2, machineCount: 1 },
   ]
   const more = [...CLUSTERS, cluster('night', 'worker')]
-  expect(usedByWords({ ...worker, uses }, more)).toBe('2 machines, 2 clusters')
-  expect(usedByWords({ ...worker, name: 'head', uses }, more)).toBe('2 machines')
+  expect(formatUsedBy({ ...worker, uses }, more)).toBe('2 machines, 2 clusters')
+  expect(formatUsedBy({ ...worker, name: 'head', uses }, more)).toBe('2 machines')
 })

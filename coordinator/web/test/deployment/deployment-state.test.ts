@@ -45,8 +45,8 @@ test('what is on its way is told from what only leaves', () => {
 })
 
 test('a machine that is held back is not on its way', () => {
-  const held = { ...machine(1, 'pending'), reason: 'the cluster is paused' }
-  expect(stateOf([], { machines: [machine(0, 'joined'), held] })).toBe('waiting')
-  expect(stateOf([], { machines: [machine(0, 'booting'), held] })).toBe('growing')
+  const blocked = { ...machine(1, 'pending'), reason: 'the cluster is paused' }
+  expect(stateOf([], { machines: [machine(0, 'joined'), blocked] })).toBe('waiting')
+  expect(stateOf([], { machines: [machine(0, 'booting'), blocked] })).toBe('growing')
   expect(stateOf(['joined', 'pending'])).toBe('growing')
 })

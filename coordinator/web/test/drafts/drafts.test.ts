@@ -2,12 +2,12 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import { type DraftStorage, forgetDrafts, readDraft, writeDraft } from '../../src/drafts/drafts.ts'
 
 /** The part of a browser's storage that drafts use, with room for so many characters. */
-function createStorage(room = Number.POSITIVE_INFINITY): DraftStorage {
+function createStorage(capacity = Number.POSITIVE_INFINITY): DraftStorage {
   const items = new Map<string, string>()
   return {
     getItem: (key) => items.get(key) ?? null,
     setItem(key, value) {
-      if (value.length > room) throw new DOMException('full', 'QuotaExceededError')
+      if (value.length > capacity) throw new DOMException('full', 'QuotaExceededError')
       items.set(key, value)
     },
     removeItem: (key) => void items.delete(key),

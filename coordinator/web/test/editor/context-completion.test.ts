@@ -5,7 +5,7 @@ import { completeContext } from '../../src/editor/context-completion.ts'
 import { EDITOR_PLUGINS } from '../../src/editor/plugins.ts'
 
 /** Labels offered where `|` stands. */
-function offered(text: string, isExplicit = false): readonly string[] {
+function available(text: string, isExplicit = false): readonly string[] {
   const pos = text.indexOf('|')
   const state = EditorState.create({ doc: text.replace('|', '') })
   const result = completeContext(EDITOR_PLUGINS)(new CompletionContext(state, pos, isExplicit))
@@ -14,28 +14,28 @@ function offered(text: string, isExplicit = false): readonly string[] {
 
 describe('completion', () => {
   test('offers the sections of the plugins at an open bracket', () => {
-    expect(offered('[cer|')).toContain('[cernvm]')
+    expect(available('[cer|')).toContain('[cernvm]')
   })
 
   test('offers the keys of the section', () => {
-    expect(offered('[cernvm]\nus|')).toContain('users')
-    expect(offered('[cernvm]\n|', true)).toContain('environment')
+    expect(available('[cernvm]\nus|')).toContain('users')
+    expect(available('[cernvm]\n|', true)).toContain('environment')
   })
 
   test('offers nothing on an empty line unless asked, nor outside of known sections', () => {
-    expect(offered('[cernvm]\n|')).toEqual([])
-    expect(offered('[unknown]\nus|')).toEqual([])
-    expect(offered('us|')).toEqual([])
+    expect(available('[cernvm]\n|')).toEqual([])
+    expect(available('[unknown]\nus|')).toEqual([])
+    expect(available('us|')).toEqual([])
   })
 
   test('offers types and attributes of parameters, and where values are the parameters themselves', () => {
-    expect(offered('[parameters]\nworkers = in|')).toContain('integer')
-    expect(offered('[parameters]\nworkers = integer\nworkers.|')).toContain('maximum')
+    expect(available('[parameters]\nworkers = in|')).toContain('integer')
+    expect(available('[parameters]\nworkers = integer\nworkers.|')).toContain('maximum')
     const text = '[parameters]\nworkers = integer\n[cernvm]\nenvironment=SLOTS={{|'
-    expect(offered(text)).toEqual(['{{parameter.workers}}'])
+    expect(available(text)).toEqual(['{{parameter.workers}}'])
   })
 
   test('offers the values of a switch', () => {
-    expect(offered('[cernvm]\nauto_login=|')).toEqual(['on', 'off'])
+    expect(available('[cernvm]\nauto_login=|')).toEqual(['on', 'off'])
   })
 })

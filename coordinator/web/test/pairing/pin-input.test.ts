@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { foreignLetters, formatPinInput, isWholePin, pinFromAddress } from '../../src/pairing/pin-input.ts'
+import { formatPinInput, invalidLetters, isCompletePin, pinFromUrl } from '../../src/pairing/pin-input.ts'
 
 describe('the PIN field', () => {
   test.each([
@@ -23,17 +23,17 @@ describe('the PIN field', () => {
   })
 
   test('is whole with eight letters only', () => {
-    expect(isWholePin('WDJB-MJH')).toBe(false)
-    expect(isWholePin('WDJB-MJHT')).toBe(true)
+    expect(isCompletePin('WDJB-MJH')).toBe(false)
+    expect(isCompletePin('WDJB-MJHT')).toBe(true)
   })
 
   test('tells letters and digits that no PIN has, each once', () => {
-    expect(foreignLetters('wd0b-ejeo')).toEqual(['0', 'E', 'O'])
-    expect(foreignLetters('wdjb-mjht')).toEqual([])
+    expect(invalidLetters('wd0b-ejeo')).toEqual(['0', 'E', 'O'])
+    expect(invalidLetters('wdjb-mjht')).toEqual([])
   })
 
   test('looks at the beginning only of something long that was pasted', () => {
-    expect(foreignLetters('e'.repeat(100_000))).toEqual(['E'])
+    expect(invalidLetters('e'.repeat(100_000))).toEqual(['E'])
     expect(formatPinInput(`${'e'.repeat(100_000)}wdjbmjht`)).toBe('')
   })
 })
@@ -47,6 +47,6 @@ describe('a link to the page', () => {
     ['?context=ctx_1', '', ''],
     ['', '#unrelated=BCDFGHJK', ''],
   ])('with search %j and fragment %j fills in %j', (search, hash, pin) => {
-    expect(pinFromAddress(search, hash)).toBe(pin)
+    expect(pinFromUrl(search, hash)).toBe(pin)
   })
 })

@@ -1,0 +1,105 @@
+import { Anchor, Button, Group, List, Stack, Text } from '@mantine/core'
+import { useDisclosure } from '@mantine/hooks'
+import type { Cloud } from '@muster/protocol/wire/cloud-agents.ts'
+import { referenceOf } from '@muster/protocol/wire/sharing.ts'
+import { useQuery } from '@tanstack/react-query'
+import { Link, useNavigate } from '@tanstack/react-router'
+import { useRemoveSharedCloud } from '../api/cloud-mutations.ts'
+import { cloudQuery } from '../api/cloud-queries.ts'
+import { leaveAfter } from '../api/gone.ts'
+import { clustersQuery } from '../api/queries.ts'
+import { Dialog } from '../shell/dialog.tsx'
+import { ProblemAlert } from '../shell/problem-alert.tsx'
+
+/** Button and dialog for giving up access to a cloud that another user has shared. */
+export function RemoveSharedCloud({ cloud }: { readonly cloud: Cloud }) {
+  const [isOpen, dialog] = useDisclosure(false)
+  const { refetch } = useQuery(cloudQuery(cloud.id))
+  const open = () => {
+    // Clusters may have stopped since the page loaded.
+    void refetch()
+    dialog.open()
+  }
+  const { clusters = [] } = cloud
+  return (
+    <>
+      <Button size="xs" variant="default" onClick={open}>
+        Remove from my list…
+      </Button>
+      <Dialog isOpen={isOpen} onClose={dialog.close} title={`Stop using ${referenceOf(cloud)}?`}>
+        {clusters.length > 0 ? (
+          <BlockingClusters clusters={clusters} onClose={dialog.close} />
+        ) : (
+          <Confirmation cloud={cloud} onClose={dialog.close} />
+        )}
+      </Dialog>
+    </>
+  )
+}
+
+/** Lists the clusters that must leave the cloud first. */
+function BlockingClusters({
+  clusters,
+  onClose,
+}: {
+  readonly clusters: readonly string[]
+  readonly onClose: () => void
+}) {
+  const { data = [] } = useQuery(clustersQuery)
+  return (
+    <Stack>
+      <Text size="sm">These clusters may still have machines in this cloud:</Text>
+      <List size="sm">
+        {clusters.map((name) => (
+          <List.Item key={name}>
+            <ClusterLink name={name} id={data.find((cluster) => cluster.name === name)?.id} />
+          </List.Item>
+        ))}
+      </List>
+      <Text size="sm">Redeploy them without this cloud or delete them, then remove the cloud.</Text>
+      <Group justify="flex-end">
+        <Button variant="default" onClick={onClose}>
+          Close
+        </Button>
+      </Group>
+    </Stack>
+  )
+}
+
+function ClusterLink({ name, id }: { readonly name: string; readonly id: string | undefined }) {
+  if (id === undefined) return name
+  return (
+    <Anchor
+      size="sm"
+      className="breakable"
+      renderRoot={(props) => <Link to="/clusters/$id" params={{ id }} search={{ tab: 'machines' }} {...props} />}
+    >
+      {name}
+    </Anchor>
+  )
+}
+
+function Confirmation({ cloud, onClose }: { readonly cloud: Cloud; readonly onClose: () => void }) {
+  const navigate = useNavigate()
+  const giveBack = useRemoveSharedCloud(cloud.id)
+  return (
+    <Stack>
+      {giveBack.error !== null && <ProblemAlert error={giveBack.error} />}
+      <Text size="sm">
+        None of your clusters has machines in this cloud. After you remove it, they can no longer launch machines there.{' '}
+        {cloud.owner} will see that you removed it and can share it with you again.
+      </Text>
+      <Group justify="flex-end">
+        <Button variant="default" onClick={onClose}>
+          Cancel
+        </Button>
+        <Button
+          loading={giveBack.isPending}
+          onClick={() => leaveAfter(giveBack, undefined, () => navigate({ to: '/clouds' }))}
+        >
+          Remove from my list
+        </Button>
+      </Group>
+    </Stack>
+  )
+}

@@ -1,0 +1,87 @@
+import { Button, Group, Paper, SimpleGrid, Stack, Text, Title } from '@mantine/core'
+import { useDisclosure } from '@mantine/hooks'
+import { cloudFacts, serviceFacts } from '@muster/clusters/definition/format-definition.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters.ts'
+import { includesRight } from '@muster/protocol/wire/sharing.ts'
+import { IconPencil } from '@tabler/icons-react'
+import { FactList } from '../../shell/fact-list.tsx'
+import { AgeText } from '../../shell/time/age-text.tsx'
+import { DeleteCluster } from '../delete-cluster.tsx'
+import { TerminateMachines } from '../terminate-machines.tsx'
+import { CompareDefinitionVersions } from './compare-definition-versions.tsx'
+import { EditDefinition } from './edit-definition.tsx'
+
+/** The Definition tab: the cluster's services and clouds, with editing, version comparison and deletion. */
+export function DefinitionView({ cluster, etag }: { readonly cluster: Cluster; readonly etag: string }) {
+  const [isEditing, editing] = useDisclosure(false)
+  if (isEditing) return <EditDefinition cluster={cluster} etag={etag} onDone={editing.close} />
+  return (
+    <Stack gap="lg">
+      <Group justify="space-between">
+        <Text size="sm" c="dimmed" component="div">
+          Version {cluster.version}, saved <AgeText at={cluster.updatedAt} />. The coordinator signs it and sends it to
+          all members.
+        </Text>
+        {includesRight(cluster.right, 'edit') && (
+          <Button variant="default" leftSection={<IconPencil size={16} />} onClick={editing.open}>
+            Edit definition
+          </Button>
+        )}
+      </Group>
+      <DefinitionParts definition={cluster.definition} isOwn={cluster.owner === undefined} />
+      <CompareDefinitionVersions cluster={cluster} title="Compare versions" />
+      {cluster.owner === undefined && (
+        <>
+          <Title order={2}>Delete</Title>
+          <TerminateMachines cluster={cluster} />
+          <DeleteCluster cluster={cluster} etag={etag} />
+        </>
+      )}
+    </Stack>
+  )
+}
+
+interface DefinitionPartsProps {
+  readonly definition: Cluster['definition']
+  /** Only the owner sees which agents admit a cloud's machines. */
+  readonly isOwn: boolean
+}
+
+/** Shows the services and clouds of a definition. */
+export function DefinitionParts({ definition: { services, clouds }, isOwn }: DefinitionPartsProps) {
+  return (
+    <Stack gap="lg">
+      <Title order={2}>Services</Title>
+      <SimpleGrid cols={{ base: 1, md: 2 }}>
+        {services.map((service) => (
+          <Paper key={service.name} withBorder p="md">
+            <Title order={3} mb="xs">
+              {service.name}
+            </Title>
+            <FactList facts={serviceFacts(service)} />
+          </Paper>
+        ))}
+      </SimpleGrid>
+      <Title order={2}>Clouds</Title>
+      <SimpleGrid cols={{ base: 1, md: 2 }}>
+        {clouds.map((cloud) => (
+          <Paper key={cloud.name} withBorder p="md">
+            <Title order={3} mb="xs">
+              {cloud.name}
+            </Title>
+            <FactList
+              facts={[
+                { label: 'Admitted by', value: isOwn ? admittersOf(cloud.agents ?? []) : undefined },
+                ...cloudFacts(cloud),
+              ]}
+            />
+          </Paper>
+        ))}
+      </SimpleGrid>
+    </Stack>
+  )
+}
+
+function admittersOf(agents: readonly { readonly peer: string }[]): string {
+  return agents.length === 0 ? 'the coordinator' : agents.map(({ peer }) => peer).join(', ')
+}

@@ -1,0 +1,111 @@
+import { Button, Group, NativeSelect, NumberInput, SimpleGrid, Stack, Text } from '@mantine/core'
+import { useDisclosure } from '@mantine/hooks'
+import type { ClusterMesh } from '@muster/protocol/wire/cluster-mesh.ts'
+import type { Cluster, ClusterDefinition, NewClusterMachine } from '@muster/protocol/wire/clusters.ts'
+import { IconPlus } from '@tabler/icons-react'
+import { type FormEvent, useState } from 'react'
+import { useAuthorizeMachine } from '../../api/cluster-mutations.ts'
+import { Dialog } from '../../shell/dialog.tsx'
+import { ProblemAlert } from '../../shell/problem-alert.tsx'
+import { JoinSection } from './join-section.tsx'
+
+interface AuthorizeMachineProps {
+  readonly cluster: Cluster
+  readonly mesh: ClusterMesh | undefined
+}
+
+/** Button and dialog that authorize one machine to join. The token is discarded when the dialog closes. */
+export function AuthorizeMachine({ cluster, mesh }: AuthorizeMachineProps) {
+  const [isOpen, dialog] = useDisclosure(false)
+  const authorize = useAuthorizeMachine(cluster.id)
+  const close = () => {
+    dialog.close()
+    authorize.reset()
+  }
+  return (
+    <>
+      <Button variant="default" leftSection={<IconPlus size={18} />} onClick={dialog.open}>
+        Add a machine
+      </Button>
+      <Dialog isOpen={isOpen} onClose={close} title="Add a machine" size="xl">
+        {authorize.data === undefined ? (
+          <AuthorizeForm
+            definition={cluster.definition}
+            isPending={authorize.isPending}
+            error={authorize.error}
+            onSubmit={(input) => authorize.mutate(input)}
+            onCancel={close}
+          />
+        ) : (
+          <JoinSection machine={authorize.data} mesh={mesh} onClose={close} />
+        )}
+      </Dialog>
+    </>
+  )
+}
+
+interface AuthorizeFormProps {
+  readonly definition: ClusterDefinition
+  readonly isPending: boolean
+  readonly error: Error | null
+  readonly onSubmit: (input: NewClusterMachine) => void
+  readonly onCancel: () => void
+}
+
+/** Form for choosing the new machine's service, cloud and slot. */
+function AuthorizeForm({ definition, isPending, error, onSubmit, onCancel }: AuthorizeFormProps) {
+  const services = definition.services.map(({ name }) => name)
+  const clouds = definition.clouds.map(({ name }) => name)
+  const [service, setService] = useState(services[0] ?? '')
+  const [cloud, setCloud] = useState(clouds[0] ?? '')
+  const [slot, setSlot] = useState<number | string>('')
+  const submit = (event: FormEvent) => {
+    event.preventDefault()
+    onSubmit({ service, cloud, ...(typeof slot === 'number' ? { slot } : {}) })
+  }
+  return (
+    <form onSubmit={submit}>
+      <Stack>
+        <Text size="sm">
+          The machine gets a single-use token. Treat it like a password: the first machine to use it takes this slot in
+          the cluster.
+        </Text>
+        {error !== null && <ProblemAlert error={error} />}
+        <SimpleGrid cols={{ base: 1, sm: 2 }}>
+          <NativeSelect
+            label="Service"
+            data={services}
+            value={service}
+            onChange={(event) => setService(event.currentTarget.value)}
+            data-autofocus
+          />
+          <NativeSelect
+            label="Cloud"
+            data={clouds}
+            value={cloud}
+            onChange={(event) => setCloud(event.currentTarget.value)}
+          />
+        </SimpleGrid>
+        <NumberInput
+          label="Slot"
+          description="Leave empty to use the lowest free slot. If the slot is in use, the new machine replaces the current one."
+          value={slot}
+          onChange={setSlot}
+          min={0}
+          max={99_999}
+          allowDecimal={false}
+          allowNegative={false}
+          hideControls
+        />
+        <Group justify="flex-end">
+          <Button variant="default" onClick={onCancel}>
+            Cancel
+          </Button>
+          <Button type="submit" loading={isPending}>
+            Create token
+          </Button>
+        </Group>
+      </Stack>
+    </form>
+  )
+}

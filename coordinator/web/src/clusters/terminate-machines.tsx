@@ -1,0 +1,43 @@
+import { Button, Stack, Text } from '@mantine/core'
+import { useDisclosure } from '@mantine/hooks'
+import { formatCount } from '@muster/protocol/format/count.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters.ts'
+import { useEndDeployment } from '../api/end-deployment.ts'
+import { useDeployment } from '../deployment/use-deployment.ts'
+import { Dialog } from '../shell/dialog.tsx'
+import { TypedConfirmation } from '../shell/typed-confirmation.tsx'
+
+/**
+ * Button and dialog that terminate a cluster's machines but keep its definition. Renders nothing unless the cluster is
+ * running.
+ */
+export function TerminateMachines({ cluster }: { readonly cluster: Cluster }) {
+  const [isOpen, dialog] = useDisclosure(false)
+  const { data: deployment } = useDeployment(cluster)
+  const end = useEndDeployment(cluster.id)
+  if (deployment?.state !== 'running') return null
+  const count = deployment.clouds.reduce((sum, { machines }) => sum + machines.length, 0)
+  const action = count === 0 ? 'Stop deployment' : `Terminate ${formatCount(count, 'machine')}`
+  return (
+    <Stack gap="xs" align="flex-start">
+      <Text size="sm">Terminate all machines but keep the definition, so you can redeploy or transfer it later.</Text>
+      <Button color="red" variant="light" onClick={dialog.open}>
+        {action}
+      </Button>
+      <Dialog isOpen={isOpen} onClose={dialog.close} title="Terminate all machines?">
+        <TypedConfirmation
+          name={cluster.name}
+          action={action}
+          isPending={end.isPending}
+          error={end.error}
+          onCancel={dialog.close}
+          onConfirm={() => end.mutate([], { onSuccess: dialog.close })}
+        >
+          <Text size="sm">
+            All machines launched for this cluster are terminated and their data is lost. The definition is kept.
+          </Text>
+        </TypedConfirmation>
+      </Dialog>
+    </Stack>
+  )
+}

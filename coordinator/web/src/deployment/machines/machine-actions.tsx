@@ -1,0 +1,65 @@
+import { Button, Group, Stack } from '@mantine/core'
+import { useDisclosure } from '@mantine/hooks'
+import { machineName } from '@muster/clusters/definition/slots.ts'
+import type { MachineReport } from '@muster/protocol/wire/deployments.ts'
+import { IconPlayerPause, IconPlayerPlay, IconTerminal2 } from '@tabler/icons-react'
+import { lazy, Suspense } from 'react'
+import { useDrainMachine } from '../../api/deployment-mutations.ts'
+import { Dialog } from '../../shell/dialog.tsx'
+import { Loading } from '../../shell/loading.tsx'
+import { ProblemAlert } from '../../shell/problem-alert.tsx'
+
+/** Loaded lazily because it pulls in the decryption code. */
+const MachineConsole = lazy(async () => ({ default: (await import('./machine-console.tsx')).MachineConsole }))
+
+interface MachineActionsProps {
+  readonly clusterId: string
+  readonly cloud: string
+  readonly machine: MachineReport
+  /** Whether the owner has drained the machine. */
+  readonly isDrained: boolean
+}
+
+/** Actions for one cluster machine: drain, resume and view the console. */
+export function MachineActions({ clusterId, cloud, machine, isDrained }: MachineActionsProps) {
+  const [isOpen, dialog] = useDisclosure(false)
+  const name = machineName(machine)
+  const address = `${name}@${cloud}`
+  const drain = useDrainMachine(clusterId, address)
+  const isLeaving = machine.phase === 'draining' || machine.phase === 'deleting'
+  return (
+    <Stack gap="xs" align="flex-start">
+      <Group gap={6} wrap="nowrap">
+        {!isLeaving && (
+          <Button
+            size="compact-sm"
+            variant="default"
+            leftSection={isDrained ? <IconPlayerPlay size={14} /> : <IconPlayerPause size={14} />}
+            loading={drain.isPending}
+            onClick={() => drain.mutate(!isDrained)}
+            aria-label={`${isDrained ? 'Resume' : 'Drain'} ${name}`}
+          >
+            {isDrained ? 'Resume' : 'Drain'}
+          </Button>
+        )}
+        {machine.instance !== undefined && (
+          <Button
+            size="compact-sm"
+            variant="default"
+            leftSection={<IconTerminal2 size={14} />}
+            onClick={dialog.open}
+            aria-label={`Console of ${name}`}
+          >
+            Console
+          </Button>
+        )}
+      </Group>
+      {drain.error !== null && <ProblemAlert error={drain.error} />}
+      <Dialog isOpen={isOpen} onClose={dialog.close} title={`Console of ${name} in ${cloud}`} size="xl">
+        <Suspense fallback={<Loading what="console" />}>
+          <MachineConsole clusterId={clusterId} machine={address} />
+        </Suspense>
+      </Dialog>
+    </Stack>
+  )
+}

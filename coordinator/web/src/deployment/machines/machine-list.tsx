@@ -1,0 +1,99 @@
+import { Text } from '@mantine/core'
+import { machineName } from '@muster/clusters/definition/slots.ts'
+import { stateOfMachine } from '@muster/clusters/status/deployment-progress.ts'
+import type { ClusterService, ClusterSlot } from '@muster/protocol/wire/clusters.ts'
+import type { DrainedMachines, MachineReport } from '@muster/protocol/wire/deployments.ts'
+import { type Column, RowTable } from '../../shell/row-table.tsx'
+import { AgeText } from '../../shell/time/age-text.tsx'
+import { describeContext, describePhase } from './format-machine.ts'
+import { MachineActions } from './machine-actions.tsx'
+import { MachineStateBadge } from './machine-state.tsx'
+
+interface MachineListProps {
+  /** Undefined if machine actions are no longer available. */
+  readonly clusterId: string | undefined
+  readonly cloud: string
+  readonly drained: Readonly<DrainedMachines>
+  readonly machines: readonly MachineReport[]
+  readonly services: readonly ClusterService[]
+  /** When the deployment last changed. */
+  readonly changedAt: string
+}
+
+/** Table of a cluster's machines in one cloud. */
+export function MachineList({ clusterId, cloud, machines, drained, services, changedAt }: MachineListProps) {
+  const serviceOf = (machine: MachineReport) => services.find(({ name }) => name === machine.service)
+  const facts: readonly Column<MachineReport>[] = [
+    { label: 'Machine', isPlain: true, cell: (machine) => <b className="nowrap">{machineName(machine)}</b> },
+    {
+      label: 'State',
+      isPlain: true,
+      cell: (machine) => <MachineStateBadge state={stateOfMachine(machine, serviceOf(machine), { changedAt })} />,
+    },
+    { label: 'Phase', isPlain: true, cell: (machine) => <Phase machine={machine} /> },
+    {
+      label: 'Context',
+      cell: (machine) => <span className="breakable">{describeContext(machine, serviceOf(machine)?.context)}</span>,
+    },
+    { label: 'Address', isPlain: true, cell: (machine) => <Addresses machine={machine} /> },
+  ]
+  const actions = (id: string): Column<MachineReport> => ({
+    label: 'Actions',
+    isPlain: true,
+    cell: (machine) => {
+      const isDrained = drained.some((one) => isSameMachine(one, cloud, machine))
+      return <MachineActions clusterId={id} cloud={cloud} machine={machine} isDrained={isDrained} />
+    },
+  })
+  return (
+    <RowTable
+      label={`Machines in ${cloud}`}
+      columns={clusterId === undefined ? facts : [...facts, actions(clusterId)]}
+      rows={machines.toSorted(
+        (a, b) => a.service.localeCompare(b.service) || a.slot - b.slot || a.generation - b.generation,
+      )}
+      keyOf={(machine) => `${machineName(machine)}-${machine.generation}`}
+      cardsBelow="md"
+      spacing="xs"
+    />
+  )
+}
+
+function Phase({ machine }: { readonly machine: MachineReport }) {
+  const { since, reason } = machine
+  return (
+    <div>
+      <Text size="sm" component="div">
+        {describePhase(machine)}, <AgeText at={since} />
+      </Text>
+      {reason !== undefined && (
+        <Text size="sm" c="dimmed" className="breakable">
+          {reason}
+        </Text>
+      )}
+    </div>
+  )
+}
+
+function Addresses({ machine: { addresses, instance } }: { readonly machine: MachineReport }) {
+  return (
+    <div>
+      <Text size="sm" className="breakable">
+        {addresses.join(', ') || 'no address yet'}
+      </Text>
+      {instance !== undefined && (
+        <Text size="xs" c="dimmed" className="breakable">
+          {instance}
+        </Text>
+      )}
+    </div>
+  )
+}
+
+function isSameMachine(
+  { service, cloud, slot, generation }: ClusterSlot,
+  name: string,
+  machine: MachineReport,
+): boolean {
+  return cloud === name && service === machine.service && slot === machine.slot && generation === machine.generation
+}

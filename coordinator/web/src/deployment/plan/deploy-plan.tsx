@@ -1,0 +1,151 @@
+import { Alert, Button, Checkbox, Group, Paper, Stack, Text } from '@mantine/core'
+import type { DeploymentDraft } from '@muster/clusters/deploy/deploy-cluster.ts'
+import { DeployError } from '@muster/clusters/planning/deploy-error.ts'
+import type { CountOverride } from '@muster/clusters/planning/machine-targets.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters.ts'
+import { referenceOf } from '@muster/protocol/wire/sharing.ts'
+import { useQuery } from '@tanstack/react-query'
+import { useState } from 'react'
+import { cloudsQuery } from '../../api/cloud-queries.ts'
+import { useStartDeployment } from '../../api/deployment-mutations.ts'
+import { StepTitle } from '../../applying/step-title.tsx'
+import { UnsealForm } from '../../sealing/unseal-form.tsx'
+import { ActionBar } from '../../shell/action-bar.tsx'
+import { ProblemAlert } from '../../shell/problem-alert.tsx'
+import { QueryView } from '../../shell/query-view.tsx'
+import { describeAction } from './format-step.ts'
+import { PlanView } from './plan-view.tsx'
+import { StepList } from './step-list.tsx'
+import { isAsPlanned, useContents, useDraft } from './use-deployment-plan.ts'
+
+interface DeployPlanProps {
+  readonly cluster: Cluster
+  /** Machine counts that override the current ones. */
+  readonly counts: readonly CountOverride[]
+  /** Called when the deployment is started or canceled. */
+  readonly onClose: () => void
+}
+
+/** Previews a deployment before it incurs any cost, and lets the user start it. */
+export function DeployPlan({ cluster, counts, onClose }: DeployPlanProps) {
+  const [on, setOn] = useState<readonly string[]>()
+  const draft = useDraft(cluster, { on, counts })
+  // The mutation lives here because the review unmounts briefly while the plan is recomputed for a changed definition.
+  const start = useStartDeployment()
+  const planAgain = () => {
+    start.reset()
+    void draft.refetch()
+  }
+  const [{ service, count } = {}] = counts
+  return (
+    <Stack>
+      <StepTitle>{service === undefined ? 'Deployment plan' : `Plan for ${count} ${service}`}</StepTitle>
+      {service === undefined && (
+        <CloudChoice chosen={on ?? cluster.definition.clouds.map(({ name, cloud = name }) => cloud)} onChange={setOn} />
+      )}
+      {on?.length === 0 ? (
+        <Text size="sm">Choose at least one cloud.</Text>
+      ) : (
+        <QueryView query={draft} what="plan">
+          {(data) => <PlanReview draft={data} start={start} onAgain={planAgain} onClose={onClose} />}
+        </QueryView>
+      )}
+      {(draft.data === undefined || on?.length === 0) && (
+        <ActionBar>
+          <Button variant="default" onClick={onClose}>
+            Cancel
+          </Button>
+        </ActionBar>
+      )}
+    </Stack>
+  )
+}
+
+interface PlanReviewProps {
+  readonly draft: DeploymentDraft
+  readonly start: ReturnType<typeof useStartDeployment>
+  readonly onAgain: () => void
+  readonly onClose: () => void
+}
+
+function PlanReview({ draft, start, onAgain, onClose }: PlanReviewProps) {
+  const [hasNewSecrets, setNewSecrets] = useState(false)
+  const { query: contents, sealed, owner } = useContents(draft, hasNewSecrets)
+  const isRunning = draft.deployment?.state === 'running'
+  const isSame = isAsPlanned(draft) && !hasNewSecrets
+  const canStart = draft.plan.missing.length === 0 && contents.data !== undefined && owner !== undefined && !isSame
+  const begin = () => {
+    if (canStart) start.mutate({ draft, owner, ...contents.data }, { onSuccess: onClose })
+  }
+  return (
+    <>
+      {isRunning && (
+        <Paper withBorder p="md">
+          {isSame ? (
+            <Text size="sm">No changes. The cluster already matches this plan.</Text>
+          ) : (
+            <StepList steps={draft.steps} />
+          )}
+        </Paper>
+      )}
+      <PlanView plan={draft.plan} />
+      {sealed !== undefined && (
+        <UnsealForm
+          key={sealed.digest}
+          sealed={sealed.body}
+          digest={sealed.digest}
+          version={sealed.version}
+          name={sealed.contextName}
+        />
+      )}
+      {contents.error !== null && <ProblemAlert error={contents.error} title="Could not prepare the contexts" />}
+      {contents.error instanceof DeployError && contents.error.code === 'secrets-sealed' && (
+        <Alert color="yellow" variant="light" title="Or generate new secrets">
+          <Stack gap="xs" align="flex-start">
+            <Text size="sm">
+              All cluster secrets used by the contexts are replaced, and the machines reapply their contexts.
+            </Text>
+            <Button size="xs" variant="default" onClick={() => setNewSecrets(true)}>
+              Generate new secrets
+            </Button>
+          </Stack>
+        </Alert>
+      )}
+      <ActionBar notice={start.error !== null && <ProblemAlert error={start.error} onRetry={onAgain} />}>
+        <Button variant="default" onClick={onClose}>
+          {isSame ? 'Back' : 'Cancel'}
+        </Button>
+        {!isSame && (
+          <Button loading={start.isPending} disabled={!canStart} onClick={begin}>
+            {describeAction(draft.steps, isRunning)}
+          </Button>
+        )}
+      </ActionBar>
+    </>
+  )
+}
+
+interface CloudChoiceProps {
+  /** Cloud names, as formatted by `referenceOf`. */
+  readonly chosen: readonly string[]
+  readonly onChange: (names: readonly string[]) => void
+}
+
+/** Checkboxes for selecting a cluster's clouds. The clouds in the definition are selected initially. */
+function CloudChoice({ chosen, onChange }: CloudChoiceProps) {
+  const { data: clouds = [] } = useQuery(cloudsQuery)
+  const known = clouds.map(referenceOf)
+  return (
+    <Checkbox.Group
+      label="Use these clouds"
+      value={chosen.filter((name) => known.includes(name))}
+      onChange={(names) => onChange(names)}
+    >
+      <Group gap="md" mt={6}>
+        {known.map((name) => (
+          <Checkbox key={name} value={name} label={name} />
+        ))}
+      </Group>
+    </Checkbox.Group>
+  )
+}

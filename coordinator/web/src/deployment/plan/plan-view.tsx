@@ -1,0 +1,116 @@
+import { Alert, Badge, Group, Paper, SimpleGrid, Stack, Text, Title } from '@mantine/core'
+import { formatPrice, formatQuota, formatSize, formatSpot } from '@muster/clusters/planning/format-catalog.ts'
+import { impossibleServices } from '@muster/clusters/planning/impossible-services.ts'
+import type { DeploymentPlan, PlannedMachines } from '@muster/clusters/planning/plan-deployment.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
+import { formatTime } from '@muster/protocol/format/time.ts'
+import { IconAlertTriangle } from '@tabler/icons-react'
+import { FactList } from '../../shell/fact-list.tsx'
+
+/** Shows where machines would run, their flavors and cost, and why a cloud gets none. */
+export function PlanView({ plan }: { readonly plan: DeploymentPlan }) {
+  const services = Map.groupBy(plan.machines, ({ service }) => service)
+  return (
+    <Stack>
+      {plan.missing.length > 0 && (
+        <Alert color="red" variant="light" icon={<IconAlertTriangle />} title="Not enough capacity" role="alert">
+          Missing: {plan.missing.map(({ service, count }) => `${count} ${service}`).join(', ')}. See the reason for each
+          cloud below. Choose other clouds or change the definition.
+        </Alert>
+      )}
+      {impossibleServices(plan).map(({ service, reasons }) => (
+        <Alert
+          key={service}
+          color="yellow"
+          variant="light"
+          icon={<IconAlertTriangle />}
+          title={`None of these clouds has a suitable machine for ${service}`}
+        >
+          {reasons.join('; ')}. Lower the requirements in the definition or choose other clouds.
+        </Alert>
+      ))}
+      <SimpleGrid cols={{ base: 1, md: 2 }}>
+        {Array.from(services, ([service, placements]) => (
+          <ServicePlan key={service} service={service} placements={placements} />
+        ))}
+      </SimpleGrid>
+      <FactList
+        facts={[
+          { label: 'Price per hour', value: describeCost(plan) },
+          ...(plan.budget === undefined ? [] : [{ label: 'Budget', value: plan.budget }]),
+          ...(plan.endsAt === undefined ? [] : [{ label: 'Ends', value: formatTime(plan.endsAt) }]),
+          ...plan.quotas.map(({ cloud, quota }) => ({
+            label: `Remaining quota in ${cloud}`,
+            value: formatQuota(quota),
+          })),
+        ]}
+      />
+    </Stack>
+  )
+}
+
+interface ServicePlanProps {
+  readonly service: string
+  readonly placements: readonly PlannedMachines[]
+}
+
+function ServicePlan({ service, placements }: ServicePlanProps) {
+  const total = placements.reduce((sum, { count }) => sum + count, 0)
+  return (
+    <Paper component="section" withBorder p="md" aria-label={service}>
+      <Stack gap="sm">
+        <Group justify="space-between">
+          <Title order={3} className="breakable">
+            {service}
+          </Title>
+          <Badge variant="light" color={total === 0 ? 'gray' : 'petrol'} tt="none">
+            {formatCount(total, 'machine')}
+          </Badge>
+        </Group>
+        {placements.map((placement) => (
+          <CloudPlan key={placement.cloud} placement={placement} />
+        ))}
+      </Stack>
+    </Paper>
+  )
+}
+
+function CloudPlan({ placement }: { readonly placement: PlannedMachines }) {
+  const { cloud, count, flavor, image, reason } = placement
+  if (count === 0 || flavor === undefined) {
+    return (
+      <Text size="sm" c="dimmed" className="breakable">
+        None in {cloud}: {reason ?? 'not needed'}.
+      </Text>
+    )
+  }
+  const price = flavor.price === undefined ? 'price unknown' : `${formatPrice(flavor.price)} per hour each`
+  // The size is unknown for running machines whose flavor is no longer in the catalog.
+  const size = flavor.cpus === 0 ? [] : [formatSize(flavor)]
+  const spot = formatSpot(placement)
+  return (
+    <div>
+      <Text size="sm" fw={600} className="breakable">
+        {count} in {cloud}
+      </Text>
+      <Text size="sm" className="breakable">
+        {[flavor.name, ...size, price].join(' · ')}
+      </Text>
+      {spot !== undefined && (
+        <Text size="sm" className="breakable">
+          {spot}
+        </Text>
+      )}
+      <Text size="sm" c="dimmed" className="breakable">
+        {image?.name}
+        {reason !== undefined && ` · limited: ${reason}`}
+      </Text>
+    </div>
+  )
+}
+
+function describeCost({ prices, unpriced }: DeploymentPlan): string {
+  const known = prices.map(formatPrice)
+  const unknown = unpriced === 0 ? [] : [`${formatCount(unpriced, 'machine')} without a known price`]
+  return [...known, ...unknown].join(', and ') || 'no cost'
+}

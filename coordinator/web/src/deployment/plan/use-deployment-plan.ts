@@ -1,0 +1,88 @@
+import { type BundleContents, openBundle, packBundle } from '@muster/clusters/deploy/context-bundle.ts'
+import {
+  type DeploymentDraft,
+  draftDeployment,
+  findDeployment,
+  keepsContents,
+} from '@muster/clusters/deploy/deploy-cluster.ts'
+import { deployedDefinition } from '@muster/clusters/deploy/deployed-definition.ts'
+import { changesNothing } from '@muster/clusters/planning/deployment-steps.ts'
+import type { CountOverride } from '@muster/clusters/planning/machine-targets.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters.ts'
+import type { ContextVersion } from '@muster/protocol/wire/contexts.ts'
+import { useQuery } from '@tanstack/react-query'
+import { useState } from 'react'
+import { Value } from 'typebox/value'
+import { api } from '../../api/api.ts'
+import { browserRandom } from '../../api/browser-random.ts'
+import { useOwner } from '../../orders/owner-query.ts'
+import { textOnceOpened } from '../../sealing/opened-texts.ts'
+
+/** Overrides for a deployment plan. */
+export interface PlanInput {
+  /** Clouds to use instead of those in the definition. */
+  readonly on: readonly string[] | undefined
+  readonly counts: readonly CountOverride[]
+}
+
+/** Plans a deployment, and replans whenever a cloud changes. */
+export function useDraft(cluster: Cluster, { on, counts }: PlanInput) {
+  const { id, name, definition } = cluster
+  return useQuery({
+    queryKey: ['clouds', 'draft', name, definition, on, counts],
+    queryFn: async ({ signal }) => {
+      // Scaling starts from the deployed version, not from one that was only saved.
+      const deployment = counts.length === 0 ? undefined : await findDeployment(api, id, { signal })
+      const base = (await deployedDefinition(api, cluster, deployment, { signal })) ?? definition
+      return await draftDeployment(api, { name, definition: base, on, counts }, { signal, now: Date.now() })
+    },
+    staleTime: Number.POSITIVE_INFINITY,
+    gcTime: 0,
+    retry: false,
+  })
+}
+
+/** Whether the running cluster already matches the draft. */
+export function isAsPlanned({ present, definition, deployment, steps }: DeploymentDraft): boolean {
+  const isDeployed = deployment?.state === 'running' && deployment.definitionVersion === present?.version
+  return isDeployed && changesNothing(steps) && Value.Equal(present?.definition, definition)
+}
+
+/** Data sent to the agents along with the plan. */
+export interface PackedContents {
+  /** Undefined keeps the previously sealed contents. */
+  readonly contents: BundleContents | undefined
+}
+
+/**
+ * Collects a cluster's contexts in the background while the user reviews the plan.
+ *
+ * @param hasNewSecrets - generate new secrets because this browser cannot decrypt the current ones
+ * @returns the query, and the sealed version that is waiting for a passphrase, if any
+ */
+export function useContents(draft: DeploymentDraft | undefined, hasNewSecrets: boolean) {
+  const { data: owner } = useOwner()
+  const [sealed, setSealed] = useState<ContextVersion>()
+  const query = useQuery({
+    queryKey: ['deployment-contents', draft?.name, draft?.definition, draft?.deployment?.revision, hasNewSecrets],
+    queryFn: async ({ signal }): Promise<PackedContents> => {
+      if (draft === undefined || owner === undefined)
+        throw new Error('contexts requested before the plan and the browser keys were loaded')
+      const { definition, deployment } = draft
+      const last = hasNewSecrets ? undefined : deployment?.bundle
+      if (last !== undefined && keepsContents(draft)) return { contents: undefined }
+      const previous = last === undefined ? undefined : await openBundle(owner.client.party.identity, last)
+      const open = (version: ContextVersion) => {
+        setSealed(version)
+        return textOnceOpened(version.digest, signal)
+      }
+      return { contents: await packBundle(api, { definition, previous, open, random: browserRandom, signal }) }
+    },
+    enabled: draft !== undefined && owner !== undefined,
+    staleTime: Number.POSITIVE_INFINITY,
+    // Do not keep plain-text contexts in the cache.
+    gcTime: 0,
+    retry: false,
+  })
+  return { query, sealed: query.isFetching ? sealed : undefined, owner }
+}

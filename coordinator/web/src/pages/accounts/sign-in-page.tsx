@@ -1,0 +1,47 @@
+import { Anchor, Text } from '@mantine/core'
+import { Link, useNavigate, useSearch } from '@tanstack/react-router'
+import { CredentialsForm } from '../../accounts/credentials-form.tsx'
+import { nextPage } from '../../accounts/next-page.ts'
+import { ProviderButtons } from '../../accounts/provider-buttons.tsx'
+import { useSignIn } from '../../api/account-mutations.ts'
+import { PlainFrame } from '../../shell/frame/plain-frame.tsx'
+
+const INVITATION = '/groups/join'
+const INVITED = 'You have been invited to a group. Sign in to join it, or create an account.'
+
+/** `/signin` */
+export function SignInPage() {
+  const { next } = useSearch({ from: '/signin' })
+  const navigate = useNavigate()
+  const signIn = useSignIn()
+  return (
+    <PlainFrame
+      title="Sign in"
+      lead={next?.startsWith(INVITATION) ? INVITED : 'Turn fresh machines into the ones you need.'}
+    >
+      <ProviderButtons next={nextPage(next)} />
+      <CredentialsForm
+        action="Sign in"
+        isNew={false}
+        isPending={signIn.isPending}
+        error={signIn.error}
+        onSubmit={(credentials) =>
+          signIn.mutate(credentials, { onSuccess: () => void navigate({ href: nextPage(next), replace: true }) })
+        }
+      />
+      <Text size="sm" mt="lg" ta="center">
+        <Anchor
+          renderRoot={(props) => <Link to="/signin/code" search={next === undefined ? {} : { next }} {...props} />}
+        >
+          Sign in with another device
+        </Anchor>
+      </Text>
+      <Text size="sm" mt="xs" ta="center">
+        New here?{' '}
+        <Anchor renderRoot={(props) => <Link to="/signup" search={next === undefined ? {} : { next }} {...props} />}>
+          Create an account
+        </Anchor>
+      </Text>
+    </PlainFrame>
+  )
+}

@@ -1,0 +1,54 @@
+import { Stack } from '@mantine/core'
+import type { ClusterMesh } from '@muster/protocol/wire/cluster-mesh.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters.ts'
+import { includesRight } from '@muster/protocol/wire/sharing.ts'
+import { useQuery } from '@tanstack/react-query'
+import { useParams } from '@tanstack/react-router'
+import { presentData } from '../../api/gone.ts'
+import { clusterQuery, meshQuery } from '../../api/queries.ts'
+import { ClusterNotices } from '../../clusters/cluster-notices.tsx'
+import { ClusterOrigin } from '../../clusters/cluster-origin.tsx'
+import { ClusterTabs } from '../../clusters/cluster-tabs.tsx'
+import { CopyCluster } from '../../clusters/copy-cluster.tsx'
+import { AuthorizeMachine } from '../../clusters/members/authorize-machine.tsx'
+import { SharedCluster } from '../../clusters/shared-cluster.tsx'
+import { DeprecationNote } from '../../market/deprecation-note.tsx'
+import { Page } from '../../shell/page.tsx'
+import { QueryView } from '../../shell/query-view.tsx'
+
+/** `/clusters/$id` */
+export function ClusterPage() {
+  const { id } = useParams({ from: '/signed-in/clusters/$id' })
+  const cluster = useQuery(clusterQuery(id))
+  const loaded = presentData(cluster)?.value
+  const isOwn = loaded?.owner === undefined
+  const mesh = useQuery({ ...meshQuery(id), enabled: loaded !== undefined && isOwn })
+  return (
+    <Page
+      title={loaded?.name ?? 'Cluster'}
+      lead={loaded?.definition.description}
+      width={1200}
+      actions={loaded !== undefined && <Actions cluster={loaded} mesh={mesh.data} />}
+    >
+      <QueryView query={cluster} what="cluster">
+        {({ value, etag }) =>
+          isOwn ? (
+            <Stack>
+              <ClusterOrigin clusterId={id} />
+              <DeprecationNote deprecation={value.deprecation} />
+              <ClusterNotices cluster={value} />
+              <ClusterTabs cluster={value} etag={etag} mesh={mesh} />
+            </Stack>
+          ) : (
+            <SharedCluster cluster={value} etag={etag} />
+          )
+        }
+      </QueryView>
+    </Page>
+  )
+}
+
+function Actions({ cluster, mesh }: { readonly cluster: Cluster; readonly mesh: ClusterMesh | undefined }) {
+  if (cluster.owner === undefined) return <AuthorizeMachine cluster={cluster} mesh={mesh} />
+  return includesRight(cluster.right, 'use') && <CopyCluster cluster={cluster} />
+}

@@ -1,0 +1,45 @@
+import { Button } from '@mantine/core'
+import { IconPlugConnected } from '@tabler/icons-react'
+import { useQuery } from '@tanstack/react-query'
+import { Link } from '@tanstack/react-router'
+import { clusterMachinesQuery } from '../../api/deployment-queries.ts'
+import { machinesQuery } from '../../api/queries.ts'
+import { BootSection } from '../../bootstrap/boot-section.tsx'
+import { MachineLists } from '../../machines/machine-lists.tsx'
+import { NoMachines } from '../../machines/no-machines.tsx'
+import { SharedMachines } from '../../machines/shared-machine-table.tsx'
+import { Page } from '../../shell/page.tsx'
+import { QueryView } from '../../shell/query-view.tsx'
+
+/** `/machines` */
+export function MachinesPage() {
+  const machines = useQuery(machinesQuery)
+  const clusters = useQuery(clusterMachinesQuery)
+  return (
+    <Page
+      title="Machines"
+      lead="Your paired machines and the machines in your clusters."
+      actions={
+        <Button leftSection={<IconPlugConnected size={18} />} renderRoot={(props) => <Link to="/pair" {...props} />}>
+          Pair a machine
+        </Button>
+      }
+    >
+      <QueryView query={machines} what="machines">
+        {(paired) => (
+          <QueryView query={clusters} what="cluster machines">
+            {(inClusters) =>
+              paired.length + inClusters.length === 0 ? (
+                <NoMachines />
+              ) : (
+                <MachineLists paired={paired} clusters={inClusters} />
+              )
+            }
+          </QueryView>
+        )}
+      </QueryView>
+      <SharedMachines />
+      <BootSection />
+    </Page>
+  )
+}

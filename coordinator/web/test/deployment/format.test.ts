@@ -1,0 +1,36 @@
+import type { DeploymentStep, StepKind } from '@muster/clusters/planning/deployment-steps.ts'
+import { expect, test } from 'vitest'
+import { endingStateOf } from '../../src/deployment/ending-state.ts'
+import { describeAction, describeStep } from '../../src/deployment/plan/format-step.ts'
+
+const step = (kind: StepKind, count: number, change?: string): DeploymentStep => ({
+  kind,
+  service: 'worker',
+  cloud: 'cern',
+  count,
+  change,
+})
+
+test('a change is told with its reason', () => {
+  expect(describeStep(step('add', 2))).toBe('2 worker in cern: new')
+  expect(describeStep(step('context', 1, 'a@1 → a@2'))).toBe('1 worker in cern: another context, in place (a@1 → a@2)')
+})
+
+test.each<[string, readonly DeploymentStep[], boolean]>([
+  ['Start 3 machines', [step('add', 3)], false],
+  ['Start 1 machine', [step('keep', 2), step('add', 1)], true],
+  ['End 2 machines', [step('keep', 2), step('remove', 2)], true],
+  ['Change the cluster like this', [step('add', 1), step('remove', 2)], true],
+  ['Change the cluster like this', [step('replace', 2)], true],
+  ['Apply the definition', [step('keep', 2)], true],
+])('the button says %j', (label, steps, isRunning) => {
+  expect(describeAction(steps, isRunning)).toBe(label)
+})
+
+test('a cloud that does not answer is not said to be at it', () => {
+  const cloud = { name: 'cern', isOnline: true, machines: [] }
+  expect(endingStateOf({ ...cloud, ending: 'waiting' })).toBe('waiting')
+  expect(endingStateOf({ ...cloud, ending: 'waiting', isOnline: false })).toBe('silent')
+  expect(endingStateOf({ ...cloud, ending: 'gone', isOnline: false })).toBe('gone')
+  expect(endingStateOf({ ...cloud, ending: 'written-off', isOnline: false })).toBe('written-off')
+})

@@ -1,0 +1,211 @@
+import { openStore, type Store } from '@muster/coordinator/store/store.ts'
+import { renewGuests } from '@muster/protocol/orders/guests.ts'
+import type { Browser, Page } from 'playwright-core'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { hasChromium } from '../../capabilities.ts'
+import { playAgent } from '../../cli/harness/fake-cloud-agent.ts'
+import { offerMachine } from '../../cli/harness/unpaired-machine.ts'
+import { createMemoryStore } from '../../orders/memory-store.ts'
+import { type Person, signUp } from '../../running/account.ts'
+import { type Coordinator, startCoordinator } from '../../running/coordinator.ts'
+import { openClientOf } from '../../running/own.ts'
+import { until } from '../../until.ts'
+import { findViolations } from '../accessibility.ts'
+import { launchChromium, openPage, openPageOf } from '../chromium.ts'
+import { pressOn, tabTo, typeInto } from '../page-actions.ts'
+
+describe.runIf(hasChromium())('sharing', () => {
+  let coordinator: Coordinator
+  let browser: Browser
+  let alice: Person
+  let bob: Person
+  let contextId: string
+  /** What the coordinator knows: a test puts it back, as a restore from a backup does. */
+  let store: Store
+  beforeAll(async () => {
+    coordinator = await startCoordinator()
+    store = await openStore({ kind: 'sqlite', folder: coordinator.dataFolder }, { mustExist: true })
+    alice = await signUp(coordinator.url, 'alice')
+    bob = await signUp(coordinator.url, 'bob')
+    const version = { format: 'plain', body: '[cernvm]\norganisations=ALICE\n', note: '' } as const
+    contextId = (await alice.api.contexts.create({ name: 'atlas', description: '', ...version })).value.id
+    browser = await launchChromium()
+  })
+  afterAll(async () => {
+    await browser?.close()
+    await store?.close()
+    await coordinator?.stop()
+  })
+
+  async function open(person: Person, path: string): Promise<Page> {
+    const { page } = await openPageOf(person, browser, coordinator.url)
+    await page.goto(path)
+    return page
+  }
+
+  test('by keyboard alone, a context appears with the other person, who takes it over', async () => {
+    const [there, here] = [await open(bob, '/contexts'), await open(alice, `/contexts/${contextId}?tab=sharing`)]
+    await there.getByText('No contexts yet').waitFor()
+    await typeInto(here, here.getByRole('combobox', { name: 'Username or group' }), 'bob')
+    await tabTo(here, here.getByLabel('Permission', { exact: true }))
+    // From "use" past "edit" to "own".
+    for (const _ of [1, 2]) await here.keyboard.press('ArrowDown')
+    await pressOn(here, here.getByRole('button', { name: 'Share', exact: true }))
+    await here.getByRole('list', { name: 'Shared with' }).getByText('bob').waitFor()
+    await pressOn(there, there.getByRole('link', { name: 'atlas' }))
+    await pressOn(there, there.getByRole('button', { name: 'Accept transfer' }))
+    await there.getByRole('tab', { name: 'Sharing' }).waitFor()
+    expect((await bob.api.contexts.list({ name: 'atlas' })).items).toHaveLength(1)
+  })
+
+  test('an open page shows a context no longer than it is shared', async () => {
+    const version = { format: 'plain', body: '[cernvm]\norganisations=CMS\n', note: '' } as const
+    const { id } = (await alice.api.contexts.create({ name: 'cms', description: '', ...version })).value
+    await alice.api.contexts.shares.set(id, { with: 'bob', right: 'use' })
+    const there = await open(bob, `/contexts/${id}`)
+    await there.getByRole('heading', { name: 'cms' }).waitFor()
+    await alice.api.contexts.shares.end(id, 'bob')
+    await there.getByText('This context is no longer available').waitFor()
+    expect(await there.getByRole('main').textContent()).not.toContain('cms')
+  })
+
+  test('whoever waits to be let in to a machine is declined, sees that at once, and asks again', async () => {
+    const client = await openClientOf(alice.api)
+    await offerMachine({ url: coordinator.url, person: alice, client, to: 'bob' }, 'lab-7')
+    const [machine] = (await alice.api.machines.list()).items
+    await alice.api.machines.shares.set(machine?.id ?? '', { with: 'bob', right: 'use' })
+    const there = await open(bob, `/machines/${machine?.id}`)
+    await there.getByText('alice must approve this browser').waitFor()
+    const here = await open(alice, `/machines/${machine?.id}`)
+    await pressOn(here, here.getByRole('button', { name: 'Decline bob' }))
+    await here.getByText('You declined bob').waitFor()
+    await there.getByText('alice declined your request').waitFor()
+    expect([await findViolations(here), await findViolations(there)]).toEqual([[], []])
+    await pressOn(there, there.getByRole('button', { name: 'Request again' }))
+    await there.getByText('Your request was sent to alice').waitFor()
+    await here.getByText('bob is waiting for approval').waitFor()
+  })
+
+  test('a list of who may use a cloud that is older than the last one is signed again, without whom its owner leaves out', async () => {
+    const carol = await signUp(coordinator.url, 'carol')
+    const { cloud, token } = await carol.api.clouds.create({ name: 'north' })
+    await using _agent = await playAgent(coordinator.url, token)
+    const here = await open(carol, `/clouds/${cloud.id}`)
+    const table = here.getByRole('table', { name: 'Access' })
+    for (const login of ['bob', 'alice']) {
+      await here.getByRole('button', { name: 'Share…' }).click()
+      await here.getByRole('combobox', { name: 'Username or group' }).fill(login)
+      await here.getByRole('button', { name: 'Share', exact: true }).click()
+      await table.getByText(login).waitFor()
+    }
+    const backup = await store.read.cloudAccess.of(cloud.id)
+    await here.getByRole('button', { name: 'Stop sharing with bob' }).click()
+    await table.getByText('bob').waitFor({ state: 'detached' })
+
+    if (backup !== undefined) await store.write((tx) => tx.cloudAccess.set(backup))
+    await here.reload()
+    await here.getByText('This browser has seen a newer list').waitFor()
+    expect(await findViolations(here)).toEqual([])
+    expect(await here.getByRole('button', { name: /^Stop sharing/ }).count()).toBe(0)
+    await here.getByRole('checkbox', { name: 'bob' }).uncheck()
+    await here.getByRole('button', { name: 'Sign list' }).click()
+    await here.getByRole('button', { name: 'Stop sharing with alice' }).waitFor()
+    expect(await here.getByRole('main').textContent()).not.toMatch(/bob|newer list/)
+  })
+
+  test('so is a list of who may apply contexts to a machine', async () => {
+    const dave = await signUp(coordinator.url, 'dave')
+    const memory = createMemoryStore()
+    const client = await openClientOf(dave.api, 'laptop', memory)
+    await (await openClientOf(bob.api)).synchronize()
+    await offerMachine({ url: coordinator.url, person: dave, client, to: 'bob' }, 'lab')
+    const { id = '' } = (await dave.api.machines.list()).items[0] ?? {}
+    const backup = await store.read.machineAccess.of(id)
+    await renewGuests(client, id, () => false)
+    if (backup !== undefined) await store.write((tx) => tx.machineAccess.set(backup))
+
+    const here = await open(dave, '/')
+    // The browser in which all of this was done.
+    const entry = [`muster-client ${client.accountId}`, JSON.stringify(memory.record())]
+    await here.evaluate(`localStorage.setItem(...${JSON.stringify(entry)})`)
+    await here.goto(`/machines/${id}`)
+    await here.getByRole('checkbox', { name: 'bob' }).waitFor()
+    expect(await findViolations(here)).toEqual([])
+    await here.getByRole('button', { name: 'Sign list' }).click()
+    await here.getByText('The machine trusts bob').waitFor()
+  })
+
+  test('a cloud of somebody else is given back once no cluster has machines there, and its owner sees that', async () => {
+    const erin = await signUp(coordinator.url, 'erin')
+    const { cloud, token } = await erin.api.clouds.create({ name: 'south' })
+    await using _agent = await playAgent(coordinator.url, token)
+    const here = await open(erin, `/clouds/${cloud.id}`)
+    await here.getByRole('button', { name: 'Share…' }).click()
+    const sharing = here.getByRole('dialog')
+    await sharing.getByRole('combobox', { name: 'Username or group' }).fill('bob')
+    await sharing.getByRole('button', { name: 'Share', exact: true }).click()
+    const { peer } = await until('bob to have the cloud', async () => (await bob.api.clouds.list()).items[0])
+    const agents = [{ peer: peer ?? '', addresses: ['/ip4/192.0.2.1/tcp/4001'] }]
+    const cluster = await bob.api.clusters.create({
+      name: 'farm',
+      services: [{ name: 'worker', kind: 'scalable' }],
+      clouds: [{ name: 'south', cloud: 'erin/south', agents }],
+    })
+    const workers = { service: 'worker', cloud: 'south', count: 1, flavor: 'f-small', image: 'i-debian' }
+    await bob.api.clusters.deploy(cluster.value.id, { after: 0, machines: [workers] })
+
+    const there = await open(bob, '/clouds')
+    await there.getByRole('link', { name: 'erin/south' }).click()
+    const giveBack = there.getByRole('button', { name: 'Remove from my list…' })
+    await giveBack.click()
+    const dialog = there.getByRole('dialog')
+    await dialog.getByRole('link', { name: 'farm' }).waitFor()
+    expect(await findViolations(there)).toEqual([])
+    await there.keyboard.press('Escape')
+    await bob.api.clusters.undeploy(cluster.value.id, [])
+    await until('the machines to be gone', async () => {
+      const { state } = await bob.api.clusters.deployment(cluster.value.id)
+      return state === 'ended' || undefined
+    })
+    await giveBack.click()
+    await dialog.getByRole('button', { name: 'Remove from my list' }).click()
+    await there.getByText('No clouds yet').waitFor()
+
+    const note = here.getByRole('row').filter({ hasText: 'bob' }).getByText('declined access')
+    await note.waitFor()
+    expect(await findViolations(here)).toEqual([])
+    await here.getByRole('button', { name: 'Share again with bob' }).click()
+    await sharing.getByRole('button', { name: 'Share', exact: true }).click()
+    await note.waitFor({ state: 'detached' })
+    await there.getByRole('link', { name: 'erin/south' }).waitFor()
+  })
+
+  test('an invitation leads through the sign-in to the group, and gets into no address', async () => {
+    const here = await open(alice, '/groups')
+    await pressOn(here, here.getByRole('button', { name: 'New group' }))
+    await typeInto(here, here.getByLabel('Name', { exact: true }), 'pool')
+    await here.keyboard.press('Enter')
+    await pressOn(here, here.getByRole('button', { name: 'Create link' }))
+    const link = (await here.getByLabel('Invitation').textContent()) ?? ''
+    const { page } = await openPage(browser, coordinator.url)
+    await page.goto(link)
+    await page.getByLabel('Username', { exact: true }).waitFor()
+    expect(page.url()).not.toContain('msi_')
+    await page.getByLabel('Username', { exact: true }).fill(bob.login)
+    await page.getByLabel('Password', { exact: true }).fill(bob.password)
+    await page.getByRole('button', { name: 'Sign in' }).click()
+    await page.getByText('invited you to the group').waitFor()
+    await pressOn(page, page.getByRole('button', { name: 'Join' }))
+    await page.getByRole('heading', { name: 'alice/pool' }).waitFor()
+    await here.getByRole('list', { name: 'Members' }).getByText('bob').waitFor()
+
+    const version = { format: 'plain', body: '[cernvm]\norganisations=LHCb\n', note: '' } as const
+    const { id } = (await alice.api.contexts.create({ name: 'lhcb', description: '', ...version })).value
+    await alice.api.contexts.shares.set(id, { with: 'alice/pool', right: 'use' })
+    await page.goto(`/contexts/${id}`)
+    await page.getByText('You have access as a member of alice/pool').waitFor()
+    expect(await findViolations(page)).toEqual([])
+    await page.getByRole('alert').getByRole('link', { name: 'Groups' }).click()
+    await page.getByRole('link', { name: 'alice/pool' }).waitFor()
+  })
+})

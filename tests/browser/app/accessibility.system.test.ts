@@ -1,0 +1,120 @@
+import type { Browser, Page } from 'playwright-core'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { hasChromium } from '../../capabilities.ts'
+import { readFilledIn } from '../../library.ts'
+import { runMuster } from '../../program.ts'
+import { type Person, signUp } from '../../running/account.ts'
+import { type Coordinator, startCoordinator } from '../../running/coordinator.ts'
+import { findViolations, findViolationsInEachLayout, SETTLED } from '../accessibility.ts'
+import { launchChromium, type MonitoredPage, openPage } from '../chromium.ts'
+import { pressOn, tabTo, typeInto } from '../page-actions.ts'
+
+describe.runIf(hasChromium())('in both color schemes', () => {
+  let coordinator: Coordinator
+  let person: Person
+  let browser: Browser
+  let opened: MonitoredPage
+  let contextId: string
+  beforeAll(async () => {
+    coordinator = await startCoordinator()
+    person = await signUp(coordinator.url)
+    const version = { format: 'plain', body: readFilledIn('atlas-desktop'), note: 'first' } as const
+    const created = await person.api.contexts.create({ name: 'atlas', description: '', ...version })
+    contextId = created.value.id
+    // With two versions, their list has all its links.
+    await person.api.contexts.publish(
+      contextId,
+      { ...version, body: `${version.body}\n`, note: 'second' },
+      created.etag,
+    )
+    browser = await launchChromium()
+    opened = await openPage(browser, coordinator.url)
+  })
+  afterAll(async () => {
+    await browser?.close()
+    await coordinator?.stop()
+  })
+
+  /** Opens a page, waits until it has what it loads, and lists what keeps people out (WCAG 2.2 A and AA). */
+  async function audit(path: string, shows: string): Promise<Readonly<Record<string, readonly string[]>>> {
+    const { page } = opened
+    await page.goto(path)
+    await page.getByText(shows).first().waitFor()
+    expect(await findViolations(page, 'labels'), path).toEqual([])
+    return await findViolationsInEachLayout(page)
+  }
+
+  test('the pages for visitors keep nobody out', async () => {
+    expect(await audit('/signup', 'Create account')).toEqual({})
+    expect(await audit('/signin', 'Sign in')).toEqual({})
+  })
+
+  test('nor does the description of the API', async () => {
+    const { page } = opened
+    await page.emulateMedia({ colorScheme: 'light' })
+    // It reads all routes before it shows one, which takes a busy machine long.
+    await page.goto('/docs', { timeout: 120_000 })
+    await page.getByText('Create an account and sign in').waitFor({ timeout: 120_000 })
+    expect(await findViolations(page)).toEqual([])
+    // What it does by itself when it is loaded in the dark.
+    await page.evaluate('document.documentElement.classList.add("dark-mode")')
+    await page.evaluate(SETTLED)
+    expect(await findViolations(page, 'colors')).toEqual([])
+  })
+
+  test('the pages of a signed-in person keep nobody out', async () => {
+    const { page } = opened
+    await page.goto('/signin')
+    await page.getByLabel('Username', { exact: true }).fill(person.login)
+    await page.getByLabel('Password', { exact: true }).fill(person.password)
+    await page.getByRole('button', { name: 'Sign in' }).click()
+    await page.waitForURL((url) => !url.pathname.startsWith('/signin'))
+    const pages = [
+      ['/', 'atlas'],
+      ['/contexts', 'atlas'],
+      [`/contexts/${contextId}`, 'setupATLAS'],
+      [`/contexts/${contextId}?tab=versions`, 'Edit from here'],
+      [`/contexts/${contextId}?tab=sharing`, 'Not shared with anyone'],
+      [`/contexts/${contextId}/edit`, 'What this does'],
+      ['/contexts/new', 'What this does'],
+      ['/pair', 'Find machine'],
+      ['/machines', 'Machines'],
+      ['/groups', 'No groups yet'],
+      ['/settings', 'this browser'],
+    ] as const
+    await expectOpen(pages)
+  })
+
+  test('neither do those of groups and of operators', async () => {
+    const host = await signUp(coordinator.url, 'host')
+    const [own, other] = [
+      await person.api.groups.create({ name: 'pool' }),
+      await host.api.groups.create({ name: 'lab' }),
+    ]
+    const { token } = await host.api.groups.invite(other.id, { uses: 1, expiresInDays: 1 })
+    const role = ['user', 'role', person.login, 'operator', '--data', coordinator.dataFolder]
+    expect(await runMuster('muster-coordinator', role)).toMatchObject({ code: 0 })
+    await expectOpen([
+      [`/groups/${own.id}`, 'Invite people'],
+      [`/groups/join#${token}`, 'invited you to the group'],
+      ['/administration', 'Accounts'],
+    ])
+    await appointByKeyboard(opened.page, 'host')
+  })
+
+  async function expectOpen(pages: readonly (readonly [path: string, shows: string])[]): Promise<void> {
+    for (const [path, shows] of pages) expect(await audit(path, shows), path).toEqual({})
+    expect(opened.consoleErrors).toEqual([])
+  }
+})
+
+/** On the page of operators: finds somebody, gives him the role and takes it back, and looks for failed machines. */
+async function appointByKeyboard(page: Page, login: string): Promise<void> {
+  await typeInto(page, page.getByRole('textbox', { name: 'Filter by username' }), login)
+  await pressOn(page, page.getByRole('button', { name: `Make operator: ${login}` }))
+  await pressOn(page, page.getByRole('button', { name: `Remove role: ${login}` }))
+  await page.getByRole('button', { name: `Make operator: ${login}` }).waitFor()
+  await tabTo(page, page.getByRole('switch', { name: 'Failed applies only' }))
+  await page.keyboard.press('Space')
+  await page.getByText('No failed applies.').waitFor()
+}

@@ -1,0 +1,44 @@
+import type { Browser } from 'playwright-core'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { hasChromium } from '../../capabilities.ts'
+import { type Coordinator, startCoordinator } from '../../running/coordinator.ts'
+import { launchChromium, openPage } from '../chromium.ts'
+import { signUpInPage } from '../page-actions.ts'
+
+describe.runIf(hasChromium())('without the coordinator', () => {
+  let coordinator: Coordinator
+  let browser: Browser
+  beforeAll(async () => {
+    coordinator = await startCoordinator()
+    browser = await launchChromium()
+  })
+  afterAll(async () => {
+    await browser?.close()
+    await coordinator?.stop()
+  })
+
+  test('a page that was never visited opens all the same: it was fetched when nothing else happened', async () => {
+    const { page, context } = await openPage(browser, coordinator.url)
+    const fetched = page.waitForResponse((response) => response.url().includes('/assets/settings-page'))
+    await signUpInPage(page, 'ann', 'unrelated words here')
+    await (await fetched).finished()
+    await context.setOffline(true)
+    await page.getByRole('link', { name: 'Settings' }).click()
+    await page.getByRole('heading', { level: 1, name: 'Settings' }).waitFor()
+    await context.close()
+  })
+
+  test('a page that could not be fetched is waited for inside the application, and comes when it can', async () => {
+    const { page, context } = await openPage(browser, coordinator.url)
+    await context.route('**/assets/settings-page*', (route) => route.abort())
+    await signUpInPage(page, 'bob', 'unrelated words here')
+    await context.setOffline(true)
+    await page.getByRole('link', { name: 'Settings' }).click()
+    await page.getByText('This page is still loading.').waitFor()
+    expect(await page.getByRole('navigation', { name: 'Main' }).isVisible()).toBe(true)
+    await context.unroute('**/assets/settings-page*')
+    await context.setOffline(false)
+    await page.getByRole('heading', { level: 1, name: 'Settings' }).waitFor()
+    await context.close()
+  })
+})

@@ -1,0 +1,35 @@
+import { expect, test } from 'vitest'
+import { hasChromium } from '../../capabilities.ts'
+import { readFilledIn } from '../../library.ts'
+import { startCoordinator } from '../../running/coordinator.ts'
+import { findViolations } from '../accessibility.ts'
+import { launchChromium, openPage } from '../chromium.ts'
+import { pasteContext, signUpInPage } from '../page-actions.ts'
+
+test.runIf(hasChromium())('a context is changed by its form, and a password becomes a hash at once', async () => {
+  await using started = new AsyncDisposableStack()
+  const coordinator = await startCoordinator({})
+  started.defer(() => coordinator.stop())
+  const browser = await launchChromium()
+  started.defer(() => browser.close())
+  const { page, consoleErrors } = await openPage(browser, coordinator.url)
+  await signUpInPage(page, 'ann', 'a long enough password')
+  await page.goto('/contexts/new')
+  await pasteContext(page, readFilledIn('atlas-desktop'))
+  await page.getByText('Form', { exact: true }).click()
+  for (const chapter of ['Software', 'Desktop', 'Services', 'Network', 'Boot']) {
+    await page.getByRole('button', { name: new RegExp(`^${chapter}`) }).click()
+  }
+  await page.getByLabel('Name of a new account').fill('bob')
+  await page.getByLabel('Password of a new account', { exact: true }).fill('correct horse battery')
+  await page.getByLabel('Value of ATLAS_LOCAL_ROOT_BASE').fill('/opt/atlas')
+  await page.keyboard.press('Tab')
+  expect(await findViolations(page)).toEqual([])
+  await page.getByText('Text', { exact: true }).click()
+  const text = page.getByRole('textbox', { name: 'Context text' })
+  await expect
+    .poll(() => text.textContent())
+    .toMatch(/users=atlas:atlas:,bob::\$6\$[./0-9A-Za-z]{16}\$[./0-9A-Za-z]{86}/)
+  expect(await text.textContent()).toMatch(/environment=ATLAS_LOCAL_ROOT_BASE=\/opt\/atlas/)
+  expect(consoleErrors).toEqual([])
+})

@@ -1,0 +1,124 @@
+import type { Browser, Locator, Page } from 'playwright-core'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { hasChromium } from '../../capabilities.ts'
+import { readLibrary } from '../../library.ts'
+import { type Coordinator, startCoordinator } from '../../running/coordinator.ts'
+import { findViolations } from '../accessibility.ts'
+import { launchChromium, openPage } from '../chromium.ts'
+import { signUpInPage } from '../page-actions.ts'
+
+describe.runIf(hasChromium())('somebody who begins with nothing', () => {
+  let coordinator: Coordinator
+  let browser: Browser
+  let page: Page
+  /** Contexts of the account by name, with their latest texts. */
+  const stored = async (): Promise<ReadonlyMap<string, string>> => {
+    const get = async (path: string) => (await page.context().request.get(`/api/v2/${path}`)).json()
+    const { items } = await get('contexts')
+    const found = new Map<string, string>()
+    for (const { id, name } of items) found.set(name, (await get(`contexts/${id}/versions/1`)).body)
+    return found
+  }
+  beforeAll(async () => {
+    coordinator = await startCoordinator()
+    browser = await launchChromium()
+    const opened = await openPage(browser, coordinator.url)
+    page = opened.page
+    await signUpInPage(page, 'ann', 'unrelated words here')
+  })
+  afterAll(async () => {
+    await browser?.close()
+    await coordinator?.stop()
+  })
+
+  test('starts from a context that comes with Muster', async () => {
+    await page.goto('/contexts/new')
+    await page.getByRole('button', { name: /^Cache for CernVM-FS/ }).click()
+    expect(await page.getByLabel('Name', { exact: true }).inputValue()).toBe('squid-cache')
+    await expectFocusOn(page.getByRole('textbox', { name: 'Context text' }))
+    await page.getByRole('button', { name: 'Save version 1' }).click()
+    await page.getByRole('heading', { level: 1, name: 'squid-cache' }).waitFor()
+    expect(await stored()).toEqual(new Map([['squid-cache', readLibrary('squid-cache')]]))
+  })
+
+  test('finds no dead tab without an agent to install, but one line that says how to get one', async () => {
+    const context = page.url()
+    await page.getByRole('link', { name: 'Machines', exact: true }).click()
+    await page.getByRole('button', { name: /Boot a stock image/ }).click()
+    const line = page.getByText('This coordinator has no agent to install yet')
+    expect(await line.textContent()).toContain('npm run release')
+    await expectHelp(line.getByRole('link'), '/help/guides/bootstrap.html')
+    // Within the app, which knows by now that there is no release.
+    await page.goBack()
+    await page.waitForURL(context)
+    await page.getByRole('tab', { name: 'Text' }).waitFor()
+    expect(await page.getByRole('tab', { name: 'Boot a machine' }).count()).toBe(0)
+  })
+
+  test('finds help for PINs, contexts and clusters, and in the menu of the account', async () => {
+    const links = [
+      ['/pair', 'pairing', '/help/guides/pairing.html'],
+      ['/contexts', 'contexts', '/help/reference/contexts.html'],
+      ['/clusters', 'clusters', '/help/guides/clusters.html'],
+    ] as const
+    for (const [path, about, document] of links) {
+      await page.goto(path)
+      await expectHelp(page.getByRole('link', { name: `Learn more about ${about}` }), document)
+    }
+    await page.getByRole('button', { name: 'Account ann' }).click()
+    expect(await expectHelp(page.getByRole('menuitem', { name: 'Help' }), '/help/')).toContain('href="/docs"')
+  })
+
+  test('is led to the field that keeps a context from being saved', async () => {
+    await page.goto('/contexts/new')
+    const name = page.getByLabel('Name', { exact: true })
+    const save = page.getByRole('button', { name: 'Save version 1' })
+    await save.press('Enter')
+    await expectFocusOn(name)
+    await name.fill('squid-cache')
+    await save.press('Enter')
+    await expectFocusOn(page.getByRole('textbox', { name: 'Context text' }))
+    await page.keyboard.insertText('[cernvm]')
+    await save.press('Enter')
+    await page.getByText('This name is taken').waitFor()
+    await expectFocusOn(name)
+    await page.getByRole('textbox', { name: 'Context text' }).press('Control+A')
+    await page.keyboard.press('Delete')
+    await name.clear()
+  })
+
+  test('makes a context with parameters of an abstract one of CernVM Online', async () => {
+    await page.goto('/contexts/new')
+    const html = 'Experiment <select name="values[general][organisation]"><option value="ALICE"></select>'
+    const old = JSON.stringify({ values: { name: 'school' }, abstract: { html_body: html } })
+    const file = { name: 'school.json', mimeType: 'application/json', buffer: Buffer.from(old) }
+    await page.locator('input[type=file]').setInputFiles(file)
+    await page.getByText('Imported a CernVM Online abstract context').waitFor()
+    const editor = page.getByRole('textbox', { name: 'Context text' })
+    await editor.getByText('organisations={{parameter.').waitFor()
+  })
+
+  test('starts from a cluster, and gets the contexts that are still missing', async () => {
+    await page.goto('/clusters/new')
+    expect(await findViolations(page)).toEqual([])
+    await page.getByRole('button', { name: /^slurm-lhc/ }).click()
+    await page.getByText('will be added to your account: ').waitFor()
+    await page.getByRole('button', { name: 'Create cluster “slurm-lhc”' }).click()
+    await page.getByRole('heading', { level: 1, name: 'slurm-lhc' }).waitFor()
+    const names = [...(await stored()).keys()].toSorted()
+    expect(names).toEqual(['slurm-head', 'slurm-lhc-worker', 'squid-cache'])
+  })
+})
+
+async function expectFocusOn(element: Locator): Promise<void> {
+  await element.and(element.page().locator(':focus')).waitFor()
+}
+
+/** Fails unless a link leads to this page of the help, and the coordinator has it. @returns its HTML */
+async function expectHelp(link: Locator, path: string): Promise<string> {
+  expect(await link.getAttribute('href')).toBe(path)
+  const html = await (await link.page().request.get(path)).text()
+  // An unknown address may be answered with the app itself.
+  expect(html, path).toContain('<nav aria-label="Documents">')
+  return html
+}

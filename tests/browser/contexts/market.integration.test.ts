@@ -1,0 +1,126 @@
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import type { Browser } from 'playwright-core'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { hasChromium } from '../../capabilities.ts'
+import { type Person, signUp } from '../../running/account.ts'
+import { type Coordinator, startCoordinator } from '../../running/coordinator.ts'
+import { findViolations } from '../accessibility.ts'
+import { launchChromium, type MonitoredPage, openPageOf } from '../chromium.ts'
+import { pressOn, typeInto } from '../page-actions.ts'
+
+const TEXT = '[cernvm]\norganisations=ALICE\nusers=eve:eve:sesame\n'
+const HOSTILE =
+  '# Use it\n\n<script>alert(1)</script> ![dot](https://elsewhere.test/dot.png) [go](javascript:alert(1))\n'
+
+describe.runIf(hasChromium())('the market', () => {
+  let coordinator: Coordinator
+  let browser: Browser
+  let alice: Person
+  let bob: Person
+  let contextId: string
+  beforeAll(async () => {
+    coordinator = await startCoordinator()
+    alice = await signUp(coordinator.url, 'alice')
+    bob = await signUp(coordinator.url, 'bob')
+    const version = { format: 'plain', body: TEXT, note: '' } as const
+    contextId = (await alice.api.contexts.create({ name: 'atlas', description: 'A desk', ...version })).value.id
+    browser = await launchChromium()
+  })
+  afterAll(async () => {
+    await browser?.close()
+    await coordinator?.stop()
+  })
+
+  async function open(person: Person, path: string): Promise<MonitoredPage> {
+    const watched = await openPageOf(person, browser, coordinator.url)
+    await watched.page.goto(path)
+    return watched
+  }
+
+  test('by keyboard alone, a password becomes a parameter before a context is published; somebody else finds and copies it', async () => {
+    const { page: here } = await open(alice, `/contexts/${contextId}?tab=market`)
+    await here.getByText('Line 3: a secret (eve-password)').waitFor()
+    await pressOn(here, here.getByRole('button', { name: 'Replace with parameters' }))
+    await typeInto(here, here.getByLabel('License'), 'MIT')
+    await typeInto(here, here.getByRole('combobox', { name: 'Tags' }), 'alice')
+    await here.keyboard.press('Enter')
+    await typeInto(here, here.getByLabel('Description', { exact: true }), HOSTILE)
+    expect(await findViolations(here)).toEqual([])
+    await pressOn(here, here.getByRole('button', { name: 'Publish version 2' }))
+    await here.getByText('Version 2 is in the market').waitFor()
+
+    const { page: there, consoleErrors } = await open(bob, '/market')
+    await typeInto(there, there.getByRole('searchbox', { name: 'Search the market' }), 'desk ali')
+    await there.getByRole('link', { name: 'alice/atlas' }).waitFor()
+    expect(await findViolations(there)).toEqual([])
+    await pressOn(there, there.getByRole('link', { name: 'alice/atlas' }))
+    await there.getByRole('heading', { name: 'Use it' }).waitFor()
+    await there.getByRole('cell', { name: 'eve-password' }).waitFor()
+    // Nothing of it runs or is loaded.
+    expect(await there.getByRole('link', { name: 'dot' }).getAttribute('href')).toBe('https://elsewhere.test/dot.png')
+    expect(await there.locator('main img, main script, main a[href^="javascript"]').count()).toBe(0)
+    expect(await there.content()).not.toContain('sesame')
+    expect(await findViolations(there)).toEqual([])
+    await pressOn(there, there.getByRole('button', { name: '0 stars' }))
+    await there.getByRole('button', { name: '1 star' }).waitFor()
+    await pressOn(there, there.getByRole('button', { name: 'Report…' }))
+    await typeInto(there, there.getByLabel('What is wrong with it?'), 'It asks for too much.')
+    await pressOn(there, there.getByRole('button', { name: 'Send report' }))
+    await there.getByRole('button', { name: 'Reported' }).waitFor()
+    await pressOn(there, there.getByRole('button', { name: 'Copy…' }))
+    await pressOn(there, there.getByRole('button', { name: 'Copy', exact: true }))
+    await there.getByRole('heading', { name: 'atlas' }).waitFor()
+    expect((await bob.api.contexts.list({ name: 'atlas' })).items).toHaveLength(1)
+    // What comes with Muster is there without anybody who publishes it.
+    await there.goto('/market?query=slurm%20lhc')
+    await there.getByRole('link', { name: 'muster/slurm-lhc', exact: true }).click()
+    // Until its page is there, those of the list are shown.
+    await there.getByRole('heading', { level: 1, name: 'muster/slurm-lhc' }).waitFor()
+    await there.getByText('official', { exact: true }).waitFor()
+    expect(await findViolations(there)).toEqual([])
+    expect(consoleErrors).toEqual([])
+  })
+
+  test('a cluster that was made from a definition says what came since, and that its contexts are outdated', async () => {
+    const listing = { summary: 'A web farm', description: '', tags: [], license: 'MIT' }
+    const { api } = alice
+    const web = {
+      name: 'web',
+      description: '',
+      format: 'plain',
+      body: '[cernvm]\norganisations=ALICE\n',
+      note: '',
+    } as const
+    const context = (await api.contexts.create(web)).value.id
+    await api.market.publish(context, { version: 1, ...listing })
+    const definition = (max: number): ClusterDefinition => ({
+      services: [{ name: 'worker', kind: 'scalable', max, context: 'web@1' }],
+      clouds: [{ name: 'north' }],
+    })
+    const { value, etag } = await api.clusters.create({ name: 'farm', ...definition(10) })
+    await api.market.publish(value.id, { version: 1, ...listing })
+
+    const { page, consoleErrors } = await open(bob, `/market/${value.id}`)
+    await page.getByText('0 to 10').waitFor()
+    await page.getByRole('button', { name: 'Create a copy…' }).click()
+    await page.getByLabel('Name').fill('mine')
+    await page.getByRole('button', { name: 'Create cluster' }).click()
+    await page.getByText('Copied from alice/farm, version 1').waitFor()
+
+    await api.clusters.define(value.id, definition(50), etag)
+    await api.market.publish(value.id, { version: 2, ...listing })
+    await api.market.deprecate(context, { reason: 'It is old.' })
+    await page.reload()
+    await page.getByText('alice/web@1 is deprecated: It is old.').waitFor()
+    await page.getByRole('button', { name: 'View changes' }).click()
+    await page.getByText('Machines: 0 to 10 → 0 to 50').waitFor()
+    expect(await findViolations(page)).toEqual([])
+    await page.getByRole('button', { name: 'Mark as reviewed' }).click()
+    await page.getByText('Copied from alice/farm, version 2').waitFor()
+    await page.goto(`/market/${value.id}`)
+    await page.getByRole('heading', { name: 'What’s new' }).waitFor()
+    await page.getByText('Machines: 0 to 10 → 0 to 50').waitFor()
+    expect(await findViolations(page)).toEqual([])
+    expect(consoleErrors).toEqual([])
+  })
+})
