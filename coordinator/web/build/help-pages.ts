@@ -16,7 +16,7 @@ const SECTIONS = [
 ] as const
 
 /** Contributor documentation to exclude. It links to source files, which the coordinator does not serve. */
-const NOT_SHOWN = 'architecture.md'
+const NOT_SHOWN = /^(architecture\.md$|recipes\/)/
 
 interface Page {
   /** Path relative to `docs/`, including `.md`. */
@@ -36,7 +36,7 @@ export function renderHelp(root: string): readonly HelpFile[] {
   const overview = listOfDocuments(root)
   const files = readdirSync(docs, { recursive: true, encoding: 'utf8' }).sort()
   const pages = files
-    .filter((path) => path.endsWith('.md') && path !== NOT_SHOWN)
+    .filter((path) => path.endsWith('.md') && !NOT_SHOWN.test(path))
     .map((path) => readPage(docs, path))
     // Use the README's order, which puts the most important documents first.
     .sort((a, b) => overview.indexOf(pathOf(a.source)) - overview.indexOf(pathOf(b.source)))

@@ -1,4 +1,4 @@
-import type { Claim } from '@muster/protocol/wire/pairings.ts'
+import type { Claim } from '@muster/protocol/wire/machines/pairings.ts'
 
 /** A claim as the coordinator gives it. */
 export const sampleClaim: Claim = {

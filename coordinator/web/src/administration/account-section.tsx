@@ -1,6 +1,6 @@
 import { Alert, Badge, Button, Group, Stack, Text, TextInput, Title } from '@mantine/core'
 import { useDebouncedValue } from '@mantine/hooks'
-import type { AdministeredAccount } from '@muster/protocol/wire/administration.ts'
+import type { AdministeredAccount } from '@muster/protocol/wire/coordinator/administration.ts'
 import { IconSearch } from '@tabler/icons-react'
 import { useInfiniteQuery } from '@tanstack/react-query'
 import { useState } from 'react'

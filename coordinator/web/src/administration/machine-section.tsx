@@ -1,5 +1,5 @@
 import { Code, Group, Stack, Switch, Title } from '@mantine/core'
-import type { AdministeredMachine } from '@muster/protocol/wire/administration.ts'
+import type { AdministeredMachine } from '@muster/protocol/wire/coordinator/administration.ts'
 import { useInfiniteQuery } from '@tanstack/react-query'
 import { useState } from 'react'
 import { describeOutcome } from '../machines/apply-outcome.ts'

@@ -1,6 +1,6 @@
 import { Button, Group, Stack, Text, Title } from '@mantine/core'
-import type { ModeratedEntry } from '@muster/protocol/wire/market.ts'
-import { referenceOf } from '@muster/protocol/wire/sharing.ts'
+import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
+import type { ModeratedEntry } from '@muster/protocol/wire/contexts/market.ts'
 import { useInfiniteQuery, useMutation, useQueryClient } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'
 import { api } from '../api/api.ts'

@@ -1,5 +1,5 @@
 import { Stack, Text, Title } from '@mantine/core'
-import type { AdministeredProvider } from '@muster/protocol/wire/administration.ts'
+import type { AdministeredProvider } from '@muster/protocol/wire/coordinator/administration.ts'
 import { useQuery } from '@tanstack/react-query'
 import { HelpLink } from '../shell/help-link.tsx'
 import { QueryView } from '../shell/query-view.tsx'

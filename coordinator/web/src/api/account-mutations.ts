@@ -1,5 +1,5 @@
 import { untilApproved } from '@muster/protocol/api/until-approved.ts'
-import type { DeviceAuthorization, NewToken, PasswordChange, Session } from '@muster/protocol/wire/accounts.ts'
+import type { DeviceAuthorization, NewToken, PasswordChange, Session } from '@muster/protocol/wire/accounts/accounts.ts'
 import { type QueryClient, useMutation, useQueryClient } from '@tanstack/react-query'
 import { api } from './api.ts'
 import { browserClock } from './browser-clock.ts'

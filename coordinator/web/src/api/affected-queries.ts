@@ -1,4 +1,4 @@
-import type { EventType } from '@muster/protocol/wire/events.ts'
+import type { EventType } from '@muster/protocol/wire/coordinator/events.ts'
 
 /** The first element of a query key, which names the resource type. */
 export type QuerySubject =

@@ -1,4 +1,4 @@
-import type { Cloud, EnrollmentToken } from '@muster/protocol/wire/cloud-agents.ts'
+import type { Cloud, EnrollmentToken } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { type QueryClient, useMutation, useQueryClient } from '@tanstack/react-query'
 import { api } from './api.ts'
 import { cloudQuery } from './cloud-queries.ts'

@@ -1,6 +1,6 @@
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
-import type { StoredCatalog } from '@muster/protocol/wire/cloud-agents.ts'
+import type { StoredCatalog } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { queryOptions } from '@tanstack/react-query'
 import { api } from './api.ts'
 

@@ -1,5 +1,5 @@
 import { noteFileOrigin } from '@muster/clusters/sharing/record-origin.ts'
-import type { ClusterDefinition, NewCluster, NewClusterMachine } from '@muster/protocol/wire/clusters.ts'
+import type { ClusterDefinition, NewCluster, NewClusterMachine } from '@muster/protocol/wire/clusters/clusters.ts'
 import { useMutation, useQueryClient } from '@tanstack/react-query'
 import { api } from './api.ts'
 import { clusterQuery } from './queries.ts'

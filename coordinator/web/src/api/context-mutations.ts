@@ -1,4 +1,4 @@
-import type { ContextChange, NewContext, NewContextVersion } from '@muster/protocol/wire/contexts.ts'
+import type { ContextChange, NewContext, NewContextVersion } from '@muster/protocol/wire/contexts/contexts.ts'
 import { useMutation, useQueryClient } from '@tanstack/react-query'
 import { sendToFollowers } from '../orders/send-to-followers.ts'
 import { api } from './api.ts'

@@ -3,7 +3,7 @@ import { type DeploymentDraft, startDeployment } from '@muster/clusters/deploy/d
 import { reviseDeployment } from '@muster/clusters/deploy/revise-deployment.ts'
 import { drainMachines } from '@muster/clusters/operations/drain-machines.ts'
 import { planMigration } from '@muster/clusters/operations/move-workers.ts'
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { useMutation, useQueryClient } from '@tanstack/react-query'
 import type { Owner } from '../orders/owner-query.ts'
 import { api } from './api.ts'

@@ -1,7 +1,7 @@
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
 import { DAY_MS } from '@muster/protocol/time/units.ts'
-import type { ClusterLogEntry, Deployment } from '@muster/protocol/wire/deployments.ts'
+import type { ClusterLogEntry, Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { queryOptions } from '@tanstack/react-query'
 import { api } from './api.ts'
 

@@ -1,4 +1,4 @@
-import type { AcceptedReply, ProviderPurpose } from '@muster/protocol/wire/providers.ts'
+import type { AcceptedReply, ProviderPurpose } from '@muster/protocol/wire/accounts/providers.ts'
 import { useMutation, useQueryClient } from '@tanstack/react-query'
 import { rememberNext } from '../accounts/provider-redirect.ts'
 import { startSession } from './account-mutations.ts'

@@ -1,5 +1,5 @@
 import { Button, Paper, Stack, Text } from '@mantine/core'
-import type { Machine } from '@muster/protocol/wire/machines.ts'
+import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { Link } from '@tanstack/react-router'
 import type { Owner } from '../orders/owner-query.ts'
 import { ActionBar } from '../shell/action-bar.tsx'

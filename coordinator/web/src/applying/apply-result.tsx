@@ -1,6 +1,6 @@
 import { Alert, Button, Code, Group, Paper, Spoiler, Stack, Text, Title } from '@mantine/core'
 import { formatCount } from '@muster/protocol/format/count.ts'
-import type { Machine } from '@muster/protocol/wire/machines.ts'
+import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { IconAlertTriangle, IconCheck } from '@tabler/icons-react'
 import { Link } from '@tanstack/react-router'
 import { describeOutcome } from '../machines/apply-outcome.ts'

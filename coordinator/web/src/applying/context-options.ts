@@ -1,7 +1,7 @@
-import type { Context } from '@muster/protocol/wire/contexts.ts'
-import type { Machine } from '@muster/protocol/wire/machines.ts'
-import { isCluster, type MarketEntry } from '@muster/protocol/wire/market.ts'
-import { referenceOf } from '@muster/protocol/wire/sharing.ts'
+import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
+import type { Context } from '@muster/protocol/wire/contexts/contexts.ts'
+import { isCluster, type MarketEntry } from '@muster/protocol/wire/contexts/market.ts'
+import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { byLastUse } from '../contexts/sort-contexts.ts'
 
 /** A context that can be selected for a machine. */

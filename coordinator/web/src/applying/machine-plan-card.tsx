@@ -1,6 +1,6 @@
 import { Button, Code, Group, Paper, Stack, Text } from '@mantine/core'
 import { formatCount } from '@muster/protocol/format/count.ts'
-import type { ParameterState } from '@muster/protocol/wire/parameters.ts'
+import type { ParameterState } from '@muster/protocol/wire/contexts/parameters.ts'
 import { MachinePlanView } from '../plan/machine-plan-view.tsx'
 import { ActionBar } from '../shell/action-bar.tsx'
 import type { ApplyState } from './apply-state.ts'

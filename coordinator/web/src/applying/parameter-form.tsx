@@ -3,7 +3,7 @@ import { type Parameter, readParameters } from '@muster/contexts/parameters/decl
 import { valueProblem } from '@muster/contexts/parameters/value-problem.ts'
 import { findUnusableValues } from '@muster/contexts/plan/unusable-values.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
-import type { ParameterRecord } from '@muster/protocol/wire/parameters.ts'
+import type { ParameterRecord } from '@muster/protocol/wire/contexts/parameters.ts'
 import { IconAlertTriangle } from '@tabler/icons-react'
 import { useEffect, useMemo, useRef, useState } from 'react'
 import { EntryTable, hasTable } from '../context-form/entry-table.tsx'

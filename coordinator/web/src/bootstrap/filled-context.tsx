@@ -5,7 +5,7 @@ import { renderContext } from '@muster/contexts/parameters/render-context.ts'
 import { valueProblem } from '@muster/contexts/parameters/value-problem.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
 import { isError } from '@muster/contexts/userdata/diagnostics/diagnostic.ts'
-import type { ParameterRecord } from '@muster/protocol/wire/parameters.ts'
+import type { ParameterRecord } from '@muster/protocol/wire/contexts/parameters.ts'
 import { type ReactNode, useMemo, useState } from 'react'
 import { KeyField } from '../context-form/key-field.tsx'
 

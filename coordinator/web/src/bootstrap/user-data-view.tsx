@@ -6,7 +6,7 @@ import {
   renderUserData,
   type UserDataFormat,
 } from '@muster/contexts/bootstrap/user-data.ts'
-import type { AvailableRelease } from '@muster/protocol/wire/releases.ts'
+import type { AvailableRelease } from '@muster/protocol/wire/releases/releases.ts'
 import { IconDownload } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import { useMemo } from 'react'

@@ -1,4 +1,4 @@
-import { ClusterLabel } from '@muster/protocol/wire/clusters.ts'
+import { ClusterLabel } from '@muster/protocol/wire/clusters/clusters.ts'
 import { Value } from 'typebox/value'
 
 /** Validates a cloud name as used in cluster definitions, and returns an error message, if any. */

@@ -1,5 +1,5 @@
 import { Alert, Stack, Text } from '@mantine/core'
-import type { CloudProblem } from '@muster/protocol/wire/cloud-agents.ts'
+import type { CloudProblem } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { IconAlertTriangle } from '@tabler/icons-react'
 import { AgeText } from '../shell/time/age-text.tsx'
 
@@ -18,7 +18,7 @@ export function CloudProblems({ problems }: { readonly problems: readonly CloudP
       <Stack gap={4}>
         {hint !== undefined && <Text size="sm">{hint}</Text>}
         <Text size="xs" c="dimmed" component="div">
-          {code}, since <AgeText at={since} />
+          {code}, first seen <AgeText at={since} />
         </Text>
       </Stack>
     </Alert>

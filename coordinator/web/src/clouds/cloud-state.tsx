@@ -1,4 +1,4 @@
-import type { Cloud } from '@muster/protocol/wire/cloud-agents.ts'
+import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { IconAlertTriangle, IconCheck, IconHourglass, IconPower, IconWifiOff } from '@tabler/icons-react'
 import { StateBadge, type StatusStyle } from '../shell/state-badge.tsx'
 import { type CloudHealth, healthOf } from './cloud-health.ts'

@@ -1,5 +1,5 @@
 import { Stack, Switch } from '@mantine/core'
-import type { Cloud } from '@muster/protocol/wire/cloud-agents.ts'
+import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { useSwitchCloud } from '../api/cloud-mutations.ts'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 

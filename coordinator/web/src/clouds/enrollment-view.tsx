@@ -1,5 +1,5 @@
 import { Alert, Code, CopyButton, Group, Loader, Stack, Text, UnstyledButton } from '@mantine/core'
-import type { EnrollmentToken } from '@muster/protocol/wire/cloud-agents.ts'
+import type { EnrollmentToken } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { IconCheck } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import { cloudQuery } from '../api/cloud-queries.ts'

@@ -1,6 +1,6 @@
 import { Button, Text } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
-import type { Cloud } from '@muster/protocol/wire/cloud-agents.ts'
+import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { IconTrash } from '@tabler/icons-react'
 import { useNavigate } from '@tanstack/react-router'
 import { useRemoveCloud } from '../api/cloud-mutations.ts'

@@ -1,6 +1,6 @@
 import { Button, Group, Stack, Text } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
-import type { Cloud } from '@muster/protocol/wire/cloud-agents.ts'
+import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { IconKey } from '@tabler/icons-react'
 import { useRenewToken } from '../api/cloud-mutations.ts'
 import { Dialog } from '../shell/dialog.tsx'

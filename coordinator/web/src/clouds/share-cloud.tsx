@@ -2,7 +2,7 @@ import { Autocomplete, Button, Group, NumberInput, SimpleGrid, Stack, Text, Text
 import { useDisclosure } from '@mantine/hooks'
 import { parseBudget } from '@muster/clusters/costs/parse-budget.ts'
 import type { CloudGuest } from '@muster/clusters/sharing/cloud-guests.ts'
-import { referenceOf } from '@muster/protocol/wire/sharing.ts'
+import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { useQuery } from '@tanstack/react-query'
 import { type FormEvent, useState } from 'react'

@@ -8,7 +8,7 @@ import {
   unshareCloud,
 } from '@muster/protocol/orders/cloud-users.ts'
 import { OrderError } from '@muster/protocol/orders/order-error.ts'
-import type { CloudAllowance } from '@muster/protocol/wire/clouds.ts'
+import type { CloudAllowance } from '@muster/protocol/wire/clusters/clouds.ts'
 import { useMutation, useQuery, useQueryClient } from '@tanstack/react-query'
 import { type Owner, useOwner } from '../orders/owner-query.ts'
 

@@ -8,7 +8,7 @@ export const SHARED_CLUSTERS: SharedKind = {
   rights: {
     read: 'They can view the definition’s services and clouds. Machines, members and costs stay private.',
     use: 'They can view the definition and create their own clusters from it. Share the contexts it references as well.',
-    edit: 'They can use the definition and save new versions, which a running cluster picks up.',
+    edit: 'They can use the definition and save new versions. Their changes reach your machines only when you deploy them.',
     own: 'They can use the definition, and accept ownership of all its versions once no machines are running. You then lose access.',
   },
   transferNote:

@@ -1,5 +1,5 @@
 import { Text } from '@mantine/core'
-import type { Cluster } from '@muster/protocol/wire/clusters.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { useQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'
 import { meshQuery } from '../api/queries.ts'

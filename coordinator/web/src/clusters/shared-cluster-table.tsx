@@ -1,4 +1,4 @@
-import type { Cluster } from '@muster/protocol/wire/clusters.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { useQuery } from '@tanstack/react-query'
 import { sharedClustersQuery } from '../api/queries.ts'
 import { SHARED_COLUMNS, SharedTable } from '../sharing/shared-table.tsx'

@@ -1,5 +1,5 @@
 import { Stack } from '@mantine/core'
-import type { Cluster } from '@muster/protocol/wire/clusters.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { useNavigate } from '@tanstack/react-router'
 import { DeprecationNote } from '../market/deprecation-note.tsx'
 import { PublishedNote } from '../market/published-note.tsx'

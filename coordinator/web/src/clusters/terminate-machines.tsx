@@ -1,7 +1,7 @@
 import { Button, Stack, Text } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
 import { formatCount } from '@muster/protocol/format/count.ts'
-import type { Cluster } from '@muster/protocol/wire/clusters.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { useEndDeployment } from '../api/end-deployment.ts'
 import { useDeployment } from '../deployment/use-deployment.ts'
 import { Dialog } from '../shell/dialog.tsx'

@@ -1,5 +1,5 @@
 import { Button, Group, Stack, Textarea, TextInput } from '@mantine/core'
-import type { Context } from '@muster/protocol/wire/contexts.ts'
+import type { Context } from '@muster/protocol/wire/contexts/contexts.ts'
 import { type FormEvent, useState } from 'react'
 import { useChangeContext } from '../api/context-mutations.ts'
 import { ProblemAlert } from '../shell/problem-alert.tsx'

@@ -1,5 +1,5 @@
 import { Text } from '@mantine/core'
-import type { Context } from '@muster/protocol/wire/contexts.ts'
+import type { Context } from '@muster/protocol/wire/contexts/contexts.ts'
 import { useQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'
 import { clustersQuery } from '../api/queries.ts'

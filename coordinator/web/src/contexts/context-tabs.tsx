@@ -1,6 +1,6 @@
 import { Stack, Tabs, Text, Title } from '@mantine/core'
-import type { Context, ContextVersionInfo } from '@muster/protocol/wire/contexts.ts'
-import { includesRight } from '@muster/protocol/wire/sharing.ts'
+import { includesRight } from '@muster/protocol/wire/accounts/sharing.ts'
+import type { Context, ContextVersionInfo } from '@muster/protocol/wire/contexts/contexts.ts'
 import { useQuery } from '@tanstack/react-query'
 import { useNavigate, useSearch } from '@tanstack/react-router'
 import { releasesQuery } from '../api/queries.ts'

@@ -1,4 +1,4 @@
-import type { Context } from '@muster/protocol/wire/contexts.ts'
+import type { Context } from '@muster/protocol/wire/contexts/contexts.ts'
 
 /** Whether every search term occurs in the context's name, description or owner. */
 export function matchesContext(context: Context, search: string): boolean {

@@ -1,4 +1,4 @@
-import type { Context } from '@muster/protocol/wire/contexts.ts'
+import type { Context } from '@muster/protocol/wire/contexts/contexts.ts'
 import { useQuery } from '@tanstack/react-query'
 import { sharedContextsQuery } from '../api/queries.ts'
 import { SHARED_COLUMNS, SharedTable } from '../sharing/shared-table.tsx'

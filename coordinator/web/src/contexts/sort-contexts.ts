@@ -1,5 +1,5 @@
-import type { Context } from '@muster/protocol/wire/contexts.ts'
-import type { Machine } from '@muster/protocol/wire/machines.ts'
+import type { Context } from '@muster/protocol/wire/contexts/contexts.ts'
+import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 
 /** Sorts contexts by when they were last applied to a machine, most recent first, then by name. */
 export function byLastUse(contexts: readonly Context[], machines: readonly Machine[]): readonly Context[] {

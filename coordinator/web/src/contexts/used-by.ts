@@ -1,7 +1,7 @@
 import { readContextName } from '@muster/contexts/context/find-context.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
-import type { Cluster } from '@muster/protocol/wire/clusters.ts'
-import { type Context, machinesWith } from '@muster/protocol/wire/contexts.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
+import { type Context, machinesWith } from '@muster/protocol/wire/contexts/contexts.ts'
 
 /**
  * Describes what uses a context: paired machines and clusters. Cluster machines are not counted, because their number

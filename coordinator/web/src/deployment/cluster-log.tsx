@@ -1,6 +1,6 @@
 import { Button, Code, Group, Paper, Stack, Switch, Text, Title } from '@mantine/core'
 import { sortByTime } from '@muster/clusters/status/sort-events.ts'
-import type { ClusterLogEntry } from '@muster/protocol/wire/deployments.ts'
+import type { ClusterLogEntry } from '@muster/protocol/wire/clusters/deployments.ts'
 import { IconAlertTriangle, IconPoint } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import { useState } from 'react'

@@ -1,7 +1,7 @@
 import { isSingleInstance } from '@muster/clusters/failover/single-instance.ts'
 import type { DeploymentProgress } from '@muster/clusters/status/deployment-progress.ts'
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
-import type { Deployment } from '@muster/protocol/wire/deployments.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 
 /**
  * Overall state of a deployment.

@@ -1,4 +1,4 @@
-import type { CloudEnding, DeployedCloud } from '@muster/protocol/wire/deployments.ts'
+import type { CloudEnding, DeployedCloud } from '@muster/protocol/wire/clusters/deployments.ts'
 
 /**
  * Progress of terminating a cluster's machines in one cloud. `silent` means that the agent is offline, so the progress

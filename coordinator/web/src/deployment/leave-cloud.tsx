@@ -1,7 +1,7 @@
 import { Button, Group, Text } from '@mantine/core'
 import { hasCloudLeft, stayingServices } from '@muster/clusters/operations/move-workers.ts'
-import type { Cluster } from '@muster/protocol/wire/clusters.ts'
-import type { Deployment } from '@muster/protocol/wire/deployments.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { useLeaveCloud } from '../api/deployment-mutations.ts'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 

@@ -1,5 +1,5 @@
 import type { CountOverride } from '@muster/clusters/planning/machine-targets.ts'
-import type { Cluster } from '@muster/protocol/wire/clusters.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { lazy, Suspense } from 'react'
 import { Loading } from '../shell/loading.tsx'
 import { QueryView } from '../shell/query-view.tsx'

@@ -1,6 +1,6 @@
 import { Button, Group, NumberInput, Paper, Progress, Stack, Text, Title } from '@mantine/core'
 import type { MachineState, ServiceProgress } from '@muster/clusters/status/deployment-progress.ts'
-import type { ClusterService } from '@muster/protocol/wire/clusters.ts'
+import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import { type FormEvent, useState } from 'react'
 import { MACHINE_STYLES, StateCounts } from './machines/machine-state.tsx'
 

@@ -1,4 +1,4 @@
-import type { Cluster } from '@muster/protocol/wire/clusters.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { useQuery } from '@tanstack/react-query'
 import { deploymentQuery } from '../api/deployment-queries.ts'
 

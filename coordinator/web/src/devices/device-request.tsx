@@ -1,5 +1,5 @@
 import { Alert, Button, Group, Stack, Text } from '@mantine/core'
-import type { DeviceKind } from '@muster/protocol/wire/accounts.ts'
+import type { DeviceKind } from '@muster/protocol/wire/accounts/accounts.ts'
 import { IconShieldExclamation } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import type { ReactNode } from 'react'

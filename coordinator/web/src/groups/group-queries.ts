@@ -1,4 +1,4 @@
-import type { NewInvitation } from '@muster/protocol/wire/groups.ts'
+import type { NewInvitation } from '@muster/protocol/wire/accounts/groups.ts'
 import { queryOptions, useMutation, useQueryClient } from '@tanstack/react-query'
 import { api } from '../api/api.ts'
 

@@ -10,7 +10,7 @@ import {
   Text,
   Title,
 } from '@mantine/core'
-import { type Group, invitationLink } from '@muster/protocol/wire/groups.ts'
+import { type Group, invitationLink } from '@muster/protocol/wire/accounts/groups.ts'
 import { IconLink } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import { type FormEvent, useState } from 'react'

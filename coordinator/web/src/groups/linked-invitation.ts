@@ -1,4 +1,4 @@
-import { readInvitation } from '@muster/protocol/wire/groups.ts'
+import { readInvitation } from '@muster/protocol/wire/accounts/groups.ts'
 
 const KEY = 'muster-invitation'
 

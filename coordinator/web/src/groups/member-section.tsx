@@ -1,5 +1,5 @@
 import { Button, Paper, Group as Row, Stack, Text, Title } from '@mantine/core'
-import type { Group } from '@muster/protocol/wire/groups.ts'
+import type { Group } from '@muster/protocol/wire/accounts/groups.ts'
 import { useQuery } from '@tanstack/react-query'
 import { api } from '../api/api.ts'
 import { ProblemAlert } from '../shell/problem-alert.tsx'

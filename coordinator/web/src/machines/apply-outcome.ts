@@ -1,8 +1,11 @@
 import { formatCount } from '@muster/protocol/format/count.ts'
-import { hasSucceeded } from '@muster/protocol/wire/apply-success.ts'
-import { formatInterruptedApply, interruptedApply } from '@muster/protocol/wire/interrupted-apply.ts'
-import type { ApplySummary } from '@muster/protocol/wire/machines.ts'
-import { waitsForValues } from '@muster/protocol/wire/unfilled-apply.ts'
+import {
+  formatInterruptedApply,
+  hasSucceeded,
+  interruptedApply,
+  waitsForValues,
+} from '@muster/protocol/wire/machines/apply-result.ts'
+import type { ApplySummary } from '@muster/protocol/wire/machines/machines.ts'
 
 /** The outcome of an apply, prepared for display. */
 export interface OutcomeMessage {

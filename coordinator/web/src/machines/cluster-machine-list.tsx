@@ -1,6 +1,6 @@
 import { Anchor, Group, Paper, Stack, Text, Title } from '@mantine/core'
 import { machineName } from '@muster/clusters/definition/slots.ts'
-import type { ClusterMachine, ClusterMachines } from '@muster/protocol/wire/cluster-machines.ts'
+import type { ClusterMachine, ClusterMachines } from '@muster/protocol/wire/clusters/cluster-machines.ts'
 import { Link } from '@tanstack/react-router'
 import { MachineStateBadge, StateCounts } from '../deployment/machines/machine-state.tsx'
 import { type Column, RowTable } from '../shell/row-table.tsx'

@@ -1,6 +1,6 @@
 import { Alert, Stack, Text } from '@mantine/core'
-import { interruptedApply } from '@muster/protocol/wire/interrupted-apply.ts'
-import type { ApplySummary } from '@muster/protocol/wire/machines.ts'
+import { interruptedApply } from '@muster/protocol/wire/machines/apply-result.ts'
+import type { ApplySummary } from '@muster/protocol/wire/machines/machines.ts'
 import { IconAlertTriangle, IconCheck } from '@tabler/icons-react'
 import { FactList } from '../shell/fact-list.tsx'
 import { AgeText } from '../shell/time/age-text.tsx'

@@ -1,5 +1,5 @@
 import { Anchor, Text } from '@mantine/core'
-import type { ReportedContext } from '@muster/protocol/wire/machines.ts'
+import type { ReportedContext } from '@muster/protocol/wire/machines/machines.ts'
 import { useQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'
 import { usableContextsQuery } from '../api/queries.ts'

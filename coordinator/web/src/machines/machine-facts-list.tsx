@@ -1,4 +1,4 @@
-import type { Machine } from '@muster/protocol/wire/machines.ts'
+import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { FactList } from '../shell/fact-list.tsx'
 import { AgeText } from '../shell/time/age-text.tsx'
 import { MachineContext } from './machine-context.tsx'

@@ -1,6 +1,6 @@
 import { TextInput, Title } from '@mantine/core'
-import type { ClusterMachines } from '@muster/protocol/wire/cluster-machines.ts'
-import type { Machine } from '@muster/protocol/wire/machines.ts'
+import type { ClusterMachines } from '@muster/protocol/wire/clusters/cluster-machines.ts'
+import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { IconSearch } from '@tabler/icons-react'
 import { useState } from 'react'
 import { NoMatch } from '../shell/no-match.tsx'

@@ -1,6 +1,6 @@
 import { Badge, Group } from '@mantine/core'
-import type { Machine, MachineState, MachineStatus } from '@muster/protocol/wire/machines.ts'
-import { waitsForValues } from '@muster/protocol/wire/unfilled-apply.ts'
+import { waitsForValues } from '@muster/protocol/wire/machines/apply-result.ts'
+import type { Machine, MachineState, MachineStatus } from '@muster/protocol/wire/machines/machines.ts'
 import {
   IconAlertTriangle,
   IconCheck,

@@ -1,5 +1,5 @@
 import { Stack, Text } from '@mantine/core'
-import type { Machine } from '@muster/protocol/wire/machines.ts'
+import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { Link } from '@tanstack/react-router'
 import { NoticeBadge } from '../market/notice-badge.tsx'
 import { type Column, RowTable } from '../shell/row-table.tsx'

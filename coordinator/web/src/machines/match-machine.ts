@@ -1,6 +1,6 @@
 import { machineName } from '@muster/clusters/definition/slots.ts'
-import type { ClusterMachine, ClusterMachines } from '@muster/protocol/wire/cluster-machines.ts'
-import type { Machine } from '@muster/protocol/wire/machines.ts'
+import type { ClusterMachine, ClusterMachines } from '@muster/protocol/wire/clusters/cluster-machines.ts'
+import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 
 /** Whether every search term occurs in the machine's name, hostname, addresses, context or state. */
 export function matchesMachine(machine: Machine, search: string): boolean {

@@ -1,6 +1,6 @@
 import { Anchor } from '@mantine/core'
-import type { Machine } from '@muster/protocol/wire/machines.ts'
-import { newerVersion } from '@muster/protocol/wire/newer-version.ts'
+import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
+import { newerVersion } from '@muster/protocol/wire/machines/newer-version.ts'
 import { useQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'
 import { usableContextsQuery } from '../api/queries.ts'

@@ -1,5 +1,5 @@
 import { Stack } from '@mantine/core'
-import type { Machine } from '@muster/protocol/wire/machines.ts'
+import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { useQuery } from '@tanstack/react-query'
 import { sharedMachinesQuery } from '../api/queries.ts'
 import { NoticeBadge } from '../market/notice-badge.tsx'

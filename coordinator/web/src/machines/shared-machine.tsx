@@ -1,5 +1,5 @@
 import { Paper, Stack, Title } from '@mantine/core'
-import type { Machine } from '@muster/protocol/wire/machines.ts'
+import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { useNavigate } from '@tanstack/react-router'
 import { NoticeAlerts } from '../market/notice-alerts.tsx'
 import { SharedNote } from '../sharing/shared-note.tsx'

@@ -1,6 +1,6 @@
 import { Anchor, Button, Code, Group, Stack, Text } from '@mantine/core'
 import { requestPin } from '@muster/protocol/orders/request-pin.ts'
-import type { Machine } from '@muster/protocol/wire/machines.ts'
+import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { IconKeyboard } from '@tabler/icons-react'
 import { useMutation } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'

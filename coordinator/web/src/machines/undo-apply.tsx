@@ -1,7 +1,7 @@
 import { Alert, Button, Checkbox, Code, Group, List, Stack, Text } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
 import { formatCount } from '@muster/protocol/format/count.ts'
-import type { UndoView, View } from '@muster/protocol/wire/order-messages.ts'
+import type { UndoView, View } from '@muster/protocol/wire/machines/order-messages.ts'
 import { IconArrowBackUp, IconHistoryOff } from '@tabler/icons-react'
 import { useState } from 'react'
 import { Dialog } from '../shell/dialog.tsx'

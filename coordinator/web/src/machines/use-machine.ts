@@ -1,6 +1,6 @@
 import { canSendOrdersTo } from '@muster/protocol/orders/followers.ts'
 import type { OwnedMachine } from '@muster/protocol/orders/owned-machine.ts'
-import type { Machine } from '@muster/protocol/wire/machines.ts'
+import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { queryOptions, useMutation, useQuery, useQueryClient } from '@tanstack/react-query'
 import { connectTo, type Owner } from '../orders/owner-query.ts'
 

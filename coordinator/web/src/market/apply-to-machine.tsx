@@ -1,6 +1,6 @@
 import { Button, Stack, Text } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
-import { includesRight, referenceOf } from '@muster/protocol/wire/sharing.ts'
+import { includesRight, referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import { IconCpu } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'

@@ -1,6 +1,6 @@
 import { Stack } from '@mantine/core'
 import { copyDefinition } from '@muster/clusters/sharing/copy-definition.ts'
-import type { MarketEntry } from '@muster/protocol/wire/market.ts'
+import type { MarketEntry } from '@muster/protocol/wire/contexts/market.ts'
 import { useQuery } from '@tanstack/react-query'
 import { clusterQuery } from '../api/queries.ts'
 import { ClusterNotices } from '../clusters/cluster-notices.tsx'

@@ -1,6 +1,6 @@
 import { Alert, Anchor, Text } from '@mantine/core'
-import type { Deprecation } from '@muster/protocol/wire/entry-notices.ts'
-import { referenceOf } from '@muster/protocol/wire/sharing.ts'
+import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
+import type { Deprecation } from '@muster/protocol/wire/contexts/entry-notices.ts'
 import { IconAlertTriangle } from '@tabler/icons-react'
 import { Link } from '@tanstack/react-router'
 import type { ReactNode } from 'react'

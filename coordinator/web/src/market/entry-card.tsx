@@ -1,6 +1,6 @@
 import { Badge, Group, Paper, Stack, Text } from '@mantine/core'
-import { isCluster, type MarketEntry } from '@muster/protocol/wire/market.ts'
-import { referenceOf } from '@muster/protocol/wire/sharing.ts'
+import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
+import { isCluster, type MarketEntry } from '@muster/protocol/wire/contexts/market.ts'
 import { Link } from '@tanstack/react-router'
 import { AgeText } from '../shell/time/age-text.tsx'
 import { NoticeBadge } from './notice-badge.tsx'

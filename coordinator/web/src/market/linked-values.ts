@@ -1,5 +1,5 @@
 import { readLinkedValues, usableValues } from '@muster/contexts/market/entry-link.ts'
-import type { ParameterRecord } from '@muster/protocol/wire/parameters.ts'
+import type { ParameterRecord } from '@muster/protocol/wire/contexts/parameters.ts'
 import { followedLink } from './linked-url.ts'
 
 /** Returns the valid parameter values that a link provided for this context. They are only used to prefill fields. */

@@ -1,7 +1,7 @@
 import { Button, CopyButton, Group, Stack, Textarea } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
 import { entryLink } from '@muster/contexts/market/entry-link.ts'
-import type { MarketEntryDetails } from '@muster/protocol/wire/market.ts'
+import type { MarketEntryDetails } from '@muster/protocol/wire/contexts/market.ts'
 import { IconFlag, IconLink, IconStar, IconStarFilled } from '@tabler/icons-react'
 import { useMutation, useQuery, useQueryClient } from '@tanstack/react-query'
 import { type FormEvent, useState } from 'react'

@@ -1,5 +1,5 @@
 import { Alert, Anchor, Button, Group, Stack, Text } from '@mantine/core'
-import type { MarketEntryDetails } from '@muster/protocol/wire/market.ts'
+import type { MarketEntryDetails } from '@muster/protocol/wire/contexts/market.ts'
 import { IconBuildingStore } from '@tabler/icons-react'
 import { Link } from '@tanstack/react-router'
 import { ProblemAlert } from '../shell/problem-alert.tsx'

@@ -1,5 +1,5 @@
 import { readOwnEntry } from '@muster/contexts/context/find-entry.ts'
-import type { Publication } from '@muster/protocol/wire/market.ts'
+import type { Publication } from '@muster/protocol/wire/contexts/market.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { infiniteQueryOptions, queryOptions, useMutation, useQueryClient } from '@tanstack/react-query'
 import { api } from '../api/api.ts'

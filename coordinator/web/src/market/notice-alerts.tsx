@@ -1,6 +1,6 @@
 import { Alert, Text } from '@mantine/core'
 import { WITHDRAWN_MESSAGE } from '@muster/contexts/market/notices.ts'
-import type { EntryNotice } from '@muster/protocol/wire/entry-notices.ts'
+import type { EntryNotice } from '@muster/protocol/wire/contexts/entry-notices.ts'
 import { IconAlertTriangle } from '@tabler/icons-react'
 import { DeprecationNote } from './deprecation-note.tsx'
 

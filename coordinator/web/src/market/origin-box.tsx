@@ -1,6 +1,6 @@
 import { Alert, Button, Group, Stack, Text } from '@mantine/core'
 import { isBehind, originNotices } from '@muster/contexts/market/notices.ts'
-import type { Origin } from '@muster/protocol/wire/contexts.ts'
+import type { Origin } from '@muster/protocol/wire/contexts/contexts.ts'
 import { IconCopy } from '@tabler/icons-react'
 import type { UseMutationResult } from '@tanstack/react-query'
 import type { ReactNode } from 'react'

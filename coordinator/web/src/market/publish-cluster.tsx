@@ -1,6 +1,6 @@
 import { Stack, Text, Title } from '@mantine/core'
 import { findPrivateInDefinition, formatPrivateInDefinition } from '@muster/contexts/market/private-definition.ts'
-import type { Cluster } from '@muster/protocol/wire/clusters.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { useQuery } from '@tanstack/react-query'
 import { useMemo, useState } from 'react'
 import { QueryView } from '../shell/query-view.tsx'

@@ -1,5 +1,5 @@
 import { Button, Group, Stack, TagsInput, Textarea, TextInput } from '@mantine/core'
-import { MAX_TAGS, type MarketEntryDetails } from '@muster/protocol/wire/market.ts'
+import { MAX_TAGS, type MarketEntryDetails } from '@muster/protocol/wire/contexts/market.ts'
 import { type FormEvent, useState } from 'react'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { usePublish } from './market-queries.ts'

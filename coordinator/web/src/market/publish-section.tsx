@@ -1,5 +1,5 @@
 import { Stack, Text, Title } from '@mantine/core'
-import type { Context } from '@muster/protocol/wire/contexts.ts'
+import type { Context } from '@muster/protocol/wire/contexts/contexts.ts'
 import { useQuery } from '@tanstack/react-query'
 import { VersionText } from '../contexts/versions/version-text.tsx'
 import { QueryView } from '../shell/query-view.tsx'

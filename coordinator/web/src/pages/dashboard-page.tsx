@@ -1,5 +1,5 @@
 import { Button } from '@mantine/core'
-import type { Machine } from '@muster/protocol/wire/machines.ts'
+import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { IconPlugConnected, IconPlus } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'

@@ -1,5 +1,5 @@
 import { Alert, Button, Group, Paper, Stack, Text } from '@mantine/core'
-import type { Claim } from '@muster/protocol/wire/pairings.ts'
+import type { Claim } from '@muster/protocol/wire/machines/pairings.ts'
 import { IconShieldExclamation } from '@tabler/icons-react'
 import { StepTitle } from '../applying/step-title.tsx'
 import { FactList } from '../shell/fact-list.tsx'

@@ -1,4 +1,4 @@
-import type { Claim } from '@muster/protocol/wire/pairings.ts'
+import type { Claim } from '@muster/protocol/wire/machines/pairings.ts'
 
 /**
  * State of the pairing wizard: `pin` → `claiming` → `machine` (user confirms) → `connecting` → `paired`. Any failure

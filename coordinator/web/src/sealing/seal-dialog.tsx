@@ -99,11 +99,11 @@ function VisibilityNote({ plainVersions }: { readonly plainVersions: readonly nu
       </Text>
       <List size="sm" spacing={4}>
         <List.Item>
-          The coordinator <b>can</b> see: name, description, note, size and time of the version, and which machines use
+          The coordinator <b>can</b> see the version’s name, description, note, size and time, and which machines use
           it.
         </List.Item>
         <List.Item>
-          It <b>cannot</b> see: the text, the passphrase, any password in the text.
+          It <b>cannot</b> see the text, any passwords in it, or the passphrase.
         </List.Item>
         {plainVersions.length > 0 && (
           <List.Item>

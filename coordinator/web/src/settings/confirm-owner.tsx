@@ -1,5 +1,5 @@
 import { Button, Group, PasswordInput, Stack, Text } from '@mantine/core'
-import type { IdentityList } from '@muster/protocol/wire/providers.ts'
+import type { IdentityList } from '@muster/protocol/wire/accounts/providers.ts'
 import { type FormEvent, useState } from 'react'
 import { useConfirm, useRedirectToProvider } from '../api/provider-mutations.ts'
 import { ProblemAlert } from '../shell/problem-alert.tsx'

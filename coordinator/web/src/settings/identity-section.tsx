@@ -1,5 +1,5 @@
 import { Button, Group, Paper, Stack, Text, Title } from '@mantine/core'
-import type { IdentityList, Provider } from '@muster/protocol/wire/providers.ts'
+import type { IdentityList, Provider } from '@muster/protocol/wire/accounts/providers.ts'
 import { IconLink } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import { useState } from 'react'

@@ -1,5 +1,5 @@
 import { Button, Checkbox, Code, Group, NativeSelect, Stack, Text, TextInput } from '@mantine/core'
-import type { Scope } from '@muster/protocol/wire/accounts.ts'
+import type { Scope } from '@muster/protocol/wire/accounts/accounts.ts'
 import { type FormEvent, useState } from 'react'
 import { useCreateToken } from '../api/account-mutations.ts'
 import { ProblemAlert } from '../shell/problem-alert.tsx'

@@ -1,6 +1,6 @@
 import { Badge, Button, Group, Paper, Stack, Text, Title } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
-import type { ApiToken } from '@muster/protocol/wire/accounts.ts'
+import type { ApiToken } from '@muster/protocol/wire/accounts/accounts.ts'
 import { IconPlus } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import { useRevokeToken } from '../api/account-mutations.ts'

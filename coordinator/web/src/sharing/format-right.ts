@@ -1,4 +1,4 @@
-import type { Right } from '@muster/protocol/wire/sharing.ts'
+import type { Right } from '@muster/protocol/wire/accounts/sharing.ts'
 
 /** Options for the permission selector. */
 export const RIGHT_CHOICES: readonly { readonly value: Right; readonly label: string }[] = [

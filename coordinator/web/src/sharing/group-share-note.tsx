@@ -1,5 +1,5 @@
 import { Anchor, Text } from '@mantine/core'
-import { isProvenGroup } from '@muster/protocol/wire/sharing.ts'
+import { isProvenGroup } from '@muster/protocol/wire/accounts/sharing.ts'
 import { Link } from '@tanstack/react-router'
 
 /**

@@ -1,5 +1,5 @@
 import { Button, Group, Paper, Stack, Text } from '@mantine/core'
-import type { Share } from '@muster/protocol/wire/sharing.ts'
+import type { Share } from '@muster/protocol/wire/accounts/sharing.ts'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { AgeText } from '../shell/time/age-text.tsx'
 import { formatRight } from './format-right.ts'

@@ -1,5 +1,5 @@
 import { Autocomplete, Button, Group, NativeSelect, Stack, Text, Title } from '@mantine/core'
-import { type Right, referenceOf } from '@muster/protocol/wire/sharing.ts'
+import { type Right, referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import { useQuery } from '@tanstack/react-query'
 import { type FormEvent, type ReactNode, useState } from 'react'
 import { groupsQuery } from '../groups/group-queries.ts'

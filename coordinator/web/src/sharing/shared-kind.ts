@@ -1,5 +1,5 @@
 import type { SharesApi } from '@muster/protocol/api/shares-api.ts'
-import type { Right } from '@muster/protocol/wire/sharing.ts'
+import type { Right } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { QuerySubject } from '../api/affected-queries.ts'
 
 /** Sharing configuration for one resource type: its API, its permissions and the queries to invalidate. */

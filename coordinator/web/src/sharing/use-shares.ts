@@ -1,4 +1,4 @@
-import type { NewShare } from '@muster/protocol/wire/sharing.ts'
+import type { NewShare } from '@muster/protocol/wire/accounts/sharing.ts'
 import { useMutation, useQuery, useQueryClient } from '@tanstack/react-query'
 import type { SharedKind } from './shared-kind.ts'
 

@@ -1,8 +1,8 @@
 import { Paper, Stack, Text, Title } from '@mantine/core'
 import { explainCluster, type ServiceExplanation } from '@muster/clusters/status/explain-cluster.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
-import type { Deployment } from '@muster/protocol/wire/deployments.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 
 interface ExplainMachinesProps {
   readonly definition: ClusterDefinition

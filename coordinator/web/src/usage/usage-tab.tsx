@@ -1,5 +1,5 @@
 import { Stack } from '@mantine/core'
-import type { Cluster } from '@muster/protocol/wire/clusters.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { useDeployment } from '../deployment/use-deployment.ts'
 import { ClusterCosts } from './cluster-costs.tsx'
 import { ExplainMachines } from './explain-machines.tsx'

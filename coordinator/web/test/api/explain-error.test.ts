@@ -10,7 +10,7 @@ describe('an error in words', () => {
       hint: 'Choose another name.',
     })
     expect(explainError(error)).toEqual({
-      title: 'This name is taken',
+      title: 'This username is taken',
       detail: 'Another account already has this name.',
       hint: 'Choose another name.',
       items: [],
@@ -29,7 +29,7 @@ describe('an error in words', () => {
   test('speaks of no fields when none is named', () => {
     const error = new ApiError('invalid-request', 'You already own it.', { status: 400 })
     const detail = 'You already own it.'
-    expect(explainError(error)).toEqual({ title: 'This is not possible', detail, hint: undefined, items: [] })
+    expect(explainError(error)).toEqual({ title: 'Invalid request', detail, hint: undefined, items: [] })
   })
 
   test('speaks of the connection, not of addresses, when there is no answer', () => {
@@ -37,15 +37,15 @@ describe('an error in words', () => {
       kind: 'network',
     })
     const { title, detail } = explainError(error)
-    expect(title).toBe('The coordinator cannot be reached')
+    expect(title).toBe('Cannot reach the coordinator')
     expect(detail).not.toContain('127.0.0.1')
   })
 
   test.each([
     [new PairingError('pin-wrong', 'The PIN differs'), 'Wrong PIN'],
     [new ContextError('wrong-passphrase', 'It does not open'), 'Wrong passphrase'],
-    [new ApiError('pin-unknown', 'No machine waits', { status: 404 }), 'No machine shows this PIN'],
-    [new ApiError('something-new', 'A later version says so', { status: 409 }), 'That did not work'],
+    [new ApiError('pin-unknown', 'No machine waits', { status: 404 }), 'No machine has this PIN'],
+    [new ApiError('something-new', 'A later version says so', { status: 409 }), 'Something went wrong'],
   ])('names %o as %j', (error, title) => {
     expect(explainError(error).title).toBe(title)
   })
@@ -53,7 +53,7 @@ describe('an error in words', () => {
   test('never shows what a bug says', () => {
     const { detail, hint } = explainError(new TypeError('x is undefined at secret.ts:3'))
     expect(detail).not.toContain('secret.ts')
-    expect(hint).toContain('Load the page again')
+    expect(hint).toContain('Reload the page')
   })
 
   test('copes with anything thrown', () => {

@@ -1,5 +1,5 @@
-import type { Context } from '@muster/protocol/wire/contexts.ts'
-import type { MarketEntry } from '@muster/protocol/wire/market.ts'
+import type { Context } from '@muster/protocol/wire/contexts/contexts.ts'
+import type { MarketEntry } from '@muster/protocol/wire/contexts/market.ts'
 import { expect, test } from 'vitest'
 import { contextGroups, narrowGroups } from '../../src/applying/context-options.ts'
 
@@ -40,7 +40,7 @@ test('own contexts come first, and nothing is listed twice', () => {
     present: 'ctx_1',
   })
   expect(groups.map(({ items }) => items.map(({ label }) => label))).toEqual([
-    ['mine (it has this one)', 'taken'],
+    ['mine (current)', 'taken'],
     ['muster/other'],
   ])
 })

@@ -1,4 +1,4 @@
-import type { Cloud } from '@muster/protocol/wire/cloud-agents.ts'
+import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { expect, test } from 'vitest'
 import { healthOf } from '../../src/clouds/cloud-health.ts'
 

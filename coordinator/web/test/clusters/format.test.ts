@@ -30,10 +30,10 @@ test('members are called by service and slot, the coordinator by what it is', ()
 })
 
 test('connections are told with their way and their round trip', () => {
-  expect(describeConnection(COORDINATOR)).toBe('itself')
-  expect(describeConnection(memberAt('cern', 'web', 0))).toBe('none, seen by others')
+  expect(describeConnection(COORDINATOR)).toBe('self')
+  expect(describeConnection(memberAt('cern', 'web', 0))).toBe('indirect (seen by other members)')
   expect(describeConnection(memberAt('cern', 'web', 0, connected()))).toBe('direct, 2.3 ms')
-  expect(describeConnection(memberAt('cern', 'web', 0, connected(true)))).toBe('through a relay, 2.3 ms')
+  expect(describeConnection(memberAt('cern', 'web', 0, connected(true)))).toBe('relayed, 2.3 ms')
   expect(formatRtt(123.4)).toBe('123 ms')
 })
 

@@ -1,5 +1,5 @@
-import type { ClusterMesh, MeshMember } from '@muster/protocol/wire/cluster-mesh.ts'
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import type { ClusterMesh, MeshMember } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 
 /** A PeerId that ends in the name. */
 export function peerOf(name: string): string {

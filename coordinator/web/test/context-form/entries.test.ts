@@ -26,5 +26,5 @@ test('a password is written as a hash, unless it is one or comes later', () => {
   expect(writtenPassword(hash, random)).toBe(hash)
   expect(writtenPassword('{{parameter.key}}', random)).toBe('{{parameter.key}}')
   expect(describePassword(hash)).toContain('hash')
-  expect(describePassword('plain')).toContain('readable')
+  expect(describePassword('plain')).toContain('plain text')
 })

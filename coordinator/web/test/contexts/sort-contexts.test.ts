@@ -1,5 +1,5 @@
-import type { Context } from '@muster/protocol/wire/contexts.ts'
-import type { Machine } from '@muster/protocol/wire/machines.ts'
+import type { Context } from '@muster/protocol/wire/contexts/contexts.ts'
+import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { expect, test } from 'vitest'
 import { byLastUse } from '../../src/contexts/sort-contexts.ts'
 

@@ -1,5 +1,5 @@
 import { deploymentProgress } from '@muster/clusters/status/deployment-progress.ts'
-import type { DeployedCloud, Deployment, MachineReport } from '@muster/protocol/wire/deployments.ts'
+import type { DeployedCloud, Deployment, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
 import { expect, test } from 'vitest'
 import { stateOfDeployment } from '../../src/deployment/deployment-state.ts'
 

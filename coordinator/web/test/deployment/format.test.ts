@@ -13,16 +13,16 @@ const step = (kind: StepKind, count: number, change?: string): DeploymentStep =>
 
 test('a change is told with its reason', () => {
   expect(describeStep(step('add', 2))).toBe('2 worker in cern: new')
-  expect(describeStep(step('context', 1, 'a@1 → a@2'))).toBe('1 worker in cern: another context, in place (a@1 → a@2)')
+  expect(describeStep(step('context', 1, 'a@1 → a@2'))).toBe('1 worker in cern: context updated in place (a@1 → a@2)')
 })
 
 test.each<[string, readonly DeploymentStep[], boolean]>([
-  ['Start 3 machines', [step('add', 3)], false],
-  ['Start 1 machine', [step('keep', 2), step('add', 1)], true],
-  ['End 2 machines', [step('keep', 2), step('remove', 2)], true],
-  ['Change the cluster like this', [step('add', 1), step('remove', 2)], true],
-  ['Change the cluster like this', [step('replace', 2)], true],
-  ['Apply the definition', [step('keep', 2)], true],
+  ['Launch 3 machines', [step('add', 3)], false],
+  ['Launch 1 machine', [step('keep', 2), step('add', 1)], true],
+  ['Terminate 2 machines', [step('keep', 2), step('remove', 2)], true],
+  ['Apply changes', [step('add', 1), step('remove', 2)], true],
+  ['Apply changes', [step('replace', 2)], true],
+  ['Apply definition', [step('keep', 2)], true],
 ])('the button says %j', (label, steps, isRunning) => {
   expect(describeAction(steps, isRunning)).toBe(label)
 })

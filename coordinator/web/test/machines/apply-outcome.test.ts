@@ -1,4 +1,4 @@
-import type { ApplySummary } from '@muster/protocol/wire/machines.ts'
+import type { ApplySummary } from '@muster/protocol/wire/machines/machines.ts'
 import { expect, test } from 'vitest'
 import { describeOutcome } from '../../src/machines/apply-outcome.ts'
 
@@ -32,7 +32,7 @@ test('a success that left steps out is a warning and counts them', () => {
 test('a machine on which a script failed is not said to match its context; a mere remark changes nothing', () => {
   expect(describeOutcome({ ...summary('applied'), warnings: 1, failures: 1 })).toEqual({
     title: 'Applied, with failures',
-    text: '1 step failed or timed out on this machine; the warnings say why.',
+    text: '1 step failed or timed out on this machine. See the warnings for details.',
     color: 'yellow',
   })
   expect(describeOutcome({ ...summary('applied'), warnings: 1, failures: 0 }).color).toBe('teal')
@@ -41,9 +41,9 @@ test('a machine on which a script failed is not said to match its context; a mer
 test('an apply that was cut off is told from one that failed, with what had been changed by then', () => {
   const cutOff = { ...summary('rolled-back'), changes: 4, errorCode: 'interrupted', startedAt: '2026-01-01T00:00:00Z' }
   expect(describeOutcome(cutOff)).toMatchObject({
-    title: 'Cut off and taken back',
+    title: 'Interrupted and rolled back',
     text: expect.stringContaining('4 files and settings'),
     color: 'red',
   })
-  expect(describeOutcome({ ...cutOff, outcome: 'rollback-failed' }).title).toContain('not all')
+  expect(describeOutcome({ ...cutOff, outcome: 'rollback-failed' }).title).toContain('rollback incomplete')
 })

@@ -25,7 +25,7 @@ afterEach(() => {
 
 test('values of a link leave the address, and fill in the context that it names, and no other', () => {
   const { replaced } = openTab('/market/alice/my%20desk#workers=8&password=known')
-  takeValuesFromAddress()
+  takeValuesFromUrl()
   expect(replaced).toEqual(['/market/alice/my%20desk'])
   expect(linkedValues({ owner: 'alice', name: 'my desk' }, TEXT)).toEqual({ workers: '8' })
   expect(linkedValues({ owner: 'mallory', name: 'my desk' }, TEXT)).toEqual({})
@@ -34,7 +34,7 @@ test('values of a link leave the address, and fill in the context that it names,
 
 test('other addresses are left alone', () => {
   const { replaced } = openTab('/market/ctx_1#workers=8')
-  takeValuesFromAddress()
+  takeValuesFromUrl()
   expect(replaced).toEqual([])
   expect(linkedValues({ owner: 'alice', name: 'desk' }, TEXT)).toEqual({})
 })

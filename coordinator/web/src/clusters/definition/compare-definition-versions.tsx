@@ -1,7 +1,7 @@
 import { Badge, Group, NativeSelect, Stack, Text, Title } from '@mantine/core'
 import { compareDefinitions, type DefinitionDifference } from '@muster/clusters/definition/compare-definitions.ts'
 import { copyDefinition } from '@muster/clusters/sharing/copy-definition.ts'
-import type { Cluster, ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import type { Cluster, ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { useQuery } from '@tanstack/react-query'
 import { useMemo, useState } from 'react'
 import { clusterVersionQuery, clusterVersionsQuery } from '../../api/queries.ts'

@@ -1,8 +1,8 @@
 import { Button, Group, Paper, SimpleGrid, Stack, Text, Title } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
 import { cloudFacts, serviceFacts } from '@muster/clusters/definition/format-definition.ts'
-import type { Cluster } from '@muster/protocol/wire/clusters.ts'
-import { includesRight } from '@muster/protocol/wire/sharing.ts'
+import { includesRight } from '@muster/protocol/wire/accounts/sharing.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { IconPencil } from '@tabler/icons-react'
 import { FactList } from '../../shell/fact-list.tsx'
 import { AgeText } from '../../shell/time/age-text.tsx'
@@ -19,8 +19,8 @@ export function DefinitionView({ cluster, etag }: { readonly cluster: Cluster; r
     <Stack gap="lg">
       <Group justify="space-between">
         <Text size="sm" c="dimmed" component="div">
-          Version {cluster.version}, saved <AgeText at={cluster.updatedAt} />. The coordinator signs it and sends it to
-          all members.
+          Version {cluster.version}, saved <AgeText at={cluster.updatedAt} />. Machines use the version that the owner
+          last deployed or, without a deployment, last saved.
         </Text>
         {includesRight(cluster.right, 'edit') && (
           <Button variant="default" leftSection={<IconPencil size={16} />} onClick={editing.open}>

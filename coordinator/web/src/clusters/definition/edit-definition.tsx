@@ -1,7 +1,7 @@
 import { Button, Stack, Text } from '@mantine/core'
 import { decodeClusterFile } from '@muster/clusters/definition/parse-definition.ts'
 import { writeClusterFile } from '@muster/clusters/definition/write-definition.ts'
-import type { Cluster } from '@muster/protocol/wire/clusters.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { useEffect, useMemo, useState } from 'react'
 import { useDefineCluster } from '../../api/cluster-mutations.ts'
 import { LeaveGuard } from '../../contexts/editing/leave-guard.tsx'
@@ -18,7 +18,9 @@ interface EditDefinitionProps {
   readonly onDone: () => void
 }
 
-/** Editor that saves a new version of a definition. Cluster members receive it automatically. */
+/**
+ * Editor that saves a new version of a definition. A deployed cluster keeps its current version until it is redeployed.
+ */
 export function EditDefinition({ cluster, etag, onDone }: EditDefinitionProps) {
   const [original] = useState(() => writeClusterFile(cluster.name, cluster.definition))
   const draft = useDraft(`cluster ${cluster.id}`)

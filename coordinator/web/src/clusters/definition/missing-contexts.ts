@@ -1,5 +1,5 @@
 import type { ReadyContext } from '@muster/contexts/context/ready-context.ts'
-import type { NewCluster } from '@muster/protocol/wire/clusters.ts'
+import type { NewCluster } from '@muster/protocol/wire/clusters/clusters.ts'
 
 /**
  * Returns the built-in contexts that a definition references but the account does not have. Other missing contexts are

@@ -1,4 +1,4 @@
-import type { NewCluster } from '@muster/protocol/wire/clusters.ts'
+import type { NewCluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { useQuery } from '@tanstack/react-query'
 import { useCreateContext } from '../../api/context-mutations.ts'
 import { contextsQuery } from '../../api/queries.ts'
@@ -19,7 +19,7 @@ export function useMissingContexts(cluster: NewCluster | undefined) {
     error: create.error,
     async add() {
       for (const { name, summary, text: body } of missing) {
-        await create.mutateAsync({ name, description: summary, format: 'plain', body, note: 'as shipped' })
+        await create.mutateAsync({ name, description: summary, format: 'plain', body, note: 'Built-in template' })
       }
     },
   }

@@ -1,8 +1,8 @@
 import '@xyflow/react/dist/base.css'
 import { Stack, Text, useComputedColorScheme } from '@mantine/core'
 import { useElementSize } from '@mantine/hooks'
-import type { ClusterMesh } from '@muster/protocol/wire/cluster-mesh.ts'
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import type { ClusterMesh } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import {
   BaseEdge,
   Controls,

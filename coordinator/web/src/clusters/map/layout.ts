@@ -1,6 +1,6 @@
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
-import type { ClusterMesh, MeshMember } from '@muster/protocol/wire/cluster-mesh.ts'
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import type { ClusterMesh, MeshMember } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { bySlot, countStatuses } from '../members/member-list.ts'
 import { layOutLinks } from './link-lines.ts'
 import { type AwaitedSlot, type Box, type BoxContent, cloudWidth, type MapLayout, SIZES } from './map-model.ts'

@@ -1,5 +1,5 @@
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
-import type { ClusterMesh } from '@muster/protocol/wire/cluster-mesh.ts'
+import type { ClusterMesh } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
 import type { Box, MapLink, Point } from './map-model.ts'
 import { SIZES } from './map-model.ts'
 

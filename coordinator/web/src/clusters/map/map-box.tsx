@@ -1,6 +1,6 @@
 import { Group, Text, UnstyledButton, VisuallyHidden } from '@mantine/core'
 import { formatCount } from '@muster/protocol/format/count.ts'
-import type { MeshMember } from '@muster/protocol/wire/cluster-mesh.ts'
+import type { MeshMember } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
 import { IconChevronDown, IconChevronRight, IconCloud, IconHourglass, IconTopologyStar3 } from '@tabler/icons-react'
 import { Handle, type NodeProps, Position } from '@xyflow/react'
 import type { ComponentProps } from 'react'
@@ -150,7 +150,7 @@ function MemberBox({ box: { id, member, formerHolders } }: { readonly box: Kind<
 /** Formats the status, the time since the member was last seen, and the round-trip time. */
 function stateLine({ status, isSelf, lastSeenAgoMs, connection }: MeshMember): string {
   const { label } = STATUS_STYLES[status]
-  if (isSelf) return `${label}, this server`
+  if (isSelf) return `${label} (self)`
   const lastSeen = lastSeenAgoMs === undefined ? [] : [formatShortDuration(lastSeenAgoMs)]
   const rtt = connection?.rttMs === undefined ? '' : formatRtt(connection.rttMs)
   const way = connection?.isRelayed === true ? 'relay' : rtt

@@ -1,4 +1,4 @@
-import type { ClusterMesh, MeshMember } from '@muster/protocol/wire/cluster-mesh.ts'
+import type { ClusterMesh, MeshMember } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
 import type { StatusCounts } from '../members/member-list.ts'
 
 interface Rect {

@@ -1,5 +1,10 @@
 import { machineName } from '@muster/clusters/definition/slots.ts'
-import type { MemberRole, MemberStatus, MeshConnection, MeshMember } from '@muster/protocol/wire/cluster-mesh.ts'
+import type {
+  MemberRole,
+  MemberStatus,
+  MeshConnection,
+  MeshMember,
+} from '@muster/protocol/wire/clusters/cluster-mesh.ts'
 
 /** Member statuses in display order, with healthy members first. */
 export const STATUSES: readonly MemberStatus[] = ['alive', 'suspect', 'gone', 'left']

@@ -1,4 +1,4 @@
-import type { ClusterMesh } from '@muster/protocol/wire/cluster-mesh.ts'
+import type { ClusterMesh } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
 import { formatShortDuration } from './format-member.ts'
 
 /** Age after which data is shown as stale. */

@@ -1,6 +1,6 @@
 import { Button, Chip, Group, List, Stack, Text, TextInput, Title } from '@mantine/core'
 import { formatCount } from '@muster/protocol/format/count.ts'
-import type { ClusterMesh } from '@muster/protocol/wire/cluster-mesh.ts'
+import type { ClusterMesh } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
 import { IconSearch } from '@tabler/icons-react'
 import { useState } from 'react'
 import { NoMatch } from '../../shell/no-match.tsx'

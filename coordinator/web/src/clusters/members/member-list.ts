@@ -1,5 +1,5 @@
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
-import type { ClusterMesh, MemberStatus, MeshMember } from '@muster/protocol/wire/cluster-mesh.ts'
+import type { ClusterMesh, MemberStatus, MeshMember } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
 import { describeRole, memberName, STATUSES } from './format-member.ts'
 
 /** Number of members in each status. */

@@ -1,5 +1,5 @@
 import { Drawer, Group, Stack, Text } from '@mantine/core'
-import type { ClusterMesh, MeshMember } from '@muster/protocol/wire/cluster-mesh.ts'
+import type { ClusterMesh, MeshMember } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
 import { type Fact, FactList } from '../../shell/fact-list.tsx'
 import { AgeText } from '../../shell/time/age-text.tsx'
 import { describeTime } from '../../shell/time/format-time.ts'

@@ -1,4 +1,4 @@
-import type { MemberStatus } from '@muster/protocol/wire/cluster-mesh.ts'
+import type { MemberStatus } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
 import { IconCheck, IconDoorExit, IconQuestionMark, IconX } from '@tabler/icons-react'
 import { StateBadge, type StatusStyle } from '../../shell/state-badge.tsx'
 

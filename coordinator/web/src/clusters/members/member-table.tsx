@@ -1,6 +1,6 @@
 import { Text, UnstyledButton } from '@mantine/core'
 import { shortPeer } from '@muster/clusters/definition/slots.ts'
-import type { MeshMember } from '@muster/protocol/wire/cluster-mesh.ts'
+import type { MeshMember } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
 import { IconArrowDown, IconArrowsSort, IconArrowUp } from '@tabler/icons-react'
 import { type Column, RowTable } from '../../shell/row-table.tsx'
 import { AgeText } from '../../shell/time/age-text.tsx'

@@ -1,5 +1,5 @@
 import { Alert, Group, Text } from '@mantine/core'
-import type { ClusterMesh } from '@muster/protocol/wire/cluster-mesh.ts'
+import type { ClusterMesh } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
 import { IconClockPause } from '@tabler/icons-react'
 import { formatShortDuration } from './format-member.ts'
 import type { Staleness } from './freshness.ts'

@@ -1,6 +1,6 @@
 import { Button, Text } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
-import type { MeshMember } from '@muster/protocol/wire/cluster-mesh.ts'
+import type { MeshMember } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
 import { IconBan } from '@tabler/icons-react'
 import { useRevokeMember } from '../../api/cluster-mutations.ts'
 import { Dialog } from '../../shell/dialog.tsx'

@@ -1,7 +1,7 @@
 import { Button, Stack, Text, TextInput } from '@mantine/core'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { Tagged } from '@muster/protocol/api/requester.ts'
-import type { Context, ContextVersionInfo } from '@muster/protocol/wire/contexts.ts'
+import type { Context, ContextVersionInfo } from '@muster/protocol/wire/contexts/contexts.ts'
 import { IconLock } from '@tabler/icons-react'
 import { useNavigate } from '@tanstack/react-router'
 import { useEffect, useState } from 'react'

@@ -1,5 +1,5 @@
 import { Group, NativeSelect, Stack } from '@mantine/core'
-import type { ContextVersionInfo } from '@muster/protocol/wire/contexts.ts'
+import type { ContextVersionInfo } from '@muster/protocol/wire/contexts/contexts.ts'
 import { TextDifference } from '../../editor/text-difference.tsx'
 import { PlanDifference } from './plan-difference.tsx'
 import { VersionText } from './version-text.tsx'

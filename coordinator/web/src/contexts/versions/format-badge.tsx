@@ -1,5 +1,5 @@
 import { Badge } from '@mantine/core'
-import type { ContextFormat } from '@muster/protocol/wire/contexts.ts'
+import type { ContextFormat } from '@muster/protocol/wire/contexts/contexts.ts'
 import { IconLock } from '@tabler/icons-react'
 
 /** Badge for a sealed version. Renders nothing for a plain one. */

@@ -1,4 +1,4 @@
-import type { ContextVersionInfo } from '@muster/protocol/wire/contexts.ts'
+import type { ContextVersionInfo } from '@muster/protocol/wire/contexts/contexts.ts'
 
 /** Returns the numbers of the unsealed versions, oldest first. */
 export function plainVersions(versions: readonly ContextVersionInfo[]): readonly number[] {

@@ -1,6 +1,6 @@
 import { Button, Stack } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
-import type { Context, ContextVersionInfo } from '@muster/protocol/wire/contexts.ts'
+import type { Context, ContextVersionInfo } from '@muster/protocol/wire/contexts/contexts.ts'
 import { IconLock } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import { usePublishVersion } from '../../api/context-mutations.ts'

@@ -1,6 +1,6 @@
 import { Anchor, Button, Group, Paper, Stack, Text } from '@mantine/core'
 import { formatCount } from '@muster/protocol/format/count.ts'
-import type { ContextVersionInfo } from '@muster/protocol/wire/contexts.ts'
+import type { ContextVersionInfo } from '@muster/protocol/wire/contexts/contexts.ts'
 import { Link } from '@tanstack/react-router'
 import { AgeText } from '../../shell/time/age-text.tsx'
 import { FormatBadge } from './format-badge.tsx'

@@ -1,4 +1,4 @@
-import type { MachinePhase, MachineReport } from '@muster/protocol/wire/deployments.ts'
+import type { MachinePhase, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
 
 const PHASES: Readonly<Record<MachinePhase, string>> = {
   pending: 'Waiting to launch',

@@ -1,7 +1,7 @@
 import { Button, Group, Stack } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
 import { machineName } from '@muster/clusters/definition/slots.ts'
-import type { MachineReport } from '@muster/protocol/wire/deployments.ts'
+import type { MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
 import { IconPlayerPause, IconPlayerPlay, IconTerminal2 } from '@tabler/icons-react'
 import { lazy, Suspense } from 'react'
 import { useDrainMachine } from '../../api/deployment-mutations.ts'

@@ -1,5 +1,5 @@
 import { Group, Text } from '@mantine/core'
-import type { ClusterMachineState } from '@muster/protocol/wire/cluster-machines.ts'
+import type { ClusterMachineState } from '@muster/protocol/wire/clusters/cluster-machines.ts'
 import {
   IconCheck,
   IconClockPause,

@@ -1,5 +1,6 @@
 import { Alert, Badge, Group, Paper, SimpleGrid, Stack, Text, Title } from '@mantine/core'
-import { formatPrice, formatQuota, formatSize, formatSpot } from '@muster/clusters/planning/format-catalog.ts'
+import { formatPrice } from '@muster/clusters/costs/format-costs.ts'
+import { formatQuota, formatSize, formatSpot } from '@muster/clusters/planning/format-catalog.ts'
 import { impossibleServices } from '@muster/clusters/planning/impossible-services.ts'
 import type { DeploymentPlan, PlannedMachines } from '@muster/clusters/planning/plan-deployment.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'

@@ -1,6 +1,6 @@
 import { Stack, Title } from '@mantine/core'
-import type { Group } from '@muster/protocol/wire/groups.ts'
-import { referenceOf } from '@muster/protocol/wire/sharing.ts'
+import type { Group } from '@muster/protocol/wire/accounts/groups.ts'
+import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import { useInfiniteQuery, useQuery } from '@tanstack/react-query'
 import { AccountSection } from '../../administration/account-section.tsx'
 import { groupPages } from '../../administration/administration-queries.ts'

@@ -1,5 +1,5 @@
 import { Alert, Button, Group, Paper, Stack, TextInput } from '@mantine/core'
-import type { DeviceKind } from '@muster/protocol/wire/accounts.ts'
+import type { DeviceKind } from '@muster/protocol/wire/accounts/accounts.ts'
 import { IconCheck } from '@tabler/icons-react'
 import { Link, useNavigate, useSearch } from '@tanstack/react-router'
 import { useState } from 'react'

@@ -17,7 +17,7 @@ export function SignInPage() {
   return (
     <PlainFrame
       title="Sign in"
-      lead={next?.startsWith(INVITATION) ? INVITED : 'Turn fresh machines into the ones you need.'}
+      lead={next?.startsWith(INVITATION) ? INVITED : 'Configure and manage your machines and clusters.'}
     >
       <ProviderButtons next={nextPage(next)} />
       <CredentialsForm

@@ -1,5 +1,5 @@
 import { Button, Stack } from '@mantine/core'
-import { includesRight, type Right } from '@muster/protocol/wire/sharing.ts'
+import { includesRight, type Right } from '@muster/protocol/wire/accounts/sharing.ts'
 import { IconPencil, IconPlugConnected } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import { Link, useNavigate, useParams } from '@tanstack/react-router'

@@ -1,6 +1,6 @@
 import { Anchor, Badge, EmptyState, Group as Row, Stack, Text, Title } from '@mantine/core'
-import type { Group } from '@muster/protocol/wire/groups.ts'
-import { referenceOf } from '@muster/protocol/wire/sharing.ts'
+import type { Group } from '@muster/protocol/wire/accounts/groups.ts'
+import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import { IconUsers } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'

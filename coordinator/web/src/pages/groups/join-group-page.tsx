@@ -1,6 +1,6 @@
 import { Button, Paper, Stack, Text } from '@mantine/core'
-import type { Group } from '@muster/protocol/wire/groups.ts'
-import { referenceOf } from '@muster/protocol/wire/sharing.ts'
+import type { Group } from '@muster/protocol/wire/accounts/groups.ts'
+import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import { useQuery } from '@tanstack/react-query'
 import { useNavigate } from '@tanstack/react-router'
 import { useState } from 'react'

@@ -1,6 +1,6 @@
 import { Paper, Stack, Text, Title } from '@mantine/core'
-import type { Machine } from '@muster/protocol/wire/machines.ts'
-import { includesRight } from '@muster/protocol/wire/sharing.ts'
+import { includesRight } from '@muster/protocol/wire/accounts/sharing.ts'
+import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { useQuery } from '@tanstack/react-query'
 import { useNavigate, useParams } from '@tanstack/react-router'
 import { presentData } from '../../api/gone.ts'

@@ -1,4 +1,4 @@
-import type { MeshMember } from '@muster/protocol/wire/cluster-mesh.ts'
+import type { MeshMember } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
 import { describe, expect, test } from 'vitest'
 import { COLLAPSE_ABOVE, layOutMesh, type MapInput } from '../../../src/clusters/map/layout.ts'
 import type { Box, MapLayout } from '../../../src/clusters/map/map-model.ts'
