@@ -1,22 +1,29 @@
-import { ConsoleError } from '@muster/clusters/operations/console-error.ts'
+import { ConsoleError } from '@muster/clusters/operations/read-console.ts'
 import { DeployError, type DeployErrorCode } from '@muster/clusters/planning/deploy-error.ts'
 import { BootstrapError } from '@muster/contexts/bootstrap/bootstrap-error.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import { CodedError, ContextError, PairingError } from '@muster/protocol/errors/coded-error.ts'
 import { OrderError, type OrderErrorCode } from '@muster/protocol/orders/order-error.ts'
 import { ReleaseError } from '@muster/protocol/release/release-error.ts'
-import type { ConsoleRefusal } from '@muster/protocol/wire/consoles.ts'
+import type { ConsoleRefusal } from '@muster/protocol/wire/clusters/consoles.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 
 /**
- * Why a command did not do its work.
+ * Reasons why a command fails.
  *
- * `usage` the command line makes no sense · `bad-file` a file that cannot be read or written · `no-server` no
- * coordinator is known · `not-signed-in` no token for it · `not-found` nothing of that name · `invalid-context` the
- * context has errors · `declined` the person said no · `not-interactive` a question without a terminal to ask it on ·
- * `bad-credentials-file` the stored sign-in cannot be used · `apply-failed` the machine could not apply the context ·
- * `agent-silent` no cloud agent answers · `not-allowed` its owner lets you do less than this · `vm-failed` a virtual machine
- * of this computer did not start, or not do what it should
+ * - `usage`: invalid arguments
+ * - `bad-file`: a file cannot be read or written
+ * - `no-server`: no coordinator is configured
+ * - `not-signed-in`: there are no valid credentials for the coordinator
+ * - `not-found`: no resource has that name
+ * - `invalid-context`: the context or definition has errors
+ * - `declined`: the user declined a prompt
+ * - `not-interactive`: a prompt is required but there is no terminal
+ * - `bad-credentials-file`: the stored credentials are unusable
+ * - `apply-failed`: a machine failed to apply the context
+ * - `agent-silent`: no cloud agent is reachable
+ * - `not-allowed`: the resource's owner has not granted this permission
+ * - `vm-failed`: a local VM failed to start or to pair
  */
 export type CliErrorCode =
   | 'usage'
@@ -33,7 +40,7 @@ export type CliErrorCode =
   | 'not-allowed'
   | 'vm-failed'
 
-/** A command that did not do its work. */
+/** An expected command failure. */
 export class CliError extends CodedError<CliErrorCode> {}
 
 const EXIT_BY_CODE: Readonly<Record<CliErrorCode, ExitCode>> = {
@@ -90,7 +97,7 @@ const EXIT_BY_DEPLOY: Readonly<Record<DeployErrorCode, ExitCode>> = {
   'machine-leaving': EXIT.failed,
 }
 
-/** Exit code of a failure; what is not expected is an internal error. */
+/** Maps an error to an exit code. Unexpected errors count as internal. */
 export function exitCodeOf(error: unknown): ExitCode {
   if (error instanceof CliError) return EXIT_BY_CODE[error.code]
   if (error instanceof ContextError || error instanceof BootstrapError || error instanceof ReleaseError)
@@ -103,7 +110,7 @@ export function exitCodeOf(error: unknown): ExitCode {
   return isAbort(error) ? EXIT.failed : EXIT.internal
 }
 
-/** True for the abort of a person who pressed Ctrl-C. */
+/** Whether the error was caused by Ctrl-C. */
 export function isAbort(error: unknown): boolean {
   return error instanceof Error && error.name === 'AbortError'
 }

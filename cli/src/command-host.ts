@@ -1,15 +1,15 @@
 import type { ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
-import type { CliWorld } from './world.ts'
+import type { CliDeps } from './deps.ts'
 
-/** Options that every command takes. */
+/** Options that every command accepts. */
 export interface GlobalOptions {
   readonly server?: string
   readonly json?: boolean
   readonly quiet?: boolean
 }
 
-/** Runs the work of a command in a world made from its options, reports failures and keeps the exit code. */
+/** Runs a command's action with dependencies built from its options, reports errors and records the exit code. */
 export interface CommandHost {
-  run(command: Command, work: (world: CliWorld) => Promise<ExitCode>): Promise<void>
+  run(command: Command, work: (deps: CliDeps) => Promise<ExitCode>): Promise<void>
 }

@@ -1,20 +1,20 @@
 import type { Argument, Command, Option } from 'commander'
 
-/** Shells for which there is a script. */
+/** Shells that have a completion script. */
 export const SHELLS = ['bash', 'zsh', 'fish'] as const
 export type Shell = (typeof SHELLS)[number]
 
-/** Things of the account whose names are completed; `muster names` lists them. */
+/** Resource types whose names are completed. `muster names` lists them. */
 export const NAMED = ['context', 'machine', 'cluster', 'cloud', 'group', 'identity', 'session', 'token'] as const
 export type Named = (typeof NAMED)[number]
 
 /**
- * Possible values of a word: one of the given words, the name of something, or a file. A placeholder says which by its last word:
- * `<context>`, `[other-context]`, `<file>`.
+ * How to complete a value: from fixed choices, resource names or files. The last word of the placeholder decides, as in
+ * `<context>`, `[other-context]` and `<file>`.
  */
 type Kind = string
 
-/** A command by its path below the program, with what may follow it. */
+/** A command path with its subcommands, options and arguments. */
 interface CompletionEntry {
   readonly path: string
   readonly commands: readonly string[]
@@ -22,7 +22,7 @@ interface CompletionEntry {
   readonly arguments: readonly Kind[]
 }
 
-/** Script that completes commands, options, and names of the account, made from the program's own definition. */
+/** Generates a completion script for commands, options and resource names from the command tree. */
 export function completionScript(program: Command, shell: Shell): string {
   const entries = entriesOf(program, [])
   if (shell === 'fish') return fishScript(program.name(), entries)
@@ -49,7 +49,7 @@ function kindOf(one: Argument | Option): Kind {
   return [...NAMED, 'file'].includes(kind) ? kind : ''
 }
 
-/** Names by which an option may be given. */
+/** Returns an option's short and long flags. */
 function flagsOf({ short, long }: Option): readonly string[] {
   return [short, long].filter((flag) => flag !== undefined)
 }
@@ -58,14 +58,14 @@ function takesValue({ required, optional }: Option): boolean {
   return required || optional
 }
 
-/** All options with a value, whatever the command; a shell that goes along a line has to skip their values. */
+/** Returns all flags that take a value, across commands. The script must skip their values when it parses the line. */
 function valueFlags(entries: readonly CompletionEntry[]): readonly string[] {
   return [...new Set(entries.flatMap(({ options }) => options.filter(takesValue).flatMap(flagsOf)))]
 }
 
-/** Cases of the shell: what follows a command, and what kind of word an argument or the value of an option is. */
-function bashCases(entries: readonly CompletionEntry[]): { readonly words: string; readonly kinds: string } {
-  const words = entries.map(({ path, commands, options }) => {
+/** Builds the `case` branches for each command's candidates and for the kind of each argument and option value. */
+function bashCases(entries: readonly CompletionEntry[]): { readonly candidates: string; readonly kinds: string } {
+  const candidates = entries.map(({ path, commands, options }) => {
     const flags = options.flatMap(({ long }) => long ?? [])
     return `    "${path}") words="${[...commands, ...flags].join(' ')}" ;;`
   })
@@ -75,12 +75,12 @@ function bashCases(entries: readonly CompletionEntry[]): { readonly words: strin
       return flagsOf(option).map((flag) => [`${entry.path} ${flag}`, kindOf(option)])
     }),
   ])
-  const known = kinds.flatMap(([place, kind]) => (kind === '' ? [] : [`    "${place}") kind="${kind}" ;;`]))
-  return { words: words.join('\n'), kinds: known.join('\n') }
+  const known = kinds.flatMap(([position, kind]) => (kind === '' ? [] : [`    "${position}") kind="${kind}" ;;`]))
+  return { candidates: candidates.join('\n'), kinds: known.join('\n') }
 }
 
-/** Gives bash what fits the word under the cursor: names, a line each, and words. */
-const BASH_ANSWER = `  COMPREPLY=()
+/** Fills COMPREPLY with the matching candidates: resource names (one per line) and keywords. */
+const BASH_REPLY = `  COMPREPLY=()
   while IFS= read -r word; do
     case $word in
       "") ;;
@@ -90,8 +90,8 @@ const BASH_ANSWER = `  COMPREPLY=()
 $(printf '%s' "$words" | tr ' ' '\\n')"`
 
 /**
- * The words before the cursor are gone through once: `at` is the command, `count` its arguments so far, `value` an
- * option that waits for its value. Names come from the coordinator and are never expanded by the shell.
+ * The script scans the words before the cursor once: `at` is the command, `count` its number of arguments so far, and
+ * `value` an option that still needs its value. Names come from the coordinator and are never shell-expanded.
  */
 function bashScript(name: string, entries: readonly CompletionEntry[]): string {
   const paths = entries.filter(({ path }) => path !== '').map(({ path }) => `"${path}"`)
@@ -126,7 +126,7 @@ function bashScript(name: string, entries: readonly CompletionEntry[]): string {
 ${cases.kinds}
   esac
   case $at in
-${cases.words}
+${cases.candidates}
   esac
   if [ -z "$value" ] && [ "\${cur#-}" != "$cur" ]; then kind=""; fi
   if [ -n "$value$kind" ]; then words=""; fi
@@ -135,13 +135,13 @@ ${cases.words}
     ${NAMED.join('|')}) kind=$(MUSTER_SERVER=\${server:-$MUSTER_SERVER} ${name} names "$kind" 2>/dev/null) ;;
     *) kind=$(printf '%s' "$kind" | tr ' ' '\\n') ;;
   esac
-${BASH_ANSWER}
+${BASH_REPLY}
 }
 complete -o default -F _${name} ${name}
 `
 }
 
-/** As for bash; fish itself matches what is typed, and knows what an option is. */
+/** Like `bashScript`, except that fish handles prefix matching and option parsing itself. */
 function fishScript(name: string, entries: readonly CompletionEntry[]): string {
   const paths = entries.filter(({ path }) => path !== '').map(({ path }) => `"${path}"`)
   const lines = entries.flatMap((entry) => [
@@ -153,15 +153,15 @@ function fishScript(name: string, entries: readonly CompletionEntry[]): string {
     }),
     ...entry.arguments.map((kind, index) => line(`${entry.path} ${index}`, values(kind))),
   ])
-  function line(place: string, rest: string): string {
-    return `complete -c ${name} -n '__${name}_at "${place}"' ${rest}`
+  function line(position: string, rest: string): string {
+    return `complete -c ${name} -n '__${name}_at "${position}"' ${rest}`
   }
   function values(kind: Kind): string {
     if (kind === 'file') return '-F'
     const isNamed = NAMED.some((one) => one === kind)
     return isNamed ? `-f -a '(__${name}_names ${kind})'` : `-f${kind === '' ? '' : ` -a '${kind}'`}`
   }
-  return `# Whether the line stands at a command, or at an argument of it: "context show 0".
+  return `# Tests whether the cursor is at a given command or argument position, such as "context show 0".
 function __${name}_at
   set -l path
   set -l count 0

@@ -10,28 +10,28 @@ export interface Environment {
   readonly configFolder: string
   /** Folder of virtual machines on this computer: `$XDG_STATE_HOME/muster`. */
   readonly stateFolder: string
-  /** For programs that it starts: what they need to run and to be found, and no token. */
-  readonly forPrograms: Readonly<Record<string, string>>
-  /** How this machine is called, to name what it signs in. */
+  /** Minimal environment for child processes. It never includes the token. */
+  readonly childEnv: Readonly<Record<string, string>>
+  /** Hostname of this machine, used to name its tokens and keys. */
   readonly hostname: string
 }
 
 const FOR_PROGRAMS = ['PATH', 'HOME', 'LANG', 'TMPDIR'] as const
 
-/** Reads the settings of a process. */
+/** Reads the CLI's settings from environment variables. */
 export function readEnvironment(
   env: NodeJS.ProcessEnv,
   { home, hostname }: { readonly home: string; readonly hostname: string },
 ): Environment {
-  // The XDG specification has relative paths ignored.
+  // The XDG specification requires ignoring relative paths.
   const folder = (name: string, usual: string) => (env[name]?.startsWith('/') ? env[name] : join(home, usual))
   return {
-    // Set but empty is the way of many programs to say "not set".
+    // Treat empty variables as unset.
     server: env['MUSTER_SERVER'] || undefined,
     token: env['MUSTER_TOKEN'] || undefined,
     configFolder: join(folder('XDG_CONFIG_HOME', '.config'), 'muster'),
     stateFolder: join(folder('XDG_STATE_HOME', '.local/state'), 'muster'),
-    forPrograms: Object.fromEntries(
+    childEnv: Object.fromEntries(
       FOR_PROGRAMS.map((name) => [name, env[name] ?? '']).filter(([, value]) => value !== ''),
     ),
     hostname,

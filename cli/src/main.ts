@@ -7,13 +7,13 @@ import { runCli } from './run-cli.ts'
 const interrupted = new AbortController()
 process.once('SIGINT', () => interrupted.abort(new DOMException('stopped by Ctrl-C', 'AbortError')))
 process.once('SIGTERM', () => interrupted.abort(new DOMException('stopped by SIGTERM', 'AbortError')))
-// A reader that has seen enough (head, less) is no failure.
+// A closed pipe (head, less) is not an error.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code === 'EPIPE') process.exit(0)
   throw error
 })
 
-// Not awaited at the top level: the single executable holds CommonJS, which has no such await.
+// No top-level await: the single executable is bundled as CommonJS.
 void runCli({
   args: process.argv.slice(2),
   environment: readEnvironment(process.env, { home: homedir(), hostname: hostname() }),

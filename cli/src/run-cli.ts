@@ -1,21 +1,21 @@
+import { printable } from '@muster/protocol/encoding/printable.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { type Command, CommanderError } from 'commander'
 import { exitCodeOf } from './cli-error.ts'
 import type { CommandHost, GlobalOptions } from './command-host.ts'
-import { missingArgumentHint } from './missing-argument.ts'
+import type { CliDeps } from './deps.ts'
 import { createProgram } from './program.ts'
-import { reportError } from './report-error.ts'
-import { createTerminal, type Terminal, type TerminalStreams } from './terminal.ts'
-import type { CliWorld } from './world.ts'
+import { reportError } from './terminal/report-error.ts'
+import { createTerminal, type Terminal, type TerminalStreams } from './terminal/terminal.ts'
 
-/** Process facts that the entry file passes in. */
-export interface CliInputs extends Omit<CliWorld, 'terminal' | 'server'> {
-  /** Words after the program's name. */
+/** Process-level inputs, supplied by the entry point. */
+export interface CliInputs extends Omit<CliDeps, 'terminal' | 'server'> {
+  /** Arguments after the program name. */
   readonly args: readonly string[]
   readonly streams: TerminalStreams
 }
 
-/** Runs one command line to its end; never rejects. */
+/** Runs one command and returns its exit code. Never rejects. */
 export async function runCli(inputs: CliInputs): Promise<ExitCode> {
   let exitCode: ExitCode = EXIT.done
   const host: CommandHost = {
@@ -33,43 +33,47 @@ export async function runCli(inputs: CliInputs): Promise<ExitCode> {
       }
     },
   }
-  // Commander ends before the options are read when the command line is wrong.
+  // On a usage error, commander exits before parsing options, so detect --json manually.
   const isJson = inputs.args
     .slice(0, inputs.args.includes('--') ? inputs.args.indexOf('--') : undefined)
     .includes('--json')
-  const said: string[] = []
-  const program = withoutExit(createProgram(host), inputs.streams, isJson ? (text) => void said.push(text) : undefined)
+  const output: string[] = []
+  const program = withoutExit(
+    createProgram(host),
+    inputs.streams,
+    isJson ? (text) => void output.push(text) : undefined,
+  )
   try {
     await program.parseAsync(inputs.args, { from: 'user' })
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error
     const hint = error.code === 'commander.missingArgument' ? missingArgumentHint(chosenIn(program)) : undefined
     if (isJson)
-      reportUsage(createTerminal(inputs.streams, { isJson, isQuiet: true }), error, said.join('').trim(), hint)
+      reportUsage(createTerminal(inputs.streams, { isJson, isQuiet: true }), error, output.join('').trim(), hint)
     else if (hint !== undefined) inputs.streams.errors.write(`  next: ${hint}\n`)
     return error.exitCode === 0 ? EXIT.done : EXIT.usage
   }
   return exitCode
 }
 
-/** The command that the parsed words name. */
+/** Returns the subcommand that the parsed arguments selected. */
 function chosenIn(command: Command): Command {
   const child = command.commands.find((one) => one.name() === command.args[0])
   return child === undefined ? command : chosenIn(child)
 }
 
-/** Output of commander when no command runs: help, version, or an error in the command line. */
-function reportUsage(terminal: Terminal, error: CommanderError, said: string, hint = 'See --help.'): void {
-  if (error.code === 'commander.version') terminal.printJson({ version: said })
-  else if (error.exitCode === 0) terminal.printJson({ help: said })
+/** Converts commander's own output (help, version or a usage error) to JSON. */
+function reportUsage(terminal: Terminal, error: CommanderError, output: string, hint = 'See --help.'): void {
+  if (error.code === 'commander.version') terminal.printJson({ version: output })
+  else if (error.exitCode === 0) terminal.printJson({ help: output })
   else {
     const isHelp = error.code === 'commander.help'
-    const message = isHelp ? 'A command is missing' : said.replace(/^error: /, '').replaceAll('\n', ' ')
-    terminal.say('', { error: { code: 'usage', message, hint } })
+    const message = isHelp ? 'Missing command' : output.replace(/^error: /, '').replaceAll('\n', ' ')
+    terminal.report('', { error: { code: 'usage', message, hint } })
   }
 }
 
-/** Commander reports usage errors to our streams and throws instead of leaving the process. */
+/** Makes commander write to our streams and throw instead of exiting the process. */
 function withoutExit(command: Command, streams: TerminalStreams, listen?: (text: string) => void): Command {
   command.exitOverride().configureOutput({
     writeOut: listen ?? ((text) => streams.output.write(text)),
@@ -77,4 +81,16 @@ function withoutExit(command: Command, streams: TerminalStreams, listen?: (text:
   })
   for (const child of command.commands) withoutExit(child, streams, listen)
   return command
+}
+
+/** Suggests a fix for a command that lacks an argument, or returns undefined if there is no likely cause. */
+function missingArgumentHint(command: Command): string | undefined {
+  const { via } = command.opts<{ readonly via?: unknown }>()
+  // Addresses begin with a slash, and names never do.
+  if (typeof via === 'string' && !via.startsWith('/')) {
+    return `"${printable(via)}" was parsed as the agent address for --via. Put --via last.`
+  }
+  const [cluster] = command.args
+  if (command.name() !== 'resume' || cluster === undefined) return undefined
+  return `Specify the drained machines, such as worker-3. To unpause the cluster, run: muster cluster unpause ${printable(cluster)}`
 }

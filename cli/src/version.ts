@@ -1,4 +1,4 @@
 import manifest from '../package.json' with { type: 'json' }
 
-/** Version of this command line. */
+/** The CLI's version. */
 export const version: string = manifest.version

@@ -7,22 +7,22 @@ const reference = readFileSync(new URL('../../docs/reference/cli.md', import.met
 const program = createProgram({ run: async () => undefined })
 
 /** Every command that does something, by its words. */
-function leavesOf(command: Command, words: readonly string[]): readonly (readonly [string, Command])[] {
+function leavesOf(command: Command, path: readonly string[]): readonly (readonly [string, Command])[] {
   const below = command
     .createHelp()
     .visibleCommands(command)
     .filter((child) => child.name() !== 'help')
-  if (below.length === 0) return [[words.join(' '), command]]
-  return below.flatMap((child) => leavesOf(child, [...words, child.name()]))
+  if (below.length === 0) return [[path.join(' '), command]]
+  return below.flatMap((child) => leavesOf(child, [...path, child.name()]))
 }
 
-describe.each(leavesOf(program, ['muster']))('%s', (words, command) => {
-  const [, section = ''] = reference.split(new RegExp(`^### \`${words}\\b`, 'm'))
+describe.each(leavesOf(program, ['muster']))('%s', (path, command) => {
+  const [, section = ''] = reference.split(new RegExp(`^### \`${path}\\b`, 'm'))
   const text = section.split(/^##/m)[0] ?? ''
 
   test('has a part in the reference that names all its options', () => {
     expect(text).not.toBe('')
-    for (const { long } of command.options) expect(text, `${words} ${long}`).toContain(long)
+    for (const { long } of command.options) expect(text, `${path} ${long}`).toContain(long)
   })
 
   test('explains itself and each of its options', () => {
@@ -42,7 +42,7 @@ test('each page of the coordinator has its commands in the reference, and all of
   const pages = [...router.matchAll(/^ {2}path: '(.+)',$/gm)].map(([, path]) => path)
   expect(pages.length).toBeGreaterThan(20)
   expect(pages.filter((path) => !table.includes(`\`${path}\``))).toEqual([])
-  const commands = new Set(leavesOf(program, ['muster']).map(([words]) => words))
-  const named = [...table.matchAll(/`(muster [a-z -]+)`/g)].map(([, words = '']) => words)
-  expect(named.filter((words) => !commands.has(words))).toEqual([])
+  const commands = new Set(leavesOf(program, ['muster']).map(([path]) => path))
+  const named = [...table.matchAll(/`(muster [a-z -]+)`/g)].map(([, path = '']) => path)
+  expect(named.filter((path) => !commands.has(path))).toEqual([])
 })

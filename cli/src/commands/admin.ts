@@ -1,72 +1,75 @@
 import { allItems } from '@muster/protocol/api/paging.ts'
-import type { AdministeredAccount } from '@muster/protocol/wire/administration.ts'
-import { referenceOf } from '@muster/protocol/wire/sharing.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
+import type { Moderation } from '@muster/protocol/wire/contexts/market.ts'
+import type { AdministeredAccount } from '@muster/protocol/wire/coordinator/administration.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
-import { timeAgo } from '../age.ts'
+import { addConfirmation, type Confirmation, inConfirmedSession } from '../auth/confirmed-session.ts'
+import { openServer } from '../auth/server.ts'
 import type { CommandHost } from '../command-host.ts'
-import { addConfirmation, type Confirmation, inConfirmedSession } from '../confirmed-session.ts'
-import { openServer } from '../server.ts'
-import { formatTable } from '../table.ts'
-import type { CliWorld } from '../world.ts'
-import { addMarketAdministration } from './admin-market.ts'
+import { parseContextName } from '../contexts/stored-context.ts'
+import type { CliDeps } from '../deps.ts'
+import { timeAgo } from '../terminal/format-age.ts'
+import { formatTable } from '../terminal/table.ts'
+import { findEntry } from './market/find-entry.ts'
 
 /** `muster admin …`, for operators of the coordinator */
 export function addAdminCommands(parent: Command, host: CommandHost): void {
   const accounts = parent
     .command('accounts')
-    .description('list all accounts, the newest first')
-    .option('--login <part>', 'only those with this in their sign-in name')
-  accounts.action(({ login }: { login?: string }) => host.run(accounts, (world) => listAccounts(world, login)))
+    .description('List all accounts, newest first')
+    .option('--login <part>', 'Filter by part of the username')
+  accounts.action(({ login }: { login?: string }) => host.run(accounts, (deps) => listAccounts(deps, login)))
 
   const machines = parent
     .command('machines')
-    .description('list how all paired machines do, the newest first')
-    .option('--failed', 'only those whose last apply has failed')
+    .description('List the status of all paired machines, newest first')
+    .option('--failed', 'Show only machines whose last apply failed')
   machines.action(({ failed = false }: { failed?: boolean }) =>
-    host.run(machines, (world) => listMachines(world, failed)),
+    host.run(machines, (deps) => listMachines(deps, failed)),
   )
 
-  const groups = parent.command('groups').description('list all groups, the newest first')
+  const groups = parent.command('groups').description('List all groups, newest first')
   groups.action(() => host.run(groups, listGroups))
 
-  const providers = parent.command('providers').description('list the identity providers, and what is wrong with them')
+  const providers = parent.command('providers').description('List identity providers and their problems')
   providers.action(() => host.run(providers, listProviders))
 
   addMarketAdministration(parent, host)
 
   const appoint = addConfirmation(parent.command('appoint'))
-    .description('make somebody an operator')
-    .argument('<login>', 'sign-in name')
+    .description('Grant the operator role to a user')
+    .argument('<login>', 'Username')
   appoint.action((login: string, options: Confirmation) =>
-    host.run(appoint, (world) => changeOperator(world, login, true, options)),
+    host.run(appoint, (deps) => changeOperator(deps, login, true, options)),
   )
 
   const dismiss = addConfirmation(parent.command('dismiss'))
-    .description('make an operator a plain user again')
-    .argument('<login>', 'sign-in name')
+    .description('Revoke the operator role from a user')
+    .argument('<login>', 'Username')
   dismiss.action((login: string, options: Confirmation) =>
-    host.run(dismiss, (world) => changeOperator(world, login, false, options)),
+    host.run(dismiss, (deps) => changeOperator(deps, login, false, options)),
   )
 }
 
-async function listAccounts(world: CliWorld, login: string | undefined): Promise<ExitCode> {
-  const { administration } = await openServer(world)
+async function listAccounts(deps: CliDeps, login: string | undefined): Promise<ExitCode> {
+  const { administration } = await openServer(deps)
   const filter = login === undefined ? {} : { login }
-  const accounts = await allItems((page) => administration.accounts({ ...page, ...filter }), { signal: world.signal })
-  const rows = accounts.map((account) => accountRow(world, account))
-  const head = ['LOGIN', 'ROLE', 'SIGNS IN BY', 'CONTEXTS', 'MACHINES', 'CLUSTERS', 'MB', 'LAST SEEN']
-  world.terminal.print(rows.length === 0 ? 'No such account.' : formatTable(world.terminal, head, rows))
+  const accounts = await allItems((page) => administration.accounts({ ...page, ...filter }), { signal: deps.signal })
+  const rows = accounts.map((account) => accountRow(deps, account))
+  const head = ['LOGIN', 'ROLE', 'SIGN-IN', 'CONTEXTS', 'MACHINES', 'CLUSTERS', 'MB', 'LAST SEEN']
+  deps.terminal.print(rows.length === 0 ? 'No matching accounts.' : formatTable(deps.terminal, head, rows))
   for (const { login: last } of accounts.filter(({ operator }) => operator === 'kept')) {
-    world.terminal.warn(
-      `${last} is the last operator, though the identity provider no longer names ${last} one. Make somebody else an operator: muster admin appoint LOGIN`,
+    deps.terminal.warn(
+      `${last} is the last operator, although the identity provider no longer grants ${last} that role. Appoint another operator: muster admin appoint LOGIN`,
     )
   }
-  world.terminal.printJson({ accounts })
+  deps.terminal.printJson({ accounts })
   return EXIT.done
 }
 
-function accountRow(world: CliWorld, account: AdministeredAccount): string[] {
+function accountRow(deps: CliDeps, account: AdministeredAccount): string[] {
   return [
     account.login,
     account.operator === undefined ? 'user' : 'operator',
@@ -75,65 +78,111 @@ function accountRow(world: CliWorld, account: AdministeredAccount): string[] {
     String(account.machines),
     String(account.clusters),
     (account.usedBytes / 1e6).toFixed(1),
-    account.lastSeenAt === undefined ? 'signed out' : timeAgo(world, account.lastSeenAt),
+    account.lastSeenAt === undefined ? 'signed out' : timeAgo(deps, account.lastSeenAt),
   ]
 }
 
-async function listMachines(world: CliWorld, hasFailed: boolean): Promise<ExitCode> {
-  const { administration } = await openServer(world)
-  const machines = await allItems((page) => administration.machines({ ...page, hasFailed }), { signal: world.signal })
+async function listMachines(deps: CliDeps, hasFailed: boolean): Promise<ExitCode> {
+  const { administration } = await openServer(deps)
+  const machines = await allItems((page) => administration.machines({ ...page, hasFailed }), { signal: deps.signal })
   const rows = machines.map((machine) => [
     machine.id,
     machine.owner,
-    machine.isOnline ? machine.state : 'silent',
+    machine.isOnline ? machine.state : 'offline',
     machine.lastApply?.errorCode ?? machine.lastApply?.outcome ?? '',
     machine.agentVersion,
-    timeAgo(world, machine.lastSeenAt),
+    timeAgo(deps, machine.lastSeenAt),
   ])
   const head = ['MACHINE', 'OWNER', 'STATE', 'LAST APPLY', 'AGENT', 'LAST SEEN']
-  const none = hasFailed ? 'No apply has failed.' : 'No machines.'
-  world.terminal.print(rows.length === 0 ? none : formatTable(world.terminal, head, rows))
-  world.terminal.printJson({ machines })
+  const none = hasFailed ? 'No failed applies.' : 'No machines.'
+  deps.terminal.print(rows.length === 0 ? none : formatTable(deps.terminal, head, rows))
+  deps.terminal.printJson({ machines })
   return EXIT.done
 }
 
-async function listGroups(world: CliWorld): Promise<ExitCode> {
-  const { administration } = await openServer(world)
-  const groups = await allItems((page) => administration.groups(page), { signal: world.signal })
-  const rows = groups.map((group) => [referenceOf(group), String(group.memberCount), timeAgo(world, group.createdAt)])
+async function listGroups(deps: CliDeps): Promise<ExitCode> {
+  const { administration } = await openServer(deps)
+  const groups = await allItems((page) => administration.groups(page), { signal: deps.signal })
+  const rows = groups.map((group) => [referenceOf(group), String(group.memberCount), timeAgo(deps, group.createdAt)])
   const head = ['NAME', 'MEMBERS', 'CREATED']
-  world.terminal.print(rows.length === 0 ? 'No groups.' : formatTable(world.terminal, head, rows))
-  world.terminal.printJson({ groups })
+  deps.terminal.print(rows.length === 0 ? 'No groups.' : formatTable(deps.terminal, head, rows))
+  deps.terminal.printJson({ groups })
   return EXIT.done
 }
 
-async function listProviders(world: CliWorld): Promise<ExitCode> {
-  const { administration } = await openServer(world)
-  const providers = await administration.providers({ signal: world.signal })
+async function listProviders(deps: CliDeps): Promise<ExitCode> {
+  const { administration } = await openServer(deps)
+  const providers = await administration.providers({ signal: deps.signal })
   const rows = providers.map(({ name, issuer, people, problems }) => [
     name,
     issuer,
     String(people),
-    problems.length === 0 ? 'works' : problems.map(({ detail }) => detail).join('; '),
+    problems.length === 0 ? 'ok' : problems.map(({ detail }) => detail).join('; '),
   ])
-  const head = ['NAME', 'ISSUER', 'PEOPLE', 'STATE']
-  const none = 'No identity providers: everybody signs in with a password.'
-  world.terminal.print(rows.length === 0 ? none : formatTable(world.terminal, head, rows))
-  world.terminal.printJson({ providers })
+  const head = ['NAME', 'ISSUER', 'USERS', 'STATE']
+  const none = 'No identity providers. All users sign in with a password.'
+  deps.terminal.print(rows.length === 0 ? none : formatTable(deps.terminal, head, rows))
+  deps.terminal.printJson({ providers })
   return EXIT.done
 }
 
 async function changeOperator(
-  world: CliWorld,
+  deps: CliDeps,
   login: string,
   isOperator: boolean,
   confirmation: Confirmation,
 ): Promise<ExitCode> {
-  const call = { signal: world.signal }
-  await inConfirmedSession(world, confirmation, isOperator ? 'appoint an operator' : 'dismiss an operator', (api) =>
+  const call = { signal: deps.signal }
+  await inConfirmedSession(deps, confirmation, isOperator ? 'appoint an operator' : 'dismiss an operator', (api) =>
     isOperator ? api.administration.appoint(login, call) : api.administration.dismiss(login, call),
   )
-  world.terminal.print(isOperator ? `${login} is an operator.` : `${login} is no operator.`)
-  world.terminal.printJson({ login, isOperator })
+  deps.terminal.print(isOperator ? `${login} is now an operator.` : `${login} is no longer an operator.`)
+  deps.terminal.printJson({ login, isOperator })
+  return EXIT.done
+}
+
+/** `muster admin market` and `muster admin moderate` */
+function addMarketAdministration(parent: Command, host: CommandHost): void {
+  const list = parent.command('market').description('List reported or hidden market entries')
+  list.action(() => host.run(list, listModerated))
+
+  const decide = parent
+    .command('moderate')
+    .description('Moderate a market entry; without flags, reset it to a regular entry')
+    .argument('<context>', 'OWNER/NAME')
+    .option('--official', 'Mark the entry as official')
+    .option('--hidden', 'Hide the entry from the market; existing users keep access')
+  decide.action((name: string, { official = false, hidden = false }: { official?: boolean; hidden?: boolean }) =>
+    host.run(decide, (deps) => moderate(deps, name, { isOfficial: official, isHidden: hidden })),
+  )
+}
+
+async function listModerated(deps: CliDeps): Promise<ExitCode> {
+  const { administration } = await openServer(deps)
+  const entries = await allItems((page) => administration.market(page), { signal: deps.signal })
+  const rows = entries.map((entry) => [
+    referenceOf(entry),
+    entry.isHidden ? 'hidden' : 'shown',
+    entry.reports.map(({ login, reason }) => `${login}: ${reason}`).join('; '),
+  ])
+  const none = 'No reported or hidden entries.'
+  deps.terminal.print(rows.length === 0 ? none : formatTable(deps.terminal, ['NAME', 'STATE', 'REPORTS'], rows))
+  deps.terminal.printJson({ entries })
+  return EXIT.done
+}
+
+async function moderate(deps: CliDeps, name: string, decision: Required<Moderation>): Promise<ExitCode> {
+  const api = await openServer(deps)
+  const { signal } = deps
+  const reference = parseContextName(name)
+  // Hidden entries appear only in the admin list.
+  const entries = await allItems((page) => api.administration.market(page), { signal })
+  const known = entries.find((entry) => entry.owner === reference.owner && entry.name === reference.name)
+  const { id } = known ?? (await findEntry(deps, api, reference))
+  await api.administration.moderate(id, decision, { signal })
+  const { isOfficial, isHidden } = decision
+  const state = isHidden ? 'hidden' : isOfficial ? 'official' : 'a regular entry'
+  deps.terminal.print(`${printable(name)} is now ${state}.`)
+  deps.terminal.printJson({ contextId: id, ...decision })
   return EXIT.done
 }

@@ -1,123 +1,123 @@
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { decodeLink } from '@muster/protocol/orders/link.ts'
-import type { Client } from '@muster/protocol/wire/keyring.ts'
+import type { Client } from '@muster/protocol/wire/accounts/keyring.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
-import { timeAgo } from '../age.ts'
+import { APPROVE_CLIENT_HINT, isKnownClient, openOwnerClient } from '../auth/owner-client.ts'
+import { openServer } from '../auth/server.ts'
 import { CliError } from '../cli-error.ts'
 import type { CommandHost } from '../command-host.ts'
-import { listMachines } from '../machine.ts'
-import { isKnownClient, LET_IT_IN, openOwnerClient } from '../owner-client.ts'
-import { openServer } from '../server.ts'
-import { formatTable } from '../table.ts'
-import type { CliWorld } from '../world.ts'
+import type { CliDeps } from '../deps.ts'
+import { listMachines } from '../machines/find-machine.ts'
+import { timeAgo } from '../terminal/format-age.ts'
+import { formatTable } from '../terminal/table.ts'
 
 interface ConfirmOptions {
   readonly yes?: boolean
 }
 
-/** `muster client …`: which browsers and command lines the machines of an account obey. */
+/** `muster client …`: manages the browsers and CLIs that an account's machines trust. */
 export function addClientCommands(parent: Command, host: CommandHost): void {
-  const list = parent.command('list').description('list the browsers and command lines that your machines obey')
+  const list = parent.command('list').description('List the browsers and CLIs that your machines trust')
   list.action(() => host.run(list, showClients))
 
-  const link = parent
-    .command('link')
-    .description('show the link with which a known browser or command line lets this one in')
+  const link = parent.command('link').description('Print a link for approving this CLI from a trusted client')
   link.action(() => host.run(link, showLink))
 
   const admit = parent
     .command('admit')
-    .description('let in the browser or command line that shows a link')
-    .argument('<link>', 'the whole link')
-    .option('-y, --yes', 'do not ask')
-  admit.action((text: string, options: ConfirmOptions) => host.run(admit, (world) => admitClient(world, text, options)))
+    .description('Trust another browser or CLI')
+    .argument('<link>', 'Full link shown by the new client')
+    .option('-y, --yes', 'Skip the confirmation prompt')
+  admit.action((text: string, options: ConfirmOptions) => host.run(admit, (deps) => admitClient(deps, text, options)))
 
   const remove = parent
     .command('remove')
-    .description('let machines no longer obey a browser or command line')
-    .argument('<name>', 'its name, or the beginning of its key')
-    .option('-y, --yes', 'do not ask')
+    .description('Stop trusting a browser or CLI')
+    .argument('<name>', 'Client name or key prefix')
+    .option('-y, --yes', 'Skip the confirmation prompt')
   remove.action((name: string, options: ConfirmOptions) =>
-    host.run(remove, (world) => removeClient(world, name, options)),
+    host.run(remove, (deps) => removeClient(deps, name, options)),
   )
 }
 
-async function showClients(world: CliWorld): Promise<ExitCode> {
-  const client = await openOwnerClient(world, await openServer(world))
+async function showClients(deps: CliDeps): Promise<ExitCode> {
+  const client = await openOwnerClient(deps, await openServer(deps))
   const { clients } = client.keyring()
   const self = client.party.keys.signing
-  if (!isKnownClient(client)) world.terminal.note(`Your machines do not obey this command line yet. ${LET_IT_IN}`)
+  if (!isKnownClient(client)) deps.terminal.note(`Your machines do not trust this CLI yet. ${APPROVE_CLIENT_HINT}`)
   const rows = clients.map(({ name, signing, addedAt }) => [
     signing === self ? `${name} (this one)` : name,
     signing.slice(0, 8),
-    timeAgo(world, addedAt),
+    timeAgo(deps, addedAt),
   ])
-  world.terminal.print(formatTable(world.terminal, ['NAME', 'KEY', 'ADDED'], rows))
-  world.terminal.printJson({ clients: clients.map((one) => ({ ...one, isThis: one.signing === self })) })
+  deps.terminal.print(formatTable(deps.terminal, ['NAME', 'KEY', 'ADDED'], rows))
+  deps.terminal.printJson({ clients: clients.map((one) => ({ ...one, isThis: one.signing === self })) })
   return EXIT.done
 }
 
-async function showLink(world: CliWorld): Promise<ExitCode> {
-  const api = await openServer(world)
-  const client = await openOwnerClient(world, api)
+async function showLink(deps: CliDeps): Promise<ExitCode> {
+  const api = await openServer(deps)
+  const client = await openOwnerClient(deps, api)
   const link = `${api.baseUrl}/settings#client=${client.link()}`
   const isKnown = isKnownClient(client)
-  world.terminal.note(
+  deps.terminal.note(
     isKnown
-      ? 'Your machines and cloud agents obey this command line, also with --via. Nothing more is to be done.'
-      : 'Open this link in a browser that your machines obey. Nobody else can use it.',
+      ? 'Your machines and cloud agents already trust this CLI, including with --via.'
+      : 'Open this link in a browser that your machines trust. Nobody else can use it.',
   )
-  world.terminal.print(link)
-  world.terminal.printJson({ link, isKnown })
+  deps.terminal.print(link)
+  deps.terminal.printJson({ link, isKnown })
   return EXIT.done
 }
 
-async function admitClient(world: CliWorld, text: string, options: ConfirmOptions): Promise<ExitCode> {
+async function admitClient(deps: CliDeps, text: string, options: ConfirmOptions): Promise<ExitCode> {
   const newcomer = decodeLink(text.slice(text.lastIndexOf('=') + 1).trim())
-  const client = await openOwnerClient(world, await openServer(world))
+  const client = await openOwnerClient(deps, await openServer(deps))
   const name = printable(newcomer.name)
-  world.terminal.note(`"${name}" will be able to change all your machines. Only continue if this link is your own.`)
-  await agree(world, options, `Let "${name}" in?`)
-  await client.admit(newcomer, world.signal)
-  world.terminal.print(`Your machines obey "${name}" now.`)
-  world.terminal.printJson({ name: newcomer.name, signing: newcomer.signing, isKnown: true })
+  deps.terminal.note(
+    `"${name}" will be able to change all your machines. Only continue if you created this link yourself.`,
+  )
+  await confirmOrFail(deps, options, `Trust "${name}"?`)
+  await client.admit(newcomer, deps.signal)
+  deps.terminal.print(`Your machines now trust "${name}".`)
+  deps.terminal.printJson({ name: newcomer.name, signing: newcomer.signing, isKnown: true })
   return EXIT.done
 }
 
-async function removeClient(world: CliWorld, wanted: string, options: ConfirmOptions): Promise<ExitCode> {
-  const api = await openServer(world)
-  const client = await openOwnerClient(world, api)
-  const found = findClient(client.keyring().clients, wanted)
+async function removeClient(deps: CliDeps, reference: string, options: ConfirmOptions): Promise<ExitCode> {
+  const api = await openServer(deps)
+  const client = await openOwnerClient(deps, api)
+  const found = findClient(client.keyring().clients, reference)
   const isSelf = found.signing === client.party.keys.signing
   if (isSelf) {
-    throw new CliError('usage', 'This command line cannot remove itself', {
-      hint: 'Remove it in a browser that your machines obey (Settings).',
+    throw new CliError('usage', 'This CLI cannot remove itself', {
+      hint: 'Remove it under Settings in a browser that your machines trust.',
     })
   }
-  await agree(world, options, `Let your machines no longer obey "${printable(found.name)}"?`)
-  await client.remove(found.signing, await listMachines(world, api), world.signal)
-  world.terminal.print(`Your machines no longer obey "${printable(found.name)}".`)
-  world.terminal.printJson({ name: found.name, signing: found.signing, isKnown: false })
+  await confirmOrFail(deps, options, `Stop trusting "${printable(found.name)}"?`)
+  await client.remove(found.signing, await listMachines(deps, api), deps.signal)
+  deps.terminal.print(`Your machines no longer trust "${printable(found.name)}".`)
+  deps.terminal.printJson({ name: found.name, signing: found.signing, isKnown: false })
   return EXIT.done
 }
 
-function findClient(clients: readonly Client[], wanted: string): Client {
-  const found = clients.filter(({ name, signing }) => name === wanted || signing.startsWith(wanted))
+function findClient(clients: readonly Client[], reference: string): Client {
+  const found = clients.filter(({ name, signing }) => name === reference || signing.startsWith(reference))
   const [first, second] = found
   if (first === undefined) {
-    throw new CliError('not-found', `No browser or command line is named "${wanted}"`, {
-      hint: 'See them with "muster client list".',
+    throw new CliError('not-found', `No browser or CLI is named "${reference}"`, {
+      hint: 'Run "muster client list" to see trusted clients.',
     })
   }
   if (second !== undefined) {
     const keys = found.map(({ signing }) => signing.slice(0, 8)).join(', ')
-    throw new CliError('usage', `Several are named "${wanted}"`, { hint: `Use a key: ${keys}` })
+    throw new CliError('usage', `Multiple clients are named "${reference}"`, { hint: `Specify one by key: ${keys}` })
   }
   return first
 }
 
-async function agree(world: CliWorld, options: ConfirmOptions, question: string): Promise<void> {
-  if (options.yes === true || (await world.terminal.confirm(question, world.signal))) return
+async function confirmOrFail(deps: CliDeps, options: ConfirmOptions, prompt: string): Promise<void> {
+  if (options.yes === true || (await deps.terminal.confirm(prompt, deps.signal))) return
   throw new CliError('declined', 'Nothing was changed')
 }

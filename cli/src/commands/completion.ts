@@ -12,14 +12,14 @@ Examples:
 export function addCompletion(program: Command, host: CommandHost): void {
   const command = program
     .command('completion')
-    .description('print a script that completes commands, options and names in a shell')
+    .description('Generate a shell completion script')
     .addArgument(new Argument('<shell>').choices(SHELLS))
     .addHelpText('after', EXAMPLES)
   command.action((shell: Shell) =>
-    host.run(command, async (world) => {
+    host.run(command, async (deps) => {
       const script = completionScript(program, shell)
-      world.terminal.printText(script)
-      world.terminal.printJson({ shell, script })
+      deps.terminal.printText(script)
+      deps.terminal.printJson({ shell, script })
       return EXIT.done
     }),
   )

@@ -1,14 +1,14 @@
 import { Secret } from '@muster/protocol/secret.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
-import { byApproval } from '../approval.ts'
+import { runDeviceFlow } from '../auth/device-flow.ts'
+import { readSecretLine } from '../auth/read-secret.ts'
+import { connect, findServer } from '../auth/server.ts'
+import { inSession } from '../auth/session.ts'
+import { issueOwnToken, storeToken, warnIfUnencrypted } from '../auth/sign-in.ts'
 import { CliError } from '../cli-error.ts'
 import type { CommandHost } from '../command-host.ts'
-import { readSecretLine } from '../passphrase.ts'
-import { connect, findServer } from '../server.ts'
-import { inSession } from '../session.ts'
-import { issueOwnToken, keepSignIn, warnIfReadable } from '../sign-in.ts'
-import type { CliWorld } from '../world.ts'
+import type { CliDeps } from '../deps.ts'
 
 interface LoginOptions {
   readonly tokenStdin?: boolean
@@ -18,48 +18,50 @@ interface LoginOptions {
 
 const EXAMPLES = `
 Examples:
-  muster login --server https://muster.example.org     shows a code to approve in the browser
-  muster login --token-stdin < token.txt               with a token of "muster token create" or the settings page
-  muster login --login alice --password-stdin < pw     for scripts; keeps a token, not the password`
+  muster login --server https://muster.example.org   # Approve a one-time code in the browser
+  muster login --token-stdin < token.txt             # Use a token from "muster token create" or Settings
+  muster login --login alice --password-stdin < pw   # For scripts; stores a token, not the password
+
+The token is stored in a file readable only by you.`
 
 /** `muster login` */
 export function addLogin(parent: Command, host: CommandHost): void {
   const command = parent
     .command('login')
-    .description('sign in to a coordinator; the token is kept in a file that only you can read')
-    .option('--token-stdin', 'read an API token from standard input')
-    .option('--password-stdin', 'read the password from standard input; needs --login')
-    .option('--login <name>', 'sign-in name for --password-stdin')
+    .description('Sign in to a coordinator')
+    .option('--token-stdin', 'Read an API token from standard input')
+    .option('--password-stdin', 'Read the password from standard input; requires --login')
+    .option('--login <name>', 'Username for --password-stdin')
     .addHelpText('after', EXAMPLES)
-  command.action((options: LoginOptions) => host.run(command, (world) => login(world, options)))
+  command.action((options: LoginOptions) => host.run(command, (deps) => login(deps, options)))
 }
 
-async function login(world: CliWorld, options: LoginOptions): Promise<ExitCode> {
-  const server = await findServer(world)
-  warnIfReadable(world, server)
-  await keepSignIn(world, server, await obtainToken(world, server, options))
+async function login(deps: CliDeps, options: LoginOptions): Promise<ExitCode> {
+  const server = await findServer(deps)
+  warnIfUnencrypted(deps, server)
+  await storeToken(deps, server, await obtainToken(deps, server, options))
   return EXIT.done
 }
 
-async function obtainToken(world: CliWorld, server: string, options: LoginOptions): Promise<Secret> {
+async function obtainToken(deps: CliDeps, server: string, options: LoginOptions): Promise<Secret> {
   if (options.tokenStdin === true && options.passwordStdin === true) {
-    throw new CliError('usage', '--token-stdin and --password-stdin exclude each other')
+    throw new CliError('usage', '--token-stdin and --password-stdin are mutually exclusive')
   }
-  if (options.tokenStdin === true) return await readSecretLine(world, '-', 'token')
-  if (options.passwordStdin === true) return await tokenByPassword(world, server, options.login)
-  if (options.login !== undefined) throw new CliError('usage', '--login needs --password-stdin')
-  const api = connect(world, server)
-  const fetch = (code: string) => api.accounts.deviceToken(code, { signal: world.signal })
-  return new Secret((await byApproval(world, api, { kind: 'program' }, fetch)).token)
+  if (options.tokenStdin === true) return await readSecretLine(deps, '-', 'token')
+  if (options.passwordStdin === true) return await tokenByPassword(deps, server, options.login)
+  if (options.login !== undefined) throw new CliError('usage', '--login requires --password-stdin')
+  const api = connect(deps, server)
+  const fetch = (code: string) => api.accounts.deviceToken(code, { signal: deps.signal })
+  return new Secret((await runDeviceFlow(deps, api, { kind: 'program' }, fetch)).token)
 }
 
-async function tokenByPassword(world: CliWorld, server: string, name: string | undefined): Promise<Secret> {
-  if (name === undefined) throw new CliError('usage', '--password-stdin needs --login NAME')
-  const password = (await readSecretLine(world, '-', 'password')).reveal()
+async function tokenByPassword(deps: CliDeps, server: string, name: string | undefined): Promise<Secret> {
+  if (name === undefined) throw new CliError('usage', '--password-stdin requires --login NAME')
+  const password = (await readSecretLine(deps, '-', 'password')).reveal()
   return await inSession(
-    world,
+    deps,
     server,
-    (api) => api.accounts.signIn({ login: name, password }, { signal: world.signal }),
-    (api) => issueOwnToken(world, api),
+    (api) => api.accounts.signIn({ login: name, password }, { signal: deps.signal }),
+    (api) => issueOwnToken(deps, api),
   )
 }

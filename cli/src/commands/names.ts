@@ -1,26 +1,26 @@
 import { allItems } from '@muster/protocol/api/paging.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
-import { referenceOf } from '@muster/protocol/wire/sharing.ts'
+import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { Argument, type Command } from 'commander'
+import { openServer } from '../auth/server.ts'
 import type { CommandHost } from '../command-host.ts'
 import { NAMED, type Named } from '../completion-script.ts'
-import { openServer } from '../server.ts'
-import { shortId } from '../short-id.ts'
-import type { CliWorld } from '../world.ts'
+import type { CliDeps } from '../deps.ts'
+import { shortId } from '../terminal/short-id.ts'
 
-/** `muster names`: what the scripts of `muster completion` ask, one name a line; not shown in the help. */
+/** `muster names`: a hidden command that prints one name per line for the completion scripts. */
 export function addNames(program: Command, host: CommandHost): void {
   const command = program
     .command('names', { hidden: true })
-    .description('list names for the completion of a shell')
+    .description('List resource names for shell completion')
     .addArgument(new Argument('<kind>').choices(NAMED))
-  command.action((kind: Named) => host.run(command, (world) => names(world, kind)))
+  command.action((kind: Named) => host.run(command, (deps) => names(deps, kind)))
 }
 
-async function names(world: CliWorld, kind: Named): Promise<ExitCode> {
-  const api = await openServer(world)
-  const call = { signal: world.signal }
+async function names(deps: CliDeps, kind: Named): Promise<ExitCode> {
+  const api = await openServer(deps)
+  const call = { signal: deps.signal }
   const list = {
     context: async () => {
       const own = await allItems((page) => api.contexts.list(page), call)
@@ -50,7 +50,7 @@ async function names(world: CliWorld, kind: Named): Promise<ExitCode> {
   }
   const items: readonly { readonly name: string }[] = await list[kind]()
   const found = [...new Set(items.map(({ name }) => printable(name)))]
-  if (found.length > 0) world.terminal.print(found.join('\n'))
-  world.terminal.printJson({ names: found })
+  if (found.length > 0) deps.terminal.print(found.join('\n'))
+  deps.terminal.printJson({ names: found })
   return EXIT.done
 }

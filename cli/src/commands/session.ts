@@ -1,17 +1,17 @@
 import { allItems } from '@muster/protocol/api/paging.ts'
 import { browserName } from '@muster/protocol/format/browser-name.ts'
-import { countWords } from '@muster/protocol/format/count.ts'
-import type { SessionInfo } from '@muster/protocol/wire/accounts.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
+import type { SessionInfo } from '@muster/protocol/wire/accounts/accounts.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
-import { timeAgo } from '../age.ts'
+import { addConfirmation, type Confirmation, inConfirmedSession } from '../auth/confirmed-session.ts'
+import { openServer } from '../auth/server.ts'
 import { CliError } from '../cli-error.ts'
 import type { CommandHost } from '../command-host.ts'
-import { addConfirmation, type Confirmation, inConfirmedSession } from '../confirmed-session.ts'
-import { openServer } from '../server.ts'
-import { isMeant, shortId } from '../short-id.ts'
-import { formatTable } from '../table.ts'
-import type { CliWorld } from '../world.ts'
+import type { CliDeps } from '../deps.ts'
+import { timeAgo } from '../terminal/format-age.ts'
+import { matchesId, shortId } from '../terminal/short-id.ts'
+import { formatTable } from '../terminal/table.ts'
 
 interface EndOptions extends Confirmation {
   readonly all?: boolean
@@ -19,62 +19,64 @@ interface EndOptions extends Confirmation {
 
 /** `muster session …` */
 export function addSessionCommands(parent: Command, host: CommandHost): void {
-  const list = parent.command('list').description('list the browsers that are signed in to your account')
+  const list = parent.command('list').description('List the browsers signed in to your account')
   list.action(() => host.run(list, listSessions))
 
   const end = parent
     .command('end')
-    .description('sign a browser out')
-    .argument('[session]', 'its id in the list')
-    .option('--all', 'sign all of them out')
+    .description('Sign out a browser')
+    .argument('[session]', 'Session ID from "muster session list"')
+    .option('--all', 'Sign out all browsers')
   addConfirmation(end)
-  end.action((wanted: string | undefined, options: EndOptions) =>
-    host.run(end, (world) => endSessions(world, wanted, options)),
+  end.action((reference: string | undefined, options: EndOptions) =>
+    host.run(end, (deps) => endSessions(deps, reference, options)),
   )
 }
 
-async function listSessions(world: CliWorld): Promise<ExitCode> {
-  const { accounts } = await openServer(world)
-  const sessions = await allItems((page) => accounts.listSessions(page), { signal: world.signal })
+async function listSessions(deps: CliDeps): Promise<ExitCode> {
+  const { accounts } = await openServer(deps)
+  const sessions = await allItems((page) => accounts.listSessions(page), { signal: deps.signal })
   const rows = sessions.map(({ id, userAgent, createdAt, lastUsedAt }) => [
     shortId(id),
     browserName(userAgent),
-    timeAgo(world, createdAt),
-    timeAgo(world, lastUsedAt),
+    timeAgo(deps, createdAt),
+    timeAgo(deps, lastUsedAt),
   ])
   const head = ['ID', 'BROWSER', 'SIGNED IN', 'LAST USED']
-  world.terminal.print(rows.length === 0 ? 'No browser is signed in.' : formatTable(world.terminal, head, rows))
-  world.terminal.note('Command lines have tokens: muster token list')
-  world.terminal.printJson({ sessions })
+  deps.terminal.print(rows.length === 0 ? 'No browser is signed in.' : formatTable(deps.terminal, head, rows))
+  deps.terminal.note('CLIs use tokens instead of sessions. See: muster token list')
+  deps.terminal.printJson({ sessions })
   return EXIT.done
 }
 
 async function endSessions(
-  world: CliWorld,
-  wanted: string | undefined,
+  deps: CliDeps,
+  reference: string | undefined,
   { all = false, ...confirmation }: EndOptions,
 ): Promise<ExitCode> {
-  if (all === (wanted !== undefined)) {
-    throw new CliError('usage', 'Name one session, or use --all', { hint: 'See them with "muster session list".' })
+  if (all === (reference !== undefined)) {
+    throw new CliError('usage', 'Specify either a session or --all', {
+      hint: 'Run "muster session list" to see active sessions.',
+    })
   }
-  const { accounts } = await openServer(world)
-  const { signal } = world
-  // Listed before this command begins a session of its own.
+  const { accounts } = await openServer(deps)
+  const { signal } = deps
+  // List sessions before this command starts its own.
   const sessions = await allItems((page) => accounts.listSessions(page), { signal })
-  const ending = wanted === undefined ? sessions : [findSession(sessions, wanted)]
-  await inConfirmedSession(world, confirmation, 'sign browsers out', async (api) => {
+  const ending = reference === undefined ? sessions : [findSession(sessions, reference)]
+  await inConfirmedSession(deps, confirmation, 'sign out browsers', async (api) => {
     for (const { id } of ending) await api.accounts.endSession(id, { signal })
   })
-  world.terminal.print(`${countWords(ending.length, 'browser')} signed out.`)
-  world.terminal.printJson({ endedSessions: ending.map(({ id }) => id) })
+  deps.terminal.print(`${formatCount(ending.length, 'browser')} signed out.`)
+  deps.terminal.printJson({ endedSessions: ending.map(({ id }) => id) })
   return EXIT.done
 }
 
 /** @throws {CliError} not-found */
-function findSession(sessions: readonly SessionInfo[], wanted: string): SessionInfo {
-  const found = sessions.find(({ id }) => isMeant(id, wanted))
+function findSession(sessions: readonly SessionInfo[], reference: string): SessionInfo {
+  const found = sessions.find(({ id }) => matchesId(id, reference))
   if (found !== undefined) return found
-  throw new CliError('not-found', `No browser is signed in with the id "${wanted}"`, {
-    hint: 'See them with "muster session list".',
+  throw new CliError('not-found', `No session has the ID "${reference}"`, {
+    hint: 'Run "muster session list" to see active sessions.',
   })
 }

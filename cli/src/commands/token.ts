@@ -1,18 +1,18 @@
 import { allItems } from '@muster/protocol/api/paging.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
-import { dayWords, timeWords } from '@muster/protocol/format/time.ts'
-import { ALL_SCOPES, type ApiToken, type Scope } from '@muster/protocol/wire/accounts.ts'
+import { formatDay, formatTime } from '@muster/protocol/format/time.ts'
+import { ALL_SCOPES, type ApiToken, type Scope } from '@muster/protocol/wire/accounts/accounts.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { timeAgo } from '../age.ts'
+import { addConfirmation, type Confirmation, inConfirmedSession } from '../auth/confirmed-session.ts'
+import { openServer } from '../auth/server.ts'
 import { CliError } from '../cli-error.ts'
 import type { CommandHost } from '../command-host.ts'
-import { addConfirmation, type Confirmation, inConfirmedSession } from '../confirmed-session.ts'
-import { requireFree, writeNewFile } from '../new-file.ts'
-import { openServer } from '../server.ts'
-import { isMeant, shortId } from '../short-id.ts'
-import { formatTable } from '../table.ts'
-import type { CliWorld } from '../world.ts'
+import type { CliDeps } from '../deps.ts'
+import { requireNewFile, writeNewFile } from '../files/new-file.ts'
+import { timeAgo } from '../terminal/format-age.ts'
+import { matchesId, shortId } from '../terminal/short-id.ts'
+import { formatTable } from '../terminal/table.ts'
 
 interface CreateOptions extends Confirmation {
   readonly scope: readonly Scope[]
@@ -20,43 +20,41 @@ interface CreateOptions extends Confirmation {
   readonly out?: string
 }
 
-const MOST_DAYS = 366
+const MAX_DAYS = 366
 const EXAMPLES = `
 Examples:
   muster token create nightly --scope contexts:read --scope machines:read
   muster token create nightly --scope contexts:write --days 7 --out nightly.token
   MUSTER_TOKEN=$(cat nightly.token) muster context list
 
-The token alone is on standard output. It is shown only this once.`
+Only the token is written to standard output. It is not shown again.`
 
 /** `muster token …` */
 export function addTokenCommands(parent: Command, host: CommandHost): void {
-  const list = parent.command('list').description('list the tokens of your command lines and scripts')
+  const list = parent.command('list').description('List your API tokens')
   list.action(() => host.run(list, listTokens))
 
   const create = parent
     .command('create')
-    .description('make a token for a script, which may do no more than you say')
-    .argument('<name>', 'what it is for, so that you recognize it later')
+    .description('Create an API token with limited scopes')
+    .argument('<name>', 'Name that identifies the token later')
     .addOption(
-      new Option('--scope <scope>', 'what it may do; may be repeated')
+      new Option('--scope <scope>', 'Scope to grant (repeatable)')
         .choices(ALL_SCOPES)
         .argParser(collectScope)
         .makeOptionMandatory(),
     )
-    .option('--days <number>', `how long it holds, 1 to ${MOST_DAYS}`, readDays, 90)
-    .option('--out <file>', 'write the token to a new file that only you can read')
+    .option('--days <number>', `Days until the token expires, 1 to ${MAX_DAYS}`, readDays, 90)
+    .option('--out <file>', 'Write the token to a new file readable only by you')
     .addHelpText('after', EXAMPLES)
   addConfirmation(create)
-  create.action((name: string, options: CreateOptions) =>
-    host.run(create, (world) => createToken(world, name, options)),
-  )
+  create.action((name: string, options: CreateOptions) => host.run(create, (deps) => createToken(deps, name, options)))
 
   const revoke = addConfirmation(parent.command('revoke'))
-    .description('take a token back; whoever has it can do nothing with it any more')
-    .argument('<token>', 'its name, or its id in the list; never the token itself')
-  revoke.action((wanted: string, options: Confirmation) =>
-    host.run(revoke, (world) => revokeToken(world, wanted, options)),
+    .description('Revoke an API token')
+    .argument('<token>', 'Token name or ID (not the token itself)')
+  revoke.action((reference: string, options: Confirmation) =>
+    host.run(revoke, (deps) => revokeToken(deps, reference, options)),
   )
 }
 
@@ -68,71 +66,73 @@ function collectScope(text: string, before: readonly Scope[] = []): readonly Sco
 
 function readDays(text: string): number {
   const days = Number(text)
-  if (Number.isInteger(days) && days >= 1 && days <= MOST_DAYS) return days
-  throw new InvalidArgumentError(`It must be a whole number from 1 to ${MOST_DAYS}.`)
+  if (Number.isInteger(days) && days >= 1 && days <= MAX_DAYS) return days
+  throw new InvalidArgumentError(`Expected an integer from 1 to ${MAX_DAYS}.`)
 }
 
-async function listTokens(world: CliWorld): Promise<ExitCode> {
-  const tokens = await readTokens(world)
+async function listTokens(deps: CliDeps): Promise<ExitCode> {
+  const tokens = await readTokens(deps)
   const rows = tokens.map(({ id, name, scopes, lastUsedAt, expiresAt, isCurrent }) => [
     shortId(id),
     isCurrent ? `${name} (this one)` : name,
-    scopes.length === ALL_SCOPES.length ? 'everything' : scopes.join(', '),
-    lastUsedAt === undefined ? 'never' : timeAgo(world, lastUsedAt),
-    dayWords(expiresAt),
+    scopes.length === ALL_SCOPES.length ? 'all' : scopes.join(', '),
+    lastUsedAt === undefined ? 'never' : timeAgo(deps, lastUsedAt),
+    formatDay(expiresAt),
   ])
-  const head = ['ID', 'NAME', 'MAY', 'LAST USED', 'UNTIL']
-  world.terminal.print(rows.length === 0 ? 'No tokens.' : formatTable(world.terminal, head, rows))
-  world.terminal.printJson({ tokens })
+  const head = ['ID', 'NAME', 'SCOPES', 'LAST USED', 'EXPIRES']
+  deps.terminal.print(rows.length === 0 ? 'No tokens.' : formatTable(deps.terminal, head, rows))
+  deps.terminal.printJson({ tokens })
   return EXIT.done
 }
 
-async function readTokens(world: CliWorld): Promise<readonly ApiToken[]> {
-  const { accounts } = await openServer(world)
-  return await allItems((page) => accounts.listTokens(page), { signal: world.signal })
+async function readTokens(deps: CliDeps): Promise<readonly ApiToken[]> {
+  const { accounts } = await openServer(deps)
+  return await allItems((page) => accounts.listTokens(page), { signal: deps.signal })
 }
 
-async function createToken(world: CliWorld, name: string, options: CreateOptions): Promise<ExitCode> {
+async function createToken(deps: CliDeps, name: string, options: CreateOptions): Promise<ExitCode> {
   const { scope, days, out, ...confirmation } = options
-  requireFree(out)
-  const { terminal, signal } = world
-  const wish = { name, scopes: [...scope], expiresInDays: days }
-  const { token, info } = await inConfirmedSession(world, confirmation, 'make a token', ({ accounts }) =>
-    accounts.createToken(wish, { signal }),
+  requireNewFile(out)
+  const { terminal, signal } = deps
+  const request = { name, scopes: [...scope], expiresInDays: days }
+  const { token, info } = await inConfirmedSession(deps, confirmation, 'create a token', ({ accounts }) =>
+    accounts.createToken(request, { signal }),
   )
-  terminal.note(`This token holds until ${timeWords(info.expiresAt)}. Keep it like a password.`)
+  terminal.note(`This token expires ${formatTime(info.expiresAt)}. Treat it like a password.`)
   if (out === undefined) {
     terminal.print(token)
     terminal.printJson({ token, info })
     return EXIT.done
   }
   await writeNewFile(out, `${token}\n`)
-  terminal.note(`It is in ${out}.`)
+  terminal.note(`Wrote the token to ${out}.`)
   terminal.printJson({ file: out, info })
   return EXIT.done
 }
 
-async function revokeToken(world: CliWorld, wanted: string, options: Confirmation): Promise<ExitCode> {
-  const { id, name, isCurrent } = findToken(await readTokens(world), wanted)
-  await inConfirmedSession(world, options, 'revoke a token', ({ accounts }) =>
-    accounts.revokeToken(id, { signal: world.signal }),
+async function revokeToken(deps: CliDeps, reference: string, options: Confirmation): Promise<ExitCode> {
+  const { id, name, isCurrent } = findToken(await readTokens(deps), reference)
+  await inConfirmedSession(deps, options, 'revoke a token', ({ accounts }) =>
+    accounts.revokeToken(id, { signal: deps.signal }),
   )
-  world.terminal.print(`The token "${printable(name)}" is worth nothing any more.`)
-  if (isCurrent) world.terminal.note('It was that of this command line. Sign in again with "muster login".')
-  world.terminal.printJson({ tokenId: id, name })
+  deps.terminal.print(`Revoked token "${printable(name)}".`)
+  if (isCurrent) deps.terminal.note('This CLI was using that token. Sign in again with "muster login".')
+  deps.terminal.printJson({ tokenId: id, name })
   return EXIT.done
 }
 
 /** @throws {CliError} not-found, usage */
-function findToken(tokens: readonly ApiToken[], wanted: string): ApiToken {
-  const found = tokens.filter(({ id, name }) => name === wanted || isMeant(id, wanted))
+function findToken(tokens: readonly ApiToken[], reference: string): ApiToken {
+  const found = tokens.filter(({ id, name }) => name === reference || matchesId(id, reference))
   const [first, second] = found
-  // What was given may be the token itself, which belongs in no message.
+  // Do not echo the argument: it may be the secret token itself.
   if (first === undefined) {
-    throw new CliError('not-found', 'You have no token of that name', { hint: 'See them with "muster token list".' })
+    throw new CliError('not-found', 'You have no token with that name', {
+      hint: 'Run "muster token list" to see your tokens.',
+    })
   }
   if (second === undefined) return first
-  throw new CliError('usage', `Several tokens are named "${first.name}"`, {
-    hint: `Name one by its id: ${found.map(({ id }) => shortId(id)).join(', ')}`,
+  throw new CliError('usage', `Multiple tokens are named "${first.name}"`, {
+    hint: `Specify one by ID: ${found.map(({ id }) => shortId(id)).join(', ')}`,
   })
 }

@@ -1,30 +1,30 @@
-import { timeWords } from '@muster/protocol/format/time.ts'
+import { formatTime } from '@muster/protocol/format/time.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
+import { openServer } from '../auth/server.ts'
+import { signInJson } from '../auth/sign-in.ts'
 import type { CommandHost } from '../command-host.ts'
-import { openServer } from '../server.ts'
-import { signInJson } from '../sign-in.ts'
-import { formatFields } from '../table.ts'
-import type { CliWorld } from '../world.ts'
+import type { CliDeps } from '../deps.ts'
+import { formatFields } from '../terminal/table.ts'
 
 /** `muster whoami` */
 export function addWhoami(parent: Command, host: CommandHost): void {
-  const command = parent.command('whoami').description('show the coordinator, your account and what the token may do')
+  const command = parent.command('whoami').description('Show the current coordinator, account and token scopes')
   command.action(() => host.run(command, whoami))
 }
 
-async function whoami(world: CliWorld): Promise<ExitCode> {
-  const api = await openServer(world)
-  const session = await api.accounts.session({ signal: world.signal })
+async function whoami(deps: CliDeps): Promise<ExitCode> {
+  const api = await openServer(deps)
+  const session = await api.accounts.session({ signal: deps.signal })
   const { account, scopes, expiresAt } = session
-  world.terminal.print(
-    formatFields(world.terminal, [
+  deps.terminal.print(
+    formatFields(deps.terminal, [
       ['server', api.baseUrl],
       ['account', account.login],
-      ['may', scopes.join(', ')],
-      ['until', timeWords(expiresAt)],
+      ['scopes', scopes.join(', ')],
+      ['expires', formatTime(expiresAt)],
     ]),
   )
-  world.terminal.printJson(signInJson(api.baseUrl, session))
+  deps.terminal.printJson(signInJson(api.baseUrl, session))
   return EXIT.done
 }

@@ -2,34 +2,34 @@ import { once } from 'node:events'
 import { readFile, writeFile } from 'node:fs/promises'
 import { connect, createServer } from 'node:net'
 import { join } from 'node:path'
+import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { aborted } from '@muster/runtime/async/aborted.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
-import { messageOf } from '@muster/runtime/logging/message-of.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
 import { CliError } from '../cli-error.ts'
-import type { CliWorld } from '../world.ts'
+import type { CliDeps } from '../deps.ts'
 import { openQmp, type Qmp } from './qmp.ts'
 import type { Vm } from './vm-folder.ts'
 import { runVmProgram } from './vm-programs.ts'
 
-/** Address of this computer for its virtual machines: what listens on the loopback is reached there. */
+/** The host's address inside a VM. It maps to the host's loopback. */
 export const HOST_ADDRESS = '10.0.2.2'
-/** How long a system may take to shut down. */
-const SHUT_DOWN_MS = 90_000
-/** What connecting to a socket says when no program has it open. */
+/** Timeout for a clean shutdown. */
+const SHUTDOWN_TIMEOUT_MS = 90_000
+/** Error codes that mean nothing is listening on a socket. */
 const OFF: ReadonlySet<string> = new Set(['ENOENT', 'ECONNREFUSED'])
 const KERNEL_LINE = 'console=ttyS0 root=/dev/nvme0n1 rw'
 
-/** Switches one on. It goes on when this program ends. @throws {CliError} vm-failed */
-export async function startVm(world: CliWorld, vm: Vm): Promise<void> {
+/** Starts a VM, which keeps running after the CLI exits. @throws {CliError} vm-failed */
+export async function startVm(deps: CliDeps, vm: Vm): Promise<void> {
   const port = await freePort()
   await writeFile(sshConfigOf(vm), sshConfig(vm, port), { mode: 0o600 })
-  await runVmProgram(world, 'qemu-system-x86_64', qemuArguments(vm, port))
+  await runVmProgram(deps, 'qemu-system-x86_64', qemuArguments(vm, port))
 }
 
-/** Whether it is on. @throws when that cannot be found out */
+/** Whether the VM is running. @throws if that cannot be determined */
 export async function isOn(vm: Vm): Promise<boolean> {
-  // QEMU talks to one at a time: while another command waits for it to shut down, it says nothing here.
+  // Only test the connection. QMP serves one client at a time, so it may be busy with another command's shutdown.
   const socket = connect(monitorOf(vm))
   try {
     await once(socket, 'connect')
@@ -43,21 +43,21 @@ export async function isOn(vm: Vm): Promise<boolean> {
 }
 
 /**
- * Shuts its system down, and cuts the power if that takes too long. Does nothing to one that is off.
+ * Shuts down a VM, powering it off after a timeout. Does nothing if it is already off.
  *
- * @param isHard - cut it at once
+ * @param isHard - power off immediately
  */
-export async function stopVm({ clock, signal }: CliWorld, vm: Vm, isHard: boolean): Promise<void> {
+export async function stopVm({ clock, signal }: CliDeps, vm: Vm, isHard: boolean): Promise<void> {
   const monitor = await openMonitor(vm)
   if (monitor === undefined) return
   try {
     if (!isHard) await monitor.execute('system_powerdown')
-    const limit = timeoutSignal(clock, isHard ? 0 : SHUT_DOWN_MS, signal)
+    const limit = timeoutSignal(clock, isHard ? 0 : SHUTDOWN_TIMEOUT_MS, signal)
     const isOff = await Promise.race([monitor.closed.then(() => true), aborted(limit.signal).then(() => false)])
     limit.cancel()
     signal.throwIfAborted()
     if (isOff) return
-    // Its socket may close before the answer is there.
+    // The socket may close before the response arrives.
     await monitor.execute('quit').catch(() => undefined)
     await monitor.closed
   } finally {
@@ -65,12 +65,12 @@ export async function stopVm({ clock, signal }: CliWorld, vm: Vm, isHard: boolea
   }
 }
 
-/** All that its system has written to the serial console. */
+/** Reads everything that the VM has written to its serial console. */
 export async function readConsoleLog({ folder }: Vm): Promise<string> {
   return await readFile(join(folder, 'console.log'), 'utf8').catch(() => '')
 }
 
-/** File that tells `ssh -F` how to log in, as root. */
+/** Path of the `ssh -F` config for logging in as root. */
 export function sshConfigOf({ folder }: Vm): string {
   return join(folder, 'ssh')
 }
@@ -90,7 +90,7 @@ function sshConfig({ folder, record }: Vm, port: number): string {
   ].join('\n')
 }
 
-/** Undefined when it is off. */
+/** Returns undefined if the VM is off. */
 async function openMonitor(vm: Vm): Promise<Qmp | undefined> {
   try {
     return await openQmp(monitorOf(vm))
@@ -100,7 +100,7 @@ async function openMonitor(vm: Vm): Promise<Qmp | undefined> {
   }
 }
 
-/** The control socket of its QEMU. */
+/** Path of the VM's QMP socket. */
 function monitorOf({ folder }: Vm): string {
   return join(folder, 'monitor')
 }
@@ -111,12 +111,12 @@ function qemuArguments({ folder, record }: Vm, port: number): readonly string[] 
   const serial = `socket,id=serial,path=${escaped(join(folder, 'serial'))},server=on,wait=off`
   return [
     ...['-name', `muster-${name}`, '-nodefaults', '-no-user-config', '-display', 'none', '-daemonize'],
-    // In this order: the processor's own help where it can be had.
+    // Prefer KVM, and fall back to TCG.
     ...(isEmulated ? [] : ['-accel', 'kvm']),
     ...['-machine', 'q35', '-accel', 'tcg', '-cpu', 'max', '-smp', `${cpus}`, '-m', `${memoryMiB}`],
     ...['-drive', `${disk('disk.qcow2', 'qcow2')},id=disk,discard=unmap`],
     ...['-drive', `${disk('seed.iso', 'raw')},id=seed,readonly=on`],
-    // A kernel without an initial RAM disk knows no other disks than these.
+    // A kernel without an initrd only has NVMe drivers.
     ...(kernel === undefined
       ? ['-device', 'virtio-blk-pci,drive=disk,bootindex=0', '-device', 'virtio-blk-pci,drive=seed']
       : [
@@ -132,7 +132,7 @@ function qemuArguments({ folder, record }: Vm, port: number): readonly string[] 
   ]
 }
 
-/** In options of QEMU a comma is written twice. */
+/** QEMU options escape a comma by doubling it. */
 function escaped(path: string): string {
   return path.replaceAll(',', ',,')
 }
@@ -143,10 +143,10 @@ async function freePort(): Promise<number> {
   try {
     await once(server, 'listening')
     const address = server.address()
-    if (address === null || typeof address === 'string') throw new Error('it has no port')
+    if (address === null || typeof address === 'string') throw new Error('no port was assigned')
     return address.port
   } catch (cause) {
-    throw new CliError('vm-failed', `This computer has no free port: ${messageOf(cause)}`, { cause })
+    throw new CliError('vm-failed', `Cannot find a free local port: ${messageOf(cause)}`, { cause })
   } finally {
     server.close()
   }

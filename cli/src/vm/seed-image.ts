@@ -1,6 +1,6 @@
-/** Bytes of a sector. */
+/** Sector size in bytes. */
 const SECTOR = 2048
-/** The first 16 are free for boot loaders. */
+/** First sector used. Sectors 0 to 15 are reserved for boot loaders. */
 const VOLUME = 16
 const END_OF_VOLUMES = 17
 const PATH_TABLE = 18
@@ -9,11 +9,11 @@ const ROOT = 20
 const FIRST_FILE = 21
 
 /**
- * An image of a disk with a few small text files, as ISO 9660: the form in which cloud-init takes its seed from a disk. Linux shows the names
- * in small letters.
+ * Builds an ISO 9660 image with a few small text files, for use as a cloud-init seed. Linux shows the file names in
+ * lowercase.
  *
- * @param label - up to 32 letters
- * @param files - texts by name; so few that their names fit into one sector
+ * @param label - up to 32 characters
+ * @param files - contents by name; all directory entries must fit into one sector
  * @see ECMA-119
  */
 export function createSeedImage(label: string, files: Readonly<Record<string, string>>): Uint8Array {
@@ -58,13 +58,13 @@ function volumeDescriptor(label: string, sectors: number): Uint8Array {
   put(140, little(PATH_TABLE, 4))
   put(148, little(PATH_TABLE_OF_OTHERS, 4).toReversed())
   put(156, record([0], ROOT, SECTOR, 2))
-  // Four times without a date: sixteen digits and a time zone each.
+  // Four unset timestamps, each of sixteen digits and a time zone.
   for (let at = 813; at < 881; at += 17) bytes.fill(0x30, at, at + 16)
   put(881, [1])
   return bytes
 }
 
-/** Entry of a folder. @param flags - 2 for a folder */
+/** Builds a directory record. @param flags - 2 for a directory */
 function record(identifier: readonly number[], start: number, length: number, flags: number): readonly number[] {
   const padding = identifier.length % 2 === 0 ? [0] : []
   const rest = [...both32(start), ...both32(length), 0, 0, 0, 0, 0, 0, 0, flags, 0, 0, ...both16(1)]
@@ -72,7 +72,7 @@ function record(identifier: readonly number[], start: number, length: number, fl
   return [size, 0, ...rest, identifier.length, ...identifier, ...padding]
 }
 
-/** A number for machines of both kinds: the smallest part first, then the largest. */
+/** Encodes a number in both byte orders: little-endian, then big-endian. */
 function both32(value: number): readonly number[] {
   return [...little(value, 4), ...little(value, 4).toReversed()]
 }

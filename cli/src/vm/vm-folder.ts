@@ -4,42 +4,42 @@ import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { type Static, Type } from 'typebox'
 import { CliError } from '../cli-error.ts'
-import { readPrivateFile, writePrivateFile } from '../private-file.ts'
-import type { CliWorld } from '../world.ts'
+import type { CliDeps } from '../deps.ts'
+import { readPrivateFile, writePrivateFile } from '../files/private-file.ts'
 
-/** What is written down about a virtual machine of this computer. */
+/** Stored metadata of a local VM. */
 export const VmRecord = Type.Object({
   version: Type.Literal(1),
   name: Type.String(),
-  /** Context that it was started with, as it was named. */
+  /** The context that the VM was created with, as the user typed it. */
   context: Type.String(),
   cpus: Type.Integer(),
   memoryMiB: Type.Integer(),
-  /** The processor's own help for virtual machines is not used. */
+  /** Whether KVM is disabled. */
   isEmulated: Type.Boolean(),
-  /** For disks without a boot loader. */
+  /** Kernel path, for images without a boot loader. */
   kernel: Type.Optional(Type.String()),
-  /** Coordinator, and id of the machine there, once it is paired. */
+  /** Coordinator URL. It is set together with `machineId` once the VM is paired. */
   server: Type.Optional(Type.String()),
   machineId: Type.Optional(Type.String()),
 })
 export type VmRecord = Static<typeof VmRecord>
 
-/** A virtual machine of this computer; everything that belongs to it is in its folder. */
+/** A local VM. All its files are in its folder. */
 export interface Vm {
   readonly folder: string
   readonly record: VmRecord
 }
 
 const NAME = /^[a-z0-9]([a-z0-9-]{0,30}[a-z0-9])?$/
-/** What renaming a folder says when there is another one that is not empty. */
+/** Error codes for renaming onto a non-empty folder. */
 const TAKEN: ReadonlySet<string> = new Set(['EEXIST', 'ENOTEMPTY'])
 const RECORD = 'vm.json'
-const REMEDY = 'Remove its folder, and start another one.'
-/** Longest path of a socket. */
+const REMEDY = "Delete the VM's folder and create a new VM."
+/** Maximum length of a Unix socket path. */
 const MAX_SOCKET_PATH = 107
 
-/** A name for a virtual machine from that of a context. */
+/** Derives a VM name from a context reference. */
 export function vmNameFor(context: string): string {
   const plain = context
     .replace(/^.*\/|@.*$/g, '')
@@ -49,50 +49,50 @@ export function vmNameFor(context: string): string {
 }
 
 /**
- * Makes the folder of a new one, which nobody else can read.
+ * Creates the private folder for a new VM.
  *
- * @throws {CliError} usage - the name is taken, or none
+ * @throws {CliError} usage - the name is invalid or taken
  */
-export async function createVmFolder(world: CliWorld, record: VmRecord): Promise<Vm> {
+export async function createVmFolder(deps: CliDeps, record: VmRecord): Promise<Vm> {
   const { name } = record
   if (!NAME.test(name)) {
-    const hint = 'It has up to 32 small letters, digits and inner dashes. Choose one with --name.'
-    throw new CliError('usage', `"${name}" cannot be the name of a virtual machine`, { hint })
+    const hint = 'Use up to 32 lowercase letters, digits and inner dashes. Set the name with --name.'
+    throw new CliError('usage', `"${name}" is not a valid VM name`, { hint })
   }
-  const folder = join(vmsFolder(world), name)
+  const folder = join(vmsFolder(deps), name)
   if (Buffer.byteLength(join(folder, 'monitor')) > MAX_SOCKET_PATH) {
     throw new CliError('usage', `The path ${folder} is too long for a socket`, {
-      hint: 'Name a shorter folder with XDG_STATE_HOME.',
+      hint: 'Set XDG_STATE_HOME to a shorter path.',
     })
   }
-  // Complete before it has its name: what is cut off here takes no name away.
-  const unfinished = join(vmsFolder(world), `.${name}`)
+  // Build the folder under a temporary name, so that an interruption does not reserve the real one.
+  const unfinished = join(vmsFolder(deps), `.${name}`)
   await rm(unfinished, { recursive: true, force: true })
   await mkdir(unfinished, { recursive: true, mode: 0o700 })
   await writeVm({ folder: unfinished, record })
   await rename(unfinished, folder).catch(async (error: unknown) => {
     await rm(unfinished, { recursive: true, force: true })
     if (!TAKEN.has(systemCode(error) ?? '')) throw error
-    throw new CliError('usage', `There is a virtual machine "${name}" already`, {
-      hint: `Choose another name with --name, or end that one: muster vm delete ${name}`,
+    throw new CliError('usage', `A VM named "${name}" already exists`, {
+      hint: `Choose another name with --name, or delete the existing VM: muster vm delete ${name}`,
     })
   })
   return { folder, record }
 }
 
-/** Replaces what is written down about it. */
+/** Saves a VM's metadata. */
 export async function writeVm({ folder, record }: Vm): Promise<void> {
   await writePrivateFile(join(folder, RECORD), record)
 }
 
-/** All of this computer, by name. */
-export async function listVms(world: CliWorld): Promise<readonly Vm[]> {
-  const names = await readdir(vmsFolder(world)).catch((error: unknown) => {
+/** Lists all local VMs, sorted by name. */
+export async function listVms(deps: CliDeps): Promise<readonly Vm[]> {
+  const names = await readdir(vmsFolder(deps)).catch((error: unknown) => {
     if (systemCode(error) === 'ENOENT') return []
     throw error
   })
   const read = async (name: string): Promise<readonly Vm[]> => {
-    const folder = join(vmsFolder(world), name)
+    const folder = join(vmsFolder(deps), name)
     const record = await readPrivateFile(join(folder, RECORD), VmRecord, REMEDY)
     return record === undefined ? [] : [{ folder, record }]
   }
@@ -101,19 +101,19 @@ export async function listVms(world: CliWorld): Promise<readonly Vm[]> {
 }
 
 /** @throws {CliError} not-found */
-export async function findVm(world: CliWorld, name: string): Promise<Vm> {
-  const found = (await listVms(world)).find(({ record }) => record.name === name)
+export async function findVm(deps: CliDeps, name: string): Promise<Vm> {
+  const found = (await listVms(deps)).find(({ record }) => record.name === name)
   if (found !== undefined) return found
-  throw new CliError('not-found', `There is no virtual machine "${name}" on this computer`, {
-    hint: 'See them with "muster vm list".',
+  throw new CliError('not-found', `There is no VM named "${name}" on this computer`, {
+    hint: 'Run "muster vm list" to see local VMs.',
   })
 }
 
-/** Removes everything of one that is off. */
+/** Deletes all files of a stopped VM. */
 export async function removeVm({ folder }: Vm): Promise<void> {
   await rm(folder, { recursive: true, force: true })
 }
 
-function vmsFolder({ environment }: CliWorld): string {
+function vmsFolder({ environment }: CliDeps): string {
   return join(environment.stateFolder, 'vms')
 }

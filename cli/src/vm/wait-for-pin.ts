@@ -1,45 +1,45 @@
 import { join } from 'node:path'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { CliError } from '../cli-error.ts'
-import type { CliWorld } from '../world.ts'
-import { createTextOfConsole, lastPin } from './console-text.ts'
+import type { CliDeps } from '../deps.ts'
+import { createConsoleFilter, lastPin } from './console-text.ts'
 import { isOn, readConsoleLog } from './run-vm.ts'
 import type { Vm } from './vm-folder.ts'
 
-/** A processor that is emulated needs minutes for a boot, and the agent has to be fetched. */
-const LIMIT_MS = 20 * 60_000
-const LOOK_MS = 1000
-/** Lines of the console that an error shows. */
+/** Timeout for the PIN to appear. An emulated boot takes minutes, and the agent must be downloaded too. */
+const TIMEOUT_MS = 20 * 60_000
+const POLL_INTERVAL_MS = 1000
+/** Number of console lines to include in an error. */
 const TAIL_LINES = 15
 const STEP = /muster-bootstrap(?:\.sh)?(?:\[\d+\])?: (.+)/
 
 /**
- * Waits until the agent shows a PIN on the console, and tells what happens meanwhile.
+ * Waits for the agent to show a PIN on the console, printing bootstrap progress meanwhile.
  *
- * @throws {CliError} vm-failed - it is off, or shows none for too long
+ * @throws {CliError} vm-failed - the VM powered off or timed out
  */
-export async function waitForPin(world: CliWorld, vm: Vm): Promise<string> {
-  const { terminal, clock, signal } = world
-  const until = clock.monotonic() + LIMIT_MS
-  terminal.note(`Booting ${vm.record.name}. Its console is written to ${join(vm.folder, 'console.log')}`)
-  let told = 0
+export async function waitForPin(deps: CliDeps, vm: Vm): Promise<string> {
+  const { terminal, clock, signal } = deps
+  const until = clock.monotonic() + TIMEOUT_MS
+  terminal.note(`Booting ${vm.record.name}. Console log: ${join(vm.folder, 'console.log')}`)
+  let printedSteps = 0
   for (;;) {
-    const log = createTextOfConsole()(await readConsoleLog(vm))
+    const log = createConsoleFilter()(await readConsoleLog(vm))
     const pin = lastPin(log)
     if (pin !== undefined) return pin
     const steps = log.split('\n').flatMap((line) => STEP.exec(line)?.[1] ?? [])
-    for (const step of steps.slice(told)) terminal.note(`  ${printable(step)}`)
-    told = steps.length
-    if (!(await isOn(vm))) throw failed(vm, 'has switched itself off', log)
-    if (clock.monotonic() > until) throw failed(vm, `has shown no PIN for ${LIMIT_MS / 60_000} minutes`, log)
-    await clock.sleep(LOOK_MS, signal)
+    for (const step of steps.slice(printedSteps)) terminal.note(`  ${printable(step)}`)
+    printedSteps = steps.length
+    if (!(await isOn(vm))) throw failed(vm, 'powered off', log)
+    if (clock.monotonic() > until) throw failed(vm, `did not show a PIN within ${TIMEOUT_MS / 60_000} minutes`, log)
+    await clock.sleep(POLL_INTERVAL_MS, signal)
   }
 }
 
 function failed({ record }: Vm, what: string, log: string): CliError {
   const tail = log.trimEnd().split('\n').slice(-TAIL_LINES)
   const shown = tail.map((line) => `  | ${printable(line)}`).join('\n')
-  return new CliError('vm-failed', `${record.name} ${what}. The end of its console:\n${shown}`, {
-    hint: 'The image needs cloud-init, a serial console, and a way to the coordinator. The machine was removed again.',
+  return new CliError('vm-failed', `${record.name} ${what}. Last console output:\n${shown}`, {
+    hint: 'The image needs cloud-init, a serial console and network access to the coordinator. The VM was deleted.',
   })
 }

@@ -1,0 +1,87 @@
+import { join } from 'node:path'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { ClientRecord, type ClientStore, type OwnerClient, openClient } from '@muster/protocol/orders/client.ts'
+import { knowsClient } from '@muster/protocol/orders/keyring.ts'
+import { type OwnedMachine, openMachine } from '@muster/protocol/orders/owned-machine.ts'
+import { openParty, type Party } from '@muster/protocol/orders/party.ts'
+import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
+import { isoTime } from '@muster/runtime/time/iso-time.ts'
+import { Type } from 'typebox'
+import { CliError } from '../cli-error.ts'
+import type { CliDeps } from '../deps.ts'
+import { readPrivateFile, writePrivateFile } from '../files/private-file.ts'
+
+/** This CLI's signing keys, by coordinator and account. Machines accept the orders that they sign. */
+const KeysFile = Type.Object({ version: Type.Literal(1), clients: Type.Record(Type.String(), ClientRecord) })
+
+const KEYS_FILE = 'keys.json'
+
+const REMEDY = 'Restore the file from a backup. Or delete it and approve this CLI again with "muster client link".'
+
+/** Opens this CLI as a client of the account and syncs the keyring with the account's other clients. */
+export async function openOwnerClient(deps: CliDeps, api: ApiClient): Promise<OwnerClient> {
+  const { account } = await api.accounts.session({ signal: deps.signal })
+  const client = await openClient({
+    api,
+    accountId: account.id,
+    name: `muster on ${deps.environment.hostname}`.replaceAll(/[@/]/g, ' ').slice(0, 100),
+    store: createStore(deps.environment.configFolder, `${api.baseUrl} ${account.id}`),
+    random: deps.random,
+    now: () => isoTime(deps.clock.now()),
+  })
+  await client.synchronize(deps.signal)
+  return client
+}
+
+/** Whether this client is in the account's keyring, and so trusted by machines and cloud agents. */
+export function isKnownClient(client: OwnerClient): boolean {
+  return client.keyring().version > 0 && knowsClient(client.keyring(), client.party.keys.signing)
+}
+
+/** Hint for a client that is not trusted yet. */
+export const APPROVE_CLIENT_HINT = 'Run "muster client link" to approve it.'
+
+/** The keys that this CLI uses to sign orders for one account. */
+export interface StoredParty {
+  readonly account: string
+  readonly party: Party
+}
+
+/**
+ * Loads this CLI's keys for each account on a server, without contacting the coordinator.
+ *
+ * @throws {CliError} not-signed-in - there are no keys
+ */
+export async function storedParties({ environment }: CliDeps, server: string): Promise<readonly StoredParty[]> {
+  const stored = await readKeys(environment.configFolder)
+  const records = Object.entries(stored?.clients ?? {}).filter(([entry]) => entry.startsWith(`${server} `))
+  const parties = await Promise.all(
+    records.map(async ([, { keyring, party }]) => ({ account: keyring.accountId, party: await openParty(party) })),
+  )
+  if (parties.length > 0) return parties
+  throw new CliError('not-signed-in', 'No cloud agent trusts this CLI yet', {
+    hint: `Run "muster client link" here while ${server} is up. Or use a CLI that you have deployed from before.`,
+  })
+}
+
+/** Opens a channel for sending orders to a machine. @throws {OrderError} unknown-machine */
+export function connectToMachine(deps: CliDeps, client: OwnerClient, machine: Machine): OwnedMachine {
+  return openMachine(client, client.keysOf(machine), { clock: deps.clock, signal: deps.signal })
+}
+
+function readKeys(configFolder: string) {
+  return readPrivateFile(join(configFolder, KEYS_FILE), KeysFile, REMEDY)
+}
+
+function createStore(configFolder: string, entry: string): ClientStore {
+  return {
+    load: async () => (await readKeys(configFolder))?.clients[entry],
+    async save(record) {
+      const stored = (await readKeys(configFolder)) ?? { version: 1, clients: {} }
+      await writePrivateFile(join(configFolder, KEYS_FILE), {
+        ...stored,
+        clients: { ...stored.clients, [entry]: record },
+      })
+    },
+  }
+}

@@ -1,0 +1,74 @@
+import { type ApiClient, createApiClient } from '@muster/protocol/api/client.ts'
+import { Secret } from '@muster/protocol/secret.ts'
+import { CliError } from '../cli-error.ts'
+import type { CliDeps } from '../deps.ts'
+import { version } from '../version.ts'
+import { loadCredentials } from './credentials.ts'
+
+/** User-Agent header sent to the coordinator. */
+const USER_AGENT = `muster/${version}`
+
+/**
+ * Normalizes a coordinator URL. The scheme defaults to https (http for loopback), and a path prefix is kept.
+ *
+ * @throws {CliError} usage - the URL is invalid
+ */
+export function decodeServer(input: string): string {
+  const typed = input.trim()
+  const scheme = /^(localhost|127\.\d+\.\d+\.\d+|\[::1\])(:|\/|$)/.test(typed) ? 'http' : 'https'
+  const url = URL.parse(/^[a-z][a-z0-9+.-]*:\/\//i.test(typed) ? typed : `${scheme}://${typed}`)
+  const isWeb = url?.protocol === 'https:' || url?.protocol === 'http:'
+  if (url === null || !isWeb || url.username !== '' || url.search !== '' || url.hash !== '') {
+    throw new CliError('usage', `"${input}" is not a valid coordinator URL`, {
+      hint: 'Use a URL such as https://muster.example.org.',
+    })
+  }
+  return url.origin + url.pathname.replace(/\/+$/, '')
+}
+
+/** Whether the URL is plain HTTP to a non-loopback host. */
+export function isUnencrypted(server: string): boolean {
+  const { protocol, hostname } = new URL(server)
+  return protocol === 'http:' && !/^(localhost|127\.|\[::1\])/.test(hostname)
+}
+
+/**
+ * Resolves the coordinator URL from --server, MUSTER_SERVER or the last sign-in, in that order.
+ *
+ * @throws {CliError} no-server
+ */
+export async function findServer(deps: CliDeps): Promise<string> {
+  const named = deps.server ?? deps.environment.server
+  if (named !== undefined) return decodeServer(named)
+  const { server } = await loadCredentials(deps.environment.configFolder)
+  if (server !== undefined) return server
+  throw new CliError('no-server', 'No coordinator is configured', {
+    hint: 'Sign in with "muster login --server URL", or set MUSTER_SERVER.',
+  })
+}
+
+/** Creates an API client, which is anonymous unless a token is given. */
+export function connect(deps: CliDeps, server: string, token?: Secret): ApiClient {
+  let hasWarned = false
+  const onSlow = () => {
+    if (!hasWarned) deps.terminal.note(`Still waiting for ${server} to respond. Press Ctrl-C to cancel.`)
+    hasWarned = true
+  }
+  const { fetch, random } = deps
+  return createApiClient({ baseUrl: server, fetch, random, token, userAgent: USER_AGENT, onSlow })
+}
+
+/**
+ * Creates an API client that authenticates with MUSTER_TOKEN or the stored token.
+ *
+ * @throws {CliError} no-server, not-signed-in
+ */
+export async function openServer(deps: CliDeps): Promise<ApiClient> {
+  const server = await findServer(deps)
+  const stored = await loadCredentials(deps.environment.configFolder)
+  const token = deps.environment.token ?? stored.signIns[server]?.token
+  if (token !== undefined) return connect(deps, server, new Secret(token))
+  throw new CliError('not-signed-in', `You are not signed in to ${server}`, {
+    hint: `Run: muster login --server ${server}`,
+  })
+}

@@ -1,0 +1,56 @@
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
+import type { Cloud, EnrollmentToken } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import { CliError } from '../cli-error.ts'
+import { isLoopback } from '../contexts/user-data.ts'
+import type { CliDeps } from '../deps.ts'
+import { writeNewFile } from '../files/new-file.ts'
+
+/** Finds a cloud by name, `OWNER/NAME` or ID. @throws {CliError} not-found */
+export async function findCloud(deps: CliDeps, api: ApiClient, reference: string): Promise<Cloud> {
+  const call = { signal: deps.signal }
+  if (/^cld_[0-9a-z]{26}$/.test(reference)) return await api.clouds.get(reference, call)
+  const { items } = await api.clouds.list({ name: reference.split('/').at(-1) ?? '', ...call })
+  const found = items.find((cloud) => referenceOf(cloud) === reference)
+  if (found !== undefined) return found
+  throw new CliError('not-found', `You have no cloud named "${reference}"`, {
+    hint: 'Run "muster cloud list" to see your clouds, or add one: muster cloud add NAME',
+  })
+}
+
+/** Returns a cloud's status label. `ready` means that machines can be launched there. */
+export function stateOfCloud({ isEnabled, isEnrolled, isOnline, report }: Cloud): string {
+  if (!isEnrolled) return 'no agent'
+  if (!isOnline) return 'offline'
+  if (!isEnabled) return 'disabled'
+  return (report?.problems.length ?? 0) > 0 ? 'degraded' : 'ready'
+}
+
+/**
+ * Prints an enrollment token with instructions, or writes it to the `--out` file. Only the token goes to standard
+ * output, so it can be piped to the agent's host without appearing in a command line.
+ */
+export async function printEnrollment(
+  deps: CliDeps,
+  api: ApiClient,
+  { cloud, token, expiresAt }: EnrollmentToken,
+  out: string | undefined,
+): Promise<void> {
+  const { terminal } = deps
+  const command = `muster-cloud-agent enroll --coordinator ${api.baseUrl}`
+  if (isLoopback(api.baseUrl)) {
+    terminal.note(`${api.baseUrl} only works on this machine. On other hosts, use the coordinator's public address.`)
+  }
+  terminal.note('On a host that can reach this cloud, run:')
+  if (out === undefined) {
+    terminal.note(
+      `\n  ${command}\n\nEnter this token when prompted. It is shown only once, is single-use, and expires at ${expiresAt}:\n`,
+    )
+    terminal.print(token)
+    terminal.printJson({ cloud, token, expiresAt, command })
+    return
+  }
+  await writeNewFile(out, `${token}\n`)
+  terminal.note(`\n  ${command} --token-file ${out}\n\nThe token in ${out} is single-use and expires at ${expiresAt}.`)
+  terminal.printJson({ cloud, file: out, expiresAt, command: `${command} --token-file ${out}` })
+}

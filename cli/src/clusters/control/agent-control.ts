@@ -1,0 +1,99 @@
+import type { AgentClient } from '@muster/clusters/operations/agent-client.ts'
+import { amendMachines, countMachines } from '@muster/clusters/operations/amend-machines.ts'
+import { requestConsole } from '@muster/clusters/operations/read-console.ts'
+import { changesNothing, deploymentSteps } from '@muster/clusters/planning/deployment-steps.ts'
+import type { Amendment } from '@muster/protocol/wire/clusters/cluster-orders.ts'
+import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
+import type { CliDeps } from '../../deps.ts'
+import { progressTable, stepLines } from '../format-deployment.ts'
+import { type DeploymentSource, watchDeployment } from '../watch-deployment.ts'
+import type { ClusterControl, DeploymentPatch } from './cluster-control.ts'
+import type { OpenAgent } from './connect-agent.ts'
+
+type MachinesChange = Extract<Amendment['change'], { readonly type: 'machines' }>
+
+/**
+ * Controls a cluster directly at one of its cloud agents, by signed orders. Changes are based on the view fetched when
+ * connecting, and the agent rejects them if the cluster has changed since.
+ */
+export function createAgentControl(deps: CliDeps, { client, party, view }: OpenAgent): ClusterControl {
+  const { terminal, clock } = deps
+  const { deployment, amendment: _amendment, ...cluster } = view
+  const { id, name, definition } = cluster
+  const source = agentSource(client)
+  return {
+    ...source,
+    cluster,
+    canRedeploy: false,
+    findDeployment: async () => deployment,
+    deployed: async () => ({ definition, deployment }),
+    describe: async () => ({ deployment }),
+
+    async costs(since) {
+      return { budget: deployment.state === 'running' ? definition.budget : undefined, days: await client.costs(since) }
+    },
+
+    console: (machine) =>
+      requestConsole(party, deployment, client.console, { clusterId: id, machine, now: clock.now() }),
+
+    async revise(patch) {
+      return (await client.amend(view, toAmendment(deployment, patch(deployment)))).deployment
+    },
+
+    async resize({ counts = [] }, { isWaiting, notes }) {
+      const current = { definition, machines: deployment.machines }
+      const desired = countMachines(current, counts)
+      const steps = deploymentSteps(current, { definition, machines: amendMachines(current, desired) })
+      terminal.note([...stepLines(terminal, steps), ...notes].join('\n'))
+      // Skip past events, so that only this change's progress is shown.
+      await source.newEvents()
+      const machines = desired.filter(({ count }) => count > 0)
+      const changed = changesNothing(steps)
+        ? view
+        : await client.amend(view, { ...toAmendment(deployment, {}), machines })
+      const result = { cluster: name, machines: changed.deployment.machines, steps }
+      if (!isWaiting) {
+        terminal.print(`Updating ${name}. Check progress with "muster cluster show ${name} --via".`)
+        terminal.printJson({ ...result, isReady: false })
+        return EXIT.done
+      }
+      const { progress } = await watchDeployment(deps, source, cluster)
+      terminal.print(progressTable(terminal, progress))
+      terminal.printJson({ ...result, isReady: progress.isDone, services: progress.services })
+      return progress.isDone ? EXIT.done : EXIT.failed
+    },
+
+    async terminate() {
+      if (deployment.state === 'running') await client.amend(view, { type: 'end' })
+    },
+  }
+}
+
+/** Polls a cloud agent for the deployment and for the events of all clouds. */
+function agentSource(client: AgentClient): DeploymentSource {
+  const after: Record<string, number> = {}
+  return {
+    deployment: async () => (await client.show()).deployment,
+    async newEvents() {
+      const entries = await client.events(after)
+      for (const { cloud, number } of entries) after[cloud] = Math.max(after[cloud] ?? 0, number)
+      return entries
+    },
+  }
+}
+
+/** An amendment carries the complete desired state, so fields that the patch omits are copied from the deployment. */
+function toAmendment(deployment: Deployment, patch: DeploymentPatch): MachinesChange {
+  const machines = deployment.machines.filter(({ count }) => count > 0)
+  const { leaving = [], destination } = patch.leaving === undefined ? deployment : patch
+  return {
+    type: 'machines',
+    machines: machines.map(({ service, cloud, count }) => ({ service, cloud, count })),
+    drained: patch.drained ?? deployment.drained ?? [],
+    isPaused: patch.isPaused ?? deployment.isPaused ?? false,
+    leaving,
+    ...withoutUndefined({ destination, replaced: patch.replaced }),
+  }
+}

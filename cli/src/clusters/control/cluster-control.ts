@@ -1,0 +1,70 @@
+import type { DeploymentInput } from '@muster/clusters/deploy/deploy-cluster.ts'
+import type { DeploymentStep } from '@muster/clusters/planning/deployment-steps.ts'
+import type { Cluster, ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { CloudDayCosts } from '@muster/protocol/wire/clusters/costs.ts'
+import type { Deployment, DeploymentChange } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { Origin } from '@muster/protocol/wire/contexts/contexts.ts'
+import type { ContextNotice } from '@muster/protocol/wire/contexts/market.ts'
+import type { ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import type { DeploymentSource } from '../watch-deployment.ts'
+
+/**
+ * Reads and changes one cluster, either through the coordinator or, with `--via`, directly at one of its cloud agents.
+ * Commands get an instance from `withClusterControl` and do not need to know which path it uses.
+ */
+export interface ClusterControl extends DeploymentSource {
+  readonly cluster: KnownCluster
+  /** Whether `resize` can deploy a changed definition. A cloud agent can only change the counts of scalable services. */
+  readonly canRedeploy: boolean
+  /** Like `deployment`, but returns undefined if the cluster has never been deployed. */
+  findDeployment(): Promise<Deployment | undefined>
+  /** Returns the last deployment and the definition that it uses, which may be older than the latest saved one. */
+  deployed(): Promise<{ readonly definition: ClusterDefinition; readonly deployment: Deployment }>
+  /** Returns everything that `cluster show` prints besides the cluster itself. */
+  describe(): Promise<ClusterDetails>
+  /** Returns the daily costs and the budget in force. @param since - a date in UTC */
+  costs(since: string): Promise<{
+    readonly budget: ClusterDefinition['budget']
+    readonly days: readonly CloudDayCosts[]
+  }>
+  /** Returns a machine's recent console output. @param machine - `SERVICE-SLOT` or `SERVICE-SLOT@CLOUD` */
+  console(machine: string): Promise<string>
+  /**
+   * Patches the running deployment: drains, pauses, replaces or migrates machines.
+   *
+   * @param patch - computes the change from the current deployment; may be called again after a concurrent change
+   */
+  revise(patch: (current: Deployment) => DeploymentPatch): Promise<Deployment>
+  /** Changes machine counts, and prints the planned steps, the progress and the result. */
+  resize(request: ResizeRequest, options: ResizeOptions): Promise<ExitCode>
+  /** Starts terminating all machines. @param forgottenClouds - clouds whose agents are not waited for */
+  terminate(forgottenClouds: readonly string[]): Promise<void>
+  /** Deletes the stored definition. Absent with `--via`, because only the coordinator stores it. */
+  deleteDefinition?(): Promise<void>
+}
+
+/** A cluster. Cloud agents do not know its timestamps. */
+export type KnownCluster = Omit<Cluster, 'createdAt' | 'updatedAt'> & Partial<Cluster>
+
+/** A cluster's deployment and market status. Only the coordinator knows `origin` and `notices`. */
+export interface ClusterDetails {
+  readonly deployment: Deployment | undefined
+  readonly origin?: Origin | undefined
+  readonly notices?: readonly ContextNotice[]
+}
+
+/** Fields to change in a deployment. Setting `leaving` also replaces `destination`. */
+export type DeploymentPatch = Omit<DeploymentChange, 'after'>
+
+/** The new machine counts. `definition` and `on` take effect only if `canRedeploy` is true. */
+export type ResizeRequest = Omit<DeploymentInput, 'name'>
+
+/** How `resize` interacts with the user. */
+export interface ResizeOptions {
+  /** Whether to wait until all machines are ready. */
+  readonly isWaiting: boolean
+  /** Lines to print after the planned steps. */
+  readonly notes: readonly string[]
+  /** Returns the confirmation prompt for a redeploy with these steps, or undefined to skip it. */
+  promptFor(steps: readonly DeploymentStep[]): string | undefined
+}

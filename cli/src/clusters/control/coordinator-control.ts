@@ -1,0 +1,83 @@
+import {
+  draftDeployment,
+  findDeployment,
+  keepsContents,
+  requireDeployable,
+} from '@muster/clusters/deploy/deploy-cluster.ts'
+import { definitionToRevise, deployedDefinition } from '@muster/clusters/deploy/deployed-definition.ts'
+import { reviseDeployment } from '@muster/clusters/deploy/revise-deployment.ts'
+import { readConsole } from '@muster/clusters/operations/read-console.ts'
+import { copyDefinition } from '@muster/clusters/sharing/copy-definition.ts'
+import { contextNotices } from '@muster/contexts/market/notices.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
+import { openOwnerClient } from '../../auth/owner-client.ts'
+import type { CliDeps } from '../../deps.ts'
+import { readOrigin } from '../../sharing/origin.ts'
+import { deploy } from '../deploy.ts'
+import { stepLines } from '../format-deployment.ts'
+import { coordinatorSource } from '../watch-deployment.ts'
+import type { ClusterControl } from './cluster-control.ts'
+
+/** Controls a cluster through the coordinator's API. */
+export function createCoordinatorControl(deps: CliDeps, api: ApiClient, cluster: Cluster): ClusterControl {
+  const { terminal, clock, signal } = deps
+  const { id, name } = cluster
+  const call = { signal }
+  return {
+    ...coordinatorSource(deps, api, id, 0),
+    cluster,
+    canRedeploy: true,
+    findDeployment: () => findDeployment(api, id, call),
+
+    async deployed() {
+      const deployment = await api.clusters.deployment(id, call)
+      return { definition: await definitionToRevise(api, cluster, deployment, call), deployment }
+    },
+
+    async describe() {
+      const origin = await readOrigin(deps, api.clusters, cluster)
+      const notices = await contextNotices(api, copyDefinition(cluster), call)
+      // Sharing a cluster shares only its definition, not its deployment.
+      const deployment = cluster.owner === undefined ? await findDeployment(api, id, call) : undefined
+      return { deployment, origin, notices }
+    },
+
+    async costs(since) {
+      const definition = await deployedDefinition(api, cluster, await findDeployment(api, id, call), call)
+      return { budget: definition?.budget, days: await api.clusters.costs(id, since, call) }
+    },
+
+    async console(machine) {
+      return await readConsole(await openOwnerClient(deps, api), { clusterId: id, machine, now: clock.now(), signal })
+    },
+
+    revise: (patch) => reviseDeployment(api, id, patch, call),
+
+    async resize(request, { isWaiting, notes, promptFor }) {
+      const client = await openOwnerClient(deps, api)
+      const draft = await draftDeployment(api, { name, ...request }, { signal, now: clock.now() })
+      terminal.note([...stepLines(terminal, draft.steps), ...notes].join('\n'))
+      requireDeployable(draft)
+      const prompt = promptFor(draft.steps)
+      return await deploy(deps, client, draft, { prompt, isWaiting, keepsBundle: keepsContents(draft) })
+    },
+
+    async terminate(forgottenClouds) {
+      const { clouds } = await api.clusters.undeploy(id, forgottenClouds, call)
+      for (const cloud of clouds) {
+        if (cloud.isOnline || forgottenClouds.includes(cloud.name)) continue
+        const remaining = formatCount(cloud.machines.length, 'machine')
+        terminal.note(
+          `The agent for ${cloud.name} is offline; ${remaining} may still be running there. If it is gone for good, use --forget.`,
+        )
+      }
+    },
+
+    async deleteDefinition() {
+      const { etag } = await api.clusters.get(id, call)
+      await api.clusters.remove(id, etag, call)
+    },
+  }
+}

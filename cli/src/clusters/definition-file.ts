@@ -1,0 +1,63 @@
+import { annotate } from '@muster/contexts/userdata/diagnostics/annotate.ts'
+import type { Diagnostic } from '@muster/contexts/userdata/diagnostics/diagnostic.ts'
+import type { NewCluster } from '@muster/protocol/wire/clusters/clusters.ts'
+import { CliError } from '../cli-error.ts'
+import { diagnosticJson, displayName } from '../contexts/check-context.ts'
+import type { CliDeps } from '../deps.ts'
+import { readBytes } from '../files/text-file.ts'
+
+/** A cluster definition file with its diagnostics. */
+export interface CheckedCluster {
+  /** Name of the file as given; `<stdin>` for standard input. */
+  readonly file: string
+  readonly diagnostics: readonly Diagnostic[]
+  /** Undefined if the file has errors. */
+  readonly cluster: NewCluster | undefined
+  /** The definition that the file was copied from, as `OWNER/NAME@VERSION`. */
+  readonly origin: string | undefined
+}
+
+/** Maximum file size in bytes. It exceeds the parser's character limit because characters can be multi-byte. */
+const MAX_FILE_BYTES = 1024 * 1024
+
+/** Validates a definition file offline and prints its diagnostics. @throws {CliError} bad-file */
+export async function checkCluster(deps: CliDeps, file: string): Promise<CheckedCluster> {
+  const bytes = await readBytes(deps.terminal, file, MAX_FILE_BYTES)
+  const text = new TextDecoder().decode(bytes)
+  // Imported lazily to keep the YAML parser out of startup.
+  const { decodeClusterFile } = await import('@muster/clusters/definition/parse-definition.ts')
+  const { cluster, origin, diagnostics } = decodeClusterFile(text)
+  if (diagnostics.length > 0) {
+    const shown = annotate(diagnostics, text, { file: displayName(file) }).trimEnd()
+    deps.terminal.report(shown, { file: displayName(file), diagnostics: diagnostics.map(diagnosticJson) })
+  }
+  return { file: displayName(file), diagnostics, cluster, origin }
+}
+
+/**
+ * Reads a definition file, printing its diagnostics and failing on errors.
+ *
+ * @throws {CliError} bad-file, invalid-context
+ */
+export async function requireCluster(deps: CliDeps, file: string): Promise<NewCluster> {
+  return (await requireClusterWithOrigin(deps, file)).cluster
+}
+
+/** Like `requireCluster`, but also returns the file's origin. @throws {CliError} bad-file, invalid-context */
+export async function requireClusterWithOrigin(
+  deps: CliDeps,
+  file: string,
+): Promise<{ readonly cluster: NewCluster; readonly origin: string | undefined }> {
+  const checked = await checkCluster(deps, file)
+  const { cluster, origin } = checked
+  if (cluster === undefined) throw invalidCluster(checked)
+  return { cluster, origin }
+}
+
+/** Creates the error for an invalid definition whose diagnostics have already been printed. */
+function invalidCluster({ file, diagnostics }: CheckedCluster): CliError {
+  const count = diagnostics.filter(({ severity }) => severity === 'error').length
+  return new CliError('invalid-context', `${file} has ${count === 1 ? 'an error' : `${count} errors`}`, {
+    hint: 'Fix the problems listed above.',
+  })
+}

@@ -1,0 +1,108 @@
+import { type BundleContents, openBundle, packBundle } from '@muster/clusters/deploy/context-bundle.ts'
+import { type DeploymentDraft, startDeployment } from '@muster/clusters/deploy/deploy-cluster.ts'
+import { noteFileOrigin } from '@muster/clusters/sharing/record-origin.ts'
+import { ApiError } from '@muster/protocol/api/api-error.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
+import type { OwnerClient } from '@muster/protocol/orders/client.ts'
+import type { ContextNotice } from '@muster/protocol/wire/contexts/market.ts'
+import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import { APPROVE_CLIENT_HINT, isKnownClient } from '../auth/owner-client.ts'
+import { CliError, isAbort } from '../cli-error.ts'
+import { plainText } from '../contexts/stored-context.ts'
+import type { CliDeps } from '../deps.ts'
+import { rememberAgents } from './agent-addresses.ts'
+import { draftJson, progressTable } from './format-deployment.ts'
+import { coordinatorSource, readLog, watchDeployment } from './watch-deployment.ts'
+
+/** Options for `deploy`. */
+export interface DeployOptions {
+  readonly passphraseFile?: string | undefined
+  /** Generate new cluster secrets instead of decrypting the existing ones. */
+  readonly newSecrets?: boolean | undefined
+  /** Reuse the existing context bundle instead of sealing a new one. */
+  readonly keepsBundle?: boolean
+  /** The definition that the file was copied from, as `OWNER/NAME@VERSION`. */
+  readonly origin?: string | undefined
+  /** Deprecation and withdrawal notices for the cluster's contexts, included in `--json`. */
+  readonly notices?: readonly ContextNotice[] | undefined
+  /** Confirmation prompt. Undefined to skip it. */
+  readonly prompt: string | undefined
+  /** Whether to wait until all machines are ready. */
+  readonly isWaiting: boolean
+}
+
+/**
+ * Confirms a draft, starts the deployment and shows its progress.
+ *
+ * @param client - must be opened before drafting, because registering an account's first client changes its deployments
+ */
+export async function deploy(
+  deps: CliDeps,
+  client: OwnerClient,
+  draft: DeploymentDraft,
+  options: DeployOptions,
+): Promise<ExitCode> {
+  const { terminal, signal } = deps
+  const { api } = client
+  const contents = options.keepsBundle === true ? undefined : await packContents(deps, client, draft, options)
+  if (options.prompt !== undefined && !(await terminal.confirm(options.prompt, signal))) {
+    throw new CliError('declined', 'Nothing was changed')
+  }
+  const known = draft.present === undefined ? [] : await readLog(deps, api, draft.present.id, 0)
+  const clients = client.keyring().clients.map(({ sealing }) => sealing)
+  const { cluster, deployment } = await startDeployment(api, draft, { contents, clients }, { signal })
+  await rememberAgents(deps, api.baseUrl, cluster)
+  await noteFileOrigin(api, cluster.id, options.origin, { signal })
+  if (!isKnownClient(client)) {
+    terminal.note(
+      `Your cloud agents do not trust this CLI yet, so --via will not work during a coordinator outage. ${APPROVE_CLIENT_HINT}`,
+    )
+  }
+  const result = { cluster, revision: deployment.revision, ...draftJson(draft), notices: options.notices }
+  if (!options.isWaiting) {
+    terminal.print(`Deploying ${cluster.name}. Check progress with "muster cluster show ${cluster.name}".`)
+    terminal.printJson({ ...result, isReady: false })
+    return EXIT.done
+  }
+  const source = coordinatorSource(deps, api, cluster.id, known.at(-1)?.number ?? 0)
+  try {
+    const { progress, deployment: latest } = await watchDeployment(deps, source, cluster)
+    if (latest.state !== 'running') throw new CliError('not-found', `${cluster.name} was deleted during the deployment`)
+    terminal.print(progressTable(terminal, progress))
+    terminal.printJson({ ...result, isReady: progress.isDone, services: progress.services })
+    if (progress.isDone) return EXIT.done
+    const failed = progress.services.reduce((sum, one) => sum + one.failed, 0)
+    throw new CliError('apply-failed', `${formatCount(failed, 'machine')} failed to apply the context`, {
+      hint: `Run "muster cluster events ${cluster.name}" for details, then deploy a fixed version.`,
+    })
+  } catch (error) {
+    if (isAbort(error) || (error instanceof ApiError && error.isTransient))
+      terminal.note(formatResumeHint(cluster.name))
+    throw error
+  }
+}
+
+/** Once the agents have the deployment, they need neither this command nor the coordinator. */
+function formatResumeHint(name: string): string {
+  return `The deployment continues in the background. Watch it with "muster cluster events ${name} --follow".`
+}
+
+async function packContents(
+  deps: CliDeps,
+  { api, party }: OwnerClient,
+  { definition, deployment }: DeploymentDraft,
+  { passphraseFile, newSecrets }: DeployOptions,
+): Promise<BundleContents> {
+  const sealed = newSecrets === true ? undefined : deployment?.bundle
+  const previous = sealed === undefined ? undefined : await openBundle(party.identity, sealed)
+  return await packBundle(api, {
+    definition,
+    previous,
+    random: deps.random,
+    signal: deps.signal,
+    open: (version) => {
+      deps.terminal.note(`${version.contextName}@${version.version} is sealed.`)
+      return plainText(deps, version, passphraseFile)
+    },
+  })
+}

@@ -1,0 +1,40 @@
+import { findCluster as findStored } from '@muster/clusters/sharing/find-cluster.ts'
+import { ApiError } from '@muster/protocol/api/api-error.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
+import { CliError } from '../cli-error.ts'
+import type { CliDeps } from '../deps.ts'
+import { rememberAgents, rememberedAgents } from './agent-addresses.ts'
+
+/**
+ * Finds a cluster by name or ID, or a shared definition by `OWNER/NAME`. Also caches the cluster's agent addresses for
+ * `--via`.
+ *
+ * @throws {CliError} not-found; {ApiError}
+ */
+export async function findCluster(deps: CliDeps, api: ApiClient, reference: string): Promise<Cluster> {
+  try {
+    const cluster = await fetchCluster(deps, api, reference)
+    if (cluster.owner === undefined) await rememberAgents(deps, api.baseUrl, cluster)
+    return cluster
+  } catch (error) {
+    const isAway = error instanceof ApiError && (error.code === 'unreachable' || error.status >= 502)
+    if (isAway && (await rememberedAgents(deps, api.baseUrl, reference)).length > 0) {
+      deps.terminal.note(
+        `${reference} keeps running without the coordinator. Add --via to connect to its cloud agents directly.`,
+      )
+    }
+    throw error
+  }
+}
+
+async function fetchCluster(deps: CliDeps, api: ApiClient, reference: string): Promise<Cluster> {
+  const call = { signal: deps.signal }
+  if (/^clu_[0-9a-z]{26}$/.test(reference)) return (await api.clusters.get(reference, call)).value
+  const [owner, name = reference] = reference.includes('/') ? reference.split('/') : []
+  const found = await findStored(api, { owner, name }, call)
+  if (found !== undefined) return found
+  throw new CliError('not-found', `You have no cluster named "${reference}"`, {
+    hint: 'Run "muster cluster list" to see your clusters.',
+  })
+}

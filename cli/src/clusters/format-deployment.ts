@@ -1,0 +1,122 @@
+import { formatPrice } from '@muster/clusters/costs/format-costs.ts'
+import type { DefinitionDifference } from '@muster/clusters/definition/compare-definitions.ts'
+import type { DeploymentDraft } from '@muster/clusters/deploy/deploy-cluster.ts'
+import type { DeploymentStep, StepKind } from '@muster/clusters/planning/deployment-steps.ts'
+import { formatQuota, formatSpot } from '@muster/clusters/planning/format-catalog.ts'
+import { impossibleServices } from '@muster/clusters/planning/impossible-services.ts'
+import type { DeploymentPlan, PlannedMachines } from '@muster/clusters/planning/plan-deployment.ts'
+import type { DeploymentProgress, MachineState, ServiceProgress } from '@muster/clusters/status/deployment-progress.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
+import { formatTime } from '@muster/protocol/format/time.ts'
+import { formatTable } from '../terminal/table.ts'
+import type { Style, Terminal } from '../terminal/terminal.ts'
+import { differenceText } from './format-difference.ts'
+
+/** Formats a plan: machines, remaining quota and hourly cost. */
+export function planText(terminal: Terminal, plan: DeploymentPlan): string {
+  const rows = plan.machines.map((one) => [
+    one.service,
+    one.cloud,
+    String(one.count),
+    ...[one.flavor?.name ?? '', one.image?.name ?? ''],
+    one.flavor?.price === undefined ? '' : formatPrice(one.flavor.price),
+    [one.reason ?? (one.count === 0 ? 'not needed' : ''), formatSpot(one) ?? ''].filter(Boolean).join('; '),
+  ])
+  const head = ['SERVICE', 'CLOUD', 'MACHINES', 'FLAVOR', 'IMAGE', 'PRICE PER HOUR', 'NOTE']
+  const rooms = plan.quotas.map(({ cloud, quota }) => `Quota left in ${cloud}: ${formatQuota(quota)}.`)
+  const budget = plan.budget === undefined ? [] : [`Budget: ${plan.budget}.`]
+  const end =
+    plan.endsAt === undefined
+      ? []
+      : [`Ends: ${formatTime(plan.endsAt)}. Its machines are then terminated automatically.`]
+  const impossible = impossibleServices(plan).map(
+    ({ service, reasons }) =>
+      `None of these clouds has a suitable machine for ${service} (${reasons.join('; ')}). Lower its requirements, or choose other clouds with --on.`,
+  )
+  return [formatTable(terminal, head, rows), '', ...rooms, describeCost(plan), ...budget, ...end, ...impossible].join(
+    '\n',
+  )
+}
+
+function describeCost({ prices, unpriced }: DeploymentPlan): string {
+  const known = prices.map(formatPrice).join(' and ')
+  const unknown = unpriced === 0 ? '' : `${formatCount(unpriced, 'machine')} without a known price`
+  if (known === '') return unknown === '' ? 'No cost.' : `Cost: ${unknown}.`
+  return `Cost: ${known} per hour${unknown === '' ? '' : `, plus ${unknown}`}.`
+}
+
+const SIGNS: Readonly<Record<StepKind, readonly [string, Style]>> = {
+  add: ['+', 'green'],
+  replace: ['±', 'yellow'],
+  context: ['~', 'yellow'],
+  remove: ['-', 'red'],
+  keep: ['=', 'dim'],
+}
+const STEP_LABELS: Readonly<Record<StepKind, string>> = {
+  add: 'new',
+  replace: 'replaced',
+  context: 'context updated in place',
+  remove: 'drained, then deleted',
+  keep: 'unchanged',
+}
+
+/** Formats one line for each change to a running cluster. */
+export function stepLines(terminal: Terminal, steps: readonly DeploymentStep[]): readonly string[] {
+  return steps.map(({ kind, service, cloud, count, change }) => {
+    const [sign, style] = SIGNS[kind]
+    const why = change === undefined ? '' : ` (${printable(change)})`
+    return `${terminal.paint(style, sign, 'errors')} ${count} ${service} in ${cloud}: ${STEP_LABELS[kind]}${why}`
+  })
+}
+
+/** Formats all changes to a running cluster: machines first, then the definition. */
+export function changeText(
+  terminal: Terminal,
+  steps: readonly DeploymentStep[],
+  changes: readonly DefinitionDifference[],
+): string {
+  const definition =
+    changes.length === 0 ? [] : ['', 'Definition changes:', ...changes.map((one) => differenceText(terminal, one))]
+  return ['', ...stepLines(terminal, steps), ...definition].join('\n')
+}
+
+/** Converts a draft for `--json`. */
+export function draftJson({ name, definition, plan, steps }: DeploymentDraft): Readonly<Record<string, unknown>> {
+  const machines = plan.machines.map(({ flavor, image, ...one }: PlannedMachines) => ({
+    ...one,
+    flavor: flavor?.name,
+    image: image?.name,
+    price: flavor?.price,
+    spotPrice: flavor?.spotPrice,
+  }))
+  const { machines: _planned, ...rest } = plan
+  return { name, isPossible: plan.missing.length === 0, machines, steps, ...rest, definition }
+}
+
+/** Formats a table of machine counts by service and cloud. */
+export function progressTable(terminal: Terminal, { services }: DeploymentProgress): string {
+  const isAnyWaiting = services.some(({ waiting }) => waiting > 0)
+  const rows = services.map((one) => [
+    one.service,
+    one.cloud,
+    ...[one.desired, one.ready, one.starting, one.updating, one.failed, one.drained, one.leaving].map(String),
+    ...(isAnyWaiting ? [String(one.waiting)] : []),
+  ])
+  const states = ['READY', 'STARTING', 'UPDATING', 'FAILED', 'DRAINED', 'LEAVING', ...(isAnyWaiting ? ['WAITING'] : [])]
+  return formatTable(terminal, ['SERVICE', 'CLOUD', 'DESIRED', ...states], rows)
+}
+
+/** Formats a one-line summary across all clouds, such as `head 1/1 · worker 2/3, 1 starting`. */
+export function progressLine({ services }: DeploymentProgress): string {
+  const byService = Map.groupBy(services, ({ service }) => service)
+  const parts = Array.from(byService, ([service, perCloud]) => {
+    const sum = (key: 'desired' | MachineState) =>
+      perCloud.reduce((total: number, progress: ServiceProgress) => total + progress[key], 0)
+    const others = (['waiting', 'starting', 'updating', 'failed', 'drained', 'leaving'] as const).filter(
+      (key) => sum(key) > 0,
+    )
+    return [`${service} ${sum('ready')}/${sum('desired')}`, ...others.map((key) => `${sum(key)} ${key}`)].join(', ')
+  })
+  return parts.length === 0 ? 'no machines' : parts.join(' · ')
+}

@@ -1,0 +1,60 @@
+import { noteFileOrigin } from '@muster/clusters/sharing/record-origin.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import type { Cluster, NewCluster } from '@muster/protocol/wire/clusters/clusters.ts'
+import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import type { Command } from 'commander'
+import { openServer } from '../../auth/server.ts'
+import { CliError } from '../../cli-error.ts'
+import { requireClusterWithOrigin } from '../../clusters/definition-file.ts'
+import type { CommandHost } from '../../command-host.ts'
+import type { CliDeps } from '../../deps.ts'
+
+interface CreateOptions {
+  readonly update?: boolean
+}
+
+const EXAMPLES = `
+Examples:
+  muster cluster create analysis.yaml
+  muster cluster create analysis.yaml --update   # Save a new version if the cluster exists`
+
+/** `muster cluster create` */
+export function addClusterCreate(parent: Command, host: CommandHost): void {
+  const command = parent
+    .command('create')
+    .description('Create a cluster from a definition file')
+    .argument('<file>', 'Cluster definition in YAML or JSON ("-" for standard input)')
+    .option('--update', 'Save a new version if the cluster already exists')
+    .addHelpText('after', EXAMPLES)
+  command.action((file: string, options: CreateOptions) => host.run(command, (deps) => create(deps, file, options)))
+}
+
+async function create(deps: CliDeps, file: string, options: CreateOptions): Promise<ExitCode> {
+  const { cluster: spec, origin } = await requireClusterWithOrigin(deps, file)
+  const api = await openServer(deps)
+  const [present] = (await api.clusters.list({ name: spec.name, signal: deps.signal })).items
+  if (present !== undefined && options.update !== true) {
+    throw new CliError('usage', `You already have a cluster named "${present.name}"`, {
+      hint: 'Add --update to save a new version of its definition.',
+    })
+  }
+  const cluster = await publish(deps, api, present, spec)
+  await noteFileOrigin(api, cluster.id, origin, { signal: deps.signal })
+  const { name, id, version } = cluster
+  deps.terminal.print(`${present === undefined ? 'Created' : 'Updated'} ${name} (${id}), version ${version}.`)
+  deps.terminal.printJson({ cluster, isNew: present === undefined })
+  return EXIT.done
+}
+
+async function publish(
+  deps: CliDeps,
+  api: ApiClient,
+  present: Cluster | undefined,
+  spec: NewCluster,
+): Promise<Cluster> {
+  const call = { signal: deps.signal }
+  if (present === undefined) return (await api.clusters.create(spec, call)).value
+  const { name: _name, ...definition } = spec
+  const { etag } = await api.clusters.get(present.id, call)
+  return (await api.clusters.define(present.id, definition, etag, call)).value
+}

@@ -1,0 +1,107 @@
+import { formatCount } from '@muster/protocol/format/count.ts'
+import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
+import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import type { Command } from 'commander'
+import { CliError, isAbort } from '../../cli-error.ts'
+import type { ClusterControl, KnownCluster } from '../../clusters/control/cluster-control.ts'
+import { addVia, type Via } from '../../clusters/control/connect-agent.ts'
+import { withClusterControl } from '../../clusters/control/select-control.ts'
+import { watchDeployment } from '../../clusters/watch-deployment.ts'
+import type { CommandHost } from '../../command-host.ts'
+import type { CliDeps } from '../../deps.ts'
+import { collect } from '../../option-parsers.ts'
+
+interface DeleteOptions {
+  readonly forget: readonly string[]
+  readonly keepDefinition?: boolean
+  readonly yes?: boolean
+  readonly via?: Via
+}
+
+const HELP = `
+The cloud agents terminate the cluster's machines first. If an agent is gone for good, use --forget to skip it, and
+delete its machines at the provider yourself to stop paying for them.
+
+Machines that you started manually keep working together until their certificates expire.`
+
+/** `muster cluster delete` */
+export function addClusterDelete(parent: Command, host: CommandHost): void {
+  const command = addVia(parent.command('delete'))
+    .description('Terminate all machines of a cluster and delete it')
+    .argument('<cluster>', 'Cluster name or ID')
+    .option('--forget <cloud>', "Do not wait for this cloud's agent (repeatable)", collect, [])
+    .option('--keep-definition', 'Terminate the machines but keep the definition')
+    .option('-y, --yes', 'Skip the confirmation prompt')
+    .addHelpText('after', HELP)
+  command.action((reference: string, options: DeleteOptions) =>
+    host.run(command, (deps) => remove(deps, reference, options)),
+  )
+}
+
+async function remove(deps: CliDeps, reference: string, options: DeleteOptions): Promise<ExitCode> {
+  const { forget, keepDefinition = false, yes, via } = options
+  if (via !== undefined && forget.length > 0) {
+    throw new CliError('usage', '--forget requires the coordinator and cannot be combined with --via')
+  }
+  const { terminal, signal } = deps
+  return await withClusterControl(deps, reference, via, async (control) => {
+    const { cluster, deleteDefinition } = control
+    const { id, name } = cluster
+    const deployment = await control.findDeployment()
+    if (deployment === undefined && forget.length > 0) {
+      throw new CliError('usage', `${name} was never deployed, so there is no cloud to forget`)
+    }
+    const isDeleted = deleteDefinition !== undefined && !keepDefinition
+    if (yes !== true && !(await terminal.confirm(formatPrompt(cluster, deployment, isDeleted), signal))) {
+      throw new CliError('declined', 'Nothing was changed')
+    }
+    if (deployment !== undefined && deployment.state !== 'ended') await terminateMachines(deps, control, forget)
+    if (deleteDefinition === undefined) {
+      terminal.print(
+        `All machines of ${name} are terminated. Once the coordinator is back, run "muster cluster delete ${name}" to delete the cluster.`,
+      )
+      terminal.printJson({ clusterId: id, isDeleted, machines: 0 })
+      return EXIT.done
+    }
+    if (isDeleted) await deleteDefinition()
+    terminal.print(
+      isDeleted ? `Deleted cluster ${name}.` : `All machines of ${name} are terminated. Its definition was kept.`,
+    )
+    for (const cloud of forget) terminal.warn(`any machines still running in ${cloud} must be deleted at the provider`)
+    terminal.printJson({ clusterId: id, isDeleted, forgotten: forget })
+    return EXIT.done
+  })
+}
+
+function formatPrompt(
+  { id, name }: KnownCluster,
+  deployment: Deployment | undefined,
+  deletesDefinition: boolean,
+): string {
+  const count = deployment?.clouds.reduce((sum, { machines }) => sum + machines.length, 0) ?? 0
+  if (!deletesDefinition) return `Terminate ${formatCount(count, 'machine')} of ${name} (${id})?`
+  return count === 0
+    ? `Delete the cluster ${name} (${id})?`
+    : `Terminate ${formatCount(count, 'machine')} and delete ${name} (${id})?`
+}
+
+async function terminateMachines(
+  deps: CliDeps,
+  control: ClusterControl,
+  forgottenClouds: readonly string[],
+): Promise<void> {
+  const { cluster } = control
+  // Skip past events, so that only the termination's progress is shown.
+  await control.newEvents()
+  await control.terminate(forgottenClouds)
+  try {
+    await watchDeployment(deps, control, cluster)
+  } catch (error) {
+    if (isAbort(error)) {
+      deps.terminal.note(
+        `Termination continues in the background. Run "muster cluster delete ${cluster.name}" again later to finish.`,
+      )
+    }
+    throw error
+  }
+}

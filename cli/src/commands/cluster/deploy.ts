@@ -1,0 +1,77 @@
+import { type DeploymentDraft, draftDeployment, requireDeployable } from '@muster/clusters/deploy/deploy-cluster.ts'
+import { definitionChanges } from '@muster/clusters/deploy/deployed-definition.ts'
+import { changesNothing } from '@muster/clusters/planning/deployment-steps.ts'
+import { contextNotices, formatContextNotices } from '@muster/contexts/market/notices.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
+import type { ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import type { Command } from 'commander'
+import { openOwnerClient } from '../../auth/owner-client.ts'
+import { openServer } from '../../auth/server.ts'
+import { requireClusterWithOrigin } from '../../clusters/definition-file.ts'
+import { deploy } from '../../clusters/deploy.ts'
+import { changeText, planText } from '../../clusters/format-deployment.ts'
+import type { CommandHost } from '../../command-host.ts'
+import type { CliDeps } from '../../deps.ts'
+import { cloudNames } from '../../option-parsers.ts'
+
+interface DeployFlags {
+  readonly on?: readonly string[]
+  readonly passphraseFile?: string
+  readonly newSecrets?: boolean
+  readonly wait: boolean
+  readonly yes?: boolean
+}
+
+const EXAMPLES = `
+Examples:
+  muster cluster deploy analysis.yaml             # Show the plan, confirm, and wait until all machines are ready
+  muster cluster deploy analysis.yaml --on cern   # Deploy to one cloud only
+  muster cluster deploy analysis.yaml --yes       # Skip the prompt, for scripts
+
+To update a cluster, deploy the changed file again. Healthy machines are kept and receive new context versions in
+place. Ctrl-C stops watching but does not cancel the deployment.`
+
+/** `muster cluster deploy` */
+export function addClusterDeploy(parent: Command, host: CommandHost): void {
+  const command = parent
+    .command('deploy')
+    .description('Deploy a cluster to your clouds, or update a running one')
+    .argument('<file>', 'Cluster definition in YAML or JSON ("-" for standard input)')
+    .option('--on <clouds>', 'Comma-separated list of clouds that overrides those in the file', cloudNames)
+    .option('--passphrase-file <file>', 'Read the passphrase for sealed contexts from the first line of a file')
+    .option('--new-secrets', 'Generate new cluster secrets if the existing ones cannot be decrypted')
+    .option('--no-wait', 'Do not wait for the machines to become ready')
+    .option('-y, --yes', 'Skip the confirmation prompt')
+    .addHelpText('after', EXAMPLES)
+  command.action((file: string, flags: DeployFlags) => host.run(command, (deps) => run(deps, file, flags)))
+}
+
+async function run(deps: CliDeps, file: string, flags: DeployFlags): Promise<ExitCode> {
+  const { cluster, origin } = await requireClusterWithOrigin(deps, file)
+  const { name, ...definition } = cluster
+  const api = await openServer(deps)
+  const client = await openOwnerClient(deps, api)
+  const draft = await draftDeployment(
+    api,
+    { name, definition, on: flags.on },
+    { signal: deps.signal, now: deps.clock.now() },
+  )
+  const changes = await definitionChanges(api, draft, { signal: deps.signal })
+  const { terminal } = deps
+  terminal.note(planText(terminal, draft.plan))
+  if (draft.deployment?.state === 'running') terminal.note(changeText(terminal, draft.steps, changes))
+  const notices = await contextNotices(api, draft.definition, { signal: deps.signal })
+  for (const notice of formatContextNotices(notices)) terminal.note(printable(notice))
+  requireDeployable(draft)
+  const { passphraseFile, newSecrets, wait: isWaiting } = flags
+  const isSame = changesNothing(draft.steps) && changes.length === 0
+  const prompt = flags.yes === true || isSame ? undefined : formatPrompt(draft)
+  return await deploy(deps, client, draft, { passphraseFile, newSecrets, origin, notices, prompt, isWaiting })
+}
+
+function formatPrompt({ name, deployment, steps }: DeploymentDraft): string {
+  if (deployment?.state === 'running') return `Apply these changes to ${name}?`
+  const machines = steps.reduce((sum, { count }) => sum + count, 0)
+  return `Launch ${formatCount(machines, 'machine')} for ${name}?`
+}

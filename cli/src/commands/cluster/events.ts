@@ -1,0 +1,53 @@
+import { sortByTime } from '@muster/clusters/status/sort-events.ts'
+import type { ClusterLogEntry } from '@muster/protocol/wire/clusters/deployments.ts'
+import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import type { Command } from 'commander'
+import { addVia, type Via } from '../../clusters/control/connect-agent.ts'
+import { withClusterControl } from '../../clusters/control/select-control.ts'
+import { type DeploymentSource, logLines } from '../../clusters/watch-deployment.ts'
+import type { CommandHost } from '../../command-host.ts'
+import type { CliDeps } from '../../deps.ts'
+
+interface EventsOptions {
+  readonly follow?: boolean
+  readonly via?: Via
+}
+
+/** Poll interval for `--follow`. */
+const POLL_INTERVAL_MS = 2000
+
+/** `muster cluster events` */
+export function addClusterEvents(parent: Command, host: CommandHost): void {
+  const command = addVia(parent.command('events'))
+    .description('Show cluster events, oldest first')
+    .argument('<cluster>', 'Cluster name or ID')
+    .option('-f, --follow', 'Stream new events until Ctrl-C')
+  command.action((reference: string, options: EventsOptions) =>
+    host.run(command, (deps) => events(deps, reference, options)),
+  )
+}
+
+async function events(deps: CliDeps, reference: string, { follow, via }: EventsOptions): Promise<ExitCode> {
+  return await withClusterControl(deps, reference, via, (control) => showEvents(deps, control, follow === true))
+}
+
+async function showEvents(deps: CliDeps, source: DeploymentSource, isFollowing: boolean): Promise<ExitCode> {
+  const { terminal, clock, signal } = deps
+  const known = await source.newEvents()
+  if (known.length === 0 && !isFollowing) terminal.note('No events yet.')
+  show(deps, known)
+  while (isFollowing) {
+    await clock.sleep(POLL_INTERVAL_MS, signal)
+    const more = await source.newEvents()
+    if (more.length > 0) show(deps, more)
+  }
+  return EXIT.done
+}
+
+function show({ terminal }: CliDeps, entries: readonly ClusterLogEntry[]): void {
+  const events = sortByTime(entries)
+  for (const entry of events) {
+    terminal.print(`${terminal.paint('dim', entry.at.slice(0, 19).replace('T', ' '))}  ${logLines(entry)}`)
+  }
+  terminal.printJson({ events })
+}

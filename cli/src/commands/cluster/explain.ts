@@ -1,0 +1,56 @@
+import { explainCluster, type ServiceExplanation } from '@muster/clusters/status/explain-cluster.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
+import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import type { Command } from 'commander'
+import { addVia, type Via } from '../../clusters/control/connect-agent.ts'
+import { withClusterControl } from '../../clusters/control/select-control.ts'
+import type { CommandHost } from '../../command-host.ts'
+import type { CliDeps } from '../../deps.ts'
+
+/** `muster cluster explain` */
+export function addClusterExplain(parent: Command, host: CommandHost): void {
+  const command = addVia(parent.command('explain'))
+    .description("Explain a cluster's current size and what limits it")
+    .argument('<cluster>', 'Cluster name or ID')
+  command.action((desired: string, { via }: { readonly via?: Via }) =>
+    host.run(command, (deps) => explain(deps, desired, via)),
+  )
+}
+
+async function explain(deps: CliDeps, desired: string, via: Via | undefined): Promise<ExitCode> {
+  const { terminal } = deps
+  const { definition, deployment } = await withClusterControl(deps, desired, via, async (control) => ({
+    definition: control.cluster.definition,
+    deployment: await control.deployment(),
+  }))
+  if (deployment.state !== 'running') {
+    terminal.print(
+      `Nothing to explain: the cluster's machines ${deployment.state === 'ended' ? 'have been terminated' : 'are being terminated'}.`,
+    )
+    terminal.printJson({ state: deployment.state, services: [] })
+    return EXIT.done
+  }
+  const services = explainCluster(definition, deployment)
+  terminal.print(services.map(textOf).join('\n\n'))
+  terminal.printJson({ state: deployment.state, services })
+  return EXIT.done
+}
+
+function textOf({ service, desired, ready, waiting, starting, leaving, ...explanation }: ServiceExplanation): string {
+  const counts = [
+    `${formatCount(desired, 'machine')} desired`,
+    `${ready} ready`,
+    ...(waiting === 0 ? [] : [`${waiting} waiting`]),
+    ...(starting === 0 ? [] : [`${starting} starting`]),
+    ...(leaving === 0 ? [] : [`${leaving} leaving`]),
+  ]
+  const part = (title: string, lines: readonly string[]) =>
+    lines.length === 0 ? [] : [`  ${title}`, ...lines.map((line) => `    ${printable(line)}`)]
+  return [
+    `${service}: ${counts.join(', ')}`,
+    ...part('Reasons', explanation.why),
+    ...part('Limited by', explanation.obstacles),
+    ...part('What you can do', explanation.ways),
+  ].join('\n')
+}

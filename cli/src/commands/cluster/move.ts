@@ -1,0 +1,106 @@
+import { isSelfScaling } from '@muster/clusters/definition/scalable-services.ts'
+import { leavingWithout, planMigration, planMove, stayingServices } from '@muster/clusters/operations/move-workers.ts'
+import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
+import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import type { Command } from 'commander'
+import { CliError } from '../../cli-error.ts'
+import { addVia, type Via } from '../../clusters/control/connect-agent.ts'
+import { withClusterControl } from '../../clusters/control/select-control.ts'
+import type { CommandHost } from '../../command-host.ts'
+import type { CliDeps } from '../../deps.ts'
+
+interface MoveFlags {
+  readonly from?: string
+  readonly to?: string
+  readonly wait: boolean
+  readonly yes?: boolean
+  readonly via?: Via
+}
+
+const EXAMPLES = `
+Examples:
+  muster cluster move analysis --from cern               # Move to any cloud with capacity
+  muster cluster move analysis --from cern --to torino   # Move to a specific cloud
+  muster cluster move analysis --from torino --to cern   # Move back
+  muster cluster move analysis --to cern                 # Allow cern again (workers that scale with a queue)
+
+Replacements are running before the old workers are removed, and running jobs finish first. Singleton services, such
+as the head, do not move.`
+
+/** `muster cluster move` */
+export function addClusterMove(parent: Command, host: CommandHost): void {
+  const command = addVia(parent.command('move'))
+    .description("Move a cluster's workers out of a cloud")
+    .argument('<cluster>', 'Cluster name or ID')
+    .option('--from <cloud>', 'Cloud to move the workers out of')
+    .option('--to <cloud>', 'Cloud to launch the replacements in')
+    .option('--no-wait', 'Do not wait for the machines to become ready')
+    .option('-y, --yes', 'Skip the confirmation prompt')
+    .addHelpText('after', EXAMPLES)
+  command.action((reference: string, flags: MoveFlags) => host.run(command, (deps) => move(deps, reference, flags)))
+}
+
+async function move(deps: CliDeps, reference: string, flags: MoveFlags): Promise<ExitCode> {
+  const { via, from, to, wait: isWaiting, yes } = flags
+  if (from === undefined) return await reenableCloud(deps, reference, flags)
+  return await withClusterControl(deps, reference, via, async (control) => {
+    const { name } = control.cluster
+    const { definition, deployment } = await control.deployed()
+    const current = { definition, machines: deployment.machines }
+    const staying = stayingServices(current, from)
+    if (isSelfScaling(definition.services)) {
+      const revised = await control.revise(({ leaving = [] }) => planMigration(definition, leaving, { from, to }))
+      return printMigration(deps, name, from, staying, revised)
+    }
+    // Fixed services can only move with a redeploy.
+    const plan = planMove(current, { from, to }, !control.canRedeploy)
+    return await control.resize(
+      { definition, ...plan },
+      {
+        isWaiting,
+        notes: formatStaying(staying, from),
+        promptFor: () => (yes === true ? undefined : `Apply these changes to ${name}?`),
+      },
+    )
+  })
+}
+
+/** Cancels an earlier move, so that the autoscaler can use the cloud again. */
+async function reenableCloud(deps: CliDeps, reference: string, { to, via }: MoveFlags): Promise<ExitCode> {
+  if (to === undefined) throw new CliError('usage', 'Specify the cloud to move workers out of with --from CLOUD')
+  const { revision, leaving = [] } = await withClusterControl(
+    deps,
+    reference,
+    via,
+    ({ cluster: { definition }, revise }) =>
+      revise((current) => {
+        if (isSelfScaling(definition.services))
+          return { leaving: leavingWithout(definition, current.leaving ?? [], to) }
+        throw new CliError('usage', '--to alone only works for workers that scale with a queue; add --from CLOUD')
+      }),
+  )
+  deps.terminal.print(`${reference} can launch workers in ${to} again.`)
+  deps.terminal.printJson({ cluster: reference, revision, leaving, staying: [] })
+  return EXIT.done
+}
+
+function printMigration(
+  { terminal }: CliDeps,
+  name: string,
+  from: string,
+  staying: readonly string[],
+  { revision, leaving = [], destination }: Deployment,
+): ExitCode {
+  const how = 'replacements start first, and running jobs finish'
+  const where =
+    destination === undefined ? [] : [`New workers start in ${destination}, and elsewhere only when it is full.`]
+  terminal.print(
+    [`Moving the workers of ${name} out of ${from}: ${how}.`, ...where, ...formatStaying(staying, from)].join('\n'),
+  )
+  terminal.printJson({ cluster: name, revision, leaving, destination, staying })
+  return EXIT.done
+}
+
+function formatStaying(staying: readonly string[], from: string): readonly string[] {
+  return staying.length === 0 ? [] : [`These singleton services stay in ${from}: ${staying.join(', ')}.`]
+}

@@ -1,0 +1,71 @@
+import { isBehind } from '@muster/contexts/market/notices.ts'
+import { allItems } from '@muster/protocol/api/paging.ts'
+import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import type { Command } from 'commander'
+import { openServer } from '../../auth/server.ts'
+import type { CommandHost } from '../../command-host.ts'
+import { findContext, findVersion, parseContextName, plainText } from '../../contexts/stored-context.ts'
+import type { CliDeps } from '../../deps.ts'
+import { diffCommand, formatOrigin, readOrigin } from '../../sharing/origin.ts'
+import { RIGHT_LABELS } from '../../sharing/permissions.ts'
+import { timeAgo } from '../../terminal/format-age.ts'
+import { formatFields, formatTable } from '../../terminal/table.ts'
+
+interface ShowOptions {
+  readonly text?: boolean
+  readonly passphraseFile?: string
+}
+
+/** `muster context show` */
+export function addContextShow(parent: Command, host: CommandHost): void {
+  const command = parent
+    .command('show')
+    .description('Show a context and its versions')
+    .argument('<context>', 'NAME or NAME@VERSION; OWNER/NAME for a context shared with you')
+    .option('--text', "Print the context's text; a sealed context is decrypted locally")
+    .option('--passphrase-file <file>', 'Read the passphrase from the first line of a file ("-" for standard input)')
+  command.action((name: string, options: ShowOptions) => host.run(command, (deps) => show(deps, name, options)))
+}
+
+async function show(deps: CliDeps, input: string, options: ShowOptions): Promise<ExitCode> {
+  const reference = parseContextName(input)
+  const api = await openServer(deps)
+  if (options.text === true) {
+    const version = await findVersion(deps, api, reference)
+    const text = await plainText(deps, version, options.passphraseFile)
+    const { body: _sealed, ...info } = version
+    deps.terminal.printText(text)
+    deps.terminal.printJson({ version: info, text })
+    return EXIT.done
+  }
+  const context = await findContext(deps, api, reference)
+  const all = await allItems((page) => api.contexts.listVersions(context.id, page), { signal: deps.signal })
+  const versions = all.filter(({ version }) => reference.version === undefined || version === reference.version)
+  const origin = await readOrigin(deps, api.contexts, context)
+  deps.terminal.print(
+    formatFields(deps.terminal, [
+      ['name', context.name],
+      ['description', context.description || undefined],
+      ['owner', context.owner],
+      ['you can', context.right && RIGHT_LABELS[context.right]],
+      ['copied from', origin && formatOrigin(origin)],
+      ['id', context.id],
+      ['changed', timeAgo(deps, context.updatedAt)],
+    ]),
+  )
+  const rows = versions.map((version) => [
+    String(version.version),
+    version.format === 'age' ? 'yes' : 'no',
+    String(version.sizeBytes),
+    String(version.machineCount),
+    timeAgo(deps, version.createdAt),
+    version.note,
+  ])
+  deps.terminal.print('')
+  deps.terminal.print(formatTable(deps.terminal, ['VERSION', 'SEALED', 'BYTES', 'MACHINES', 'CREATED', 'NOTE'], rows))
+  if (origin !== undefined && isBehind(origin)) {
+    deps.terminal.note(`See what changed: ${diffCommand('context', origin)}`)
+  }
+  deps.terminal.printJson({ context, versions, ...(origin === undefined ? {} : { origin }) })
+  return EXIT.done
+}

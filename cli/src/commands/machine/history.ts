@@ -1,0 +1,51 @@
+import { formatProgramAddress } from '@muster/contexts/plan/program-name.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import type { HistoryEntry } from '@muster/protocol/wire/machines/order-messages.ts'
+import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import type { Command } from 'commander'
+import { connectToMachine, openOwnerClient } from '../../auth/owner-client.ts'
+import { openServer } from '../../auth/server.ts'
+import type { CommandHost } from '../../command-host.ts'
+import type { CliDeps } from '../../deps.ts'
+import { findMachine } from '../../machines/find-machine.ts'
+import { nameOf } from '../../machines/proposal.ts'
+import { timeAgo } from '../../terminal/format-age.ts'
+
+/** `muster machine history` */
+export function addMachineHistory(parent: Command, host: CommandHost): void {
+  const command = parent
+    .command('history')
+    .description("Show a machine's recent applies and their script output")
+    .argument('<machine>', 'Machine name or ID')
+    .addHelpText(
+      'after',
+      '\nThis data comes from the machine itself, so it must be online. The coordinator cannot read it.',
+    )
+  command.action((reference: string) => host.run(command, (deps) => history(deps, reference)))
+}
+
+async function history(deps: CliDeps, reference: string): Promise<ExitCode> {
+  const api = await openServer(deps)
+  const client = await openOwnerClient(deps, api)
+  const machine = await findMachine(deps, api, reference)
+  const { history: entries = [] } = await connectToMachine(deps, client, machine).inspect(['history'])
+  if (entries.length === 0) deps.terminal.print(`Nothing has been applied to ${printable(machine.name)} yet.`)
+  for (const entry of entries) for (const line of linesOf(deps, entry)) deps.terminal.print(line)
+  deps.terminal.printJson({ machineId: machine.id, name: machine.name, history: entries })
+  return EXIT.done
+}
+
+function linesOf(deps: CliDeps, entry: HistoryEntry): readonly string[] {
+  const { summary, kind, by, changes, warnings, programs } = entry
+  const who = by === undefined ? '' : `  by ${printable(by)}`
+  const title = `${timeAgo(deps, summary.finishedAt)}  ${kind === 'undo' ? 'undo' : summary.outcome}  ${printable(nameOf(entry))}${who}`
+  return [
+    title,
+    ...changes.flatMap((change) => change.split('\n')).map((line) => `  ${printable(line)}`),
+    ...warnings.map((warning) => `  warning: ${printable(warning)}`),
+    ...programs.flatMap(({ address, exitCode, isTimedOut, lastLines }) => [
+      `  ${printable(formatProgramAddress(address))}: ${isTimedOut ? 'timed out' : `exit code ${exitCode ?? 'none'}`}`,
+      ...lastLines.map((line) => `    ${printable(line)}`),
+    ]),
+  ]
+}

@@ -1,0 +1,93 @@
+import { machineName } from '@muster/clusters/definition/slots.ts'
+import { quoteForDisplay } from '@muster/contexts/bootstrap/shell-quote.ts'
+import { readableContexts } from '@muster/contexts/context/readable-contexts.ts'
+import { noticeLabel } from '@muster/contexts/market/notices.ts'
+import { ApiError } from '@muster/protocol/api/api-error.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { allItems } from '@muster/protocol/api/paging.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
+import type { ClusterMachines } from '@muster/protocol/wire/clusters/cluster-machines.ts'
+import type { Context } from '@muster/protocol/wire/contexts/contexts.ts'
+import { waitsForValues } from '@muster/protocol/wire/machines/apply-result.ts'
+import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
+import { newerVersion } from '@muster/protocol/wire/machines/newer-version.ts'
+import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import type { Command } from 'commander'
+import { openServer } from '../../auth/server.ts'
+import type { CommandHost } from '../../command-host.ts'
+import type { CliDeps } from '../../deps.ts'
+import { describeContext, listMachines } from '../../machines/find-machine.ts'
+import { timeAgo } from '../../terminal/format-age.ts'
+import { formatTable } from '../../terminal/table.ts'
+
+/** `muster machine list` */
+export function addMachineList(parent: Command, host: CommandHost): void {
+  const command = parent.command('list').description('List your machines, including shared and cluster machines')
+  command.action(() => host.run(command, list))
+}
+
+async function list(deps: CliDeps): Promise<ExitCode> {
+  const api = await openServer(deps)
+  const machines = await listMachines(deps, api)
+  const shared = await listMachines(deps, api, { isShared: true })
+  const used = machines.flatMap(({ status }) => status.context?.id ?? [])
+  const contexts = await readableContexts(api, used, { signal: deps.signal })
+  const rows = [...machines, ...shared].map((machine) => [
+    referenceOf(machine),
+    formatState(machine),
+    formatContext(machine, contexts),
+    machine.status.addresses[0] ?? '',
+    timeAgo(deps, machine.lastSeenAt),
+  ])
+  const head = ['NAME', 'STATE', 'CONTEXT', 'ADDRESS', 'LAST SEEN']
+  const clusters = await listClusterMachines(deps, api)
+  const tables = [
+    ...(rows.length === 0 ? [] : [formatTable(deps.terminal, head, rows)]),
+    ...(clusters.length === 0 ? [] : [formatTable(deps.terminal, CLUSTER_HEAD, clusters.flatMap(clusterRows))]),
+  ]
+  deps.terminal.print(tables.length === 0 ? 'No machines.' : tables.join('\n\n'))
+  for (const { name, waiting = [] } of machines.filter((machine) => machine.waiting !== undefined)) {
+    const who = waiting.map(printable).join(', ')
+    deps.terminal.note(
+      `${printable(name)} has pending access requests from ${who}. For details: muster machine share ${printable(name)}`,
+    )
+  }
+  for (const machine of shared.filter(({ right }) => right === 'own')) {
+    const name = referenceOf(machine)
+    deps.terminal.note(
+      `${printable(name)} is being transferred to you. Accept with: muster machine take ${quoteForDisplay(name)}`,
+    )
+  }
+  deps.terminal.printJson({ machines, shared, clusters })
+  return EXIT.done
+}
+
+/** Formats a machine's context, noting any newer version and any deprecation. */
+function formatContext(machine: Machine, contexts: readonly Context[]): string {
+  const newer = newerVersion(machine, contexts)
+  const labels = [newer === undefined ? undefined : `new: ${newer}`, noticeLabel(machine.notice)].filter(Boolean)
+  return labels.length === 0 ? describeContext(machine) : `${describeContext(machine)} (${labels.join(', ')})`
+}
+
+function formatState({ isOnline, status }: Machine): string {
+  if (!isOnline) return 'offline'
+  return status.state !== 'applying' && waitsForValues(status.lastApply) ? 'needs input' : status.state
+}
+
+const CLUSTER_HEAD = ['CLUSTER', 'MACHINE', 'STATE', 'CLOUD', 'ADDRESS']
+
+function clusterRows({ name, machines }: ClusterMachines): string[][] {
+  return machines.map((machine) => [name, machineName(machine), machine.state, machine.cloud, machine.address ?? ''])
+}
+
+/** Lists clusters that have machines, or none if the token lacks the cluster scope. */
+async function listClusterMachines(deps: CliDeps, api: ApiClient): Promise<readonly ClusterMachines[]> {
+  try {
+    const clusters = await allItems((page) => api.clusters.machines(page), { signal: deps.signal })
+    return clusters.filter(({ machines }) => machines.length > 0)
+  } catch (error) {
+    if (error instanceof ApiError && error.code === 'scope-missing') return []
+    throw error
+  }
+}

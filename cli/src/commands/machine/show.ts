@@ -1,0 +1,93 @@
+import { quoteForDisplay } from '@muster/contexts/bootstrap/shell-quote.ts'
+import { readableContext } from '@muster/contexts/context/readable-contexts.ts'
+import { noticeLines } from '@muster/contexts/market/notices.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
+import { formatTime } from '@muster/protocol/format/time.ts'
+import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
+import type { Context } from '@muster/protocol/wire/contexts/contexts.ts'
+import {
+  formatInterruptedApply,
+  interruptedApply,
+  waitsForValues,
+} from '@muster/protocol/wire/machines/apply-result.ts'
+import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
+import { newerVersion } from '@muster/protocol/wire/machines/newer-version.ts'
+import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import type { Command } from 'commander'
+import { openServer } from '../../auth/server.ts'
+import type { CommandHost } from '../../command-host.ts'
+import type { CliDeps } from '../../deps.ts'
+import { describeContext, findMachine } from '../../machines/find-machine.ts'
+import { timeAgo } from '../../terminal/format-age.ts'
+import { formatFields } from '../../terminal/table.ts'
+
+/** `muster machine show` */
+export function addMachineShow(parent: Command, host: CommandHost): void {
+  const command = parent
+    .command('show')
+    .description("Show a machine's status")
+    .argument('<machine>', 'Machine name or ID')
+  command.action((reference: string) => host.run(command, (deps) => show(deps, reference)))
+}
+
+async function show(deps: CliDeps, reference: string): Promise<ExitCode> {
+  const api = await openServer(deps)
+  const machine = await findMachine(deps, api, reference)
+  const { status } = machine
+  const id = status.context?.id
+  const context = id === undefined ? undefined : await readableContext(api, id, { signal: deps.signal })
+  const newer = newerVersion(machine, context && [context])
+  deps.terminal.print(
+    formatFields(deps.terminal, [
+      ['name', machine.name],
+      ['id', machine.id],
+      ['owner', machine.owner],
+      ['access', describeAccess(machine)],
+      ['state', machine.isOnline ? status.state : `offline, was ${status.state}`],
+      ['context', describeContext(machine) || 'none'],
+      ['new version', newer === undefined ? undefined : `${newer}: ${applyCommand(machine, context)}`],
+      ...noticeLines(machine.notice),
+      ['last apply', describeApply(deps, machine, context)],
+      ['hostname', status.hostname],
+      ['addresses', status.addresses.join(', ') || undefined],
+      ['agent', status.agentVersion],
+      ['paired', timeAgo(deps, machine.pairedAt)],
+      ['last seen', timeAgo(deps, machine.lastSeenAt)],
+    ]),
+  )
+  deps.terminal.printJson({ machine, newerVersion: newer, deprecation: machine.notice?.deprecation })
+  return EXIT.done
+}
+
+/** Describes the status of the user's access request for a shared machine. */
+function describeAccess({ accessRequest, owner = '', name }: Machine): string | undefined {
+  if (accessRequest === undefined) return undefined
+  if (accessRequest === 'waiting') return `waiting for approval from ${owner}`
+  return `declined by ${owner}. To try again: muster machine request-access ${quoteForDisplay(referenceOf({ owner, name }))}`
+}
+
+/** Returns the command that applies the latest version of a machine's context. */
+function applyCommand(machine: Machine, context: Context | undefined): string {
+  const reference = context === undefined ? (machine.status.context?.name ?? 'CONTEXT') : referenceOf(context)
+  return `muster machine apply ${quoteForDisplay(referenceOf(machine))} ${quoteForDisplay(reference)}`
+}
+
+function describeApply(deps: CliDeps, machine: Machine, context: Context | undefined): string | undefined {
+  const { status } = machine
+  if (status.progress !== undefined) return `${status.progress.done} of ${status.progress.total} steps done`
+  const last = status.lastApply
+  if (last === undefined) return undefined
+  const interrupted = interruptedApply(last)
+  if (interrupted !== undefined) {
+    const { startedAt, takenBackAt } = interrupted
+    const begun = startedAt === undefined ? '' : `started ${formatTime(startedAt)}, `
+    return `${last.outcome}: ${formatInterruptedApply(interrupted)} (${begun}rolled back ${formatTime(takenBackAt)})`
+  }
+  if (waitsForValues(last)) {
+    return `rejected because the context requires a parameter value. Provide it with: ${applyCommand(machine, context)}`
+  }
+  const seconds = (last.durationMs / 1000).toFixed(1)
+  const code = last.errorCode === undefined ? '' : ` (${last.errorCode})`
+  const rest = last.notDone === 0 ? '' : `, ${last.notDone} not done`
+  return `${last.outcome}${code}: ${formatCount(last.changes, 'change')}${rest}, ${formatCount(last.warnings, 'warning')}, ${seconds} s, ${timeAgo(deps, last.finishedAt)}`
+}

@@ -1,0 +1,129 @@
+import { copyDefinition } from '@muster/clusters/sharing/copy-definition.ts'
+import { formatEntryUsage } from '@muster/contexts/market/format-usage.ts'
+import { formatDeprecation } from '@muster/contexts/market/notices.ts'
+import { readParameters } from '@muster/contexts/parameters/declarations.ts'
+import { planContext } from '@muster/contexts/plan/plan-context.ts'
+import { decodeContext } from '@muster/contexts/userdata/decode.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { allItems } from '@muster/protocol/api/paging.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
+import { isCluster, type MarketEntryDetails } from '@muster/protocol/wire/contexts/market.ts'
+import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import type { Command } from 'commander'
+import { openServer } from '../../auth/server.ts'
+import { CliError } from '../../cli-error.ts'
+import type { CommandHost } from '../../command-host.ts'
+import { DEFAULT_FACTS } from '../../contexts/default-facts.ts'
+import { resourceJson, showPlan } from '../../contexts/format-plan.ts'
+import { parseContextName } from '../../contexts/stored-context.ts'
+import type { CliDeps } from '../../deps.ts'
+import { timeAgo } from '../../terminal/format-age.ts'
+import { formatFields, formatTable } from '../../terminal/table.ts'
+import { findEntry } from './find-entry.ts'
+
+/** `muster market show` */
+export function addMarketShow(parent: Command, host: CommandHost): void {
+  const show = parent
+    .command('show')
+    .description("Show an entry's description, parameters and plan")
+    .argument('<context>', 'OWNER/NAME or OWNER/NAME@VERSION')
+  show.action((name: string) => host.run(show, (deps) => showEntry(deps, name)))
+}
+
+async function showEntry(deps: CliDeps, name: string): Promise<ExitCode> {
+  const api = await openServer(deps)
+  const reference = parseContextName(name)
+  const { id } = await findEntry(deps, api, reference)
+  const entry = await api.market.get(id, { signal: deps.signal })
+  const { version = entry.version } = reference
+  if (!entry.versions.includes(version)) {
+    throw new CliError('not-found', `The market has no version ${version} of ${referenceOf(entry)}`, {
+      hint: `Available versions: ${entry.versions.join(', ')}`,
+    })
+  }
+  return isCluster(entry) ? await showCluster(deps, api, entry, version) : await showContext(deps, api, entry, version)
+}
+
+async function showCluster(
+  deps: CliDeps,
+  api: ApiClient,
+  entry: MarketEntryDetails,
+  version: number,
+): Promise<ExitCode> {
+  const stored = await api.clusters.version(entry.id, version, { signal: deps.signal })
+  const definition = copyDefinition({ owner: entry.owner, definition: stored.definition })
+  printHead(deps, entry, version)
+  const rows = definition.services.map(({ name, kind, context = '' }) => [name, kind, context])
+  deps.terminal.print(`\n${formatTable(deps.terminal, ['SERVICE', 'KIND', 'CONTEXT'], rows)}`)
+  printDescription(deps, entry)
+  deps.terminal.print(
+    `\nCreate your own copy: muster cluster clone ${printable(referenceOf(entry))} ${printable(entry.name)}`,
+  )
+  if (entry.versions.length > 1) {
+    deps.terminal.print(`See what changed: muster cluster diff ${printable(referenceOf(entry))}`)
+  }
+  deps.terminal.printJson({ entry, version, definition })
+  return EXIT.done
+}
+
+async function showContext(
+  deps: CliDeps,
+  api: ApiClient,
+  entry: MarketEntryDetails,
+  version: number,
+): Promise<ExitCode> {
+  const { signal } = deps
+  const { id } = entry
+  const versions = await allItems((page) => api.contexts.listVersions(id, page), { signal })
+  const { body } = await api.contexts.version(id, version, { signal })
+  const document = decodeContext(body)
+  const { plan } = planContext(document, DEFAULT_FACTS)
+  const parameters = readParameters(document).parameters.map(
+    ({ key, description, isRequired = false, default: value }) => ({
+      name: key,
+      description,
+      isRequired,
+      default: value,
+    }),
+  )
+  printHead(deps, entry, version)
+  if (parameters.length > 0) {
+    const rows = parameters.map((one) => [one.name, one.isRequired ? 'yes' : 'no', one.default ?? '', one.description])
+    deps.terminal.print(`\n${formatTable(deps.terminal, ['PARAMETER', 'REQUIRED', 'DEFAULT', 'DESCRIPTION'], rows)}`)
+  }
+  printDescription(deps, entry)
+  if (plan !== undefined) {
+    deps.terminal.print('\nChanges on a generic machine:')
+    showPlan(deps, plan)
+  }
+  deps.terminal.printJson({
+    entry,
+    version,
+    versions,
+    parameters,
+    resources: (plan?.resources ?? []).map(resourceJson),
+  })
+  return EXIT.done
+}
+
+function printHead(deps: CliDeps, entry: MarketEntryDetails, version: number): void {
+  deps.terminal.print(
+    formatFields(deps.terminal, [
+      ['name', referenceOf(entry)],
+      ['summary', entry.summary],
+      ['deprecated', entry.deprecation && formatDeprecation(entry.deprecation)],
+      ['tags', entry.tags.join(', ') || undefined],
+      ['license', entry.license],
+      ['official', entry.isOfficial ? 'yes' : undefined],
+      ['stars', String(entry.stars)],
+      ['used by', entry.usage && formatEntryUsage(entry.usage)],
+      ['version', String(version)],
+      ['latest', `${entry.version}, published ${timeAgo(deps, entry.publishedAt)}`],
+    ]),
+  )
+}
+
+function printDescription(deps: CliDeps, { description }: MarketEntryDetails): void {
+  if (description !== '') deps.terminal.print(`\n${description.split('\n').map(printable).join('\n')}`)
+}

@@ -1,0 +1,34 @@
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import { Command } from 'commander'
+import { openServer } from '../../auth/server.ts'
+import { CliError } from '../../cli-error.ts'
+import type { CommandHost } from '../../command-host.ts'
+import { parseContextName } from '../../contexts/stored-context.ts'
+import type { CliDeps } from '../../deps.ts'
+import { findPublishable } from './find-entry.ts'
+
+/** `muster market withdraw` */
+export function addMarketWithdraw(parent: Command, host: CommandHost): void {
+  const withdraw = parent
+    .command('withdraw')
+    .description('Withdraw a version from the market; machines that use it keep it')
+    .argument('<context>', 'NAME@VERSION')
+    .option('--cluster', 'Treat the name as a cluster definition')
+  withdraw.action((name: string, { cluster = false }: { cluster?: boolean }) =>
+    host.run(withdraw, (deps) => withdrawVersion(deps, name, cluster)),
+  )
+}
+
+async function withdrawVersion(deps: CliDeps, input: string, isOfCluster: boolean): Promise<ExitCode> {
+  const reference = parseContextName(input)
+  const { version } = reference
+  if (version === undefined)
+    throw new CliError('usage', 'A version is required', { hint: `Use ${reference.name}@VERSION.` })
+  const api = await openServer(deps)
+  const { id, name } = await findPublishable(deps, api, reference, isOfCluster)
+  await api.market.withdraw(id, version, { signal: deps.signal })
+  deps.terminal.print(`Withdrew ${printable(name)}@${version} from the market. Existing users keep access.`)
+  deps.terminal.printJson({ id, version })
+  return EXIT.done
+}

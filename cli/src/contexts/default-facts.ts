@@ -1,0 +1,13 @@
+import type { InstanceFacts } from '@muster/contexts/resources/facts.ts'
+
+/** Facts about a generic machine, used to plan a context offline. */
+export const DEFAULT_FACTS: InstanceFacts = {
+  hostname: 'machine',
+  fqdn: 'machine',
+  cpus: 2,
+  memoryMiB: 4096,
+  architecture: 'x86_64',
+  os: { id: '', version: '', name: '' },
+  address: undefined,
+  metadata: { publicKeys: [], localHostname: 'machine' },
+}

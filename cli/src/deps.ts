@@ -1,0 +1,18 @@
+import type { Fetch } from '@muster/protocol/api/requester.ts'
+import type { Clock } from '@muster/runtime/time/clock.ts'
+import type { Random } from '@muster/runtime/time/random.ts'
+import type { Environment } from './environment.ts'
+import type { Terminal } from './terminal/terminal.ts'
+
+/** Shared dependencies of all commands. */
+export interface CliDeps {
+  readonly environment: Environment
+  readonly terminal: Terminal
+  readonly fetch: Fetch
+  readonly clock: Clock
+  readonly random: Random
+  /** Aborted by Ctrl-C. */
+  readonly signal: AbortSignal
+  /** --server */
+  readonly server: string | undefined
+}

@@ -1,0 +1,69 @@
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import type { FinishedApply, OwnedMachine, Proposal } from '@muster/protocol/orders/owned-machine.ts'
+import { hasSucceeded } from '@muster/protocol/wire/machines/apply-result.ts'
+import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
+import type { Planned, Refused } from '@muster/protocol/wire/machines/order-messages.ts'
+import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import { CliError } from '../cli-error.ts'
+import { fillInMissing, showParameters } from '../contexts/parameters.ts'
+import type { CliDeps } from '../deps.ts'
+import { extraReportLines, showPlan, showRefusal, showSteps, summarizeApply } from './format-apply.ts'
+import { nameOf } from './proposal.ts'
+
+/** A context to apply to one machine. */
+export interface ApplyWork {
+  readonly machine: Pick<Machine, 'id' | 'name'>
+  readonly proposal: Proposal
+  /** Whether to prompt for confirmation before applying. */
+  readonly needsConfirmation: boolean
+}
+
+/**
+ * Shows the plan for a machine, prompts if it contains changes, and applies it.
+ *
+ * @throws {CliError} invalid-context - the machine rejected the context; declined
+ * @throws {OrderError} machine-silent, refused, …
+ */
+export async function applyToMachine(deps: CliDeps, owned: OwnedMachine, work: ApplyWork): Promise<FinishedApply> {
+  const { terminal, signal } = deps
+  const name = printable(work.machine.name)
+  const plan = await planFilledIn(deps, owned, work.proposal)
+  if (plan.type === 'refused') {
+    showRefusal(terminal, plan)
+    throw new CliError('invalid-context', `${name} rejected the context: ${printable(plan.message)}`, {
+      hint: `Fix the context and save a new version, then run: muster machine apply ${name} ${work.proposal.context.name}`,
+    })
+  }
+  showParameters(deps, plan.parameters ?? [])
+  showPlan(terminal, plan)
+  // Apply even an empty plan: a new version may differ only in comments, and the machine must still record it.
+  const changes = plan.total ?? plan.changes.length
+  if (work.needsConfirmation && changes > 0 && !(await terminal.confirm(`Apply these changes to ${name}?`, signal))) {
+    throw new CliError('declined', `Nothing was changed on ${name}`, {
+      hint: `To apply it later, run: muster machine apply ${name} ${work.proposal.context.name}`,
+    })
+  }
+  return await owned.apply(plan.ticket, showSteps(terminal, changes))
+}
+
+/** Fetches the machine's plan, prompting for any missing parameter values. */
+async function planFilledIn(deps: CliDeps, owned: OwnedMachine, proposal: Proposal): Promise<Planned | Refused> {
+  const plan = await owned.plan(proposal)
+  if (plan.type !== 'refused') return plan
+  const filledIn = await fillInMissing(deps, proposal, plan)
+  return filledIn === undefined ? plan : await owned.plan(filledIn)
+}
+
+/** Prints the result of an apply and returns the exit code. */
+export function reportApply(deps: CliDeps, { machine, proposal }: ApplyWork, finished: FinishedApply): ExitCode {
+  const { terminal } = deps
+  const { summary, report } = finished
+  const isDone = hasSucceeded(summary)
+  for (const line of extraReportLines(report)) terminal.note(`  ${printable(line)}`)
+  terminal.print(summarizeApply(terminal, machine.name, nameOf(proposal), summary))
+  const { name, version } = proposal.context
+  terminal.printJson({ machineId: machine.id, name: machine.name, context: { name, version }, isDone, summary, report })
+  if (isDone || summary.outcome === 'waiting') return EXIT.done
+  terminal.note(`See what failed: muster machine history ${printable(machine.name)}`)
+  return EXIT.failed
+}

@@ -1,0 +1,128 @@
+import { formatSize } from '@muster/clusters/planning/format-catalog.ts'
+import { CHANGE_SIGN } from '@muster/contexts/resources/render-change.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import type { ProgressStep } from '@muster/protocol/orders/owned-machine.ts'
+import { hasSucceeded } from '@muster/protocol/wire/machines/apply-result.ts'
+import type { ApplySummary } from '@muster/protocol/wire/machines/machines.ts'
+import type { Planned, Refused, WireChange } from '@muster/protocol/wire/machines/order-messages.ts'
+import type { Claim } from '@muster/protocol/wire/machines/pairings.ts'
+import type { CliDeps } from '../deps.ts'
+import { timeAgo } from '../terminal/format-age.ts'
+import { formatFields } from '../terminal/table.ts'
+import type { Style, Terminal } from '../terminal/terminal.ts'
+
+const STYLE: Readonly<Record<WireChange['action'], Style>> = {
+  create: 'green',
+  update: 'yellow',
+  remove: 'red',
+  run: 'cyan',
+}
+
+const UNDO_NOTE: Readonly<Record<WireChange['undo'], string>> = {
+  exact: '',
+  'best-effort': '  (can only be partly undone)',
+  none: '  (cannot be undone)',
+}
+
+/** Formats the facts that let the user verify which machine they are pairing. */
+export function describeMachine(deps: CliDeps, { facts, seenFrom }: Claim): string {
+  return formatFields(deps.terminal, [
+    ['machine', facts.hostname],
+    ['system', `${facts.os}, ${facts.architecture}`],
+    ['size', formatSize(facts)],
+    ['addresses', facts.addresses.join(', ') || undefined],
+    ['seen from', seenFrom],
+    ['MAC', facts.mac],
+    ['UUID', facts.machineUuid],
+    ['image', facts.image],
+    ['agent', facts.agentVersion],
+    ['booted', timeAgo(deps, facts.bootedAt)],
+  ])
+}
+
+/** Prints the plan that the machine reported. */
+export function showPlan(terminal: Terminal, plan: Pick<Planned, 'changes' | 'total' | 'diagnostics'>): void {
+  showProblems(terminal, plan.diagnostics)
+  for (const { action, summary, undo } of plan.changes) {
+    const sign = terminal.paint(STYLE[action], CHANGE_SIGN[action], 'errors')
+    terminal.note(`${sign} ${printable(summary)}${UNDO_NOTE[undo]}`)
+  }
+  const total = plan.total ?? plan.changes.length
+  terminal.note(total === 0 ? 'Nothing to change.' : `${counted(total, 'change')}.`)
+}
+
+/** Prints why the machine rejected the context. */
+export function showRefusal(terminal: Terminal, refusal: Pick<Refused, 'diagnostics'>): void {
+  showProblems(terminal, refusal.diagnostics)
+}
+
+/**
+ * Returns a callback that prints each finished step, numbered like the plan's changes. No-op steps are omitted.
+ *
+ * @param planned - number of planned changes
+ */
+export function showSteps(terminal: Pick<Terminal, 'note' | 'paint'>, planned = 0): (step: ProgressStep) => void {
+  let shown = 0
+  return (step) => {
+    const { phase, changes } = step
+    if (phase === 'started' || (phase === 'done' && changes === shown)) return
+    const [index, total] = changes === undefined ? [step.index, step.total] : [changes, Math.max(changes, planned)]
+    const position = `[${String(index).padStart(String(total).length)}/${total}]`
+    const number = changes === shown ? ' '.repeat(position.length) : position
+    shown = index
+    const message = step.message === undefined ? '' : `: ${printable(step.message)}`
+    const style: Style = phase === 'done' ? 'green' : phase === 'failed' ? 'red' : 'yellow'
+    terminal.note(`${number} ${terminal.paint(style, phase, 'errors')} ${printable(step.address)}${message}`)
+  }
+}
+
+/** Returns the report lines that the plan, steps and summary do not already cover. Changes with notes are kept. */
+export function extraReportLines(report: readonly string[]): readonly string[] {
+  const isChange = (line = '') => Object.values(CHANGE_SIGN).some((sign) => line.startsWith(`${sign} `))
+  const isNote = (line = '') => line.startsWith(' ')
+  return report.filter((line, position) => {
+    if (isChange(line)) return isNote(report[position + 1])
+    if (line.startsWith('… and ')) return !isChange(report[position - 1])
+    return !/^(Applied|Nothing to change)\. /.test(line)
+  })
+}
+
+/** Formats the outcome of an apply as one sentence. */
+export function summarizeApply(terminal: Terminal, name: string, context: string, summary: ApplySummary): string {
+  const machine = printable(name)
+  const seconds = (summary.durationMs / 1000).toFixed(1)
+  const rest = summary.notDone === 0 ? '' : `, ${summary.notDone} not done`
+  const numbers = `${counted(summary.changes, 'change')}${rest}, ${counted(summary.warnings, 'warning')}, ${seconds} s`
+  const { failures = 0 } = summary
+  const but = failures === 0 ? '' : `, but ${counted(failures, 'step')} failed`
+  switch (summary.outcome) {
+    case 'applied':
+      return `${terminal.paint(hasSucceeded(summary) ? 'green' : 'yellow', 'Applied')} ${printable(context)} to ${machine}${but}: ${numbers}.`
+    case 'unchanged':
+      return hasSucceeded(summary)
+        ? `${machine} already matches ${printable(context)}.`
+        : `${printable(context)} changed nothing on ${machine}${but}: ${numbers}.`
+    case 'rolled-back':
+      return `Applying ${printable(context)} to ${machine} failed. All changes were rolled back.`
+    case 'rollback-failed':
+      return `Applying ${printable(context)} to ${machine} failed, and some changes could not be rolled back.`
+    case 'refused':
+      return `${machine} rejected ${printable(context)}.`
+    case 'undone':
+      return `${machine} was restored to its state before ${printable(context)}.`
+    case 'waiting':
+      return `${machine} will apply ${printable(context)} once the other machines in its cluster are up.`
+  }
+}
+
+function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`
+}
+
+function showProblems(terminal: Terminal, problems: Planned['diagnostics']): void {
+  for (const { severity, code, message, hint, line, column } of problems) {
+    const position = line === 0 ? '' : `${line}:${column}: `
+    terminal.note(`${position}${severity}[${printable(code)}]: ${printable(message)}`)
+    if (hint !== undefined) terminal.note(`  hint: ${printable(hint)}`)
+  }
+}

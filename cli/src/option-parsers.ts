@@ -1,0 +1,22 @@
+import { InvalidArgumentError } from 'commander'
+
+/** Returns a parser for an integer option within an inclusive range. */
+export function integerOption(minimum: number, maximum: number): (text: string) => number {
+  return (text) => {
+    const value = /^\d{1,9}$/.test(text) ? Number(text) : Number.NaN
+    if (value >= minimum && value <= maximum) return value
+    throw new InvalidArgumentError(`Expected an integer from ${minimum} to ${maximum}.`)
+  }
+}
+
+/** Parses the value of `--on`, a comma-separated list of cloud names. */
+export function cloudNames(text: string): readonly string[] {
+  const names = text.split(',').map((name) => name.trim())
+  if (names.every((name) => /^([a-z][a-z0-9._-]{1,39}\/)?[a-z0-9-]{1,63}$/.test(name))) return names
+  throw new InvalidArgumentError('Expected a comma-separated list of cloud names.')
+}
+
+/** Accumulates the values of a repeatable option. */
+export function collect(value: string, previous: readonly string[]): readonly string[] {
+  return [...previous, value]
+}

@@ -1,0 +1,47 @@
+import type { SharesApi } from '@muster/protocol/api/shares-api.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { includesRight, type Right, referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
+import type { ContextFormat } from '@muster/protocol/wire/contexts/contexts.ts'
+import { CliError } from '../cli-error.ts'
+import type { CliDeps } from '../deps.ts'
+import { timeAgo } from '../terminal/format-age.ts'
+import { formatTable } from '../terminal/table.ts'
+
+/** Permission labels, phrased to complete "they can …". */
+export const RIGHT_LABELS: Readonly<Record<Right, string>> = {
+  read: 'view it',
+  use: 'use it',
+  edit: 'edit it',
+  own: 'accept ownership of it',
+}
+
+/** A resource that can be shared. */
+export interface Shareable {
+  readonly id: string
+  readonly name: string
+  readonly owner?: string
+  /** Set for contexts. Recipients of a sealed context also need its passphrase. */
+  readonly latest?: { readonly format: ContextFormat }
+  readonly right?: Right
+}
+
+/** @throws {CliError} not-allowed */
+export function requireRight(resource: Omit<Shareable, 'id'>, right: Right): void {
+  if (includesRight(resource.right, right)) return
+  throw new CliError(
+    'not-allowed',
+    `You do not have permission to ${RIGHT_LABELS[right].replace(/ it$/, '')} ${referenceOf(resource)}`,
+    {
+      hint: `Ask ${resource.owner ?? 'its owner'} for access, or create your own copy of the context or cluster.`,
+    },
+  )
+}
+
+/** Prints who has access to a resource. */
+export async function printShares(deps: CliDeps, api: SharesApi, resource: Shareable): Promise<void> {
+  const shares = await api.list(resource.id, { signal: deps.signal })
+  const rows = shares.map((share) => [share.with, RIGHT_LABELS[share.right], timeAgo(deps, share.sharedAt)])
+  const none = `${printable(resource.name)} is not shared with anyone.`
+  deps.terminal.print(shares.length === 0 ? none : formatTable(deps.terminal, ['SHARED WITH', 'CAN', 'SINCE'], rows))
+  deps.terminal.printJson({ shares })
+}

@@ -1,0 +1,46 @@
+import { ApiError } from '@muster/protocol/api/api-error.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
+import { messageOf } from '@muster/protocol/errors/message-of.ts'
+import { isAbort } from '../cli-error.ts'
+import type { Terminal } from './terminal.ts'
+
+/** Prints an error with its code and hint to standard error, as one JSON object with --json. */
+export function reportError(terminal: Terminal, error: unknown): void {
+  if (isAbort(error)) terminal.report('Stopped.', { error: { code: 'stopped', message: 'Stopped' } })
+  else terminal.report(linesOf(terminal, error).join('\n'), { error: describe(error) })
+}
+
+function describe(error: unknown): Readonly<Record<string, unknown>> {
+  if (!(error instanceof CodedError)) return { code: 'internal', message: printableMessage(error) }
+  const api =
+    error instanceof ApiError
+      ? { status: error.status, kind: error.kind, requestId: error.requestId, errors: error.errors }
+      : {}
+  return { code: error.code, message: error.message, hint: error.hint, ...api, ...error.details }
+}
+
+function linesOf(terminal: Terminal, error: unknown): readonly string[] {
+  const label = terminal.paint('red', 'error', 'errors')
+  if (!(error instanceof CodedError)) return [`${label}[internal]: ${printableMessage(error)}`, ...stackOf(error)]
+  const lines = [`${label}[${printable(error.code)}]: ${printable(error.message)}`]
+  if (error instanceof ApiError) {
+    // Skip details that the message already contains.
+    const others = error.errors.filter(({ detail }) => !error.message.includes(detail))
+    for (const item of others) lines.push(`  ${printable(item.pointer || '/')}: ${printable(item.detail)}`)
+  }
+  if (error.hint !== undefined) lines.push(`  ${terminal.paint('dim', 'next:', 'errors')} ${printable(error.hint)}`)
+  if (error instanceof ApiError && error.requestId !== undefined) {
+    lines.push(`  ${terminal.paint('dim', `request ${printable(error.requestId)}`, 'errors')}`)
+  }
+  return lines
+}
+
+function printableMessage(error: unknown): string {
+  return printable(messageOf(error))
+}
+
+function stackOf(error: unknown): readonly string[] {
+  const stack = error instanceof Error ? (error.stack ?? '') : ''
+  return [...stack.split('\n').slice(1), '  This is a bug in muster. Please report it and include the lines above.']
+}

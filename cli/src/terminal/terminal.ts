@@ -1,0 +1,142 @@
+import { createInterface } from 'node:readline/promises'
+import { type Readable, Writable } from 'node:stream'
+import { styleText } from 'node:util'
+import { Secret } from '@muster/protocol/secret.ts'
+import { CliError } from '../cli-error.ts'
+
+/** Text styles. A style must never be the only carrier of meaning. */
+export type Style = 'bold' | 'dim' | 'red' | 'green' | 'yellow' | 'cyan'
+
+/** An output stream. `isTTY` and `columns` are set for terminals. */
+export type ScreenOrFile = Writable & { readonly isTTY?: boolean; readonly columns?: number }
+
+/** Streams of the process. */
+export interface TerminalStreams {
+  readonly input: Readable & { readonly isTTY?: boolean }
+  readonly output: ScreenOrFile
+  readonly errors: ScreenOrFile
+}
+
+/** Output mode. */
+export interface TerminalOptions {
+  /** Prints results and errors only. */
+  readonly isQuiet: boolean
+  /** Results as JSON; implies quiet. */
+  readonly isJson: boolean
+}
+
+/** All user interaction. Results go to standard output and everything else to standard error. */
+export interface Terminal {
+  readonly isJson: boolean
+  /** Whether the user can be prompted. */
+  readonly isInteractive: boolean
+  /** Terminal width, or undefined if standard output is not a terminal. */
+  readonly columns: number | undefined
+  /** Prints a line of human-readable output. Does nothing with --json. */
+  print(text: string): void
+  /** Prints text verbatim, without a newline. Does nothing with --json. */
+  printText(text: string): void
+  /** Prints the machine-readable result. Does nothing without --json. */
+  printJson(value: unknown): void
+  /** Prints progress; silent with --quiet and --json. */
+  note(text: string): void
+  /** Prints to standard error even with --quiet: `text` normally, or `value` as one line with --json. */
+  report(text: string, value: Readonly<Record<string, unknown>>): void
+  /** One sentence: `warning: …`, or with --json `{"warning": …}`. */
+  warn(sentence: string): void
+  /** Styles a text if the stream supports it and NO_COLOR is not set. */
+  paint(style: Style, text: string, stream?: 'output' | 'errors'): string
+  /** Prompts for a line of input. @throws {CliError} not-interactive; the signal's reason on Ctrl-C */
+  prompt(message: string, signal: AbortSignal): Promise<string>
+  /** Prompts for yes or no, and returns true for yes. @throws as `prompt` */
+  confirm(message: string, signal: AbortSignal): Promise<boolean>
+  /** Prompts without echoing the input. @throws as `prompt` */
+  promptHidden(message: string, signal: AbortSignal): Promise<Secret>
+  /** Reads all of standard input. @throws {CliError} bad-file - it exceeds `maxBytes` */
+  readInput(maxBytes: number): Promise<Uint8Array>
+}
+
+/** Creates a terminal on the given streams. */
+export function createTerminal(streams: TerminalStreams, options: TerminalOptions): Terminal {
+  const { input, output, errors } = streams
+  // With --json, the output that a prompt refers to is hidden, so prompts are disabled.
+  const isInteractive = input.isTTY === true && errors.isTTY === true && !options.isJson
+  const isSilent = options.isQuiet || options.isJson
+
+  function report(text: string, value: Readonly<Record<string, unknown>>): void {
+    errors.write(`${options.isJson ? JSON.stringify(value) : text}\n`)
+  }
+
+  async function prompt(
+    message: string,
+    isHidden: boolean,
+    signal: AbortSignal,
+    option = 'an option',
+  ): Promise<string> {
+    if (!isInteractive) {
+      throw new CliError('not-interactive', `Cannot prompt in non-interactive mode: ${message.trim()}`, {
+        hint: `Use ${option} instead; see --help.`,
+      })
+    }
+    const screen = isHidden ? new Writable({ write: (_chunk, _encoding, done) => done() }) : errors
+    const lines = createInterface({ input, output: screen, terminal: true, prompt: '' })
+    // Print the prompt only after readline has disabled echo, so that fast typing stays hidden.
+    if (isHidden) errors.write(message)
+    const interrupted = new AbortController()
+    lines.on('SIGINT', () => interrupted.abort(new DOMException('stopped by Ctrl-C', 'AbortError')))
+    lines.on('close', () => interrupted.abort(new DOMException('the input ended', 'AbortError')))
+    try {
+      // Pass a visible prompt to readline, which would otherwise erase it when redrawing the line.
+      return await lines.question(isHidden ? '' : message, { signal: AbortSignal.any([signal, interrupted.signal]) })
+    } finally {
+      lines.close()
+      if (isHidden) errors.write('\n')
+    }
+  }
+
+  return {
+    isJson: options.isJson,
+    isInteractive,
+    // Terminals without a size report 0.
+    columns: output.isTTY === true ? output.columns || undefined : undefined,
+    print(text) {
+      if (!options.isJson) output.write(`${text}\n`)
+    },
+    printText(text) {
+      if (!options.isJson) output.write(text)
+    },
+    printJson(value) {
+      if (options.isJson) output.write(`${JSON.stringify(value, undefined, 2)}\n`)
+    },
+    note(text) {
+      if (!isSilent) errors.write(`${text}\n`)
+    },
+    report,
+    warn: (sentence) =>
+      report(`${styleText('yellow', 'warning', { stream: errors })}: ${sentence}`, { warning: sentence }),
+    paint: (style, text, stream = 'output') => styleText(style, text, { stream: streams[stream] }),
+    prompt: (message, signal) => prompt(message, false, signal),
+    async confirm(message, signal) {
+      const reply = (await prompt(`${message} [y/N] `, false, signal, '--yes')).trim().toLowerCase()
+      return reply === 'y' || reply === 'yes'
+    },
+    promptHidden: async (message, signal) => new Secret(await prompt(message, true, signal)),
+    readInput: (maxBytes) => readAll(input, maxBytes),
+  }
+}
+
+async function readAll(input: AsyncIterable<Uint8Array | string>, maxBytes: number): Promise<Uint8Array> {
+  const chunks: Uint8Array[] = []
+  let size = 0
+  for await (const chunk of input) {
+    const bytes = typeof chunk === 'string' ? Buffer.from(chunk) : chunk
+    size += bytes.length
+    if (size > maxBytes) {
+      throw new CliError('bad-file', `Standard input is larger than ${maxBytes} bytes`, {
+        hint: 'Check what is piped into this command.',
+      })
+    }
+    chunks.push(bytes)
+  }
+  return Buffer.concat(chunks)
+}

@@ -1,0 +1,17 @@
+import { expect, test } from 'vitest'
+import { formatTable } from '../../src/terminal/table.ts'
+
+const terminal = { columns: 60, paint: (_: string, text: string) => text }
+const rowOf = (name: string) =>
+  formatTable(terminal, ['NAME', 'VERSION', 'DESCRIPTION'], [[name, '1', 'A desktop for analyses. '.repeat(3)]]).split(
+    '\n',
+  )[1]
+
+test('a long name stays whole while other cells can be cut', () => {
+  const name = 'atlas-desktop-for-the-summer-school'
+  expect(rowOf(name)).toBe(`${name}  1        A desktop for…`)
+})
+
+test('a name that fills the screen is cut too', () => {
+  expect(rowOf('a'.repeat(64))).toBe(`${'a'.repeat(40)}…  1        A deskt…`)
+})

@@ -1,0 +1,54 @@
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { signUp } from '../running/account.ts'
+import { type CommandLine, createCommandLine } from './harness/command-line.ts'
+import { startFakeAgent } from './harness/fake-cloud-agent.ts'
+import { type CoordinatorHere, startCoordinatorHere } from './harness/in-process-coordinator.ts'
+
+const DEFINITION = `apiVersion: muster/v1
+kind: Cluster
+metadata: { name: farm }
+services: [{ name: worker, type: scalable, min: 1 }]
+clouds: [{ agent: north }]
+budget: { machineHours: 2, per: month }
+`
+
+let coordinator: CoordinatorHere
+let cli: CommandLine
+let token = ''
+beforeAll(async () => {
+  coordinator = await startCoordinatorHere()
+  cli = createCommandLine(coordinator.url)
+  const { api } = await signUp(coordinator.url, 'alice')
+  const scopes = ['contexts:read', 'clusters:read', 'machines:read', 'clusters:write', 'machines:write'] as const
+  token = (await api.accounts.createToken({ name: 'cli', scopes: [...scopes], expiresInDays: 1 })).token
+})
+afterAll(async () => {
+  cli[Symbol.dispose]()
+  await coordinator.stop()
+})
+
+const muster = (...args: readonly string[]) => cli.run(args, { env: { MUSTER_TOKEN: token } })
+
+test('cost says where no price is known, and how much of the budget is used, whichever days it shows', async () => {
+  await using agent = await startFakeAgent(coordinator.url, (await muster('cloud', 'add', 'north')).stdout.trim())
+  // Tomorrow counts for the budget, also if midnight comes during the test.
+  const day = new Date(Date.now() + 86_400_000).toISOString().slice(0, 10)
+  const seconds = 3 * 3600
+  agent.costs = [
+    { day, services: [{ service: 'worker', seconds, idleSeconds: 0, unpricedSeconds: seconds, money: [] }] },
+  ]
+  const file = cli.file('farm.yaml', DEFINITION)
+  expect(await muster('cluster', 'deploy', file, '--yes')).toMatchObject({ code: 0 })
+  const { stdout } = await muster('cluster', 'cost', 'farm')
+  expect(stdout).toMatch(/^worker +3 h +0 h +no price known$/m)
+  expect(stdout).toContain(
+    '\nBudget: 3 machine hours of 2 machine hours a month are used; Worker launches have resumed',
+  )
+  const later = await muster('cluster', 'cost', 'farm', '--since', '2999-01-01', '--json')
+  expect(JSON.parse(later.stdout)).toMatchObject({ days: [], budget: { machineHours: 2, used: 3 } })
+})
+
+test('cost refuses a day that the calendar has not', async () => {
+  const refused = await muster('cluster', 'cost', 'farm', '--since', '2026-02-31')
+  expect(refused).toMatchObject({ code: 64, stderr: expect.stringContaining('This is not a valid date.') })
+})

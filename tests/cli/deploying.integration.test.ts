@@ -1,0 +1,344 @@
+import { readFileSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { sealText } from '@muster/contexts/context/seal.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { Secret } from '@muster/protocol/secret.ts'
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { signUp } from '../running/account.ts'
+import { until } from '../until.ts'
+import { type CommandLine, createCommandLine } from './harness/command-line.ts'
+import { FAKE_CATALOG, startFakeAgent } from './harness/fake-cloud-agent.ts'
+import { type CoordinatorHere, startCoordinatorHere } from './harness/in-process-coordinator.ts'
+
+const PASSPHRASE = 'correct horse battery'
+const DEFINITION = `apiVersion: muster/v1
+kind: Cluster
+metadata: { name: NAME }
+services:
+  - { name: head, type: fixed, context: head, access: public, provides: [{ name: http, port: 80 }] }
+  - { name: worker, type: scalable, min: 2, max: 5, context: worker@1, dependsOn: [head] }
+clouds: [{ agent: CLOUD }]
+`
+
+let coordinator: CoordinatorHere
+let token = ''
+let api: ApiClient
+let cli: CommandLine
+let count = 0
+beforeAll(async () => {
+  coordinator = await startCoordinatorHere()
+  api = (await signUp(coordinator.url, 'alice')).api
+  const reads = ['contexts:read', 'clusters:read', 'machines:read'] as const
+  const scopes = [...reads, 'contexts:write', 'clusters:write', 'machines:write'] as const
+  token = (await api.accounts.createToken({ name: 'cli', scopes: [...scopes], expiresInDays: 1 })).token
+  const plain = { description: '', note: '', format: 'plain', body: '[cernvm]\norganisations=ALICE\n' } as const
+  await api.contexts.create({ ...plain, name: 'head' })
+  const body = await sealText('[cernvm]\norganisations=SEALED\n', new Secret(PASSPHRASE), { workFactor: 4 })
+  await api.contexts.create({ ...plain, name: 'worker', format: 'age', body })
+})
+afterAll(() => coordinator.stop())
+beforeEach(() => {
+  cli = createCommandLine(coordinator.url)
+  count += 1
+})
+afterEach(() => cli[Symbol.dispose]())
+
+const muster = (...args: readonly string[]) => cli.run(args, { env: { MUSTER_TOKEN: token } })
+/** What a token alone may not do. */
+const withPassword = (...args: readonly string[]) =>
+  cli.run([...args, '--password-stdin'], { env: { MUSTER_TOKEN: token }, stdin: 'a long enough password\n' })
+const cloud = () => `cloud-${count}`
+const clusterFile = () => `farm-${count}`
+
+/** Makes the cloud of this test known and plays its agent. */
+async function addCloud(name = cloud(), catalog = FAKE_CATALOG) {
+  const added = await muster('cloud', 'add', name)
+  expect(added).toMatchObject({ code: 0, stdout: expect.stringMatching(/^\S+\n$/) })
+  return await startFakeAgent(coordinator.url, added.stdout.trim(), catalog)
+}
+
+/** The definition file of this test, changed as it says. */
+function definition(change: (text: string) => string = (text) => text): string {
+  return cli.file('farm.yaml', change(DEFINITION.replace('NAME', clusterFile()).replace('CLOUD', cloud())))
+}
+
+const passphrase = () => ['--passphrase-file', cli.file('passphrase', `${PASSPHRASE}\n`)]
+
+describe('muster cloud', () => {
+  test('add gives a token once, for which only standard output or a private file has a place', async () => {
+    const added = await muster('cloud', 'add', cloud())
+    expect(added.stderr).toContain(`muster-cloud-agent enroll --coordinator ${coordinator.url}`)
+    expect(added.stderr).not.toContain(added.stdout.trim())
+    expect((await muster('cloud', 'list')).stdout).toMatch(new RegExp(`${cloud()} +no agent +never`))
+    const out = join(cli.folder, 'token')
+    const renewed = await withPassword('cloud', 'token', cloud(), '--out', out)
+    expect(renewed).toMatchObject({ code: 0, stdout: '', stderr: expect.stringContaining(`--token-file ${out}`) })
+    expect(statSync(out).mode & 0o777).toBe(0o600)
+    await using agent = await startFakeAgent(coordinator.url, readFileSync(out, 'utf8').trim())
+    expect(agent.bundles).toEqual([])
+    expect(await muster('cloud', 'token', cloud())).toMatchObject({ code: 64, stderr: expect.stringContaining('Shut') })
+  })
+
+  test('a stolen token lets no other agent serve a cloud, nor puts another cloud in its place', async () => {
+    await using _agent = await addCloud()
+    for (const command of ['token', 'remove']) {
+      const args = ['cloud', command, cloud(), '--yes', '--password-stdin']
+      const refused = await cli.run(args, { env: { MUSTER_TOKEN: token }, stdin: 'a guess\n' })
+      expect(refused, command).toMatchObject({ code: 77, stdout: '' })
+    }
+    expect((await muster('cloud', 'list')).stdout).toMatch(new RegExp(`${cloud()} +ready`))
+  })
+
+  test('show tells what can be had, and a cloud is switched off, on, and forgotten', async () => {
+    await using _agent = await addCloud()
+    const shown = await muster('cloud', 'show', cloud())
+    expect(shown.stdout).toMatch(/state +ready/)
+    expect(shown.stdout).toMatch(/room left +10 machines/)
+    expect(shown.stdout).toMatch(/large +8 +16384 +0\.1000 EUR/)
+    expect(await muster('cloud', 'disable', cloud())).toMatchObject({ code: 0 })
+    expect((await muster('cloud', 'list')).stdout).toMatch(new RegExp(`${cloud()} +switched off`))
+    expect((await muster('cluster', 'plan', definition())).stdout).toContain('it is switched off')
+    expect(await muster('cloud', 'enable', cloud())).toMatchObject({ code: 0 })
+    expect(await muster('cloud', 'remove', cloud())).toMatchObject({ code: 64 })
+    expect(await withPassword('cloud', 'remove', cloud(), '--yes')).toMatchObject({ code: 0 })
+    expect(await muster('cloud', 'show', cloud())).toMatchObject({ code: 1 })
+  })
+})
+
+describe('muster cluster', () => {
+  test('is planned, deployed, shown, changed, scaled and deleted on a cloud', async () => {
+    await using agent = await addCloud()
+    const planned = await muster('cluster', 'plan', definition())
+    expect(planned.code, planned.stderr).toBe(2)
+    expect(planned.stdout).toMatch(/head +cloud-\d+ +1 +small +Debian 13 +0\.0100 EUR/)
+    expect(planned.stdout).toMatch(/Left in cloud-\d+: 7 machines\.\nCost: 0\.0300 EUR an hour\./)
+    expect(await muster('cluster', 'deploy', definition(), ...passphrase())).toMatchObject({
+      code: 64,
+      stderr: expect.stringContaining(`Start 3 machines for ${clusterFile()}?`),
+    })
+
+    const deployed = await muster('cluster', 'deploy', definition(), '--yes', ...passphrase())
+    expect(deployed.code, deployed.stderr).toBe(0)
+    expect(deployed.stderr).toContain('has 3 machines now')
+    expect(deployed.stdout).toMatch(/worker +cloud-\d+ +2 +2 +0 +0 +0/)
+    expect(agent.bundles.at(-1)?.contexts.map(({ reference, text }) => [reference, text])).toEqual([
+      ['head@1', expect.stringContaining('ALICE')],
+      ['worker@1', expect.stringContaining('SEALED')],
+    ])
+    const shown = await muster('cluster', 'show', clusterFile())
+    expect(shown.stdout).toMatch(/worker-1 +cloud-\d+ +ready/)
+    expect(shown.stdout).toContain('ssh 192.0.2.1    # head-0')
+    expect((await muster('cluster', 'events', clusterFile())).stdout).toMatch(
+      /^2026-01-31 12:00:00 {2}cloud-\d+ {2}has 3/,
+    )
+
+    // Running, wanted, draining, and why.
+    expect((await muster('cluster', 'history', clusterFile())).stdout).toMatch(
+      /UTC +3 +3 +0 +cloud-\d+: the cluster was changed/,
+    )
+
+    expect(await muster('cluster', 'plan', definition())).toMatchObject({ code: 0 })
+    const grown = await muster('cluster', 'scale', clusterFile(), 'worker=4')
+    expect(grown).toMatchObject({ code: 0, stderr: expect.stringContaining('+ 2 worker in cloud-') })
+    expect(await muster('cluster', 'scale', clusterFile(), `worker=9@${cloud()}`)).toMatchObject({ code: 65 })
+
+    // The workers that were asked for stay, and the sealed context is known: no passphrase is needed.
+    const file = definition((text) => text.replace('context: head,', 'context: head, flavor: { cpus: 4 },'))
+    const changed = await muster('cluster', 'deploy', file, '--yes')
+    expect(changed.code, changed.stderr).toBe(0)
+    expect(changed.stderr).toMatch(/± 1 head in cloud-\d+: replaced \(flavor f-small → f-large\)/)
+    expect(changed.stderr).toMatch(/= 4 worker/)
+    expect(new Set(agent.bundles.map(({ seed }) => seed)).size).toBe(1)
+
+    expect(await withPassword('cloud', 'remove', cloud(), '--yes')).toMatchObject({ code: 65 })
+    const deleted = await muster('cluster', 'delete', clusterFile(), '--yes')
+    expect(deleted).toMatchObject({ code: 0, stdout: `${clusterFile()} is deleted.\n` })
+    expect(await muster('cluster', 'show', clusterFile())).toMatchObject({ code: 1 })
+    expect(await withPassword('cloud', 'remove', cloud(), '--yes')).toMatchObject({ code: 0 })
+  })
+
+  test('plan and deploy show changes that touch no machine, against the definition that runs', async () => {
+    await using _agent = await addCloud()
+    const limited = (text: string) => `${text}budget: { machineHours: 9, per: day }\nendsAt: 2999-01-01T00:00:00Z\n`
+    expect(await muster('cluster', 'deploy', definition(limited), '--yes', ...passphrase())).toMatchObject({ code: 0 })
+    expect(await muster('cluster', 'plan', definition(limited))).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining('\nEnds: 01 Jan 2999 00:00 UTC;'),
+    })
+    const file = definition((text) =>
+      text.replace('max: 5', 'max: 6, idleSeconds: 60').replace(`agent: ${cloud()}`, '$&, weight: 2, max: 9'),
+    )
+    const changes = `= 2 worker in ${cloud()}: unchanged
+
+Definition changes:
+~ service worker
+    Machines: 2 to 5 → 2 to 6
+    Idle timeout: none → after 1 min
+~ cloud ${cloud()}
+    Weight: none → 2
+    At most: none → 9 machines
+~ cluster
+    Ends: 01 Jan 2999 00:00 UTC → none
+    Budget: 9 machine hours a day → none
+`
+    expect(await muster('cluster', 'plan', file)).toMatchObject({ code: 2, stdout: expect.stringContaining(changes) })
+    expect(await muster('cluster', 'deploy', file)).toMatchObject({
+      code: 64,
+      stderr: expect.stringContaining(changes),
+    })
+
+    // Published is not deployed.
+    const { id = '' } = (await api.clusters.list({ name: clusterFile() })).items[0] ?? {}
+    const { value, etag } = await api.clusters.get(id)
+    const { budget: _budget, ...unlimited } = value.definition
+    await api.clusters.define(id, unlimited, etag)
+    const planned = JSON.parse((await muster('cluster', 'plan', file, '--json')).stdout)
+    expect(planned.changes.at(-1).details).toContain('Budget: 9 machine hours a day → none')
+
+    // Scaling does not deploy the saved version either.
+    expect(await muster('cluster', 'scale', clusterFile(), 'worker=3', '--yes')).toMatchObject({ code: 0 })
+    const { definitionVersion } = await api.clusters.deployment(id)
+    expect((await api.clusters.version(id, definitionVersion)).definition.budget).toEqual(value.definition.budget)
+  })
+
+  test('goes on when a context is gone, since its agents have it', async () => {
+    await using agent = await addCloud()
+    const context = { name: 'gone', description: '', note: '', format: 'plain', body: '[cernvm]\n' } as const
+    const { value, etag } = await api.contexts.create(context)
+    const file = definition((text) =>
+      text.replace('context: head', 'context: gone@1').replace(', context: worker@1', ''),
+    )
+    expect(await muster('cluster', 'deploy', file, '--yes')).toMatchObject({ code: 0 })
+    await api.contexts.remove(value.id, etag)
+    expect(await muster('cluster', 'plan', file)).toMatchObject({ code: 0 })
+    expect(await muster('cluster', 'scale', clusterFile(), 'worker=3')).toMatchObject({ code: 0 })
+    const changed = cli.file('other.yaml', readFileSync(file, 'utf8').replace('min: 2', 'min: 1, parameters: { a: b }'))
+    expect(await muster('cluster', 'deploy', changed, '--yes')).toMatchObject({ code: 0 })
+    expect(agent.bundles.at(-1)?.contexts.map(({ reference }) => reference)).toEqual(['gone@1'])
+  })
+
+  test('machines are drained, resumed, and show their consoles to their owner', async () => {
+    await using _agent = await addCloud()
+    expect(await muster('cluster', 'deploy', definition(), '--yes', ...passphrase())).toMatchObject({ code: 0 })
+    expect(await muster('cluster', 'drain', clusterFile(), 'worker-9')).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('Did you mean "worker-'),
+    })
+    expect(await muster('cluster', 'drain', clusterFile(), `worker-0@${cloud()}`, 'worker-1', '--wait')).toMatchObject({
+      code: 0,
+      stdout: `worker-0@${cloud()} is drained.\nworker-1 is drained.\n`,
+    })
+    expect((await muster('cluster', 'show', clusterFile())).stdout).toMatch(/worker-1 +cloud-\d+ +drained/)
+    expect(await muster('cluster', 'resume', clusterFile(), 'worker-0')).toMatchObject({ code: 0 })
+    await until('the machine that works again', async () => {
+      const { stdout } = await muster('cluster', 'show', clusterFile())
+      return /worker-0 +cloud-\d+ +ready/.test(stdout) && /worker-1 +cloud-\d+ +drained/.test(stdout) ? true : undefined
+    })
+
+    expect(await muster('cluster', 'console', clusterFile(), 'worker-0')).toMatchObject({
+      code: 0,
+      stdout: 'worker-0 login: \n',
+    })
+    expect(await muster('cluster', 'console', clusterFile(), 'worker-1')).toMatchObject({
+      code: 75,
+      stderr: expect.stringContaining('Wait a moment.'),
+    })
+    expect(await muster('cluster', 'delete', clusterFile(), '--yes')).toMatchObject({ code: 0 })
+  })
+
+  test('moves to other clouds with --on, and leaves the first one empty', async () => {
+    const other = `${cloud()}-b`
+    await using _first = await addCloud()
+    await using _second = await addCloud(other)
+    expect(await muster('cluster', 'deploy', definition(), '--yes', ...passphrase())).toMatchObject({ code: 0 })
+    const moved = await muster('cluster', 'deploy', definition(), '--on', other, '--yes')
+    expect(moved.code, moved.stderr).toBe(0)
+    expect(moved.stdout).toMatch(new RegExp(`worker +${other} +2 +2`))
+    expect(moved.stdout).not.toMatch(new RegExp(`${cloud()} `))
+    expect(await muster('cluster', 'plan', definition(), '--on', other)).toMatchObject({ code: 0 })
+    expect(await muster('cluster', 'deploy', definition(), '--on', 'nowhere')).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('You have no cloud "nowhere"'),
+    })
+    expect(await muster('cluster', 'delete', clusterFile(), '--yes')).toMatchObject({ code: 0 })
+  })
+
+  test('starts nothing while machines are missing, and says for each cloud why', async () => {
+    await using _agent = await addCloud(cloud(), { ...FAKE_CATALOG, quota: { instances: 2 } })
+    const refused = await muster('cluster', 'deploy', definition(), '--yes', ...passphrase())
+    expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('missing: 1 of worker') })
+    expect(refused.stderr).toContain('no capacity left')
+    const over = definition((text) => `${text}endsAt: 2026-01-01T00:00:00Z\n`)
+    expect(await muster('cluster', 'plan', over)).toMatchObject({ code: 65, stderr: expect.stringContaining('endsAt') })
+    expect(await muster('cluster', 'show', clusterFile())).toMatchObject({ code: 1 })
+  })
+
+  test('plan refuses a context that waits for a service which is not there', async () => {
+    await using _agent = await addCloud()
+    const lonely = cli.file('lonely.context', '[cernvm]\nenvironment=PROXY={{service.sqiud.http}}\n')
+    expect(await muster('context', 'publish', lonely, '--name', 'lonely')).toMatchObject({ code: 0 })
+    const file = definition((text) => text.replace('context: head,', 'context: lonely,'))
+    expect(await muster('cluster', 'plan', file)).toMatchObject({
+      ...{ code: 1, stdout: '' },
+      stderr: expect.stringContaining('lonely@1 uses {{service.sqiud.http}}, but there is no service "sqiud"'),
+    })
+  })
+
+  test.each(['slurm', 'slurm-lhc', 'htcondor', 'htcondor-lhc'])(
+    '%s, which comes with Muster, is planned by the commands that "cluster new" prints',
+    async (name) => {
+      await using _agent = await addCloud()
+      const made = await muster('cluster', 'new', '--from', name, '--out', join(cli.folder, name))
+      const commands = Array.from(made.stdout.matchAll(/^ {2}muster (.*)$/gm), ([, args = '']) => args.split(' '))
+      expect(commands.map(([noun, verb]) => `${noun} ${verb}`).at(-1)).toBe('cluster deploy')
+      for (const args of commands.slice(0, -1)) expect(await muster(...args)).toMatchObject({ code: 0 })
+      const [file = ''] = commands.at(-1)?.slice(2) ?? []
+      const planned = await muster('cluster', 'plan', file, '--on', cloud())
+      expect(planned.code, planned.stderr).toBe(2)
+      expect(planned.stdout).toMatch(/^head +cloud-\d+ +1 +small/m)
+      expect(planned.stdout).toMatch(/^worker +cloud-\d+ +0 +large .*machines come when jobs wait/m)
+    },
+  )
+
+  test('deploy fails when a context does, and names the next step', async () => {
+    await using agent = await addCloud()
+    agent.outcome = 'failed'
+    const failed = await muster('cluster', 'deploy', definition(), '--yes', ...passphrase())
+    expect(failed).toMatchObject({ code: 1, stderr: expect.stringContaining('3 machines could not apply') })
+    expect(failed.stderr).toContain(`muster cluster events ${clusterFile()}`)
+    agent.outcome = 'configured'
+    expect(await muster('cluster', 'deploy', definition(), '--yes')).toMatchObject({ code: 0 })
+    expect(await muster('cluster', 'delete', clusterFile(), '--yes')).toMatchObject({ code: 0 })
+  })
+
+  test('another command line cannot open the secrets, and can draw new ones', async () => {
+    await using agent = await addCloud()
+    const file = definition()
+    expect(await muster('cluster', 'deploy', file, '--yes', ...passphrase())).toMatchObject({ code: 0 })
+    using stranger = createCommandLine(coordinator.url)
+    const elsewhere = (...args: readonly string[]) =>
+      stranger.run(['cluster', ...args, '--yes'], { env: { MUSTER_TOKEN: token } })
+    expect(await elsewhere('deploy', file)).toMatchObject({
+      code: 77,
+      stderr: expect.stringMatching(/secrets-sealed.*--new-secrets/s),
+    })
+    // Numbers need no secrets.
+    expect(await elsewhere('scale', clusterFile(), 'worker=3', 'head=2')).toMatchObject({ code: 0 })
+    expect(await elsewhere('deploy', file, '--new-secrets', ...passphrase())).toMatchObject({ code: 0 })
+    expect(new Set(agent.bundles.map(({ seed }) => seed)).size).toBe(2)
+  })
+
+  test('delete goes on after Ctrl-C, and forgets a cloud whose agent never comes back', async () => {
+    const agent = await addCloud()
+    expect(await muster('cluster', 'deploy', definition(), '--yes', ...passphrase())).toMatchObject({ code: 0 })
+    await agent[Symbol.asyncDispose]()
+    const deleting = cli.start(['cluster', 'delete', clusterFile(), '--yes'], { env: { MUSTER_TOKEN: token } })
+    await until('the machines that are left', () =>
+      deleting.stderr().includes('worker 0/0, 2 leaving') ? true : undefined,
+    )
+    await deleting.stop('SIGINT')
+    expect(deleting.stderr()).toContain(`"muster cluster delete ${clusterFile()}" deletes the rest`)
+    const forgotten = await muster('cluster', 'delete', clusterFile(), '--forget', cloud(), '--yes')
+    expect(forgotten).toMatchObject({ code: 0, stderr: expect.stringContaining('has to be deleted at the provider') })
+  })
+})

@@ -1,0 +1,288 @@
+import { stripVTControlCharacters } from 'node:util'
+import { createProgram } from '@muster/cli/program.ts'
+import { type OwnerClient, openClient } from '@muster/protocol/orders/client.ts'
+import { proposeCloudTransfer } from '@muster/protocol/orders/cloud-users.ts'
+import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
+import { invitationLink } from '@muster/protocol/wire/accounts/groups.ts'
+import { isoTime } from '@muster/runtime/time/iso-time.ts'
+import { systemRandom } from '@muster/runtime/time/random.ts'
+import type { Command } from 'commander'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { createMemoryStore } from '../orders/memory-store.ts'
+import { type Person, signUp } from '../running/account.ts'
+import { openClientOf } from '../running/own.ts'
+import { type CommandLine, createCommandLine } from './harness/command-line.ts'
+import { type ObeyingMachine, obeyOrders } from './harness/execute-orders.ts'
+import { type PlayedAgent, startFakeAgent } from './harness/fake-cloud-agent.ts'
+import type { HereOptions } from './harness/in-process-cli.ts'
+import { type CoordinatorHere, startCoordinatorHere } from './harness/in-process-coordinator.ts'
+import { issueMachine, OBEDIENT } from './harness/scripted-machine.ts'
+import { addUnpairedMachine } from './harness/unpaired-machine.ts'
+import { CALLS, CLUSTER_DEFINITION } from './harness/working-calls.ts'
+
+const CONTEXT = '# A desk\n#\n# For those who sit.\n\n[cernvm]\norganisations=ALICE\n'
+const CLUSTER = `apiVersion: muster/v1
+kind: Cluster
+metadata: { name: a-cluster-with-quite-a-long-name, description: for the thesis }
+services:
+  - { name: proxy, type: fixed, placement: perCloud, count: 2, provides: [{ name: http, port: 3128 }] }
+  - { name: worker, type: scalable, max: 3, dependsOn: [proxy] }
+clouds: [{ agent: north }]
+`
+/** The same cluster on a cloud that has an agent. */
+const DEPLOYED = `apiVersion: muster/v1
+kind: Cluster
+metadata: { name: ${CLUSTER_DEFINITION} }
+services: [{ name: worker, type: scalable, min: 1, context: desk }]
+clouds: [{ agent: CLOUD }]
+`
+
+/**
+ * Those that cannot succeed here: nothing is released, nobody has joined, no service has one machine alone, there is one cloud, and no
+ * identity provider.
+ */
+const FAILING = new Set([
+  ...['vm run', 'vm start', 'vm stop', 'vm delete'],
+  ...['context user-data', 'cluster revoke', 'cluster replace', 'cluster move'],
+  ...['account link', 'account unlink'],
+])
+
+/** Those that the machine itself answers. */
+const OBEYED = new Set([
+  'machine pin',
+  'machine apply',
+  'machine undo',
+  'machine follow',
+  'machine history',
+  'machine hardware',
+])
+
+/** Those that end the sessions of an account, which the others need. */
+const ENDING = new Set(['account password', 'account delete', 'session end'])
+
+let coordinator: CoordinatorHere
+let cli: CommandLine
+let person: Person
+/** Somebody with whom things are shared. */
+let bob: Person
+let token = ''
+let copies = 0
+/** The machine that was paired last. */
+let obeying: ObeyingMachine | undefined
+/** Agents of the clouds that were added. */
+const agents: PlayedAgent[] = []
+/** Of those that `bob` gives away. */
+const givenAgents: PlayedAgent[] = []
+beforeAll(async () => {
+  coordinator = await startCoordinatorHere()
+  cli = createCommandLine(coordinator.url)
+  person = await signUp(coordinator.url, 'alice')
+  bob = await signUp(coordinator.url, 'bob')
+  await coordinator.appoint((await person.api.accounts.session()).account.id)
+  const request = { name: 'cli', scopes: [...ALL_SCOPES], expiresInDays: 1 }
+  token = (await person.api.accounts.createToken(request)).token
+})
+afterAll(async () => {
+  for (const agent of [...agents, ...givenAgents]) await agent[Symbol.asyncDispose]()
+  cli[Symbol.dispose]()
+  await coordinator.stop()
+})
+
+function commandsOf(command: Command, path: readonly string[]): readonly string[] {
+  const below = command
+    .createHelp()
+    .visibleCommands(command)
+    .filter((child) => child.name() !== 'help')
+  return below.length === 0 ? [path.join(' ')] : below.flatMap((child) => commandsOf(child, [...path, child.name()]))
+}
+
+/** Runs the call of a command; a machine shows a PIN for `pair` and does what it is told. */
+async function call(commandName: string, options: Partial<HereOptions>, ...more: readonly string[]) {
+  copies += 1
+  const phone = commandName === 'client admit' ? await openPhone() : ''
+  const cloud = `a-cloud-with-a-long-name-${agents.length + (commandName === 'cloud add' ? 1 : 0)}`
+  const files: Readonly<Record<string, string>> = {
+    LINK: `${coordinator.url}/settings#client=${phone}`,
+    FILE: cli.file('a.context', CONTEXT),
+    YAML: cli.file('a.yaml', CLUSTER),
+    OLD: cli.file('old.txt', '[cernvm]\norganisations=ALICE\n[elastiq-setup]\nquota_max_vms=3\n'),
+    ABSTRACT: cli.file('old.json', '{"values":{"name":"school"},"abstract":{"html_body":""}}'),
+    FOLDER: `${cli.folder}/import-${copies}`,
+    JOBS: cli.file('jobs', '0 600\n60 600\n'),
+    NEW: `${cli.folder}/new-${copies}.context`,
+    COPY: `copy-${copies}`,
+    CLONED: `copy-${copies - 1}`,
+    PHONE: `phone ${copies - 1}`,
+    ...(await sharePlaceholders(commandName)),
+    CLOUD: cloud,
+    DEPLOYED: cli.file('deployed.yaml', DEPLOYED.replace('CLOUD', cloud)),
+  }
+  const args = [...commandName.split(' '), ...(CALLS[commandName] ?? []).map((arg) => files[arg] ?? arg), ...more]
+  const env = { MUSTER_TOKEN: ENDING.has(commandName) ? await tokenOfSomebody() : token }
+  // Twice: the present password, and the new one.
+  const password = `${person.password}\n${person.password}\n`
+  const run = (stdin: string) =>
+    cli.run(args, { ...options, env, stdin: args.includes('--password-stdin') ? password : stdin })
+  if (commandName === 'pair') {
+    const machine = await issueMachine(coordinator.url)
+    const [ended, served] = await Promise.all([run(`${machine.pin}\n`), machine.serve(OBEDIENT)])
+    obeying = served.obeying
+    return ended
+  }
+  if (commandName === 'cloud add') {
+    const ended = await run('')
+    const [, enrollment = ''] = /"token": "(.+)"/.exec(ended.stdout) ?? [undefined, ended.stdout.trim()]
+    agents.push(await startFakeAgent(coordinator.url, enrollment))
+    return ended
+  }
+  if (obeying === undefined || !OBEYED.has(commandName)) return await run(`${token}\n`)
+  const stop = new AbortController()
+  const serving = obeyOrders(obeying, OBEDIENT, stop.signal)
+  const ended = await run(`${token}\n`)
+  stop.abort()
+  await serving
+  return ended
+}
+
+/** Of an account that can go, with the same password. */
+async function tokenOfSomebody(): Promise<string> {
+  const { api } = await signUp(coordinator.url, `somebody-${copies}`)
+  return (await api.accounts.createToken({ name: 'cli', scopes: ['account:read'], expiresInDays: 1 })).token
+}
+
+let groups = 0
+let bobsLaptop: OwnerClient | undefined
+let team = ''
+
+/** What `bob` has to do before a command that needs him, and the words that stand for it. */
+async function sharePlaceholders(commandName: string): Promise<Readonly<Record<string, string>>> {
+  if (commandName === 'account approve') {
+    return { CODE: (await person.api.accounts.startDevice('program', 'muster on laptop')).userCode }
+  }
+  if (commandName === 'group create') groups += 1
+  const GROUP = `pool-${groups}`
+  if (commandName === 'context take') {
+    const name = `offered-${copies}`
+    const made = await bob.api.contexts.create({ name, description: '', note: '', format: 'plain', body: CONTEXT })
+    await bob.api.contexts.shares.set(made.value.id, { with: 'alice', right: 'own' })
+    return { TRANSFERRED: `bob/${name}` }
+  }
+  if (commandName === 'cloud take' || commandName === 'cloud decline') {
+    bobsLaptop ??= await openClientOf(bob.api)
+    await bobsLaptop.synchronize()
+    const name = `given-${copies}`
+    const { cloud, token: enrollment } = await bob.api.clouds.create({ name })
+    givenAgents.push(await startFakeAgent(coordinator.url, enrollment))
+    await proposeCloudTransfer(bobsLaptop, cloud.id, 'alice')
+    return { GIVEN_CLOUD: `bob/${name}` }
+  }
+  if (commandName === 'cluster take') {
+    const name = `farm-${copies}`
+    const services = [{ name: 'worker', kind: 'scalable' as const }]
+    const { value } = await bob.api.clusters.create({ name, services, clouds: [{ name: 'north' }] })
+    await bob.api.clusters.shares.set(value.id, { with: 'alice', right: 'own' })
+    return { SHARED_CLUSTER: `bob/${name}` }
+  }
+  if (commandName === 'machine decline' || commandName === 'machine admit') {
+    bobsLaptop ??= await openClientOf(bob.api)
+    await bobsLaptop.synchronize()
+    const testbed = (await person.api.machines.list()).items.find(({ name }) => name === 'testbed')
+    await person.api.machines.shares.set(testbed?.id ?? '', { with: 'bob', right: 'use' })
+  }
+  if (commandName === 'machine take' || commandName === 'machine request-access') {
+    bobsLaptop ??= await openClientOf(bob.api)
+    const name = `given-${copies}`
+    await addUnpairedMachine({ url: coordinator.url, person: bob, client: bobsLaptop, to: 'alice' }, name)
+    return { GIVEN: `bob/${name}`, LENT: `bob/${name}` }
+  }
+  if (commandName === 'group expel') {
+    const own = (await person.api.groups.list()).items.find(({ name }) => name === GROUP)
+    const { token: invitation } = await person.api.groups.invite(own?.id ?? '', { uses: 1, expiresInDays: 1 })
+    await bob.api.groups.join(invitation)
+  }
+  if (commandName === 'group join') {
+    team = `team-${copies}`
+    const { id } = await bob.api.groups.create({ name: team })
+    const { token: invitation } = await bob.api.groups.invite(id, { uses: 1, expiresInDays: 1 })
+    return { INVITATION: invitationLink(coordinator.url, invitation) }
+  }
+  return { GROUP, TEAM: `bob/${team}` }
+}
+
+/** Another command line of the same person; the link that it shows. */
+async function openPhone(): Promise<string> {
+  const { account } = await person.api.accounts.session()
+  const self = { api: person.api, accountId: account.id, name: `phone ${copies}`, random: systemRandom }
+  return (await openClient({ ...self, store: createMemoryStore(), now: () => isoTime(0) })).link()
+}
+
+const jsonLines = (text: string) =>
+  text
+    .split('\n')
+    .filter(Boolean)
+    .map((line) => JSON.parse(line) as object)
+
+test('each command has a call', () => {
+  const program = createProgram({ run: async () => undefined })
+  expect(Object.keys(CALLS).toSorted()).toEqual(commandsOf(program, []).toSorted())
+})
+
+describe('on a screen of 80 columns', () => {
+  test.each(Object.keys(CALLS).filter((commandName) => commandName !== 'logout'))(
+    '%s writes no longer table line, and no raw time',
+    async (commandName) => {
+      const ended = await call(commandName, { columns: 80 })
+      expect(ended.code === 0, ended.stderr).toBe(!FAILING.has(commandName))
+      expect(ended.stdout, 'each line on a line of its own').not.toContain('\ufffd')
+      expect(ended.stdout).not.toMatch(/\d{4}-\d\d-\d\dT/)
+      if (!/ (list|members|services)$/.test(commandName)) return
+      expect(
+        stripVTControlCharacters(ended.stdout)
+          .split('\n')
+          .filter((line) => line.length > 80),
+      ).toEqual([])
+    },
+  )
+})
+
+describe('with --json', () => {
+  test.each(Object.keys(CALLS))(
+    '%s answers with one JSON value, and says everything else in JSON too',
+    async (commandName) => {
+      const ended = await call(commandName, {}, '--json')
+      if (!FAILING.has(commandName)) {
+        expect(ended.code, ended.stderr).toBe(0)
+        expect(JSON.parse(ended.stdout)).toBeTypeOf('object')
+      }
+      expect(jsonLines(ended.stderr).length).toBe(FAILING.has(commandName) ? 1 : 0)
+    },
+  )
+
+  test.each([
+    ...Object.keys(CALLS).map((commandName) => `${commandName} --nonsense`),
+    ...[
+      '',
+      'context',
+      'machine',
+      'cluster',
+      'cloud',
+      'nonsense',
+      'pair BCDF-GHJK',
+      'pair BCDF-GHJK --context none --yes',
+    ],
+    'context show none',
+  ])('"muster %s" fails with one JSON error', async (line) => {
+    const ended = await cli.run(['--json', ...line.split(' ').filter(Boolean)], { env: { MUSTER_TOKEN: token } })
+    expect(ended).toMatchObject({ stdout: '' })
+    expect(ended.code).not.toBe(0)
+    expect(jsonLines(ended.stderr)).toEqual([{ error: expect.objectContaining({ message: expect.any(String) }) }])
+  })
+
+  test('help and version are JSON as well', async () => {
+    const run = (...args: readonly string[]) => cli.run([...args, '--json'])
+    expect(JSON.parse((await run('--version')).stdout)).toEqual({ version: expect.any(String) })
+    expect(JSON.parse((await run('context', 'show', '--help')).stdout)).toEqual({
+      help: expect.stringContaining('Usage'),
+    })
+  })
+})

@@ -1,0 +1,161 @@
+import { openBundle } from '@muster/clusters/deploy/context-bundle.ts'
+import { verifyDeployment } from '@muster/mesh/trust/deployment.ts'
+import { createIdentity } from '@muster/mesh/trust/identity.ts'
+import { ApiError } from '@muster/protocol/api/api-error.ts'
+import { createApiClient } from '@muster/protocol/api/client.ts'
+import { decodeBase64url } from '@muster/protocol/encoding/bytes.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { generateParty, openParty } from '@muster/protocol/orders/party.ts'
+import { sealFor } from '@muster/protocol/orders/sealed.ts'
+import { readStatement } from '@muster/protocol/orders/statement.ts'
+import { Secret } from '@muster/protocol/secret.ts'
+import { CloudAccess } from '@muster/protocol/wire/clusters/cloud-access.ts'
+import type { AgentExchange, CloudReport, ClusterReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import type { CloudCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
+import { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import {
+  ConsoleQuery,
+  type ConsoleResponse,
+  type PendingConsoleRequest,
+} from '@muster/protocol/wire/clusters/consoles.ts'
+import type { DayCosts } from '@muster/protocol/wire/clusters/costs.ts'
+import type { ContextBundle, DeploymentRequest, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { ClusterUse } from '@muster/protocol/wire/clusters/usage.ts'
+import { systemRandom } from '@muster/runtime/time/random.ts'
+
+const NOW = '2026-01-31T12:00:00Z'
+const price = (amount: number) => ({ amount, currency: 'EUR' })
+
+/** What a played agent has to give. */
+export const FAKE_CATALOG: CloudCatalog = {
+  flavors: [
+    { id: 'f-small', name: 'small', cpus: 1, memoryMiB: 1024, tags: [], price: price(0.01) },
+    { id: 'f-large', name: 'large', cpus: 8, memoryMiB: 16_384, tags: [], price: price(0.1) },
+  ],
+  images: [{ id: 'i-debian', name: 'Debian 13', tags: [] }],
+  quota: { instances: 10 },
+  maxUserDataBytes: 16_384,
+}
+
+/** What it tells of a cloud that nobody uses. */
+function reportOf(access: CloudAccess | undefined): CloudReport {
+  const users = access?.users.map(({ account, allowance }) => ({
+    ...{ account, allowance, isSigned: true },
+    ...{ machines: 0, cpus: 0, memoryMiB: 0, spent: [] },
+  }))
+  return {
+    ...{ driver: 'played', program: 'played 1', addresses: ['/ip4/192.0.2.1/tcp/4001'], machines: 0, problems: [] },
+    access: access?.version ?? 0,
+    ...(users && { users }),
+  }
+}
+
+/** A cloud agent whose machines come and go at once. */
+export interface PlayedAgent extends AsyncDisposable {
+  /** Contexts and seeds that it was given, the newest last. */
+  readonly bundles: readonly ContextBundle[]
+  /** What the contexts of its machines come to from the next deployment on. @default 'configured' */
+  outcome: 'configured' | 'failed'
+  /** What it tells of the use of a cluster from the next deployment on, in place of what it counts. */
+  use: Partial<ClusterUse>
+  /** What it tells as the costs of a cluster from the next deployment on. */
+  costs: readonly DayCosts[]
+}
+
+/** Enrolls with a token and does what an agent does, through the API and with the keys of one, but without a cloud. */
+export async function startFakeAgent(
+  url: string,
+  token: string,
+  catalog: CloudCatalog = FAKE_CATALOG,
+): Promise<PlayedAgent> {
+  const party = await openParty(await generateParty(systemRandom))
+  const { peer } = createIdentity(systemRandom.bytes(32))
+  const api = createApiClient({ baseUrl: url, fetch: (target, init) => fetch(target, init), random: systemRandom })
+  const enrolled = await api.withToken(new Secret(token)).clouds.enroll({ peer, sealing: party.keys.sealing })
+  const { clouds } = api.withToken(new Secret(enrolled.token))
+  const bundles: ContextBundle[] = []
+  const stop = new AbortController()
+  const agent = { bundles, outcome: 'configured' as PlayedAgent['outcome'], use: {}, costs: [] as PlayedAgent['costs'] }
+  const holding = new Map<string, number>()
+
+  async function follow({ cluster, revision, order, document, bundle }: DeploymentRequest): Promise<ClusterReport> {
+    const deployment = await verifyDeployment(order, { cluster, coordinator: enrolled.coordinator })
+    const definition = decodeJson(ClusterDefinition, document)
+    if (bundle !== undefined) bundles.push(await openBundle(party.identity, bundle))
+    holding.set(cluster, revision)
+    const machines = deployment.machines.flatMap(({ service, cloud, count }) => {
+      if (cloud !== enrolled.name || deployment.isEnding) return []
+      const reference = definition?.services.find(({ name }) => name === service)?.context
+      const drained = deployment.drained?.filter((one) => one.service === service && one.cloud === cloud) ?? []
+      return Array.from({ length: count }, (_, slot) => ({
+        ...machineOf(service, slot, reference),
+        ...(drained.some((one) => one.slot === slot) ? { maintenance: 'drained' as const } : {}),
+      }))
+    })
+    const use = { desired: machines.length, running: machines.length, draining: 0, hourly: [], ...agent.use }
+    return { cluster, revision, machines, use }
+  }
+
+  function machineOf(service: string, slot: number, reference: string | undefined): MachineReport {
+    const [name = '', version] = reference?.split('@') ?? []
+    const context = { name, version: Number(version), state: agent.outcome }
+    return {
+      ...{ service, slot, generation: 0, phase: 'joined', since: NOW, instance: `vm-${service}-${slot}` },
+      addresses: ['10.0.0.7', `192.0.2.${slot + 1}`],
+      ...(reference === undefined ? {} : { context }),
+    }
+  }
+
+  /** Its only machine with a console is the first of each service. */
+  async function response({ id, request }: PendingConsoleRequest): Promise<void> {
+    const { machine, sealing } = readStatement('console', ConsoleQuery, decodeBase64url(request)).value
+    const name = `${machine.service}-${machine.slot}`
+    const response: ConsoleResponse =
+      machine.slot === 0
+        ? { type: 'console', text: `\u001b[32m${name}\u001b[0m login: ` }
+        : { type: 'refused', code: 'console-empty', message: `${name} has written nothing`, hint: 'Wait a moment.' }
+    const sealed = await sealFor([sealing], new TextEncoder().encode(JSON.stringify(response)))
+    await clouds.sendConsoleResponse(id, { response: sealed })
+  }
+
+  async function run(): Promise<void> {
+    let updates: Pick<AgentExchange, 'clusters' | 'events' | 'costs'> = { clusters: [], events: [] }
+    let number = 0
+    let access: CloudAccess | undefined
+    while (!stop.signal.aborted) {
+      const received = Array.from(holding, ([cluster, revision]) => ({ cluster, revision }))
+      const waitMs = updates.clusters.length > 0 ? 0 : 20_000
+      const exchange = { report: reportOf(access), access: access?.version ?? 0, catalog, ...updates, received, waitMs }
+      const duty = await clouds.exchange(exchange, { signal: stop.signal })
+      const { deployments, ended, consoleRequests = [] } = duty
+      if (duty.access !== undefined) {
+        access = readStatement('cloud-access', CloudAccess, decodeBase64url(duty.access)).value
+      }
+      for (const cluster of ended) holding.delete(cluster)
+      await Promise.all(consoleRequests.map(response))
+      const clusters = await Promise.all(deployments.map(follow))
+      const events = clusters.map(({ cluster, machines: all }) => {
+        number += 1
+        return { number, cluster, at: NOW, text: `has ${all.length} machines now`, isProblem: false }
+      })
+      const costs = clusters.flatMap(({ cluster }) => agent.costs.map((day) => ({ cluster, ...day })))
+      updates = { clusters, events, costs }
+    }
+  }
+
+  // The first exchange brings the offer.
+  await clouds.exchange({
+    report: reportOf(undefined),
+    ...{ catalog, clusters: [], events: [], received: [], waitMs: 0 },
+  })
+  const running = run().catch((error: unknown) => {
+    const isRemoved = error instanceof ApiError && error.code === 'not-signed-in'
+    if (!stop.signal.aborted && !isRemoved) throw error
+  })
+  return Object.assign(agent, {
+    async [Symbol.asyncDispose]() {
+      stop.abort()
+      await running
+    },
+  })
+}

@@ -1,0 +1,159 @@
+import { readFileSync } from 'node:fs'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { obeyOrders } from './harness/execute-orders.ts'
+import { type PeopleHere, startPeopleHere } from './harness/in-process-users.ts'
+import { issueMachine, OBEDIENT } from './harness/scripted-machine.ts'
+
+const TEXT = '[cernvm]\norganisations=ALICE\nusers=eve:eve:sesame\n'
+const CLUSTER_DEFINITION = `apiVersion: muster/v1
+kind: Cluster
+metadata: { name: farm }
+services:
+  - { name: head, type: fixed, placement: singleton, count: 1, context: web@1 }
+clouds:
+  - { agent: north }
+`
+
+let people: PeopleHere
+beforeAll(async () => {
+  people = await startPeopleHere(['alice', 'bob', 'carol'])
+})
+afterAll(() => people.stop())
+
+const as: PeopleHere['as'] = (...call) => people.as(...call)
+
+test('a context is published without the password in it, found, copied, and withdrawn', async () => {
+  await as('alice', ['context', 'publish', '-', '--name', 'desk'], TEXT)
+  const args = ['--summary', 'Desktop of ALICE', '--tag', 'alice']
+  expect(await as('alice', ['market', 'publish', 'desk', ...args])).toMatchObject({ code: 64 })
+  const refused = await as('alice', ['market', 'publish', 'desk', ...args, '--license', 'MIT'])
+  expect(refused).toMatchObject({ code: 65 })
+  expect(refused.stderr).toContain('Line 3: a secret (eve-password)')
+  expect((await as('bob', ['market', 'search', '--owner', 'alice'])).stdout).toContain('Nothing found.')
+  const published = await as('alice', ['market', 'publish', 'desk', ...args, '--license', 'MIT', '--open-values'])
+  expect(published.stdout).toContain('Published alice/desk@2 to the market.')
+
+  expect((await as('bob', ['market', 'search', 'deskt', 'ali'])).stdout).toMatch(
+    /alice\/desk +context +2 +Desktop of ALICE/,
+  )
+  const shown = await as('bob', ['market', 'show', 'alice/desk'])
+  expect(shown.stdout).toMatch(/eve-password +yes/)
+  expect(shown.stdout).toMatch(/^\+ .*eve/m)
+  expect((await as('bob', ['context', 'show', 'alice/desk', '--text'])).stdout).not.toContain('sesame')
+  expect(await as('bob', ['context', 'show', 'alice/desk@1', '--text'])).toMatchObject({ code: 1 })
+  const rendered = await as('bob', ['context', 'render', 'alice/desk', '--parameters', '-'], 'eve-password = mine\n')
+  expect(rendered.stdout).toContain('users=eve:eve:mine')
+  expect(await as('bob', ['context', 'clone', 'alice/desk', 'mine'])).toMatchObject({ code: 0 })
+  expect((await as('bob', ['context', 'origin', 'mine'])).stdout).toBe('Copied from alice/desk@2.\n')
+
+  const link = await as('bob', ['market', 'link', 'alice/desk'])
+  expect(link.stdout).toBe(`${people.url}/market/alice/desk\n`)
+  const secret = await as('bob', ['market', 'link', 'alice/desk', '--set', 'eve-password=x'])
+  expect(secret.code).not.toBe(0)
+  await as('alice', ['context', 'publish', '-', '--name', 'desk'], '[cernvm]\norganisations=ATLAS\n')
+  await as('alice', ['market', 'publish', 'desk'])
+  expect((await as('bob', ['context', 'origin', 'mine'])).stdout).toContain('version 3 is available')
+  const changed = await as('bob', ['context', 'diff', 'alice/desk@2', 'alice/desk', '--plan'])
+  expect(changed).toMatchObject({ code: 2 })
+  expect(changed.stdout).toMatch(/^- .*user eve/m)
+  expect((await as('bob', ['context', 'origin', 'mine', '--known'])).stdout).toBe('Copied from alice/desk@3.\n')
+
+  const older = await as('bob', ['market', 'show', 'alice/desk@2'])
+  expect(older.stdout).toMatch(/^version +2$/m)
+  expect(older.stdout).toMatch(/eve-password +yes/)
+  expect((await as('bob', ['market', 'show', 'alice/desk'])).stdout).not.toContain('eve-password')
+  const unpublished = await as('alice', ['market', 'show', 'alice/desk@1'])
+  expect(unpublished).toMatchObject({ code: 1, stderr: expect.stringContaining('It has: 3, 2') })
+
+  // What is not given again stays.
+  const again = await as('alice', ['market', 'publish', 'desk', '--description', '-', '--json'], '# Desk')
+  expect(JSON.parse(again.stdout)).toMatchObject({ entry: { license: 'MIT', tags: ['alice'], description: '# Desk' } })
+  const successor = ['--reason', 'Old.', '--successor', 'alice/desk']
+  expect(await as('alice', ['market', 'deprecate', 'desk', ...successor])).toMatchObject({ code: 65 })
+  expect(await as('alice', ['market', 'deprecate', 'desk', '--reason', 'Old.'])).toMatchObject({ code: 0 })
+  expect((await as('bob', ['context', 'show', 'alice/desk', '--text'])).stderr).toContain(
+    'alice/desk is deprecated: Old.',
+  )
+
+  // Names can be anything; the commands that are shown can be copied.
+  const name = 'my desk; $(panic)'
+  for (const text of ['[cernvm]\n', '[cernvm]\norganisations=LHCB\n']) {
+    await as('alice', ['context', 'publish', '-', '--name', name], text)
+    await as('alice', ['market', 'publish', name, '--summary', 'A desk', '--license', 'MIT'])
+    await as('bob', ['context', 'clone', `alice/${name}`, 'odd'])
+  }
+  expect((await as('bob', ['context', 'origin', 'odd'])).stderr).toContain(
+    `muster context diff 'alice/${name}@1' 'alice/${name}'`,
+  )
+
+  expect(await as('alice', ['market', 'withdraw', 'desk@2'])).toMatchObject({ code: 0 })
+  await as('alice', ['market', 'withdraw', 'desk@3'])
+  expect(await as('bob', ['context', 'clone', 'alice/desk', 'mine-too'])).toMatchObject({ code: 1 })
+})
+
+test('the definition of a cluster is published, and somebody else makes his own from it', async () => {
+  await as('alice', ['context', 'publish', '-', '--name', 'web'], '[cernvm]\norganisations=ALICE\n')
+  await as('alice', ['market', 'publish', 'web', '--summary', 'A web server', '--license', 'MIT'])
+  expect(await as('alice', ['cluster', 'create', '-'], CLUSTER_DEFINITION)).toMatchObject({ code: 0 })
+  const args = ['--summary', 'Web farm', '--license', 'MIT', '--cluster']
+  expect((await as('alice', ['market', 'publish', 'farm', ...args])).stdout).toContain('alice/farm@1')
+  expect((await as('bob', ['market', 'search', 'farm'])).stdout).toMatch(/alice\/farm +cluster +1 +Web farm/)
+  expect((await as('bob', ['market', 'show', 'alice/farm'])).stdout).toMatch(/head +singleton +alice\/web@1/)
+  expect((await as('bob', ['market', 'link', 'alice/farm'])).stdout).toBe(`${people.url}/market/alice/farm\n`)
+  expect((await as('bob', ['market', 'link', 'alice/farm', '--set', 'slots=8'])).code).not.toBe(0)
+  const file = `${people.cli.folder}/mine.yaml`
+  expect(await as('bob', ['cluster', 'clone', 'alice/farm', 'mine', '--out', file])).toMatchObject({ code: 0 })
+  expect(readFileSync(file, 'utf8')).toContain('context: alice/web@1')
+  expect(await as('bob', ['cluster', 'create', file])).toMatchObject({ code: 0 })
+  expect((await as('bob', ['cluster', 'origin', 'mine'])).stdout).toBe('Copied from alice/farm@1.\n')
+
+  const larger = CLUSTER_DEFINITION.replace('count: 1', 'count: 2').replace('web@1', 'web@2')
+  await as('alice', ['context', 'publish', '-', '--name', 'web'], '[cernvm]\norganisations=ATLAS\n')
+  await as('alice', ['market', 'publish', 'web'])
+  await as('alice', ['cluster', 'create', '-', '--update'], larger)
+  await as('alice', ['market', 'publish', 'farm', '--cluster'])
+  const behind = await as('bob', ['cluster', 'origin', 'mine'])
+  expect(behind.stdout).toBe('Copied from alice/farm@1; version 2 is available.\n')
+  expect(behind.stderr).toContain('muster cluster diff alice/farm@1 alice/farm')
+  for (const names of [['alice/farm@1', 'alice/farm'], ['alice/farm'], ['alice/farm@1', '--file', file]]) {
+    const isFile = names.includes(file)
+    const changed = await as('bob', ['cluster', 'diff', ...names])
+    expect(changed, changed.stderr).toMatchObject({ code: isFile ? 0 : 2 })
+    if (isFile) continue
+    expect(changed.stdout).toBe('~ service head\n    Machines: 1 → 2\n    Context: alice/web@1 → alice/web@2\n')
+    expect(changed.stderr).toContain('muster context diff alice/web@1 alice/web@2 --plan')
+  }
+  expect(await as('bob', ['cluster', 'diff', 'mine'])).toMatchObject({ code: 1 })
+  expect((await as('bob', ['cluster', 'origin', 'mine', '--known'])).stdout).toBe('Copied from alice/farm@2.\n')
+  // The file still names the first version: what is known stays known.
+  await as('bob', ['cluster', 'create', file, '--update'])
+  await as('alice', ['market', 'withdraw', 'web@1'])
+  await as('alice', ['market', 'deprecate', 'farm', '--cluster', '--reason', 'Old.'])
+  const shown = (await as('bob', ['cluster', 'show', 'mine'])).stdout
+  expect(shown).toContain('alice/farm@2; alice/farm is deprecated: Old.')
+  expect(shown).toContain('alice/web@1 is no longer in the market.')
+  for (const one of ['farm@1', 'farm@2'])
+    expect(await as('alice', ['market', 'withdraw', one, '--cluster'])).toMatchObject({ code: 0 })
+  expect((await as('bob', ['market', 'search', 'farm'])).stdout).toContain('Nothing found.')
+})
+
+test('a withdrawn version can still be named by those whose machines have it', async () => {
+  await as('alice', ['context', 'publish', '-', '--name', 'node'], '[cernvm]\norganisations=ALICE\n')
+  await as('alice', ['market', 'publish', 'node', '--summary', 'A node', '--license', 'MIT'])
+  const machine = await issueMachine(people.url)
+  const pairing = as('bob', ['pair', '-', '--context', 'alice/node', '--yes'], `${machine.pin}\n`)
+  const [, { obeying, received }] = await Promise.all([pairing, machine.serve(OBEDIENT)])
+  const [planned] = received
+  if (planned?.type !== 'plan' || planned.context.id === undefined) throw new Error('nothing was planned')
+  const { id, name, digest } = planned.context
+  const now = { ...obeying, context: { id, name, digest, version: 1 } }
+  await Promise.all([as('bob', ['machine', 'undo', 'testbed', '--yes']), obeyOrders(now, OBEDIENT)])
+
+  await as('alice', ['market', 'withdraw', 'node@1'])
+  const show = (login: string) => as(login, ['context', 'show', 'alice/node@1', '--text'])
+  expect(await show('bob')).toMatchObject({ code: 0, stdout: expect.stringContaining('ALICE') })
+  expect(await show('carol')).toMatchObject({ code: 1 })
+  await as('alice', ['market', 'deprecate', 'node', '--reason', 'Old.'])
+  expect((await as('bob', ['machine', 'list'])).stdout).toContain('(deprecated)')
+  expect((await as('bob', ['machine', 'show', 'testbed'])).stdout).toMatch(/deprecated +Old\.\nwithdrawn +This version/)
+})

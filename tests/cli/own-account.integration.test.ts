@@ -1,0 +1,150 @@
+import { systemClock } from '@muster/runtime/time/clock.ts'
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { type Person, signUp } from '../running/account.ts'
+import { type CommandLine, createCommandLine } from './harness/command-line.ts'
+import type { HereOptions } from './harness/in-process-cli.ts'
+import { type CoordinatorHere, startCoordinatorHere } from './harness/in-process-coordinator.ts'
+
+const PASSWORD = 'a long enough password'
+
+let coordinator: CoordinatorHere
+let people = 0
+let alice: Person
+let cli: CommandLine
+beforeAll(async () => {
+  coordinator = await startCoordinatorHere()
+})
+afterAll(() => coordinator.stop())
+beforeEach(async () => {
+  people += 1
+  alice = await signUp(coordinator.url, `alice-${people}`, PASSWORD)
+  cli = createCommandLine(coordinator.url)
+  await cli.run(['login', '--login', alice.login, '--password-stdin'], { stdin: PASSWORD })
+})
+afterEach(() => cli[Symbol.dispose]())
+
+const withPassword = (...args: readonly string[]) => cli.run([...args, '--password-stdin'], { stdin: `${PASSWORD}\n` })
+const json = async (...args: readonly string[]) => JSON.parse((await cli.run([...args, '--json'])).stdout)
+
+describe('a token', () => {
+  test('is made with the password, does what was said and no more, and is taken back', async () => {
+    const made = await withPassword('token', 'create', 'nightly', '--scope', 'contexts:read', '--days', '7')
+    expect(made).toMatchObject({ code: 0, stdout: expect.stringMatching(/^mst_\S+\n$/) })
+    const env = { MUSTER_TOKEN: made.stdout.trim() }
+    expect(await cli.run(['context', 'list'], { env })).toMatchObject({ code: 0 })
+    expect(await cli.run(['machine', 'list'], { env })).toMatchObject({ code: 77 })
+    expect((await cli.run(['token', 'list'])).stdout).toMatch(/nightly +contexts:read/)
+    expect((await cli.run(['token', 'list'])).stdout).toMatch(/\(this one\) +everything/)
+    expect(await withPassword('token', 'revoke', 'nightly')).toMatchObject({ code: 0 })
+    expect(await cli.run(['context', 'list'], { env })).toMatchObject({ code: 77 })
+  })
+
+  test('of which there are several with one name is named by its id', async () => {
+    for (const _ of [1, 2]) await withPassword('token', 'create', 'twin', '--scope', 'events:read')
+    const refused = await withPassword('token', 'revoke', 'twin')
+    expect(refused).toMatchObject({ code: 64, stderr: expect.stringContaining('Name one by its id') })
+    const [, id = ''] = /id: (\w+)/.exec(refused.stderr) ?? []
+    expect(await withPassword('token', 'revoke', id)).toMatchObject({ code: 0 })
+  })
+
+  test('that was stolen makes no other one, and nothing asks for it where nobody can answer', async () => {
+    const ended = await cli.run(['token', 'create', 'mine-now', '--scope', 'contexts:read'])
+    expect(ended).toMatchObject({ code: 64, stdout: '', stderr: expect.stringContaining('--password-stdin') })
+    const guessed = await cli.run(['token', 'create', 'mine-now', '--scope', 'contexts:read', '--password-stdin'], {
+      stdin: 'not the password',
+    })
+    expect(guessed).toMatchObject({ code: 77, stdout: '' })
+    expect((await json('token', 'list')).tokens).toHaveLength(1)
+  })
+
+  test.each([['contexts:all'], ['']])('is not made for the scope %j', async (scope) => {
+    const refused = await withPassword('token', 'create', 'x', '--scope', scope)
+    expect(refused).toMatchObject({ code: 64, stderr: expect.stringContaining('contexts:read') })
+  })
+})
+
+test('browsers are listed and signed out; the session of the command itself does not stay', async () => {
+  const laptop = await signIn()
+  const listed = (await json('session', 'list')).sessions
+  expect(listed).toHaveLength(2)
+  expect(await withPassword('session', 'end', String(listed[0].id).slice(-8))).toMatchObject({ code: 0 })
+  await expect(laptop.api.accounts.session()).rejects.toMatchObject({ status: 401 })
+  expect(await alice.api.accounts.session()).toMatchObject({ account: { login: alice.login } })
+  expect(await withPassword('session', 'end', '--all')).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining('1 browser signed out'),
+  })
+  expect((await json('session', 'list')).sessions).toEqual([])
+  expect(await withPassword('session', 'end')).toMatchObject({ code: 64 })
+})
+
+test('an account is made, gets another password, and is deleted with its sign-in here', async () => {
+  const login = `${alice.login}-new`
+  expect(await withPassword('account', 'create', login)).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining(`as ${login} until`),
+  })
+  expect((await cli.run(['account', 'show'])).stdout).toMatch(/password +yes/)
+  const other = 'another long password'
+  const change = (stdin: string) => cli.run(['account', 'password', '--password-stdin'], { stdin })
+  expect(await change(`${PASSWORD}\n`)).toMatchObject({ code: 65, stderr: expect.stringContaining('no new password') })
+  expect(await change(`${PASSWORD}\n${other}\n`)).toMatchObject({ code: 0 })
+  expect(await withPassword('account', 'delete', '--yes')).toMatchObject({ code: 77 })
+  const deleted = await cli.run(['account', 'delete', '--yes', '--password-stdin'], { stdin: other })
+  expect(deleted).toMatchObject({ code: 0, stdout: `The account ${login} is deleted.\n` })
+  expect(cli.credentials()?.text).not.toContain('mst_')
+})
+
+test('another command line is let in by its code', async () => {
+  const code = await alice.api.accounts.startDevice('program', 'muster on laptop')
+  const approved = await withPassword('account', 'approve', code.userCode, '--yes')
+  expect(approved).toMatchObject({ code: 0, stderr: expect.stringContaining('muster on laptop') })
+  const { token } = await alice.api.accounts.deviceToken(code.deviceCode)
+  expect((await cli.run(['whoami'], { env: { MUSTER_TOKEN: token } })).stdout).toContain(alice.login)
+  expect(await withPassword('account', 'approve', 'BBBB-BBBB', '--yes')).toMatchObject({ code: 1 })
+})
+
+describe('confirmed in the browser', () => {
+  /** Approves the code of a command as soon as that begins to wait. */
+  function approvedBy(person: Person): HereOptions {
+    let userCode = ''
+    return {
+      async fetch(url, init) {
+        const response = await fetch(url, init)
+        if (String(url).endsWith('/device-authorizations'))
+          userCode = String(Reflect.get((await response.clone().json()) as object, 'userCode'))
+        return response
+      },
+      clock: {
+        ...systemClock,
+        async sleep() {
+          await person.api.accounts.confirm(person.password)
+          await person.api.accounts.approveDevice(userCode)
+        },
+      },
+    }
+  }
+
+  test('a command needs no password', async () => {
+    const made = await cli.run(
+      ['token', 'create', 'by-browser', '--scope', 'events:read', '--browser'],
+      approvedBy(alice),
+    )
+    expect(made).toMatchObject({ code: 0, stdout: expect.stringMatching(/^mst_/) })
+  })
+
+  test('a command changes nothing when somebody else is signed in there', async () => {
+    const mallory = await signUp(coordinator.url, `mallory-${people}`, PASSWORD)
+    const ended = await cli.run(['account', 'delete', '--yes', '--browser'], approvedBy(mallory))
+    expect(ended).toMatchObject({ code: 1, stderr: expect.stringContaining(`signed in as ${mallory.login}`) })
+    expect(await mallory.api.accounts.session()).toMatchObject({ account: { login: mallory.login } })
+    expect(await alice.api.accounts.session()).toMatchObject({ account: { login: alice.login } })
+  })
+})
+
+/** Alice in another browser. */
+async function signIn(): Promise<Person> {
+  const other = await signUp(coordinator.url, `${alice.login}-there`, PASSWORD)
+  await other.api.accounts.signIn({ login: alice.login, password: PASSWORD })
+  return other
+}

@@ -1,0 +1,71 @@
+import { readdirSync, readFileSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { LIBRARY, readLibrary } from '../library.ts'
+import { type CommandLine, createCommandLine } from './harness/command-line.ts'
+
+let cli: CommandLine
+beforeEach(() => {
+  cli = createCommandLine()
+})
+afterEach(() => cli[Symbol.dispose]())
+
+describe('muster context new', () => {
+  test('lists all ready contexts, without a coordinator', async () => {
+    const { code, stdout } = await cli.run(['context', 'new', '--json'])
+    expect(code).toBe(0)
+    const { contexts } = JSON.parse(stdout) as { readonly contexts: readonly { readonly name: string }[] }
+    expect(contexts.map(({ name }) => name)).toEqual(LIBRARY)
+    expect((await cli.run(['context', 'new'])).stdout).toMatch(/^squid-cache +A web proxy/m)
+  })
+
+  test('writes one of them for its owner alone, and says how to go on', async () => {
+    const file = join(cli.folder, 'mine.context')
+    const { stdout } = await cli.run(['context', 'new', '--from', 'squid-cache', '--out', file])
+    expect(stdout).toContain(`muster context publish ${file} --name squid-cache`)
+    expect(readFileSync(file, 'utf8')).toBe(readLibrary('squid-cache'))
+    expect(statSync(file).mode & 0o777).toBe(0o600)
+    const again = await cli.run(['context', 'new', '--from', 'desktop', '--out', file])
+    expect(again).toMatchObject({ code: 65, stderr: expect.stringContaining('already exists') })
+    expect(readFileSync(file, 'utf8')).toBe(readLibrary('squid-cache'))
+  })
+
+  test('suggests a name that is near', async () => {
+    const { code, stderr } = await cli.run(['context', 'new', '--from', 'squidcache'])
+    expect(code).toBe(1)
+    expect(stderr).toContain('Did you mean "squid-cache"?')
+  })
+})
+
+describe('muster cluster new', () => {
+  test.each(['slurm', 'slurm-lhc', 'htcondor', 'htcondor-lhc'])(
+    'writes %s with its contexts, all of them valid',
+    async (name) => {
+      const out = join(cli.folder, 'new')
+      expect((await cli.run(['cluster', 'new'])).stdout).toMatch(new RegExp(`^${name} +An? `, 'm'))
+      const { code, stdout } = await cli.run(['cluster', 'new', '--from', name, '--out', out, '--json'])
+      expect(code).toBe(0)
+      const { definition, contexts } = JSON.parse(stdout) as {
+        readonly definition: string
+        readonly contexts: readonly string[]
+      }
+      expect([definition, ...contexts].toSorted()).toEqual(readdirSync(out).map((file) => join(out, file)))
+      expect(await cli.run(['cluster', 'validate', definition])).toMatchObject({ code: 0 })
+      expect(await cli.run(['context', 'validate', '--strict', ...contexts])).toMatchObject({ code: 0, stdout: '' })
+    },
+  )
+
+  test('makes no folder that looks like a file', async () => {
+    const out = join(cli.folder, 'mine.yaml')
+    const ended = await cli.run(['cluster', 'new', '--from', 'slurm', '--out', out])
+    expect(ended).toMatchObject({ code: 64, stderr: expect.stringContaining('--out is for a folder') })
+    expect(readdirSync(cli.folder)).not.toContain('mine.yaml')
+  })
+
+  test('writes nothing where one of the files is there already', async () => {
+    cli.file('slurm-worker.context', 'mine')
+    const { code } = await cli.run(['cluster', 'new', '--from', 'slurm', '--out', cli.folder])
+    expect(code).toBe(65)
+    expect(readdirSync(cli.folder).filter((file) => /slurm/.test(file))).toEqual(['slurm-worker.context'])
+  })
+})

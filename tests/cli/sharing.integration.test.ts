@@ -1,0 +1,195 @@
+import { existsSync, readFileSync } from 'node:fs'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { until } from '../until.ts'
+import { obeyOrders } from './harness/execute-orders.ts'
+import { startFakeAgent } from './harness/fake-cloud-agent.ts'
+import { type PeopleHere, startPeopleHere } from './harness/in-process-users.ts'
+import { issueMachine, OBEDIENT } from './harness/scripted-machine.ts'
+
+const TEXT = '[cernvm]\norganisations=ALICE\n'
+const CLUSTER_DEFINITION = `apiVersion: muster/v1
+kind: Cluster
+metadata: { name: farm }
+services:
+  - { name: head, type: fixed, placement: singleton, count: 1, context: web@1 }
+clouds:
+  - { agent: north }
+`
+
+let people: PeopleHere
+beforeAll(async () => {
+  people = await startPeopleHere(['alice', 'bob', 'carol'])
+})
+afterAll(() => people.stop())
+
+const as: PeopleHere['as'] = (...call) => people.as(...call)
+const publish = (login: string, name: string, text: string) =>
+  as(login, ['context', 'publish', '-', '--name', name], text)
+
+test('a context is shared, edited and handed over', async () => {
+  await publish('alice', 'web', TEXT)
+  expect(await as('bob', ['context', 'show', 'alice/web'])).toMatchObject({ code: 1 })
+  expect(await as('alice', ['context', 'share', 'web', 'bob', '--to', 'read'])).toMatchObject({ code: 0 })
+  expect((await as('bob', ['context', 'list'])).stdout).toContain('alice/web')
+  expect((await as('bob', ['context', 'show', 'alice/web', '--text'])).stdout).toBe(TEXT)
+  expect(await publish('bob', 'alice/web', `${TEXT}x11=on\n`)).toMatchObject({ code: 77 })
+  await as('alice', ['context', 'share', 'web', 'bob', '--to', 'own'])
+  expect((await publish('bob', 'alice/web', `${TEXT}# by bob\n`)).stdout).toContain('Published alice/web@2')
+  expect((await as('alice', ['context', 'share', 'web'])).stdout).toMatch(/bob +take it over/)
+  expect(await as('bob', ['context', 'take', 'alice/web'])).toMatchObject({ code: 0 })
+  expect((await as('alice', ['context', 'list'])).stdout).toContain('No contexts.')
+  expect((await as('bob', ['context', 'show', 'web'])).stdout).toContain('2')
+})
+
+test('people join a group by its link, and have what is shared with it', async () => {
+  await as('alice', ['group', 'create', 'pool'])
+  const link = (await as('alice', ['group', 'invite', 'pool', '--quiet'])).stdout.trim()
+  expect(link).toMatch(new RegExp(`^${people.url}/groups/join#msi_`))
+  await publish('alice', 'desk', TEXT)
+  await as('alice', ['context', 'share', 'desk', 'alice/pool'])
+  expect((await as('bob', ['group', 'join', '-', '--yes'], `${link}\n`)).stdout).toContain('You are in alice/pool')
+  expect((await as('alice', ['group', 'show', 'pool'])).stdout).toMatch(/bob +member/)
+  expect((await as('bob', ['context', 'show', 'alice/desk'])).stdout).toContain('use it')
+  await as('bob', ['group', 'leave', 'alice/pool'])
+  expect(await as('bob', ['context', 'show', 'alice/desk'])).toMatchObject({ code: 1 })
+})
+
+test('the definition of a cluster is copied with the contexts of its owner', async () => {
+  expect(await as('alice', ['cluster', 'create', '-'], CLUSTER_DEFINITION)).toMatchObject({ code: 0 })
+  await as('alice', ['cluster', 'share', 'farm', 'bob'])
+  const file = `${people.cli.folder}/mine.yaml`
+  expect(await as('bob', ['cluster', 'clone', 'alice/farm', 'mine', '--out', file])).toMatchObject({ code: 0 })
+  expect(existsSync(file) && readFileSync(file, 'utf8')).toContain('context: alice/web@1')
+  expect(await as('bob', ['cluster', 'validate', file])).toMatchObject({ code: 0 })
+})
+
+test('a cloud is opened to somebody, whose limits change one by one, and is taken back', async () => {
+  const share = async (...args: readonly string[]) => as('alice', ['cloud', 'share', 'north', ...args])
+  const { stdout: token } = await as('alice', ['cloud', 'add', 'north'])
+  expect((await share('bob', '--machines', '3', '--money', '20 EUR')).stdout).toContain('as soon as it has an agent')
+  await using _agent = await startFakeAgent(people.url, token.trim())
+  await until('bob to have the cloud', async () => {
+    const { stdout } = await as('bob', ['cloud', 'list'])
+    return stdout.includes('alice/north') || undefined
+  })
+  expect((await as('bob', ['cloud', 'unshare', 'alice/north'])).stdout).toContain('no longer shared with bob')
+  expect((await share()).stdout).toMatch(/bob .* has declined/)
+  expect((await as('bob', ['cloud', 'list'])).stdout).not.toContain('north')
+  expect((await share('bob', '--machines', 'none', '--memory', '8')).stdout).toContain(
+    'bob may use north, 8 GiB of memory, 20.00 EUR a month.',
+  )
+  expect((await share()).stdout).toMatch(/bob +8 GiB of memory, 20\.00 EUR a month/)
+  expect(await share('bob', '--money', 'much')).toMatchObject({ code: 64 })
+  for (const unfit of [
+    ['--machines', '1'],
+    ['bob', '--renew'],
+    ['bob', '--to', 'own', '--cpus', '1'],
+  ]) {
+    expect(await share(...unfit), unfit.join(' ')).toMatchObject({ code: 64 })
+  }
+  expect((await as('bob', ['cloud', 'list'])).stdout).toContain('alice/north')
+  expect((await as('bob', ['cloud', 'decline', 'alice/north'])).stderr).toContain('Nobody offers you')
+  await as('carol', ['client', 'list'])
+  await share('carol', '--to', 'own')
+  expect((await as('carol', ['cloud', 'list'])).stderr).toContain('muster cloud decline alice/north')
+  expect((await as('carol', ['cloud', 'decline', 'alice/north'])).stdout).toContain('alice/north stays with alice')
+  expect((await as('carol', ['cloud', 'list'])).stdout).toContain('No clouds')
+  expect((await share()).stderr).toContain('carol has declined to take it over')
+  expect(await as('alice', ['cloud', 'unshare', 'north', 'bob', '--transfer'])).toMatchObject({ code: 1 })
+  expect(await as('alice', ['cloud', 'unshare', 'north', '--transfer'])).toMatchObject({ code: 0 })
+  expect((await share()).stderr).not.toContain('carol')
+  expect(await as('alice', ['cloud', 'unshare', 'north'])).toMatchObject({ code: 64 })
+  expect((await share('nobody')).stderr).toContain('unknown-person')
+  expect(await as('bob', ['cloud', 'share', 'alice/north', 'bob'])).toMatchObject({ code: 77 })
+  const takeBack = () => as('alice', ['cloud', 'unshare', 'north', 'bob'])
+  expect(await takeBack()).toMatchObject({ code: 0 })
+  expect((await as('bob', ['cloud', 'list'])).stdout).not.toContain('north')
+  expect((await takeBack()).stderr).toContain('north is not open to bob')
+})
+
+test('the owner of a machine lets command lines of others in, and is told who waits', async () => {
+  await publish('alice', 'lab', TEXT)
+  const machine = await issueMachine(people.url)
+  const pairing = as('alice', ['pair', '-', '--context', 'lab', '--yes'], `${machine.pin}\n`)
+  await Promise.all([pairing, machine.serve(OBEDIENT)])
+  const share = () => as('alice', ['machine', 'share', 'testbed', 'bob', '--to', 'use'])
+  expect((await share()).stderr).toContain('bob has no browser or command line with a key yet')
+  await as('bob', ['client', 'list'])
+  expect((await as('alice', ['machine', 'list'])).stderr).toContain('testbed does not obey bob yet')
+  expect((await as('alice', ['machine', 'share', 'testbed'])).stderr).toContain('bob waits to be let in')
+  expect(await as('bob', ['machine', 'undo', 'alice/testbed'])).toMatchObject({
+    code: 77,
+    stderr: expect.stringContaining('alice has not let this browser or command line in yet'),
+  })
+  expect((await as('alice', ['machine', 'decline', 'testbed', 'bob'])).stdout).toContain('bob is not let in')
+  expect((await as('alice', ['machine', 'list'])).stderr).not.toContain('bob')
+  expect((await as('alice', ['machine', 'share', 'testbed'])).stderr).toContain('muster machine admit testbed bob')
+  expect((await as('bob', ['machine', 'show', 'alice/testbed'])).stdout).toContain('alice has said no')
+  expect((await as('bob', ['machine', 'request-access', 'alice/testbed'])).stdout).toContain('alice sees that you wait')
+  expect((await as('alice', ['machine', 'decline', 'testbed', 'alice'])).stderr).toContain('alice does not wait')
+  expect((await share()).stdout).toContain('The machine obeys bob now')
+  expect((await as('bob', ['machine', 'list'])).stdout).toContain('alice/testbed')
+  expect((await as('bob', ['machine', 'forget', 'alice/testbed', '--yes'])).stderr).toContain('Ask its owner for more')
+  await as('alice', ['machine', 'unshare', 'testbed', 'bob'])
+  expect(await as('bob', ['machine', 'show', 'alice/testbed'])).toMatchObject({ code: 1 })
+})
+
+test('after a restore of the coordinator, nobody comes back who was removed, before the owner has signed the list again', async () => {
+  const { store } = people
+  const idIn = async (noun: 'cloud' | 'machine', name: string) =>
+    JSON.parse((await as('alice', [noun, 'show', name, '--json'])).stdout)[noun].id
+  const share = (...args: readonly string[]) => as('alice', ['cloud', 'share', 'south', ...args])
+  const unshare = (...args: readonly string[]) => as('alice', ['cloud', 'unshare', 'south', 'bob', ...args])
+  await as('alice', ['cloud', 'add', 'south'])
+  await share('bob')
+  const users = await store.read.cloudAccess.of(await idIn('cloud', 'south'))
+  await unshare()
+  if (users !== undefined) await store.write((tx) => tx.cloudAccess.set(users))
+  const listed = await share()
+  expect(listed.stdout).toMatch(/bob .*has to be signed again/)
+  expect(listed.stderr).toContain('has seen a newer list than this coordinator shows')
+  for (const changed of [await share('bob', '--cpus', '1'), await unshare()]) {
+    expect(changed).toMatchObject({ code: 1, stderr: expect.stringContaining('signed again first') })
+  }
+  expect(await unshare('--renew')).toMatchObject({ code: 0 })
+  expect((await share()).stdout).toContain('Only you can use south.')
+
+  const lend = () => as('alice', ['machine', 'share', 'testbed', 'bob', '--to', 'use'])
+  const admit = (...args: readonly string[]) => as('alice', ['machine', 'admit', 'testbed', ...args])
+  await lend()
+  const guests = await store.read.machineAccess.of(await idIn('machine', 'testbed'))
+  await as('alice', ['machine', 'unshare', 'testbed', 'bob'])
+  if (guests !== undefined) await store.write((tx) => tx.machineAccess.set(guests))
+  expect(await lend()).toMatchObject({ code: 1, stderr: expect.stringContaining('signed again first') })
+  expect((await as('alice', ['machine', 'share', 'testbed'])).stderr).toContain('On it: bob.')
+  expect(await as('alice', ['machine', 'unshare', 'testbed', 'bob'])).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('On it: nobody.'),
+  })
+  await lend()
+  expect([(await admit()).code, (await admit('bob', '--renew')).code]).toEqual([64, 64])
+  expect((await admit('--renew')).stdout).toContain('testbed obeys you, and bob.')
+})
+
+test('a machine with a context of somebody else is told of new versions, and cannot follow it', async () => {
+  await publish('alice', 'grid node', TEXT)
+  await as('alice', ['context', 'share', 'grid node', 'bob'])
+  const machine = await issueMachine(people.url)
+  const pairing = as('bob', ['pair', '-', '--context', 'alice/grid node', '--yes'], `${machine.pin}\n`)
+  const [ended, { obeying, received }] = await Promise.all([pairing, machine.serve(OBEDIENT)])
+  expect(ended).toMatchObject({ code: 0 })
+  const [planned] = received
+  if (planned?.type !== 'plan' || planned.context.id === undefined) throw new Error('nothing was planned')
+  const { id, name, digest } = planned.context
+  await publish('alice', 'grid node', `${TEXT}x11=on\n`)
+
+  const served = new AbortController()
+  const obeyed = obeyOrders({ ...obeying, context: { id, name, digest, version: 1 } }, OBEDIENT, served.signal)
+  const following = await as('bob', ['machine', 'follow', 'testbed'])
+  served.abort()
+  await obeyed
+  expect(following).toMatchObject({ code: 77, stderr: expect.stringContaining('alice/grid node, which is not yours') })
+  expect((await as('bob', ['machine', 'list'])).stdout).toContain('grid node@1 (new: 2)')
+  const { stdout } = await as('bob', ['machine', 'show', 'testbed'])
+  expect(stdout).toMatch(/new version +2: muster machine apply testbed 'alice\/grid node'/)
+})

@@ -1,0 +1,29 @@
+import { expect, test } from 'vitest'
+import { createCommandLine } from './harness/command-line.ts'
+
+const PEER = '12D3KooWAwGGhbEud18fiMbb2fmehejoTXoirFtp9iixcfaZa4Zq'
+
+test.each([
+  ['an address without a PeerId', ['--via', '/ip4/192.0.2.7/tcp/4002'], 64, 'is not the address of a cloud agent'],
+  ['no address of a cluster that was never looked at', ['--via'], 1, 'No cached cloud agent address for "farm"'],
+  ['no key that an agent could know', ['--via', `/ip4/192.0.2.7/tcp/4002/p2p/${PEER}`], 77, 'muster client link'],
+])('a cloud agent is not asked with %s', async (_, via, code, args) => {
+  using cli = createCommandLine('http://127.0.0.1:1')
+  const ended = await cli.run(['cluster', 'show', 'farm', ...via])
+  expect([ended.code, ended.stderr]).toEqual([code, expect.stringContaining(args)])
+})
+
+test('a cloud is written off at the coordinator only', async () => {
+  using cli = createCommandLine('http://127.0.0.1:1')
+  const ended = await cli.run(['cluster', 'delete', 'farm', '--forget', 'cern', '--via'])
+  expect([ended.code, ended.stderr]).toEqual([64, expect.stringContaining('leave --via out')])
+})
+
+test.each([
+  [['explain', '--via', 'farm'], 'next: "farm" was parsed as the agent address for --via. Put --via last.'],
+  [['resume', 'farm', '--json'], 'muster cluster unpause farm'],
+])('a missing argument of %j comes with what was probably meant', async (args, hint) => {
+  using cli = createCommandLine('http://127.0.0.1:1')
+  const ended = await cli.run(['cluster', ...args])
+  expect([ended.code, ended.stderr]).toEqual([64, expect.stringContaining(hint)])
+})
