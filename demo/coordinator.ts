@@ -2,40 +2,40 @@ import { join } from 'node:path'
 import { aborted } from '@muster/runtime/async/aborted.ts'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
 import { systemClock, timeoutSignal } from '@muster/runtime/time/clock.ts'
+import { DemoError } from './demo-error.ts'
 import { type RunningProgram, startProgram } from './program.ts'
-import { WorldError } from './world-error.ts'
 
-/** A coordinator that answers. */
+/** A coordinator that is accepting requests. */
 export interface RunningCoordinator extends RunningProgram {
-  /** Address of its pages and API on this machine. */
+  /** Local URL of its web UI and API. */
   readonly url: string
-  /** The last lines that it has written. */
+  /** Returns its most recent log lines. */
   log(): readonly string[]
 }
 
-/** How it is started. */
+/** Options for `startCoordinator`. */
 export interface CoordinatorOptions {
   readonly binFolder: string
   readonly dataFolder: string
   readonly distFolder: string | undefined
   readonly configFile: string
-  /** Where machines of an earlier time know it. */
-  readonly earlierUrl: string | undefined
+  /** The URL from a previous run, which existing machines still use. */
+  readonly previousUrl: string | undefined
   readonly signal: AbortSignal
 }
 
-/** Where people expect a try-out. */
-const USUAL_PORT = '8080'
+/** Default port. */
+const DEFAULT_PORT = '8080'
 const START_TIMEOUT_MS = 60_000
 const LOG_LINES = 50
 
 /**
- * Starts `bin/muster-coordinator` on the loopback: at its earlier port or the usual one, and when that is taken at one that
- * is free. The coordinator itself takes the port and says which, so this never talks to an unrelated program.
+ * Starts `bin/muster-coordinator` on loopback, using its previous port or the default, or a free port if that is taken.
+ * The coordinator binds the port and prints it, so the demo never connects to an unrelated process.
  */
 export async function startCoordinator(options: CoordinatorOptions): Promise<RunningCoordinator> {
-  const wanted = options.earlierUrl === undefined ? USUAL_PORT : new URL(options.earlierUrl).port
-  return (await startAt(wanted, options)) ?? (await startAt('0', options)) ?? fail(['It found no free port.'])
+  const preferred = options.previousUrl === undefined ? DEFAULT_PORT : new URL(options.previousUrl).port
+  return (await startAt(preferred, options)) ?? (await startAt('0', options)) ?? fail(['No free port was found.'])
 }
 
 /** Undefined when the port is taken. */
@@ -74,5 +74,5 @@ async function startAt(port: string, options: CoordinatorOptions): Promise<Runni
 }
 
 function fail(lines: readonly string[]): never {
-  throw new WorldError('coordinator-failed', `The coordinator did not start:\n${lines.join('\n')}`)
+  throw new DemoError('coordinator-failed', `The coordinator did not start:\n${lines.join('\n')}`)
 }

@@ -4,47 +4,47 @@ import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
-import { RECORD_FILE } from './record.ts'
-import { WorldError } from './world-error.ts'
+import { DemoError } from './demo-error.ts'
+import { STATE_FILE } from './state-file.ts'
 
-/** Where a world lives. */
-export interface WorldFolder {
+/** The folder that holds the demo's state. */
+export interface DemoFolder {
   readonly path: string
-  /** Lets others use it; removes it, if it is temporary. */
+  /** Releases the lock, or deletes the folder if it is temporary. */
   dispose(): Promise<void>
 }
 
 /**
- * Opens the folder of a world, private to its user.
+ * Opens the demo's private state folder.
  *
- * @param wanted - a folder to keep, relative to `base`: new, empty, or that of an earlier world, which goes on
- * @throws {WorldError} usage - it holds something else, or another `npm start` uses it
+ * @param preferred - a persistent folder, relative to `base`, that is new, empty or from a previous run
+ * @throws {DemoError} usage - the folder has other content, or another `npm start` is using it
  */
-export async function openWorldFolder(wanted: string | undefined, base: string): Promise<WorldFolder> {
-  if (wanted === undefined) {
-    const path = await mkdtemp(join(tmpdir(), 'muster-world-'))
+export async function openDemoFolder(preferred: string | undefined, base: string): Promise<DemoFolder> {
+  if (preferred === undefined) {
+    const path = await mkdtemp(join(tmpdir(), 'muster-demo-'))
     return { path, dispose: () => rm(path, { recursive: true, force: true }) }
   }
-  const path = resolve(base, wanted)
+  const path = resolve(base, preferred)
   await mkdir(path, { recursive: true, mode: 0o700 })
   const files = await readdir(path)
-  if (files.length > 0 && !files.includes(RECORD_FILE)) {
-    throw new WorldError('usage', `${path} is not empty, and npm start has not made it`, {
-      hint: 'Name a new folder, or leave out --data.',
+  if (files.length > 0 && !files.includes(STATE_FILE)) {
+    throw new DemoError('usage', `${path} is not empty and was not created by npm start`, {
+      hint: 'Choose a new folder, or omit --data.',
     })
   }
   return { path, dispose: await lock(path) }
 }
 
-/** An abstract socket is free again as soon as its process has ended, however that was. */
+/** Locks with an abstract socket, which the kernel releases however the process exits. */
 async function lock(path: string): Promise<() => Promise<void>> {
   const server = createServer()
-  server.listen(`\0muster-world-${createHash('sha256').update(path).digest('hex')}`)
+  server.listen(`\0muster-demo-${createHash('sha256').update(path).digest('hex')}`)
   try {
     await once(server, 'listening')
   } catch (cause) {
-    const hint = 'Stop it first, or name another folder.'
-    throw new WorldError('usage', `Another npm start uses ${path}`, { cause, hint })
+    const hint = 'Stop it first, or choose another folder.'
+    throw new DemoError('usage', `Another npm start is using ${path}`, { cause, hint })
   }
   server.unref()
   return async () => void server.close()

@@ -1,9 +1,9 @@
 import { once } from 'node:events'
 import { createServer } from 'node:net'
 
-/** A TCP port that is free on all addresses of this computer now: `wanted`, or any other if that is taken. */
-export async function freePort(wanted: number): Promise<number> {
-  for (const port of [wanted, 0]) {
+/** Returns a TCP port that is currently free on all interfaces: `preferred` if possible, otherwise any. */
+export async function freePort(preferred: number): Promise<number> {
+  for (const port of [preferred, 0]) {
     const server = createServer()
     server.listen(port)
     try {
@@ -16,5 +16,5 @@ export async function freePort(wanted: number): Promise<number> {
     await once(server, 'close')
     if (typeof address === 'object' && address !== null) return address.port
   }
-  throw new Error('this computer has no free port')
+  throw new Error('no free port was found')
 }

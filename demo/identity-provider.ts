@@ -5,23 +5,23 @@ import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import type { Provider } from 'oidc-provider'
 
-/** A person whom the provider knows; she signs in with her login and any password. */
+/** A user of the provider. Any password is accepted. */
 export interface ProviderPerson {
   readonly login: string
   readonly name: string
-  /** Undefined when the provider says nothing about groups. */
+  /** Undefined to omit the groups claim. */
   readonly groups?: unknown
 }
 
-/** How a provider is set up. */
+/** Options for `startIdentityProvider`. */
 export interface IdentityProviderOptions {
-  /** Addresses to which people may be sent back; asked for once, when the first person comes. */
+  /** Returns the allowed redirect URLs. Called once, on the first request. */
   readonly returnUrls: () => readonly string[]
-  /** Those who can sign in; they may change while it runs. */
+  /** Returns the current users, which may change at runtime. */
   readonly people: () => readonly ProviderPerson[]
-  /** True: all that is known stands in the ID token; false: at the userinfo address only. @default false */
+  /** Whether the ID token carries all claims, rather than only the userinfo endpoint. @default false */
   readonly isTokenFull?: boolean
-  /** Port of an earlier time, whose people are known under it. @default one that is free, also when this one is not */
+  /** Port from a previous run, which keeps the issuer URL stable. A free port is used if it is unset or taken. */
   readonly port?: number | undefined
 }
 
@@ -31,7 +31,7 @@ export interface IdentityProvider {
   readonly port: number
   readonly clientId: string
   readonly clientSecret: string
-  /** Lets it answer again, where it was before. */
+  /** Restarts the provider on the same port. */
   start(): Promise<void>
   stop(): Promise<void>
 }
@@ -39,8 +39,8 @@ export interface IdentityProvider {
 const CLIENT_ID = 'muster'
 
 /**
- * Starts a provider within this process: for tests and for `npm start`. It listens at once; its library is loaded when somebody
- * comes.
+ * Starts an in-process provider for tests and `npm start`. It listens immediately and loads its library on the first
+ * request.
  */
 export async function startIdentityProvider(options: IdentityProviderOptions): Promise<IdentityProvider> {
   const server = createServer()
@@ -50,8 +50,8 @@ export async function startIdentityProvider(options: IdentityProviderOptions): P
   let callback: Promise<RequestListener> | undefined
   server.on('request', async (request, response) => {
     callback ??= createCallback(issuer, clientSecret, options)
-    const answer = await callback
-    answer(request, response)
+    const handler = await callback
+    handler(request, response)
   })
   return {
     issuer,
@@ -70,8 +70,8 @@ export async function startIdentityProvider(options: IdentityProviderOptions): P
   }
 }
 
-/** Seconds for which the provider remembers each kind of thing. */
-const LIVES = { AccessToken: 600, Grant: 86_400, IdToken: 600, Interaction: 3600, Session: 86_400 }
+/** Lifetime of each artifact type, in seconds. */
+const TTL_SECONDS = { AccessToken: 600, Grant: 86_400, IdToken: 600, Interaction: 3600, Session: 86_400 }
 
 async function createCallback(
   issuer: string,
@@ -90,17 +90,17 @@ async function createCallback(
     interactions: { url: (_context: unknown, { uid }: { readonly uid: string }) => `${FORM_PATH}${uid}` },
     jwks: { keys: [signingKey()] },
     findAccount: (_context: unknown, subject: string) => findPerson(people(), subject),
-    ttl: LIVES,
+    ttl: TTL_SECONDS,
   })
   const others = provider.callback()
   return (request, response) => {
-    if (request.url?.startsWith(FORM_PATH) === true) void askWho(provider, people(), request, response)
+    if (request.url?.startsWith(FORM_PATH) === true) void handleSignIn(provider, people(), request, response)
     else others(request, response)
   }
 }
 
-/** Shows the form, or takes it: whoever signs in agrees that the coordinator may know all of it. */
-async function askWho(
+/** Serves the sign-in form or handles its submission. Signing in grants all requested scopes. */
+async function handleSignIn(
   provider: Provider,
   people: readonly ProviderPerson[],
   request: IncomingMessage,

@@ -6,8 +6,8 @@ import { promisify } from 'node:util'
 const run = promisify(execFile)
 
 /**
- * The root directory of the machine in the world: the files that a context works on, and, so that scripts of contexts
- * can run in it, a shell and a few tools copied from this system with the libraries that they load.
+ * Creates the demo machine's root directory. It has the files that contexts modify, plus a shell and a few tools
+ * (copied from the host with their libraries) so that context scripts can run.
  *
  * @throws the signal's reason when aborted
  */
@@ -61,8 +61,8 @@ const PROGRAMS = [
   'touch',
 ]
 
-/** For programs that would do nothing in a folder: contexts find them, and go on. */
-const STAND_IN = '#!/bin/sh\nexit 0\n'
+/** A no-op script for tools that contexts call but that have nothing to do in the demo. */
+const STUB_SCRIPT = '#!/bin/sh\nexit 0\n'
 
 const FILES: Readonly<Record<string, { readonly text: string; readonly mode: number }>> = {
   'etc/passwd': {
@@ -79,10 +79,10 @@ const FILES: Readonly<Record<string, { readonly text: string; readonly mode: num
   'etc/shells': { text: '/bin/sh\n/bin/bash\n', mode: 0o644 },
   'etc/hostname': { text: 'muster-vm\n', mode: 0o644 },
   'etc/hosts': { text: '127.0.0.1 localhost\n', mode: 0o644 },
-  'etc/os-release': { text: 'ID=muster-world\nVERSION_ID=1\nPRETTY_NAME="Muster world machine"\n', mode: 0o644 },
+  'etc/os-release': { text: 'ID=muster-demo\nVERSION_ID=1\nPRETTY_NAME="Muster demo machine"\n', mode: 0o644 },
   'etc/skel/.bashrc': { text: '# ~/.bashrc: read by interactive bash\n', mode: 0o644 },
   'etc/skel/.profile': { text: '# ~/.profile: read by login shells\n', mode: 0o644 },
-  'usr/bin/cvmfs_config': { text: STAND_IN, mode: 0o755 },
+  'usr/bin/cvmfs_config': { text: STUB_SCRIPT, mode: 0o755 },
   'usr/lib/systemd/system/autofs.service': {
     text: '[Unit]\nDescription=Automounter\n\n[Service]\nExecStart=/usr/sbin/automount\n\n[Install]\nWantedBy=multi-user.target\n',
     mode: 0o644,
@@ -93,7 +93,7 @@ const FILES: Readonly<Record<string, { readonly text: string; readonly mode: num
   },
 }
 
-/** Copies programs and the shared libraries that the loader names; a program that is not here is left out. */
+/** Copies programs and their shared libraries, skipping programs that are not installed. */
 async function copyPrograms(names: readonly string[], root: string, signal: AbortSignal): Promise<void> {
   const paths = await linesOf('sh', ['-c', 'for name; do command -v "$name"; done; :', 'sh', ...names], signal)
   for (const path of paths) await copyFile(await realpath(path), join(root, 'usr/bin', basename(path)))

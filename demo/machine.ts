@@ -5,34 +5,34 @@ import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { makeMachineTree } from './machine-tree.ts'
 import { type RunningProgram, startProgram } from './program.ts'
 
-/** A machine of the world: an agent process with a root directory of its own. */
+/** The demo machine: an agent process with its own root directory. */
 export interface RunningMachine extends RunningProgram {
   readonly root: string
-  /** The PIN that the console shows, as soon as it shows one; rejects when the agent ends before. */
+  /** Resolves with the first PIN on the console. Rejects if the agent exits first. */
   readonly firstPin: Promise<string>
-  /** The PIN that it shows now; undefined when it has an owner, or no PIN yet. */
+  /** Returns the current PIN, or undefined if there is none yet or the machine is paired. */
   shownPin(): string | undefined
 }
 
 const PIN = /\b[BCDFGHJKLMNPQRSTVWXZ]{4}-[BCDFGHJKLMNPQRSTVWXZ]{4}\b/
 
 /**
- * Makes the root directory, unless an earlier `npm start` has, and starts `bin/muster-agent run` on it, passing on each line
- * of its console; its log is a file.
+ * Creates the root directory if needed and runs `bin/muster-agent run` on it. Console lines go to `onConsole`, and the
+ * log to a file.
  *
- * @throws the signal's reason when aborted before the machine is made
+ * @throws the signal's reason if aborted before the root directory is complete
  */
 export async function startMachine(options: {
   readonly binFolder: string
   readonly folder: string
   readonly coordinatorUrl: string
-  /** Where the coordinator was when the machine was paired. */
-  readonly earlierUrl: string | undefined
+  /** The coordinator's URL when the machine was paired. */
+  readonly previousUrl: string | undefined
   readonly onConsole: (line: string) => void
   readonly signal: AbortSignal
 }): Promise<RunningMachine> {
   const root = join(options.folder, 'root')
-  if (existsSync(root)) await moveCoordinator(root, options.earlierUrl, options.coordinatorUrl)
+  if (existsSync(root)) await moveCoordinator(root, options.previousUrl, options.coordinatorUrl)
   else await makeRoot(root, options.signal)
   const log = createWriteStream(join(options.folder, 'agent.log'), { mode: 0o600, flags: 'a' })
   const pin = Promise.withResolvers<string>()
@@ -53,14 +53,14 @@ export async function startMachine(options: {
     onError: (line) => log.write(`${line}\n`),
   })
   program.ended.then(
-    (code) => pin.reject(new Error(`the agent ended with exit code ${code} before it showed a PIN`)),
+    (code) => pin.reject(new Error(`the agent exited with code ${code} before showing a PIN`)),
     (cause: unknown) => pin.reject(cause),
   )
   void program.ended.finally(() => log.end()).catch(() => undefined)
   return { ...program, root, firstPin: pin.promise, shownPin: () => shownPin }
 }
 
-/** Under another name first: what a stop leaves half made is no machine. */
+/** Builds under a temporary name, so that an interrupted run leaves no partial machine. */
 async function makeRoot(root: string, signal: AbortSignal): Promise<void> {
   const draft = `${root}.new`
   await rm(draft, { recursive: true, force: true })
@@ -68,7 +68,7 @@ async function makeRoot(root: string, signal: AbortSignal): Promise<void> {
   await rename(draft, root)
 }
 
-/** An agent is paired with one address, and would not send its token to another; here it is known who answers there. */
+/** Rewrites the paired URL. An agent never sends its token to a new URL, but here the coordinator is the same. */
 async function moveCoordinator(root: string, from: string | undefined, to: string): Promise<void> {
   const path = join(root, 'var/lib/muster/machine.json')
   const record = await readFile(path, 'utf8').catch(() => undefined)

@@ -1,4 +1,4 @@
-/** The little of the library that is used here; its published types bring 17 packages. */
+/** Minimal types for the parts in use. The published types would add 17 packages. */
 declare module 'oidc-provider' {
   import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 

@@ -1,40 +1,39 @@
 import { parseArgs } from 'node:util'
-import { messageOf } from '@muster/runtime/logging/message-of.ts'
-import { WorldError } from './world-error.ts'
+import { messageOf } from '@muster/protocol/errors/message-of.ts'
+import { DemoError } from './demo-error.ts'
 
 /** Options of `npm start`. */
-export interface WorldOptions {
+export interface DemoOptions {
   readonly isTour: boolean
   readonly isHelp: boolean
-  /** Folder that keeps everything; without one a temporary folder is used and removed. */
+  /** Persistent state folder. Without it, a temporary folder is used and deleted on exit. */
   readonly dataFolder: string | undefined
-  /** Folder of releases that the coordinator serves to machines of stock images. */
+  /** Folder of agent releases that the coordinator serves to stock images. */
   readonly distFolder: string | undefined
 }
 
-export const WORLD_HELP = `npm start [-- OPTIONS]
+export const DEMO_HELP = `npm start [-- OPTIONS]
 
-Starts Muster on this machine: a coordinator with its pages, an account, the sample contexts, one unpaired machine
-whose console is shown, and a cluster on two clouds of this computer that grows with its jobs. Ctrl-C ends it.
+Runs Muster on this machine: a coordinator with its web UI, an account, the sample contexts, one unpaired machine
+whose console is printed here, and an autoscaling cluster on two local clouds. Press Ctrl-C to stop.
 
-  --tour        pair and configure the machine without you; deploy the cluster, change it, run jobs on it and let it
-                grow, heal and shrink while the coordinator is dead, and delete it; check everything, and end;
-                exit code 0 or 1
-  --data DIR    keep everything in DIR instead of a temporary folder; the next start with it goes on from there
-  --dist DIR    serve the releases in DIR, so that stock images can fetch the agent; to make one:
+  --tour        Run an automated tour and exit with 0 or 1. It pairs and configures the machine, deploys the
+                cluster, lets it scale up, heal and scale down during a coordinator outage, and deletes it
+  --data DIR    Store state in DIR instead of a temporary folder, so that the next start resumes from it
+  --dist DIR    Serve the agent releases in DIR to stock images. To create a release:
                   npm run build:bin
                   npm run release -- keygen --out release.key
                   npm run release -- publish --key release.key dist/muster-agent
                   npm start -- --dist dist/release
-  --help        this text
+  --help        Show this help
 
-Each machine lives in a folder of its own; nothing else on your system is changed. Run as root, scripts of
-contexts run inside that folder too (in a chroot); otherwise they are reported as not run. The machines of the
-cluster have addresses of their own in the loopback network.
+Each machine lives in its own folder, and nothing else on your system is changed. When run as root, context scripts
+execute in a chroot of that folder; otherwise they are reported as skipped. Cluster machines get their own loopback
+addresses.
 `
 
-/** @throws {WorldError} usage */
-export function decodeWorldOptions(args: readonly string[]): WorldOptions {
+/** @throws {DemoError} usage */
+export function parseDemoOptions(args: readonly string[]): DemoOptions {
   try {
     const { values } = parseArgs({
       args: [...args],
@@ -49,6 +48,6 @@ export function decodeWorldOptions(args: readonly string[]): WorldOptions {
     return { isTour: tour, isHelp: help, dataFolder: data, distFolder: dist }
   } catch (cause) {
     const message = messageOf(cause)
-    throw new WorldError('usage', message, { cause, hint: 'See npm start -- --help.' })
+    throw new DemoError('usage', message, { cause, hint: 'See npm start -- --help.' })
   }
 }

@@ -3,20 +3,20 @@ import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 
-/** A started part of Muster. */
+/** A running child process. */
 export interface RunningProgram {
   readonly name: string
   readonly pid: number
-  /** Resolves with the exit code when it has ended; null when a signal ended it. */
+  /** Resolves with the exit code, or null if the process was killed by a signal. */
   readonly ended: Promise<number | null>
   hasEnded(): boolean
-  /** Asks it to end, waits, and kills it (by its process id) when it does not. */
+  /** Sends SIGTERM and waits, then sends SIGKILL after a timeout. */
   stop(): Promise<void>
-  /** Ends it at once, as a power cut would, and waits until it is gone. */
+  /** Sends SIGKILL and waits for the process to exit. */
   kill(): Promise<void>
 }
 
-/** How a part is started. */
+/** Options for `startProgram`. */
 export interface ProgramOptions {
   readonly name: string
   readonly program: string
@@ -25,10 +25,10 @@ export interface ProgramOptions {
   readonly onError: (line: string) => void
 }
 
-/** How long a program may take to end before it is killed. */
+/** Grace period between SIGTERM and SIGKILL. */
 const STOP_TIMEOUT_MS = 10_000
 
-/** Part of util-linux: has the kernel end a program together with the one that started it, however that ended. */
+/** From util-linux. Makes the kernel terminate a child when its parent exits for any reason. */
 const SETPRIV = '/usr/bin/setpriv'
 const withParent = existsSync(SETPRIV) ? [SETPRIV, '--pdeathsig', 'TERM', '--'] : []
 

@@ -7,39 +7,43 @@ import { type ApiClient, createApiClient } from '@muster/protocol/api/client.ts'
 import { createCookieFetch } from '@muster/protocol/api/cookie-fetch.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
-import { loadRecord, RECORD_FILE, saveRecord, type WorldRecord } from './record.ts'
-import { WorldError } from './world-error.ts'
+import { DemoError } from './demo-error.ts'
+import { type DemoState, loadState, STATE_FILE, saveState } from './state-file.ts'
 
-/** The account of a world. */
-export interface WorldAccount {
+/** The demo's user account. */
+export interface DemoAccount {
   readonly login: string
   readonly password: Secret
-  /** Signed in by a token, as a script would be. */
+  /** A client authenticated with an API token. */
   readonly api: ApiClient
-  /** Does something in a session, for what no token may do. @throws {WorldError} cloud-failed - the password was changed */
+  /**
+   * Runs `work` in a browser session, for operations that tokens cannot perform.
+   *
+   * @throws {DemoError} cloud-failed - the password has changed
+   */
   inSession<T>(work: (browser: ApiClient) => Promise<T>): Promise<T>
-  /** Whether an earlier `npm start` has made it. */
+  /** Whether a previous `npm start` created the account. */
   readonly isOld: boolean
 }
 
 const LOGIN = 'physicist'
-/** Without letters and digits that look alike, since people type it. */
+/** Omits look-alike characters, since users type the password. */
 const PASSWORD_ALPHABET = 'abcdefghijkmnpqrstuvwxyz23456789'
 const PASSWORD_GROUPS = 4
 
 /**
- * Opens the account of the world in `folder`. A new one gets every `*.context` file of `samples` under its name; one that
- * was not finished is finished.
+ * Opens the demo account stored in `folder`. A new account gets every `*.context` file in `samples`. An interrupted
+ * setup is resumed.
  */
-export async function openAccount(baseUrl: string, folder: string, samples: string): Promise<WorldAccount> {
-  const known = await loadRecord(folder)
+export async function openAccount(baseUrl: string, folder: string, samples: string): Promise<DemoAccount> {
+  const known = await loadState(folder)
   const record = known ?? { login: LOGIN, password: drawPassword() }
-  // Before the account is made: else its password would be lost after a stop in between.
-  await saveRecord(folder, { ...record, coordinatorUrl: baseUrl })
+  // Save before creating the account, so that an interruption cannot lose the password.
+  await saveState(folder, { ...record, coordinatorUrl: baseUrl })
   const token = record.token ?? (await seed(baseUrl, record, samples))
-  await saveRecord(folder, { ...record, token, coordinatorUrl: baseUrl })
+  await saveState(folder, { ...record, token, coordinatorUrl: baseUrl })
   const api = createApiClient({ baseUrl, random: systemRandom, fetch, token: new Secret(token) })
-  const inSession: WorldAccount['inSession'] = async (work) => {
+  const inSession: DemoAccount['inSession'] = async (work) => {
     const browser = openBrowser(baseUrl)
     await signIn(browser, record)
     return await work(browser).finally(() => browser.accounts.signOut())
@@ -56,20 +60,20 @@ function openBrowser(baseUrl: string): ApiClient {
   })
 }
 
-async function signIn({ accounts }: ApiClient, { login, password }: WorldRecord): Promise<void> {
+async function signIn({ accounts }: ApiClient, { login, password }: DemoState): Promise<void> {
   try {
     await accounts.signIn({ login, password })
   } catch (cause) {
     if (!(cause instanceof ApiError && cause.code === 'wrong-credentials')) throw cause
-    throw new WorldError('cloud-failed', `The password of ${login} was changed`, {
+    throw new DemoError('cloud-failed', `The password for ${login} has changed`, {
       cause,
-      hint: `Write the new one into ${RECORD_FILE} of the folder that you name with --data.`,
+      hint: `Put the new password into ${STATE_FILE} in your --data folder.`,
     })
   }
 }
 
-/** Makes account and contexts as far as they are missing, and signs out. @returns a token of the account */
-async function seed(baseUrl: string, { login, password }: WorldRecord, samples: string): Promise<string> {
+/** Creates the account and any missing contexts, then signs out. @returns an API token for the account */
+async function seed(baseUrl: string, { login, password }: DemoState, samples: string): Promise<string> {
   const browser = openBrowser(baseUrl)
   await browser.accounts.signUp({ login, password }).catch((error: unknown) => {
     if (error instanceof ApiError && error.code === 'login-taken') return browser.accounts.signIn({ login, password })
@@ -101,7 +105,7 @@ async function publishSamples({ contexts }: ApiClient, folder: string): Promise<
     const body = await readFile(join(folder, file), 'utf8')
     const heading = readHeading(decodeContext(body))
     const description = heading === undefined ? '' : describeHeading(heading)
-    await contexts.create({ name, description, format: 'plain', body, note: 'as shipped' })
+    await contexts.create({ name, description, format: 'plain', body, note: 'built-in sample' })
   }
 }
 

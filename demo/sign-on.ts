@@ -4,30 +4,30 @@ import { valueIn } from '@muster/runtime/config/config.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { type ProviderPerson, startIdentityProvider } from './identity-provider.ts'
 
-/** An identity provider beside the coordinator of a world. */
-export interface WorldProvider {
-  /** Configuration with which the coordinator knows it. */
+/** The demo's identity provider. */
+export interface DemoProvider {
+  /** Coordinator config file that registers this provider. */
   readonly configFile: string
-  /** Says where the coordinator is, to which people come back. */
+  /** Sets the coordinator URL that users are redirected back to. */
   serve(coordinatorUrl: string): void
   stop(): Promise<void>
 }
 
 const NAME = 'laboratory'
 
-/** Two colleagues, each in a group of her own. */
-export const WORLD_PEOPLE: readonly ProviderPerson[] = [
+/** Two sample users, each in a different group. */
+export const DEMO_USERS: readonly ProviderPerson[] = [
   { login: 'marie', name: 'Marie from the laboratory', groups: ['atlas'] },
   { login: 'niels', name: 'Niels from the laboratory', groups: ['cms'] },
 ]
 
-/** Starts the provider of the world in `folder`, where it was the last time: else nobody would get her account back. */
-export async function startWorldProvider(folder: string): Promise<WorldProvider> {
+/** Starts the demo's provider on its previous port, because existing accounts are tied to the issuer URL. */
+export async function startDemoProvider(folder: string): Promise<DemoProvider> {
   const configFile = join(folder, 'coordinator.ini')
   const earlier = valueIn(await readFile(configFile, 'utf8').catch(() => ''), `provider ${NAME}.issuer`)
   let coordinatorUrl = ''
   const provider = await startIdentityProvider({
-    people: () => WORLD_PEOPLE,
+    people: () => DEMO_USERS,
     returnUrls: () => [`${coordinatorUrl}/signin/with/${NAME}`],
     port: earlier === undefined ? undefined : Number(new URL(earlier).port),
   })

@@ -1,10 +1,10 @@
 import { lstat, readFile, readlink } from 'node:fs/promises'
 import { join } from 'node:path'
 
-/** Something that holds or not, in words. */
+/** A described check and its result. */
 export interface Check {
   readonly claim: string
-  readonly holds: boolean
+  readonly passed: boolean
 }
 
 /** Checks that `alice-desktop.context` was applied to a tree (the account, its password, the settings, the desktop). */
@@ -21,23 +21,23 @@ export async function checkAliceTree(root: string, canRunScripts: boolean): Prom
   const checks: Check[] = [
     {
       claim: 'account alice exists, with bash',
-      holds: /^alice:x:\d+:\d+:[^:]*:\/home\/alice:\/bin\/bash$/m.test(passwd),
+      passed: /^alice:x:\d+:\d+:[^:]*:\/home\/alice:\/bin\/bash$/m.test(passwd),
     },
-    { claim: 'its password is stored as a salted SHA-512 hash', holds: /^alice:\$6\$/m.test(shadow) },
-    { claim: 'its home directory is there', holds: home?.isDirectory() === true },
-    { claim: '/etc/cernvm/site.conf names the organisation', holds: /^CERNVM_ORGANISATION=ALICE$/m.test(site) },
-    { claim: '/etc/cernvm/site.conf keeps the shell', holds: /^CERNVM_USER_SHELL=\/bin\/bash$/m.test(site) },
+    { claim: 'its password is stored as a salted SHA-512 hash', passed: /^alice:\$6\$/m.test(shadow) },
+    { claim: 'its home directory exists', passed: home?.isDirectory() === true },
+    { claim: '/etc/cernvm/site.conf sets the organization', passed: /^CERNVM_ORGANISATION=ALICE$/m.test(site) },
+    { claim: '/etc/cernvm/site.conf sets the shell', passed: /^CERNVM_USER_SHELL=\/bin\/bash$/m.test(site) },
     {
       claim: '/etc/cvmfs/default.local lists the repositories',
-      holds: repositories.includes('alice,alice-ocdb,sft,grid'),
+      passed: repositories.includes('alice,alice-ocdb,sft,grid'),
     },
-    { claim: 'the machine boots to the graphical target', holds: target.endsWith('graphical.target') },
+    { claim: 'the machine boots to the graphical target', passed: target.endsWith('graphical.target') },
   ]
   if (canRunScripts) {
     const profile = await read('etc/profile.d/alice.sh')
     checks.push({
-      claim: 'the script has put alienv on the search path',
-      holds: profile.includes('/alice.cern.ch/bin'),
+      claim: 'the script added alienv to PATH',
+      passed: profile.includes('/alice.cern.ch/bin'),
     })
   }
   return checks

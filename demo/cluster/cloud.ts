@@ -3,39 +3,39 @@ import { chmod, mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
+import { DemoError } from '../demo-error.ts'
 import { freePort } from '../free-port.ts'
 import { type RunningProgram, startProgram } from '../program.ts'
-import type { WorldAccount } from '../seed.ts'
-import { WorldError } from '../world-error.ts'
+import type { DemoAccount } from '../seed.ts'
 
-/** A cloud whose machines are agents on this computer, with the cloud agent that makes them. */
-export interface WorldCloud {
+/** A local cloud and its cloud agent. Its machines are VM agent processes. */
+export interface DemoCloud {
   readonly name: string
-  /** Below it is a folder for each machine. */
+  /** Contains one folder per machine. */
   readonly machinesFolder: string
   readonly agent: RunningProgram
-  /** Ends the agent, then its machines, which would outlive it. */
+  /** Stops the cloud agent and its machines, which would otherwise outlive it. */
   stop(): Promise<void>
 }
 
-/** How a cloud is started. */
-export interface WorldCloudOptions {
-  readonly account: Pick<WorldAccount, 'api' | 'inSession'>
+/** Options for `startCloud`. */
+export interface DemoCloudOptions {
+  readonly account: Pick<DemoAccount, 'api' | 'inSession'>
   readonly binFolder: string
-  /** Everything of the cloud; that of an earlier time goes on. */
+  /** Holds all of the cloud's state. State from a previous run is reused. */
   readonly folder: string
   readonly name: string
   /** Port of the web servers on its machines. */
   readonly webPort: number
-  /** Folder of the queue for which its workers run jobs. */
+  /** Folder of the job queue that the workers serve. */
   readonly queueFolder: string
   readonly signal: AbortSignal
 }
 
 const MAX_MACHINES = 12
 
-/** Makes the cloud known to the coordinator, lets its agent enroll, and starts it. @throws {WorldError} cloud-failed */
-export async function startCloud(options: WorldCloudOptions): Promise<WorldCloud> {
+/** Registers the cloud with the coordinator, then enrolls and starts its agent. @throws {DemoError} cloud-failed */
+export async function startCloud(options: DemoCloudOptions): Promise<DemoCloud> {
   const { folder, name, signal } = options
   const machinesFolder = join(folder, 'machines')
   const lockFile = join(folder, 'running')
@@ -54,7 +54,7 @@ export async function startCloud(options: WorldCloudOptions): Promise<WorldCloud
       agent,
       async stop() {
         await Promise.all([agent.stop(), power.stop()])
-        // Machines hold the lock: it is free when the last one has ended.
+        // Each machine holds a shared lock, so this returns once the last one has exited.
         await startProgram({ ...SILENT, name: 'flock', program: 'flock', args: [lockFile, 'true'] }).ended
       },
     }
@@ -82,19 +82,19 @@ async function settingsOf(folder: string, machinesFolder: string, machineProgram
   return `${lines.join('\n')}\n`
 }
 
-/** `machine.sh` with its settings: a cloud agent starts one program, and knows nothing of them. */
-async function writeMachineProgram(options: WorldCloudOptions, lockFile: string, power: number): Promise<string> {
+/** Writes a wrapper that passes settings to `machine.sh`, because the process driver can only run a bare program. */
+async function writeMachineProgram(options: DemoCloudOptions, lockFile: string, power: number): Promise<string> {
   const { folder, binFolder, webPort, queueFolder } = options
   const path = join(folder, 'machine')
   const code = import.meta.dirname
   const settings = {
-    WORLD_AGENT: join(binFolder, 'muster-agent'),
-    WORLD_LOCK: lockFile,
-    WORLD_POWER: power,
-    WORLD_NODE: process.execPath,
-    WORLD_CODE: code,
-    WORLD_WEB_PORT: webPort,
-    WORLD_QUEUE: queueFolder,
+    DEMO_AGENT: join(binFolder, 'muster-agent'),
+    DEMO_LOCK: lockFile,
+    DEMO_POWER: power,
+    DEMO_NODE: process.execPath,
+    DEMO_CODE: code,
+    DEMO_WEB_PORT: webPort,
+    DEMO_QUEUE: queueFolder,
   }
   const lines = Object.entries(settings).map(([name, value]) => `export ${name}=${quoteShell(String(value))}`)
   await writeFile(path, ['#!/bin/sh', ...lines, `exec sh ${quoteShell(join(code, 'machine.sh'))} "$@"`, ''].join('\n'))
@@ -102,8 +102,8 @@ async function writeMachineProgram(options: WorldCloudOptions, lockFile: string,
   return path
 }
 
-/** Also for an agent of an earlier time: the coordinator may have another address now. */
-async function enroll(options: WorldCloudOptions, config: string): Promise<void> {
+/** Also re-enrolls an agent from a previous run, since the coordinator's URL may have changed. */
+async function enroll(options: DemoCloudOptions, config: string): Promise<void> {
   const { account, folder, name, signal } = options
   const { api } = account
   const [known] = (await api.clouds.list({ name, signal })).items
@@ -121,12 +121,12 @@ async function enroll(options: WorldCloudOptions, config: string): Promise<void>
   await rm(path, { force: true })
   signal.throwIfAborted()
   if (code === EXIT.done) return
-  const hint = `See ${join(folder, 'cloud-agent.log')}; npm start -- --data DIR keeps it.`
-  throw new WorldError('cloud-failed', `The agent of the cloud ${name} could not enroll`, { hint })
+  const hint = `See ${join(folder, 'cloud-agent.log')}. Use npm start -- --data DIR to keep the log.`
+  throw new DemoError('cloud-failed', `The agent for the cloud ${name} failed to enroll`, { hint })
 }
 
-/** Its output goes to `cloud-agent.log` in the folder of the cloud. */
-function startAgent({ binFolder, folder }: WorldCloudOptions, args: readonly string[]): RunningProgram {
+/** Runs the cloud agent, logging to `cloud-agent.log` in the cloud's folder. */
+function startAgent({ binFolder, folder }: DemoCloudOptions, args: readonly string[]): RunningProgram {
   const log = createWriteStream(join(folder, 'cloud-agent.log'), { flags: 'a', mode: 0o600 })
   const keep = (line: string) => void log.write(`${line}\n`)
   const program = join(binFolder, 'muster-cloud-agent')

@@ -1,64 +1,68 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { decodeClusterFile } from '@muster/clusters/definition/definition-file.ts'
+import { decodeClusterFile } from '@muster/clusters/definition/parse-definition.ts'
+import { packBundle } from '@muster/clusters/deploy/context-bundle.ts'
 import { type DeploymentDraft, draftDeployment, startDeployment } from '@muster/clusters/deploy/deploy-cluster.ts'
-import { packParcel } from '@muster/clusters/deploy/parcel.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
-import type { Cluster, NewCluster } from '@muster/protocol/wire/clusters.ts'
+import type { Cluster, NewCluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
+import { DemoError } from '../demo-error.ts'
 import { freePort } from '../free-port.ts'
+import { pollUntil } from '../poll.ts'
 import { type JobQueue, openQueue } from '../queue/queue.ts'
-import type { WorldAccount } from '../seed.ts'
-import { lookFor } from '../wait.ts'
-import { WorldError } from '../world-error.ts'
+import type { DemoAccount } from '../seed.ts'
 import { startCloud } from './cloud.ts'
 import { type ClusterMachine, findMachines } from './machines.ts'
 
-/** The cluster once it is deployed; its machines may still be on their way. */
+/** The deployed demo cluster. Its machines may still be starting. */
 export interface RunningCluster {
   readonly cluster: Cluster
-  /** As it was deployed. */
+  /** The deployed definition. */
   readonly definition: NewCluster
   readonly queue: JobQueue
-  /** Of the web servers. */
+  /** Port of the web servers. */
   readonly port: number
   machines(): Promise<readonly ClusterMachine[]>
 }
 
-/** Two clouds and a cluster over both, while they are made and afterwards. */
+/** Handle for the two demo clouds and their cluster. */
 export interface DemoCluster {
-  /** Rejects when it cannot be made. */
+  /** Rejects if the cluster fails to start. */
   readonly started: Promise<RunningCluster>
-  /** Ends everything of it, also what is still being started. */
+  /** Stops everything, including parts that are still starting. */
   stop(): Promise<void>
 }
 
 /** Dependencies of `createDemoCluster`. */
 export interface DemoClusterOptions {
-  readonly account: Pick<WorldAccount, 'api' | 'inSession'>
+  readonly account: Pick<DemoAccount, 'api' | 'inSession'>
   readonly binFolder: string
   readonly folder: string
-  /** Of the jobs; people type its path. */
+  /** Folder of the job queue. Users type this path. */
   readonly queueFolder: string
   readonly signal: AbortSignal
 }
 
-/** Port at the own address of each machine where its agent answers names. */
+/** Port of each machine's DNS resolver, on its own loopback address. */
 export const DNS_PORT = 5300
-/** Where the web servers listen if that is free. */
+/** Port for the web servers, if it is free. */
 const PREFERRED_PORT = 8088
-/** As in `demo.yaml`. */
+/** Must match `demo.yaml`. */
 const CLUSTER_NAME = 'demo'
 const CLOUDS = ['meadow', 'harbor'] as const
-/** By the names that `demo.yaml` uses. */
+/** The contexts that `demo.yaml` references. */
 const CONTEXTS = [
-  { name: 'demo-web', file: 'web.context', description: 'A web server with the data of jobs' },
-  { name: 'demo-worker', file: 'worker.context', description: 'Runs jobs, with the data of the best web server' },
+  { name: 'demo-web', file: 'web.context', description: 'Web server that provides input data for jobs' },
+  {
+    name: 'demo-worker',
+    file: 'worker.context',
+    description: 'Worker that reads job data from the best available web server',
+  },
 ] as const
 
-/** Starts two clouds of this computer, and deploys the cluster of `demo.yaml` on them. */
+/** Starts two local clouds and deploys `demo.yaml` to them. */
 export function createDemoCluster(options: DemoClusterOptions): DemoCluster {
   const stop = new AbortController()
   const signal = AbortSignal.any([options.signal, stop.signal])
@@ -68,7 +72,7 @@ export function createDemoCluster(options: DemoClusterOptions): DemoCluster {
   return {
     started,
     async stop() {
-      stop.abort(new DOMException('the cluster is ended', 'AbortError'))
+      stop.abort(new DOMException('the cluster was stopped', 'AbortError'))
       await started.catch(() => undefined)
       await Promise.all(running.map((one) => one.stop()))
     },
@@ -85,17 +89,17 @@ async function startAll(options: DemoClusterOptions, running: { stop(): Promise<
     running.push(cloud)
     return cloud
   })
-  // All that was started is known only when nothing is being started any more.
+  // Wait for every start to settle, so that `running` is complete even if one fails.
   await Promise.allSettled(starts)
   const clouds = await Promise.all(starts)
   await publishContexts(api)
-  await untilOffered(api, signal)
+  await waitForCatalogs(api, signal)
   const definition = await readDefinition(port, queue.report)
   const cluster = await deploy(api, await plan(api, definition, signal), signal)
   return { cluster, definition, queue, port, machines: () => findMachines(clouds) }
 }
 
-/** Says what deploying the definition would do; nothing changes yet. */
+/** Plans a deployment without applying it. */
 export function plan(
   api: ApiClient,
   { name, ...definition }: NewCluster,
@@ -104,33 +108,33 @@ export function plan(
   return draftDeployment(api, { name, definition }, { signal, now: systemClock.now() })
 }
 
-/** Deploys the cluster, or changes the one that runs. */
+/** Deploys the cluster, or updates it if it is running. */
 export async function deploy(api: ApiClient, draft: DeploymentDraft, signal: AbortSignal): Promise<Cluster> {
   const open = async () => {
-    throw new WorldError('cloud-failed', 'A context of the cluster is sealed')
+    throw new DemoError('cloud-failed', 'The cluster uses a sealed context')
   }
   const pack = { definition: draft.definition, previous: undefined, open, random: systemRandom, signal }
-  // A cluster that runs keeps its contexts and secrets.
-  const contents = draft.deployment?.state === 'running' ? undefined : await packParcel(api, pack)
+  // A running cluster keeps its context bundle.
+  const contents = draft.deployment?.state === 'running' ? undefined : await packBundle(api, pack)
   return (await startDeployment(api, draft, { contents, clients: [] }, { signal })).cluster
 }
 
-/** The agents have to tell first what can be had. */
-async function untilOffered(api: ApiClient, signal: AbortSignal): Promise<void> {
-  const hasOffer = async (name: string) => {
+/** Waits until both agents have reported their catalogs, which planning requires. */
+async function waitForCatalogs(api: ApiClient, signal: AbortSignal): Promise<void> {
+  const hasCatalog = async (name: string) => {
     const [cloud] = (await api.clouds.list({ name, signal })).items
     if (cloud?.isOnline !== true) return false
-    return api.clouds.offer(cloud.id, { signal }).then(
+    return api.clouds.catalog(cloud.id, { signal }).then(
       () => true,
       (error: unknown) => {
-        if (error instanceof ApiError && error.code === 'no-offer') return false
+        if (error instanceof ApiError && error.code === 'no-catalog') return false
         throw error
       },
     )
   }
   for (const name of CLOUDS) {
-    const found = await lookFor(async () => ((await hasOffer(name)) ? true : undefined), signal)
-    if (found === undefined) throw new WorldError('cloud-failed', `The cloud ${name} offers nothing`)
+    const found = await pollUntil(async () => ((await hasCatalog(name)) ? true : undefined), signal)
+    if (found === undefined) throw new DemoError('cloud-failed', `The cloud ${name} did not report its catalog`)
   }
 }
 
@@ -138,15 +142,15 @@ async function publishContexts({ contexts }: ApiClient): Promise<void> {
   for (const { name, file, description } of CONTEXTS) {
     if ((await contexts.list({ name })).items.length > 0) continue
     const body = await readFile(join(import.meta.dirname, file), 'utf8')
-    await contexts.create({ name, description, format: 'plain', body, note: 'as shipped' })
+    await contexts.create({ name, description, format: 'plain', body, note: 'built-in sample' })
   }
 }
 
-/** The definition as shipped, with a port that is free here, and the program that tells the queue. */
+/** Reads `demo.yaml` and fills in a free port and the path of the queue's report script. */
 async function readDefinition(port: number, report: string): Promise<NewCluster> {
   const file = join(import.meta.dirname, 'demo.yaml')
   const { cluster } = decodeClusterFile(await readFile(file, 'utf8'))
-  if (cluster?.name !== CLUSTER_NAME) throw new WorldError('cloud-failed', `${file} is no usable definition`)
+  if (cluster?.name !== CLUSTER_NAME) throw new DemoError('cloud-failed', `${file} is not a valid definition`)
   const services = cluster.services.map(({ provides, demand, ...rest }) => ({
     ...rest,
     ...(provides === undefined ? {} : { provides: provides.map((one) => ({ ...one, port })) }),

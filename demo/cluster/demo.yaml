@@ -1,15 +1,15 @@
-# The cluster that runs beside `npm start`: workers come for jobs, first in one cloud, then in two, and leave when there are none.
-# Make one of your own from it: bin/muster cluster plan demo/cluster/demo.yaml
+# The cluster that `npm start` deploys. Workers scale with the queue, overflow into a second cloud, and scale to zero.
+# To use it as a starting point: bin/muster cluster plan demo/cluster/demo.yaml
 apiVersion: muster/v1
 kind: Cluster
-metadata: { name: demo, description: Workers that come for jobs and leave without them }
+metadata: { name: demo, description: Workers that scale with a job queue }
 services:
-  - name: web # where jobs get their data, one in each cloud that is used
+  - name: web # serves job data; one per active cloud
     type: fixed
     placement: perCloud
     context: demo-web
     provides: [{ name: http, port: 8088, probe: { type: http, path: /health } }]
-  - name: head # has the queue; `npm start` writes the path of its program here
+  - name: head # runs the queue; `npm start` fills in the path of its report script
     type: fixed
     demand: { source: command, command: [/srv/queue/report] }
   - name: worker
@@ -17,9 +17,9 @@ services:
     min: 0
     max: 4
     slotsPerVm: 1
-    idleSeconds: 10 # short, to be watched: 300 is usual
+    idleSeconds: 10 # shortened for the demo; typically 300
     context: demo-worker
     dependsOn: [web, head]
 clouds:
   - { agent: meadow, weight: 2, max: 3 }
-  - { agent: harbor, openAfterSeconds: 5, closeAfterSeconds: 10 } # usual: 120 and 900
+  - { agent: harbor, openAfterSeconds: 5, closeAfterSeconds: 10 } # typically 120 and 900

@@ -1,13 +1,13 @@
 #!/bin/sh
-# Plays a machine: its agent, and the program that its context asks for by PROGRAM=… in the environment. When the agent is killed,
-# all of it ends, as in a power cut.
+# Simulates a machine: runs its agent and the program that its context selects with PROGRAM=… in the environment.
+# Killing the agent kills everything, like a power failure.
 #
-# A machine outlives its cloud agent, as it should. Here it must not outlive `npm start`, however that ends: so it also ends with
-# the process WORLD_POWER.
+# A machine outlives its cloud agent, as a real one would. It must not outlive `npm start`, however that exits, so it
+# also stops when the process DEMO_POWER does.
 set -u
-exec 9>> "$WORLD_LOCK"
+exec 9>> "$DEMO_LOCK"
 flock --shared 9
-"$WORLD_AGENT" "$@" &
+"$DEMO_AGENT" "$@" &
 agent=$!
 
 run_program() {
@@ -16,20 +16,20 @@ run_program() {
   # shellcheck source=/dev/null
   . "$settings"
   case $PROGRAM in
-    web-server) exec "$WORLD_NODE" "$WORLD_CODE/web-server.ts" "$ADDRESS" "$WORLD_WEB_PORT" "$MACHINE" ;;
+    web-server) exec "$DEMO_NODE" "$DEMO_CODE/web-server.ts" "$ADDRESS" "$DEMO_WEB_PORT" "$MACHINE" ;;
     queue-worker)
       mkdir -p root/etc/muster
-      # shellcheck disable=SC2016 # The program gets this argument.
-      printf '#!/bin/sh\nexec "%s/drain" "%s" "$1"\n' "$WORLD_QUEUE" "$PWD/$settings" > root/etc/muster/drain
+      # shellcheck disable=SC2016 # $1 is expanded by the generated script.
+      printf '#!/bin/sh\nexec "%s/drain" "%s" "$1"\n' "$DEMO_QUEUE" "$PWD/$settings" > root/etc/muster/drain
       chmod +x root/etc/muster/drain
-      exec "$WORLD_QUEUE/work" "$settings"
+      exec "$DEMO_QUEUE/work" "$settings"
       ;;
   esac
 }
 run_program &
 
-# 0 is the process group, which the cloud agent has made for this machine.
-(tail --sleep-interval=0.5 --pid="$WORLD_POWER" -f /dev/null; kill -9 0) &
+# `kill 0` targets the process group that the cloud agent created for this machine.
+(tail --sleep-interval=0.5 --pid="$DEMO_POWER" -f /dev/null; kill -9 0) &
 trap 'kill "$agent"' TERM
 wait "$agent"
 kill -9 0

@@ -1,39 +1,41 @@
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { askDaemon } from '@muster/runtime/control/ask-daemon.ts'
-import type { WorldCloud } from './cloud.ts'
+import { requestDaemon } from '@muster/runtime/control/request-daemon.ts'
+import type { DemoCloud } from './cloud.ts'
 
-/** A machine that has joined the cluster, as its own agent tells it. */
+/** A machine that has joined the cluster, as reported by its own agent. */
 export interface ClusterMachine {
   readonly root: string
   readonly pid: number
   readonly service: string
   readonly cloud: string
-  /** Counts up when a place is filled anew. */
+  /** Incremented each time the machine in a slot is replaced. */
   readonly generation: number
-  /** IP address of the loopback network that is this machine's own. */
+  /** The machine's own loopback address. */
   readonly address: string
-  /** Members that it sees, itself included. */
+  /** Number of live members that it sees, including itself. */
   readonly members: number
 }
 
-/** Version of the messages at the control socket of an agent. */
+/** Protocol version of the agent's control socket. */
 const CONTROL_VERSION = 1
 
-/** All machines of the clouds that are members now. Asks the machines themselves: it needs no coordinator. */
-export async function findMachines(clouds: readonly WorldCloud[]): Promise<readonly ClusterMachine[]> {
+/**
+ * Lists the machines that are currently members. Queries each machine directly, so it works without the coordinator.
+ */
+export async function findMachines(clouds: readonly DemoCloud[]): Promise<readonly ClusterMachine[]> {
   const roots = await Promise.all(
     clouds.map(async ({ machinesFolder }) => {
       const names = await readdir(machinesFolder).catch(() => [])
       return names.map((name) => join(machinesFolder, name, 'root'))
     }),
   )
-  const found = await Promise.all(roots.flat().map(askMachine))
+  const found = await Promise.all(roots.flat().map(inspectMachine))
   return found.filter((machine) => machine !== undefined)
 }
 
-async function askMachine(root: string): Promise<ClusterMachine | undefined> {
-  const [status, members] = await Promise.all([ask(root, 'status'), ask(root, 'members')])
+async function inspectMachine(root: string): Promise<ClusterMachine | undefined> {
+  const [status, members] = await Promise.all([queryAgent(root, 'status'), queryAgent(root, 'members')])
   const all = listIn(members, 'members')
   const self = all.find(({ isSelf }) => isSelf === true)
   const { pid } = status ?? {}
@@ -41,31 +43,31 @@ async function askMachine(root: string): Promise<ClusterMachine | undefined> {
   const { service, cloud, generation, address } = self
   if (typeof address !== 'string') return undefined
   const alive = all.filter((one) => one['status'] === 'alive').length
-  const place = { service: String(service), cloud: String(cloud), generation: Number(generation) }
-  return { root, pid, ...place, address, members: alive }
+  const identity = { service: String(service), cloud: String(cloud), generation: Number(generation) }
+  return { root, pid, ...identity, address, members: alive }
 }
 
-/** The first message of an answer; undefined when the agent does not run yet, or is in no cluster. */
-async function ask(root: string, topic: 'status' | 'members'): Promise<Fields | undefined> {
+/** Returns the first response message, or undefined if the agent is not running or not in a cluster. */
+async function queryAgent(root: string, topic: 'status' | 'members'): Promise<Fields | undefined> {
   const { signal } = new AbortController()
   const socket = join(root, 'var/lib/muster/agent.sock')
-  const question = { ask: topic, follow: 'no' }
-  const answers = askDaemon(question, {
+  const request = { command: topic, follow: 'no' }
+  const responses = requestDaemon(request, {
     ...{ socket, version: CONTROL_VERSION, signal },
     decode: (content: Fields) => ({ type: topic, content }),
     isLast: () => true,
   })
   try {
-    for await (const { content } of answers) return content
+    for await (const { content } of responses) return content
   } catch {
-    // It is about to start or to end.
+    // The agent is starting or stopping.
   }
   return undefined
 }
 
 type Fields = Readonly<Record<string, unknown>>
 
-/** The records in a list of a JSON value; none when it has another form. */
+/** Returns the objects in the array `value[key]`, or none if the value has another shape. */
 function listIn(value: unknown, key: string): readonly Fields[] {
   const list = isRecord(value) ? value[key] : undefined
   return Array.isArray(list) ? list.filter(isRecord) : []

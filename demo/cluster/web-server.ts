@@ -1,6 +1,6 @@
 import { createServer } from 'node:http'
 
-/** The data server of the sample cluster: `web-server.ts ADDRESS PORT NAME` answers every path with its name. */
+/** The demo cluster's data server. `web-server.ts ADDRESS PORT NAME` responds to every request with NAME. */
 const [address, port, name] = process.argv.slice(2)
 
 const server = createServer((_, response) => {

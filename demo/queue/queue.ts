@@ -1,38 +1,38 @@
 import { copyFile, mkdir, readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { DemoError } from '../demo-error.ts'
 import { startProgram } from '../program.ts'
-import { WorldError } from '../world-error.ts'
 
-/** The queue of the sample cluster: files in a folder that its machines share, and four programs beside them. */
+/** The demo cluster's job queue: a folder shared by its machines, plus four scripts. */
 export interface JobQueue {
-  /** Jobs run in it. */
+  /** The queue folder, which is also the jobs' working directory. */
   readonly folder: string
-  /** Program that prints the queue for Muster. */
+  /** Path of the script that reports the queue to Muster. */
   readonly report: string
-  /** Program for people: `submit COUNT COMMAND`. */
+  /** Path of the `submit COUNT COMMAND` script. */
   readonly submit: string
-  /** Runs `submit`. @throws {WorldError} tour-failed */
+  /** Runs `submit`. @throws {DemoError} tour-failed */
   add(count: number, command: string): Promise<void>
-  /** Jobs that have begun, in their order. */
-  begun(): Promise<readonly BegunJob[]>
+  /** Lists the jobs that have started, in submission order. */
+  startedJobs(): Promise<readonly StartedJob[]>
 }
 
-/** A job that a worker has taken. */
-export interface BegunJob {
-  /** What it has printed so far. */
+/** A job that a worker has started. */
+export interface StartedJob {
+  /** The job's output so far. */
   readonly output: string
-  /** It has run to its end. */
+  /** Whether the job has finished. */
   readonly isEnded: boolean
 }
 
 const PROGRAMS = ['submit', 'work', 'drain', 'report'] as const
 /**
- * `jobs` wait or run, `ended` have run to their end, `output` is what they print; `workers` has a file for each worker, and
- * `draining` for each that takes no new job.
+ * `jobs` has pending and running jobs, `ended` finished ones, and `output` their output. `workers` has a file for each
+ * worker, and `draining` one for each worker that accepts no new jobs.
  */
 const FOLDERS = ['jobs', 'ended', 'output', 'workers', 'draining'] as const
 
-/** Makes the folder, or opens that of an earlier time with its jobs. */
+/** Creates the queue folder, or reopens it with the jobs from a previous run. */
 export async function openQueue(folder: string): Promise<JobQueue> {
   for (const name of FOLDERS) await mkdir(join(folder, name), { recursive: true })
   for (const name of PROGRAMS) await copyFile(join(import.meta.dirname, name), join(folder, name))
@@ -46,9 +46,9 @@ export async function openQueue(folder: string): Promise<JobQueue> {
       const keep = (line: string) => void lines.push(line)
       const args = [String(count), command]
       const ended = await startProgram({ name: 'submit', program: submit, args, onOutput: keep, onError: keep }).ended
-      if (ended !== 0) throw new WorldError('tour-failed', `The queue takes no jobs:\n${lines.join('\n')}`)
+      if (ended !== 0) throw new DemoError('tour-failed', `Failed to submit jobs:\n${lines.join('\n')}`)
     },
-    async begun() {
+    async startedJobs() {
       const ended = await readdir(join(folder, 'ended'))
       const jobs = (await readdir(join(folder, 'output'))).toSorted((one, other) => Number(one) - Number(other))
       const read = async (job: string) => (await readFile(join(folder, 'output', job), 'utf8')).trim()

@@ -1,14 +1,14 @@
 #!/bin/sh
-# Starts the agent: the version on trial, else the confirmed one, else the one before, else the one of the image.
-# An update writes names of folders into these files: "current", "previous", and "trial.N", where N is how many starts
-# the new version has left. The count is in the name, since a name changes whole or not at all, even on a full disk.
+# Starts the first available agent version: trial, current, previous, or the one in the image. An update writes version
+# folder names to the files "current", "previous" and "trial.N", where N is the number of starts that the new version
+# has left. The count is part of the file name because a rename is atomic, even on a full disk.
 versions=/var/lib/muster/versions
 baked=/usr/lib/muster/muster-agent
 limit=900
 grace=100
 step=2
 
-# choose FILE: the version that FILE names becomes $program, unless it is not there.
+# choose FILE: sets $program to the version named in FILE, and fails if that version is missing.
 choose() {
   [ -f "$versions/$1" ] && [ -r "$versions/$1" ] || return 1
   MUSTER_RUNS=
@@ -18,16 +18,15 @@ choose() {
   [ -f "$program" ] && [ -s "$program" ] && [ -x "$program" ]
 }
 
-# still_runs: whether this process still is this script, or the program that it became: numbers of processes are used
-# again.
+# still_runs: succeeds if this PID is still this script or the program that it exec'd. PIDs can be reused.
 still_runs() {
   command=
   read -r command <"/proc/$$/cmdline"
   case $command in *"$program"* | *"$0"*) ;; *) return 1 ;; esac
 }
 
-# lasts SECONDS FILE: whether for so long FILE is there and the process runs. Looks often: a watcher that has nothing left
-# to watch would stay in the service as a process that nobody knows.
+# lasts SECONDS FILE: succeeds if FILE exists and the process runs for that long. Polls often, so that a watchdog with
+# nothing left to watch does not linger in the service.
 lasts() {
   time=$1
   while [ "$time" -gt 0 ]; do
@@ -38,7 +37,7 @@ lasts() {
   done
 }
 
-# A new version that cannot judge itself is ended when nobody has confirmed it in time; systemd then starts this again.
+# Watchdog: kills a trial version that is not confirmed in time. systemd then restarts this script.
 watch_over() {
   (
     (lasts "$limit" "$versions/$1" && kill $$ && lasts "$grace" "$program" && kill -9 $$) </dev/null >/dev/null 2>&1 &
@@ -46,7 +45,7 @@ watch_over() {
 }
 
 export MUSTER_RUNS
-# Only the service tries a version: commands of people run what is confirmed.
+# Only the service runs a trial version. Interactive commands use the confirmed one.
 if [ "${1-}" = run ] && [ -n "${NOTIFY_SOCKET-}" ]; then
   for left in 2 1 0; do
     trial=$versions/trial.$((left + 1))

@@ -1,7 +1,7 @@
 # shellcheck shell=sh disable=SC1091
-# Muster: variables that the context of this machine sets ("environment" in its [cernvm] section).
+# Muster: exports the variables set by this machine's context ("environment" in its [cernvm] section).
 if [ -r /etc/cernvm/environment.conf ]; then
-  # Keeps "set -a" of whoever reads this.
+  # Preserve the caller's "set -a" state.
   case $- in
     *a*) . /etc/cernvm/environment.conf ;;
     *)

@@ -1,20 +1,20 @@
 #!/bin/sh
-# Says on the consoles of the machine that it is starting, and what its network lacks, until the agent speaks itself. Says
-# it once, and again when something has changed.
+# Shows on the consoles that the machine is booting, and any network problem, until the agent takes over. The status is
+# printed once, and again whenever it changes.
 #
-# The arguments are for tests: where the kernel tells, where it is said, and seconds between two looks.
+# The arguments are for tests: the /proc, /sys, /dev and /run/muster paths, and the poll interval in seconds.
 proc=${1:-/proc}
 sys=${2:-/sys}
 dev=${3:-/dev}
 run=${4:-/run/muster}
 step=${5:-1}
-# In steps: a machine whose agent does not start at all.
+# Maximum number of polls, in case the agent never starts.
 limit=900
 issue=$run/muster.issue
 has_issue=
-waits='waits for an address'
+waits='is waiting for an address'
 
-# address: the first address that others may know; nothing when there is none.
+# address: prints the first externally usable address, if any.
 address() {
   if [ -r "$proc/net/fib_trie" ]; then
     last=
@@ -35,13 +35,13 @@ address() {
   done <"$proc/net/if_inet6"
 }
 
-# line FILE: its first line; nothing where the kernel does not tell.
+# line FILE: prints the file's first line, or nothing if it is unreadable.
 line() {
   { read -r value <"$1"; } 2>/dev/null || value=
   echo "$value"
 }
 
-# cards: each network card with its hardware address and how far it is, one a line.
+# cards: prints one line per network interface, with its MAC address and status.
 cards() {
   for path in "$sys"/class/net/*; do
     name=${path##*/}
@@ -53,7 +53,7 @@ cards() {
     case $(line "$path/carrier") in
       1) state=$waits ;;
       0) state='is not connected' ;;
-      *) state='is switched off' ;;
+      *) state='is down' ;;
     esac
     printf '  %-10s %-19s %s\n' "$name" "$(line "$path/address")" "$state"
   done
@@ -62,42 +62,42 @@ cards() {
 situation() {
   found=$(address)
   listed=$(cards)
-  # A fixed address without a cable is of no use.
+  # A static address is useless without a link.
   case $listed in '' | *"$waits"*) ;; *) found= ;; esac
   if [ -n "$found" ]; then
-    printf 'Muster: this machine is starting, and has the address %s.\n' "$found"
-    printf 'Muster goes on by itself.\n'
+    printf 'Muster: this machine is starting and has the address %s.\n' "$found"
+    printf 'Muster will continue automatically.\n'
     return
   fi
-  printf 'Muster: this machine is starting, and has no network address yet.\n\n'
+  printf 'Muster: this machine is starting and has no network address yet.\n\n'
   if [ -z "$listed" ]; then
     printf '  It has no network card.\n\n'
-    printf 'Waiting for the network: give this machine a network card, real or virtual.\n'
+    printf 'Waiting for the network: add a physical or virtual network card.\n'
   else
     printf '%s\n\n' "$listed"
-    printf 'Waiting for the network: check the cable or virtual network, and that something\n'
-    printf 'there gives addresses (DHCP). Muster goes on by itself when there is one.\n'
+    printf 'Waiting for the network: check the cable or virtual network, and that it has\n'
+    printf 'a DHCP server. Muster will continue automatically once it gets an address.\n'
   fi
 }
 
-# say TEXT: on each console of the kernel, opened for this alone, since a login prompt hangs up who holds it open; and above
-# the login prompts, unless the agent has said something there.
-say() {
+# show TEXT: writes to each kernel console, and above the login prompts unless the agent already has. Consoles are
+# reopened for each write, because getty hangs up any process that keeps them open.
+show() {
   rule='==============================================================================='
   text=$(printf '\n%s\n%s\n%s' "$rule" "$1" "$rule")
-  said=
+  shown=
   for name in $(line "$sys/class/tty/console/active"); do
-    [ -w "$dev/$name" ] && { printf '%s\n' "$text" >"$dev/$name"; } 2>/dev/null && said=yes
+    [ -w "$dev/$name" ] && { printf '%s\n' "$text" >"$dev/$name"; } 2>/dev/null && shown=yes
   done
-  # A container sees the names of consoles that are its host's.
-  [ -n "$said" ] || { printf '%s\n' "$text" >"$dev/console"; } 2>/dev/null
+  # In a container, the listed consoles belong to the host.
+  [ -n "$shown" ] || { printf '%s\n' "$text" >"$dev/console"; } 2>/dev/null
   if [ -n "$has_issue" ] || [ ! -e "$issue" ]; then
     mkdir -p "$run" && printf '%s\n' "$text" >"$issue.starting" && mv -f "$issue.starting" "$issue" && has_issue=yes
     agetty --reload 2>/dev/null
   fi
 }
 
-# What it has put above the login prompts is not true any more.
+# Removes the outdated status from the login prompts.
 finish() {
   [ -z "$has_issue" ] || rm -f "$issue"
   exit 0
@@ -106,12 +106,12 @@ trap finish TERM INT
 
 before=
 while [ "$limit" -gt 0 ]; do
-  # In the background: a signal is then heard at once.
+  # Sleep in the background, so that signals are handled immediately.
   sleep "$step" &
   wait $!
   limit=$((limit - 1))
   now=$(situation)
-  [ "$now" = "$before" ] || say "$now"
+  [ "$now" = "$before" ] || show "$now"
   before=$now
 done
 finish

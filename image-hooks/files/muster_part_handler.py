@@ -1,25 +1,25 @@
-"""Hands contexts in the user-data of this machine to muster-agent.
+"""Passes the contexts in this machine's user-data to muster-agent.
 
 cloud-init loads this file from /var/lib/cloud/handlers. Each part of one of the types below becomes a file part-001,
-part-002, ... of /run/muster/user-data, with the bytes of the part as they are after transfer decoding. An empty file "complete" comes last; without it nothing counts. Needs cloud-init 0.7 or later
-(part handlers of version 2) and Python 3.6.
+part-002, ... in /run/muster/user-data, containing the decoded bytes. An empty file "complete" is written last; without
+it, the agent ignores the parts. Requires cloud-init 0.7 or later (part handler version 2) and Python 3.6.
 """
 
 import os
 import shutil
 
 handler_version = 2
-# At each start, since /run is empty then. The agent knows what it has done for this machine already.
+# Run on every boot, since /run starts out empty. The agent tracks what it has already applied.
 frequency = "always"
 
 DIRECTORY = "/run/muster/user-data"
-# The same bound as the agent has for a context; more parts or bytes than this are nobody's context.
+# Matches the agent's own limit for a context.
 MAX_PARTS = 64
 MAX_BYTES = 1024 * 1024
 
 _parts = []
-# cloud-init goes through the user-data, and then twice through the data of the vendor, in one process. What was found
-# first counts: the owner's before the vendor's.
+# cloud-init processes the user-data and then the vendor data twice, all in one process. The first match wins, so
+# user-data takes precedence.
 _is_written = False
 _is_begun = False
 
@@ -33,7 +33,7 @@ def handle_part(data, ctype, filename, payload, frequency):
     if ctype == "__begin__":
         _parts.clear()
         if not _is_begun:
-            # From an earlier run at this start, with other user-data.
+            # Remove parts left by an earlier run during this boot, which may have had different user-data.
             shutil.rmtree(DIRECTORY, ignore_errors=True)
         _is_begun = True
     elif ctype == "__end__":
@@ -43,7 +43,7 @@ def handle_part(data, ctype, filename, payload, frequency):
 
 
 def _bytes_of(payload):
-    # cloud-init decodes the text of a part as UTF-8, and keeps bytes that are none as surrogates.
+    # cloud-init decodes parts as UTF-8 and keeps invalid bytes as surrogates.
     if isinstance(payload, str):
         return payload.encode("utf-8", "surrogateescape")
     return bytes(payload)
@@ -66,7 +66,7 @@ def _write():
 
 def _replace(name, content):
     temporary = os.path.join(DIRECTORY, ".%s.new" % name)
-    # Contexts hold passwords: nobody else may read them, not for a moment.
+    # Contexts contain passwords, so create the file with mode 0600 from the start.
     handle = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
     with os.fdopen(handle, "wb") as file:
         file.write(content)

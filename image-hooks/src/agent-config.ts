@@ -1,15 +1,15 @@
 /** Settings that an install may write into `agent.conf`, by key. */
 export type Settings = Readonly<Record<string, string>>
 
-/** The change to the settings file. */
+/** The result of merging settings into the config file. */
 export interface MergedSettings {
-  /** To add at the end; empty when nothing is missing. */
+  /** Text to append. Empty if nothing is missing. */
   readonly added: string
-  /** Keys that the file sets to something else already, which stays. */
+  /** Keys that already have a different value, which is kept. */
   readonly kept: readonly string[]
 }
 
-/** Settings that a text does not have yet, as lines for its end: existing settings are never replaced. */
+/** Returns the settings missing from a config file as lines to append. Existing settings are never replaced. */
 export function missingSettings(text: string, settings: Settings): MergedSettings {
   const lines: string[] = []
   const kept: string[] = []
@@ -22,7 +22,7 @@ export function missingSettings(text: string, settings: Settings): MergedSetting
   return { added: `${gap}${lines.join('')}`, kept }
 }
 
-/** Value of a key in the text of a configuration file; undefined without one. */
+/** Returns a key's value in a config file, or undefined if it is not set. */
 export function settingIn(text: string, key: string): string | undefined {
   const found = text.match(new RegExp(`^[ \\t]*${key}[ \\t]*=(.*)$`, 'm'))
   return found?.[1]?.trim()

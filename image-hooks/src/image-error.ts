@@ -2,15 +2,19 @@ import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 
 /**
- * Why an image cannot be worked on.
+ * Reasons why an image operation fails.
  *
- * `no-root-tree` the directory is no Linux root tree · `no-agent` there is no executable to install ·
- * `bad-option` an option has a value that cannot be used · `foreign-file` something that Muster did not put there
- * stands where one of its files shall be · `unsafe-path` a path of the tree cannot be used: links in a circle, or
- * something else than a directory on the way · `not-installed` nothing was installed here ·
- * `damaged-manifest` the list of what was installed cannot be read · `agent-runs` an agent works on this state ·
- * `not-permitted` this user may not change the tree · `disk-full` · `write-failed` · `start-failed` the unit does not
- * start
+ * - `no-root-tree`: the directory is not a Linux root file system
+ * - `no-agent`: there is no executable to install
+ * - `bad-option`: an option has an invalid value
+ * - `foreign-file`: a file not installed by Muster is in the way
+ * - `unsafe-path`: a path has a symlink loop or a non-directory component
+ * - `not-installed`: the agent is not installed in the tree
+ * - `damaged-manifest`: the install manifest is unreadable
+ * - `agent-runs`: a running agent is using this state directory
+ * - `not-permitted`: the user cannot write to the tree
+ * - `disk-full`, `write-failed`: a write failed
+ * - `start-failed`: the unit failed to start
  */
 export type ImageErrorCode =
   | 'no-root-tree'
@@ -26,11 +30,11 @@ export type ImageErrorCode =
   | 'write-failed'
   | 'start-failed'
 
-/** An image, or a machine, in which the agent cannot be installed, verified or removed. */
+/** A failure to install, verify or uninstall the agent in an image or on a machine. */
 export class ImageError extends CodedError<ImageErrorCode> {}
 
-/** The error for a failed system call at a path of the tree. */
-export function imageFault(cause: unknown, path: string, verb: string): ImageError {
+/** Converts a failed system call on a tree path to an `ImageError`. */
+export function toImageError(cause: unknown, path: string, verb: string): ImageError {
   if (cause instanceof ImageError) return cause
   const code = systemCode(cause)
   const details = { path }
@@ -40,7 +44,7 @@ export function imageFault(cause: unknown, path: string, verb: string): ImageErr
       return new ImageError('disk-full', `${path} cannot be ${verb}: the disk is full`, {
         cause,
         details,
-        hint: 'Make room (the agent needs about 120 MB) and run the same command again.',
+        hint: 'Free up disk space (the agent needs about 120 MB) and try again.',
       })
     case 'EACCES':
     case 'EPERM':
@@ -48,25 +52,26 @@ export function imageFault(cause: unknown, path: string, verb: string): ImageErr
       return new ImageError('not-permitted', `${path} cannot be ${verb} (${code})`, {
         cause,
         details,
-        hint:
-          code === 'EROFS'
-            ? 'Mount the tree for writing.'
-            : 'Run this as root, or on a tree that belongs to this user.',
+        hint: code === 'EROFS' ? 'Mount the tree read-write.' : 'Run this as root, or on a tree that you own.',
       })
     case 'ENOTDIR':
     case 'ELOOP':
     case 'EISDIR':
     case 'EEXIST':
-      return new ImageError('unsafe-path', `${path} cannot be ${verb}: something else is in its place (${code})`, {
-        cause,
-        details,
-        hint: `Look at ${path} in the tree, move away what is there, and run the same command again.`,
-      })
+      return new ImageError(
+        'unsafe-path',
+        `${path} cannot be ${verb}: the path has an unexpected file type (${code})`,
+        {
+          cause,
+          details,
+          hint: `Check ${path} in the tree, move it out of the way, and try again.`,
+        },
+      )
     default:
       return new ImageError('write-failed', `${path} cannot be ${verb} (${code ?? String(cause)})`, {
         cause,
         details,
-        hint: 'Look at the file system of the tree, then run the same command again.',
+        hint: "Check the tree's file system and try again.",
       })
   }
 }

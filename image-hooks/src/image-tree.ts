@@ -27,45 +27,45 @@ import {
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { withHostPath } from '@muster/runtime/files/tree/host-path.ts'
 import { MAX_LINKS, resolvePath } from '@muster/runtime/files/tree/resolve-path.ts'
-import { ImageError, imageFault } from './image-error.ts'
+import { ImageError, toImageError } from './image-error.ts'
 
-/** The entry at a path of the tree, without following a link at its end. */
+/** A directory entry in the tree. A final symlink is not followed. */
 export type TreeEntry =
   | { readonly kind: 'file'; readonly mode: number; readonly size: number; readonly owner: string }
   | { readonly kind: 'directory'; readonly mode: number; readonly owner: string }
   | { readonly kind: 'link'; readonly target: string; readonly owner: string }
   | { readonly kind: 'other'; readonly owner: string }
 
-/** Bytes of a new file: given, or those of a file of this machine. */
+/** Content for a new file: bytes, or a host file to copy. */
 export type FileContent = Uint8Array | { readonly copyOf: string }
 
 /**
- * A root tree that files are put into. Paths are absolute inside the tree. Links on the way are followed as in a
- * chroot and never lead out of the tree, even while others change it; a link at the end is not followed.
+ * A root file system to install into. Paths are absolute within the tree. Intermediate symlinks are resolved as in a
+ * chroot and cannot escape the tree, even under concurrent changes. A final symlink is not followed.
  *
  * All methods throw {ImageError}: unsafe-path, not-permitted, disk-full, write-failed.
  */
 export interface ImageTree {
   readonly root: string
-  /** Owner that new things get: root where this process is root, else its own user. */
+  /** Whether new files are owned by root, which requires running as root. */
   readonly setsOwner: boolean
-  /** The path with the links on its way resolved. */
+  /** Resolves the intermediate symlinks in a path. */
   canonical(path: string): Promise<string>
   entry(path: string): Promise<TreeEntry | undefined>
-  /** Names in a directory, sorted; none when there is no such directory. */
+  /** Lists a directory in sorted order. Returns nothing if it does not exist. */
   names(path: string): Promise<readonly string[]>
-  /** @param limit - bytes; a longer file is refused */
+  /** @param limit - maximum size in bytes; a larger file is rejected */
   read(path: string, limit: number): Promise<Uint8Array>
   /** SHA-256 of a file, hex. */
   digest(path: string): Promise<string>
-  /** Makes or replaces a file or link as a whole: a reader, and a crash, finds the old one or the new one. */
+  /** Creates or replaces a file atomically, even across a crash. */
   write(path: string, content: FileContent, mode: number): Promise<void>
   link(path: string, target: string): Promise<void>
   makeDirectory(path: string, mode: number): Promise<void>
   setMode(path: string, mode: number): Promise<void>
-  /** Removes a file, a link, or an empty directory. @returns false for a directory with content, or nothing there */
+  /** Removes a file, link or empty directory. @returns false if the path is missing or a non-empty directory */
   remove(path: string): Promise<boolean>
-  /** Removes all that is in a directory; links in it are removed, not followed. */
+  /** Removes a directory's contents without following symlinks. */
   empty(path: string): Promise<void>
 }
 
@@ -73,11 +73,11 @@ const MODE_BITS = 0o7777n
 const COPY_FLAGS = constants.COPYFILE_FICLONE | constants.COPYFILE_EXCL
 const MISSING = new Set(['ENOENT', 'ENOTDIR'])
 
-/** Opens the tree below a directory of this machine. @throws {ImageError} not-permitted - without /proc */
+/** Opens the tree rooted at a host directory. @throws {ImageError} not-permitted - /proc is not mounted */
 export function openImageTree(root: string): ImageTree {
   if (!existsSync('/proc/self/fd')) {
-    throw new ImageError('not-permitted', '/proc is not mounted, and without it paths cannot be followed safely', {
-      hint: 'In a chroot: mount -t proc proc /proc. Or run this from outside, with --root.',
+    throw new ImageError('not-permitted', '/proc is not mounted, so paths cannot be resolved safely', {
+      hint: 'In a chroot, run mount -t proc proc /proc. Or run this command from outside with --root.',
     })
   }
   const setsOwner = process.geteuid?.() === 0
@@ -86,13 +86,13 @@ export function openImageTree(root: string): ImageTree {
   }
   const canonical = (path: string) => canonicalPath(root, path)
 
-  /** Runs a step at a path; the host path is only good inside. */
+  /** Runs `step` on a tree path. The host path is valid only during the call. */
   async function at<T>(path: string, verb: string, step: (hostPath: string) => T | Promise<T>): Promise<T> {
-    const place = await canonical(path)
+    const resolvedPath = await canonical(path)
     try {
-      return await withHostPath(root, place, step)
+      return await withHostPath(root, resolvedPath, step)
     } catch (error) {
-      throw imageFault(error, path, verb)
+      throw toImageError(error, path, verb)
     }
   }
 
@@ -149,8 +149,8 @@ export function openImageTree(root: string): ImageTree {
     empty: (path) =>
       at(path, 'emptied', (hostPath) => {
         if (!lstatSync(hostPath).isDirectory())
-          throw new ImageError('unsafe-path', `${path} is no directory`, {
-            hint: `Look at ${path} in the tree.`,
+          throw new ImageError('unsafe-path', `${path} is not a directory`, {
+            hint: `Check ${path} in the tree.`,
             details: { path },
           })
         for (const name of readdirSync(hostPath)) rmSync(`${hostPath}/${name}`, { recursive: true, force: true })
@@ -162,24 +162,26 @@ export function openImageTree(root: string): ImageTree {
 async function canonicalPath(root: string, path: string): Promise<string> {
   const resolved = await resolvePath(path, {
     followLast: false,
-    async linkAt(place) {
-      const entry = await entryAt(root, place)
+    async linkAt(resolvedPath) {
+      const entry = await entryAt(root, resolvedPath)
       return entry?.kind === 'link' ? entry.target : undefined
     },
   })
   if ('path' in resolved) return resolved.path
-  throw new ImageError('unsafe-path', `${path} leads through more than ${MAX_LINKS} symbolic links`, {
-    hint: `Correct the links of the tree on the way to ${path}.`,
+  throw new ImageError('unsafe-path', `${path} resolves through more than ${MAX_LINKS} symbolic links`, {
+    hint: `Fix the symbolic links in the path ${path}.`,
     details: { path },
   })
 }
 
-async function entryAt(root: string, place: string): Promise<TreeEntry | undefined> {
+async function entryAt(root: string, resolvedPath: string): Promise<TreeEntry | undefined> {
   try {
-    return await withHostPath(root, place, (hostPath) => entryOf(hostPath, lstatSync(hostPath, { bigint: true })))
+    return await withHostPath(root, resolvedPath, (hostPath) =>
+      entryOf(hostPath, lstatSync(hostPath, { bigint: true })),
+    )
   } catch (error) {
     if (MISSING.has(systemCode(error) ?? '')) return undefined
-    throw imageFault(error, place, 'looked at')
+    throw toImageError(error, resolvedPath, 'inspected')
   }
 }
 
@@ -192,7 +194,7 @@ function entryOf(hostPath: string, stats: BigIntStats): TreeEntry {
   return { kind: 'other', owner }
 }
 
-/** Opens without following a link, and without waiting for the other end of a pipe. */
+/** Opens a file without following a symlink or blocking on a FIFO. */
 function withHandle<T>(hostPath: string, use: (handle: number) => T): T {
   const handle = openSync(hostPath, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK)
   try {
@@ -206,8 +208,8 @@ function readBounded(hostPath: string, path: string, limit: number): Uint8Array 
   return withHandle(hostPath, (handle) => {
     const stats = fstatSync(handle)
     if (stats.isFile() && stats.size <= limit) return new Uint8Array(readFileSync(handle))
-    throw new ImageError('unsafe-path', `${path} is ${stats.isFile() ? 'too large' : 'no regular file'}`, {
-      hint: `Look at ${path} in the tree.`,
+    throw new ImageError('unsafe-path', `${path} is ${stats.isFile() ? 'too large' : 'not a regular file'}`, {
+      hint: `Check ${path} in the tree.`,
       details: { path, limit },
     })
   })
@@ -221,7 +223,7 @@ async function digestOf(hostPath: string): Promise<string> {
   return hash.digest('hex')
 }
 
-/** By a file of a fixed name beside it, so that what a crash has left is used up by the next try. */
+/** Replaces a path via a temporary file. Its name is fixed, so the next attempt cleans up after a crash. */
 function replace(hostPath: string, make: (temporary: string) => void): void {
   const temporary = temporaryOf(hostPath)
   rmSync(temporary, { force: true })
@@ -235,7 +237,7 @@ function replace(hostPath: string, make: (temporary: string) => void): void {
   syncParent(hostPath)
 }
 
-/** Name under which a file comes into being. */
+/** Returns the temporary name used while writing a file. */
 export function temporaryOf(path: string): string {
   return path.replace(/([^/]+)$/, '.$1.muster-new')
 }
@@ -248,13 +250,13 @@ function removeOne(hostPath: string): boolean {
   return true
 }
 
-/** Makes the names of a directory durable. */
+/** Syncs the parent directory so that the change to its entries is durable. */
 function syncParent(hostPath: string): void {
   const handle = openSync(hostPath.replace(/[^/]+$/, '.'), constants.O_RDONLY)
   try {
     fsyncSync(handle)
   } catch (error) {
-    // Some file systems of image builders cannot; they write in time.
+    // Some file systems used by image builders do not support fsync on directories.
     if (systemCode(error) !== 'EINVAL') throw error
   } finally {
     closeSync(handle)

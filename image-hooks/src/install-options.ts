@@ -7,7 +7,7 @@ import type { Settings } from './agent-config.ts'
 import { ImageError } from './image-error.ts'
 import { FULL_SCREEN_TERMINAL } from './layout.ts'
 
-/** Settings of the agent, as given on the command line. */
+/** Agent settings from the command line. */
 export interface SettingFlags {
   readonly coordinator?: string | undefined
   readonly console?: string | undefined
@@ -29,19 +29,23 @@ function coordinatorUrl(text: string): string {
   const url = URL.parse(text)
   const isUsable = url !== null && /^https?:$/.test(url.protocol) && `${url.username}${url.search}${url.hash}` === ''
   if (isUsable && !/\s/.test(text)) return text.replace(/\/+$/, '')
-  throw new ImageError('bad-option', '--coordinator must be an address like https://muster.example.org', {
-    hint: 'Give the address under which machines and people reach the coordinator.',
+  throw new ImageError('bad-option', '--coordinator must be a URL such as https://muster.example.org', {
+    hint: "Use the coordinator's public URL.",
   })
 }
 
-/** The executable to install: the given one, or the one that runs. @throws {ImageError} no-agent */
+/** Returns the executable to install: the given one, or the running one. @throws {ImageError} no-agent */
 export async function agentToInstall(
   given: string | undefined,
 ): Promise<{ readonly file: string; readonly sha256: string }> {
   if (given === undefined && !isSea()) {
-    throw new ImageError('no-agent', 'This agent runs from a checkout, so there is no executable to install', {
-      hint: 'Build one with npm run build:bin, and give it: --agent dist/muster-agent.',
-    })
+    throw new ImageError(
+      'no-agent',
+      'This agent is running from a source checkout, so there is no executable to install',
+      {
+        hint: 'Build one with npm run build:bin and pass --agent dist/muster-agent.',
+      },
+    )
   }
   const file = resolve(given ?? process.execPath)
   try {
@@ -55,19 +59,19 @@ export async function agentToInstall(
 }
 
 function noFile(file: string, cause: unknown): ImageError {
-  return new ImageError('no-agent', `${file} is no file that can be read`, {
+  return new ImageError('no-agent', `${file} is not a readable file`, {
     cause,
-    hint: 'Give the executable of the agent with --agent FILE.',
+    hint: 'Pass the agent executable with --agent FILE.',
   })
 }
 
-/** The content of `release.keys`, checked. @throws {ImageError} bad-option */
+/** Reads and validates the content for `release.keys`. @throws {ImageError} bad-option */
 export async function readReleaseKeys(path: string | undefined): Promise<Uint8Array | undefined> {
   if (path === undefined) return undefined
   const bytes = await readFile(path).catch((cause: unknown) => {
     throw new ImageError('bad-option', `--release-key: ${path} cannot be read`, {
       cause,
-      hint: 'Give the file with the public key that npm run release -- keygen has made.',
+      hint: 'Pass a file with the public key printed by npm run release -- keygen.',
     })
   })
   const lines = bytes
@@ -77,7 +81,7 @@ export async function readReleaseKeys(path: string | undefined): Promise<Uint8Ar
   const keys = lines.filter((line) => line !== '' && !line.startsWith('#'))
   if (bytes.length <= MAX_KEYS_BYTES && keys.length > 0 && keys.every((key) => KEY.test(key)))
     return new Uint8Array(bytes)
-  throw new ImageError('bad-option', `--release-key: ${path} is no list of public keys`, {
-    hint: 'One Ed25519 public key a line, 43 letters of base64url; lines with # are remarks.',
+  throw new ImageError('bad-option', `--release-key: ${path} is not a list of public keys`, {
+    hint: 'Expected one Ed25519 public key per line (43 base64url characters). Lines starting with # are comments.',
   })
 }

@@ -1,11 +1,11 @@
 import { missingSettings, settingIn } from './agent-config.ts'
 import { ImageError } from './image-error.ts'
-import { findIdentity, type IdentityNote, resetIdentity } from './image-notes.ts'
 import { type ImageTree, openImageTree } from './image-tree.ts'
 import type { Item } from './item.ts'
 import { FULL_SCREEN_TERMINAL, PATHS } from './layout.ts'
 import { type ImageOptions, listItems, sha256Of } from './list-items.ts'
-import { encodeManifest, isAsLeft, type Manifest, type ManifestEntry, readManifest } from './manifest.ts'
+import { findIdentity, type IdentityNote, resetIdentity } from './machine-identity.ts'
+import { encodeManifest, isUnmodified, type Manifest, type ManifestEntry, readManifest } from './manifest.ts'
 import { type ItemPlan, type Kept, planItem, readText } from './plan-steps.ts'
 import { type Labelling, relabel } from './relabel.ts'
 import { removeEntry } from './remove-entry.ts'
@@ -16,11 +16,11 @@ import { readTreeFacts } from './tree-facts.ts'
 /** Options of an install. */
 export interface InstallRequest extends ImageOptions {
   readonly root: string
-  /** Version of the agent that is installed. */
+  /** Version of the agent being installed. */
   readonly version: string
-  /** Takes over files that Muster did not put there, and configuration that was changed. */
+  /** Overwrite modified config files and files that Muster did not install. */
   readonly isForced: boolean
-  /** Removes what belongs to one machine, so that the tree can be an image. */
+  /** Remove machine-specific data, so that the tree can be used as an image. */
   readonly isReset: boolean
   readonly signal: AbortSignal
 }
@@ -36,24 +36,24 @@ export interface InstallReport {
   readonly root: string
   readonly system: string
   readonly version: string
-  /** Version that was there before. */
+  /** Previously installed version. */
   readonly before: string | undefined
   readonly changes: readonly { readonly action: string; readonly path: string }[]
   readonly kept: readonly Kept[]
-  /** Whether new files belong to root; else to who runs this. */
+  /** Whether new files are owned by root rather than the current user. */
   readonly setsOwner: boolean
   readonly identity: readonly IdentityNote[]
   readonly labelling: Labelling
-  /** Whether the machine has the console on its screen, by this install or an earlier one. */
+  /** Whether the full-screen console is enabled, by this install or an earlier one. */
   readonly hasFullScreen: boolean
 }
 
 /**
- * Puts the agent with all that belongs to it into a tree. Each file is replaced as a whole; one that is as wanted is
- * not touched; stopped at any moment, the next install makes it whole.
+ * Installs the agent and its supporting files into a tree. Files are replaced atomically, and up-to-date files are not
+ * touched. An interrupted install is completed by running it again.
  *
  * @throws {ImageError} no-root-tree, foreign-file, unsafe-path, damaged-manifest, not-permitted, disk-full,
- * write-failed. With foreign-file nothing was changed.
+ * write-failed. After foreign-file, nothing has been changed.
  */
 export async function install(deps: InstallDeps, request: InstallRequest): Promise<InstallReport> {
   const tree = openImageTree(request.root)
@@ -106,12 +106,12 @@ async function perform(tree: ImageTree, { request, before, plans, stale }: Work)
     entries: present,
     madeDirectories,
   }
-  const wanted = encodeManifest(manifest)
-  if (steps.length === 0 && stale.length === 0 && before !== undefined && equal(encodeManifest(before), wanted))
+  const desired = encodeManifest(manifest)
+  if (steps.length === 0 && stale.length === 0 && before !== undefined && equal(encodeManifest(before), desired))
     return { changes: [], made: [] }
 
   for (const path of made) await tree.makeDirectory(path, 0o755)
-  // Said before it is done: whatever stops this, uninstall and the next install know what may be there.
+  // Write the manifest first, so that after an interruption, uninstall and the next install know what may exist.
   await tree.write(
     PATHS.manifest,
     encodeManifest({ ...manifest, isComplete: false, entries: [...present.map(withEarlier(before)), ...stale] }),
@@ -126,11 +126,11 @@ async function perform(tree: ImageTree, { request, before, plans, stale }: Work)
   for (const entry of stale) {
     if ((await removeEntry(tree, entry, false)) === 'removed') changes.push({ action: 'remove', path: entry.path })
   }
-  await tree.write(PATHS.manifest, wanted, 0o644)
+  await tree.write(PATHS.manifest, desired, 0o644)
   return { changes, made: [...made, PATHS.manifest] }
 }
 
-/** Until the new file is there, the old one is ours as well. */
+/** Records each file's previous digest, so that it is still recognized until it has been replaced. */
 function withEarlier(before: Manifest | undefined) {
   const earlier = new Map(before?.entries.map((entry) => [entry.path, entry]))
   return (entry: ManifestEntry): ManifestEntry => {
@@ -146,13 +146,13 @@ function withoutEarlier(entry: ManifestEntry): ManifestEntry {
   return rest
 }
 
-/** Directories that must be made for these paths, canonical, parents first. */
+/** Returns the missing parent directories of these paths, canonical and parents first. */
 async function missingDirectories(tree: ImageTree, paths: readonly string[]): Promise<readonly string[]> {
   const missing = new Set<string>()
   for (const path of paths) {
-    const place = await tree.canonical(path)
+    const resolvedPath = await tree.canonical(path)
     const chain: string[] = []
-    for (let folder = parentOf(place); folder !== '/'; folder = parentOf(folder)) {
+    for (let folder = parentOf(resolvedPath); folder !== '/'; folder = parentOf(folder)) {
       const entry = await tree.entry(folder)
       if (entry?.kind === 'directory') break
       if (entry !== undefined) throw notDirectory(folder)
@@ -164,19 +164,19 @@ async function missingDirectories(tree: ImageTree, paths: readonly string[]): Pr
 }
 
 function notDirectory(path: string): ImageError {
-  return new ImageError('unsafe-path', `${path} is no directory`, {
-    hint: `Move ${path} away in the tree, and run the same command again.`,
+  return new ImageError('unsafe-path', `${path} is not a directory`, {
+    hint: `Move ${path} out of the way and try again.`,
     details: { path },
   })
 }
 
-/** An earlier install has chosen it, or an administrator has set the same. */
+/** Whether `agent.conf` already enables the full-screen console. */
 async function hasFullScreen(tree: ImageTree): Promise<boolean> {
   const present = await readText(tree, PATHS.config)
   return present !== undefined && settingIn(present.text, 'console') === FULL_SCREEN_TERMINAL
 }
 
-/** `agent.conf` where there is one already: what it does not set is added, nothing that it sets is changed. */
+/** Builds the item for an existing `agent.conf`: missing settings are appended, and existing ones are kept. */
 async function settingsItem(
   tree: ImageTree,
   { settings }: InstallRequest,
@@ -188,7 +188,7 @@ async function settingsItem(
   const { added, kept } = missingSettings(present.text, settings)
   const reasons = kept.map((key) => ({ path, reason: `it sets ${key} = ${settingIn(present.text, key) ?? ''}` }))
   if (added === '') return { item: undefined, kept: reasons }
-  if (!isAsLeft(before, await tree.digest(path))) {
+  if (!isUnmodified(before, await tree.digest(path))) {
     const earlier = before?.kind === 'text' && present.text.endsWith(before.text) ? before.text : ''
     return { item: { kind: 'text', path, text: `${earlier}${added}`.replace(/^\n/, '') }, kept: reasons }
   }

@@ -1,14 +1,15 @@
 import type { FileContent } from './image-tree.ts'
 
 /**
- * The action where something else exists already.
+ * What to do if the path already exists with other content.
  *
- * `ours` it is replaced (refused when it never was ours) · `config` it is replaced when it is as we left it, and kept
- * when it was changed on the machine · `seed` it is always kept
+ * - `ours`: replace it, but fail if Muster did not install it
+ * - `config`: replace it unless it was modified locally
+ * - `seed`: always keep it
  */
 export type Policy = 'ours' | 'config' | 'seed'
 
-/** One thing that shall be in the tree. */
+/** A file, link, directory or text snippet to install. */
 export type Item =
   | {
       readonly kind: 'file'
@@ -20,5 +21,5 @@ export type Item =
     }
   | { readonly kind: 'link'; readonly path: string; readonly target: string; readonly policy: Policy }
   | { readonly kind: 'directory'; readonly path: string; readonly mode: number }
-  /** Added at the end of a file that is not ours, unless all its lines are there. */
+  /** Text to append to a file that Muster does not own, unless all its lines are already present. */
   | { readonly kind: 'text'; readonly path: string; readonly text: string }

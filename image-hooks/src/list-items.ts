@@ -6,21 +6,21 @@ import { PATHS, STATE_MODE } from './layout.ts'
 import type { ReadShipped, ShippedFile } from './shipped-files.ts'
 import type { TreeFacts } from './tree-facts.ts'
 
-/** Choices for an installation. */
+/** Installation options. */
 export interface ImageOptions {
-  /** The executable, a file of this machine. */
+  /** The executable to install, as a host path. */
   readonly agent: { readonly file: string; readonly sha256: string }
   readonly settings: Settings
-  /** Content for `release.keys`; undefined: those that are there stay. */
+  /** Content for `release.keys`. Undefined keeps the existing keys. */
   readonly releaseKeys: Uint8Array | undefined
   readonly isEnabled: boolean
-  /** Whether the screen of the machine shows the PIN on a terminal of its own. */
+  /** Whether to show the PIN full-screen on a dedicated virtual terminal. */
   readonly hasFullScreen: boolean
   readonly hasCloudInit: boolean
   readonly hasLegacyNames: boolean
 }
 
-/** Everything that shall be in a tree, in the order in which it is put there: what starts the agent comes last. */
+/** Lists everything to install, in order. The units that start the agent come last. */
 export async function listItems(read: ReadShipped, options: ImageOptions, facts: TreeFacts): Promise<readonly Item[]> {
   const shipped = async (name: ShippedFile, path: string, mode: number, policy: Policy = 'ours') =>
     fileItem(path, await read(name), mode, policy)
@@ -83,18 +83,18 @@ async function cloudInitItems(
     await shipped('muster-cloud-init.tmpfiles', PATHS.cloudInitTmpfiles, 0o644),
     await shipped('50_muster.cfg', PATHS.cloudConfig, 0o644, 'config'),
     await afterTmpfiles('cloud-init.service'),
-    // Its name since cloud-init 24.3.
+    // The unit's name since cloud-init 24.3.
     await afterTmpfiles('cloud-init-network.service'),
   ]
 }
 
-/** Images for these contexts may have the names themselves; then those are right. */
+/** Legacy images may already have these aliases, in which case they are kept. */
 function legacyNames({ bash }: TreeFacts): readonly Item[] {
   if (bash === undefined) return []
   return PATHS.shellNames.map((path) => ({ kind: 'link', path, target: bash, policy: 'seed' }))
 }
 
-/** Where no preset says otherwise, some distributions enable each unit at the first start of an image. */
+/** Always ship a preset: without one, some distributions enable every unit on first boot. */
 function presetOf(text: Uint8Array, { isEnabled }: ImageOptions): Uint8Array {
   if (isEnabled) return text
   return new TextEncoder().encode(new TextDecoder().decode(text).replaceAll(/^enable /gm, 'disable '))

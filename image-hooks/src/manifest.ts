@@ -3,10 +3,10 @@ import type { ImageTree } from './image-tree.ts'
 import { PATHS } from './layout.ts'
 
 /**
- * One thing that was installed. `isConfig`: an administrator may change it, which then stays as it is. `earlier`: what
- * it was before an install that has not ended.
+ * One installed item. `isConfig` marks files whose local changes are preserved. `earlier` is the digest from before an
+ * unfinished install.
  *
- * `text` was added at the end of a file that is not ours; `madeFile`: there was no such file.
+ * A `text` entry was appended to a file that Muster does not own. `madeFile` means that the file had to be created.
  */
 export type ManifestEntry =
   | {
@@ -26,41 +26,41 @@ export interface Manifest {
   readonly format: 1
   /** Version of the agent. */
   readonly version: string
-  /** False from before the first change until after the last: an install that was stopped shows. */
+  /** False while an install is in progress, so that an interrupted one can be detected. */
   readonly isComplete: boolean
   readonly entries: readonly ManifestEntry[]
-  /** Directories that were made for the entries; canonical, parents first. */
+  /** Directories created for the entries, canonical and parents first. */
   readonly madeDirectories: readonly string[]
 }
 
 const MAX_BYTES = 1024 * 1024
 
-/** The manifest of a tree; undefined when nothing was installed. @throws {ImageError} damaged-manifest */
+/** Reads a tree's manifest, or returns undefined if nothing is installed. @throws {ImageError} damaged-manifest */
 export async function readManifest(tree: ImageTree): Promise<Manifest | undefined> {
   if ((await tree.entry(PATHS.manifest)) === undefined) return undefined
   const text = new TextDecoder().decode(await tree.read(PATHS.manifest, MAX_BYTES))
   const manifest = decodeManifest(text)
   if (manifest !== undefined) return manifest
-  throw new ImageError('damaged-manifest', `${PATHS.manifest} cannot be read as a list of what was installed`, {
-    hint: `Remove ${PATHS.manifest} and run muster-agent install again; --force takes over the files that are there.`,
+  throw new ImageError('damaged-manifest', `${PATHS.manifest} is not a valid install manifest`, {
+    hint: `Delete ${PATHS.manifest} and run muster-agent install again; --force overwrites the existing files.`,
   })
 }
 
-/** The manifest of a tree in which something was installed. @throws {ImageError} not-installed, damaged-manifest */
+/** Reads a tree's manifest, which must exist. @throws {ImageError} not-installed, damaged-manifest */
 export async function installedManifest(tree: ImageTree): Promise<Manifest> {
   const manifest = await readManifest(tree)
   if (manifest !== undefined) return manifest
-  throw new ImageError('not-installed', `nothing was installed in ${tree.root}: it has no ${PATHS.manifest}`, {
-    hint: 'muster-agent install puts the agent there.',
+  throw new ImageError('not-installed', `the agent is not installed in ${tree.root}: ${PATHS.manifest} is missing`, {
+    hint: 'Run muster-agent install to install it.',
   })
 }
 
-/** Whether a file with this digest is as an install has left it. */
-export function isAsLeft(entry: ManifestEntry | undefined, sha256: string | undefined): boolean {
+/** Whether a file with this digest is unmodified since it was installed. */
+export function isUnmodified(entry: ManifestEntry | undefined, sha256: string | undefined): boolean {
   return entry?.kind === 'file' && sha256 !== undefined && (entry.sha256 === sha256 || entry.earlier === sha256)
 }
 
-/** The same manifest always gives the same text. */
+/** Serializes a manifest deterministically. */
 export function encodeManifest(manifest: Manifest): Uint8Array {
   const entries = manifest.entries.map((entry) =>
     'mode' in entry ? { ...entry, mode: entry.mode.toString(8).padStart(4, '0') } : entry,
@@ -68,7 +68,7 @@ export function encodeManifest(manifest: Manifest): Uint8Array {
   return new TextEncoder().encode(`${JSON.stringify({ ...manifest, entries }, undefined, 1)}\n`)
 }
 
-/** @returns undefined for what is no manifest of this format */
+/** @returns undefined if the text is not a manifest in this format */
 function decodeManifest(text: string): Manifest | undefined {
   const value = parse(text)
   if (!isRecord(value) || value['format'] !== 1 || typeof value['version'] !== 'string') return undefined

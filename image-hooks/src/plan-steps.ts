@@ -1,25 +1,25 @@
 import { ImageError } from './image-error.ts'
 import type { ImageTree } from './image-tree.ts'
 import type { Item } from './item.ts'
-import { isAsLeft, type ManifestEntry } from './manifest.ts'
+import { isUnmodified, type ManifestEntry } from './manifest.ts'
 
 /** The action for one path. */
 export type StepAction = 'create' | 'replace' | 'mode' | 'add' | 'remove'
 
-/** One change of the tree. */
+/** One change to the tree. */
 export interface Step {
   readonly action: StepAction
   readonly path: string
   perform(tree: ImageTree): Promise<void>
 }
 
-/** Something that stays as it is although an item wants it otherwise. */
+/** A path that was left unchanged although it differs from the item to install. */
 export interface Kept {
   readonly path: string
   readonly reason: string
 }
 
-/** The action for one item, and its entry in the manifest; no entry: it is not ours. */
+/** The step for one item and its manifest entry. There is no entry if Muster does not own the path. */
 export interface ItemPlan {
   readonly entry: ManifestEntry | undefined
   readonly step: Step | undefined
@@ -68,9 +68,9 @@ async function planFile(
     if (present.mode === mode) return done(entry, undefined)
     return done(entry, { action: 'mode', path, perform: (target) => target.setMode(path, mode) })
   }
-  if (policy === 'config' && !isAsLeft(before, digest) && !isForced)
+  if (policy === 'config' && !isUnmodified(before, digest) && !isForced)
     return kept(before, path, 'it was changed on this machine')
-  if (before === undefined && !isForced) throw foreign(path, 'a file that Muster did not put there')
+  if (before === undefined && !isForced) throw foreign(path, 'a file that Muster did not install')
   return write('replace')
 }
 
@@ -89,8 +89,8 @@ async function planLink(
   if (present.kind === 'link' && present.target === target && policy !== 'seed') return done(entry, undefined)
   if (policy === 'seed') return done(before, undefined)
   if (present.kind === 'directory') throw foreign(path, 'a directory')
-  if (policy === 'config' && !isForced) return kept(before, path, 'something else stands there')
-  if (before === undefined && !isForced) throw foreign(path, 'something that Muster did not put there')
+  if (policy === 'config' && !isForced) return kept(before, path, 'another file exists at this path')
+  if (before === undefined && !isForced) throw foreign(path, 'not managed by Muster')
   return write('replace')
 }
 
@@ -100,7 +100,7 @@ async function planDirectory(tree: ImageTree, item: Of<'directory'>): Promise<It
   const present = await tree.entry(path)
   if (present === undefined)
     return done(entry, { action: 'create', path, perform: (target) => target.makeDirectory(path, mode) })
-  if (present.kind !== 'directory') throw foreign(path, 'something that is no directory')
+  if (present.kind !== 'directory') throw foreign(path, 'not a directory')
   if (present.mode === mode) return done(entry, undefined)
   return done(entry, { action: 'mode', path, perform: (target) => target.setMode(path, mode) })
 }
@@ -118,22 +118,22 @@ async function planText(tree: ImageTree, item: Of<'text'>, before: ManifestEntry
   const base = withoutText(present.text, before)
   const text = base === '' || base.endsWith('\n') ? item.text : `\n${item.text}`
   const madeFile = before?.kind === 'text' && before.madeFile
-  // A file of ours that was changed on the machine stays listed as ours.
+  // A locally modified file that Muster installed keeps its manifest entry.
   const entry: ManifestEntry = before?.kind === 'file' ? before : { kind: 'text', path, text, madeFile }
   const content = new TextEncoder().encode(base + text)
   return done(entry, { action: 'add', path, perform: (target) => target.write(path, content, present.mode) })
 }
 
-/** A text without what an entry has added at its end. */
+/** Removes the text that an entry appended. */
 export function withoutText(text: string, entry: ManifestEntry | undefined): string {
   return entry?.kind === 'text' && text.endsWith(entry.text) ? text.slice(0, -entry.text.length) : text
 }
 
-/** Text and mode of a file that is not ours; undefined when there is none. */
+/** Reads a file's text and mode, or returns undefined if it does not exist. */
 export async function readText(tree: ImageTree, path: string) {
   const present = await tree.entry(path)
   if (present === undefined) return undefined
-  if (present.kind !== 'file') throw foreign(path, 'no regular file')
+  if (present.kind !== 'file') throw foreign(path, 'not a regular file')
   return { text: Buffer.from(await tree.read(path, MAX_TEXT_BYTES)).toString('utf8'), mode: present.mode }
 }
 
@@ -147,7 +147,7 @@ function kept(entry: ManifestEntry | undefined, path: string, reason: string): I
 
 function foreign(path: string, what: string): ImageError {
   return new ImageError('foreign-file', `${path} is ${what}`, {
-    hint: `Move ${path} away; or take it over with --force, which loses it.`,
+    hint: `Move ${path} out of the way, or overwrite it with --force.`,
     details: { path },
   })
 }

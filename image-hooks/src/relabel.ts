@@ -3,15 +3,15 @@ import type { ImageTree } from './image-tree.ts'
 import type { RunProgram } from './run-program.ts'
 import type { SelinuxFacts } from './tree-facts.ts'
 
-/** `at-next-start`: the whole system is labelled anew when the machine starts, which takes minutes once. */
+/** `at-next-start` means a full relabel on the next boot, which takes a few minutes. */
 export type Labelling = 'not-needed' | 'done' | 'at-next-start'
 
-/** Asks for all files to be labelled at the next start; the system removes it then. */
+/** Marker file that triggers a full relabel on the next boot. */
 const AUTORELABEL = '/.autorelabel'
 
 /**
- * Gives new files their SELinux labels: with the tool of the running system, or with that of the image builder, which
- * works from outside. Where neither can, the machine does it when it starts.
+ * Applies SELinux labels to new files, with restorecon on a running system or setfiles on an image. If that fails,
+ * schedules a relabel for the next boot.
  */
 export async function relabel(
   tree: ImageTree,
@@ -24,10 +24,10 @@ export async function relabel(
   try {
     if (tree.root === '/') await run('restorecon', ['-F', ...paths])
     else {
-      // Without them setfiles would take the labels of this machine's policy.
+      // Without this file, setfiles would use the host's policy.
       if ((await tree.entry(contexts)) === undefined) throw new Error(`no ${contexts}`)
-      const places = await Promise.all(paths.map(async (path) => join(tree.root, await tree.canonical(path))))
-      await run('setfiles', ['-F', '-r', tree.root, join(tree.root, await tree.canonical(contexts)), ...places])
+      const hostPaths = await Promise.all(paths.map(async (path) => join(tree.root, await tree.canonical(path))))
+      await run('setfiles', ['-F', '-r', tree.root, join(tree.root, await tree.canonical(contexts)), ...hostPaths])
     }
     return 'done'
   } catch {

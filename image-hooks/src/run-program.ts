@@ -1,15 +1,15 @@
 import { execFile } from 'node:child_process'
 
-/** Runs a program of the system; rejects when it fails. */
+/** Runs a system program and rejects if it fails. */
 export type RunProgram = (program: string, args: readonly string[]) => Promise<void>
 
-const LIMIT_MS = 360_000
+const TIMEOUT_MS = 360_000
 
-/** Runs programs of this machine, with the search path of root. */
+/** Runs host programs with root's standard PATH. */
 export const runProgram: RunProgram = (program, args) =>
   new Promise((resolve, reject) => {
     const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', LC_ALL: 'C' }
-    execFile(program, [...args], { env, timeout: LIMIT_MS }, (error, _stdout, stderr) =>
+    execFile(program, [...args], { env, timeout: TIMEOUT_MS }, (error, _stdout, stderr) =>
       error === null ? resolve() : reject(new Error(stderr.trim() || error.message)),
     )
   })

@@ -26,13 +26,13 @@ export type ReadShipped = (name: ShippedFile) => Promise<Uint8Array>
 
 const FOLDER = 'image-hooks/files'
 
-/** From inside the single executable, or from the folder of the checkout. @throws {ImageError} no-agent */
+/** Reads from the executable's embedded assets or from the checkout. @throws {ImageError} no-agent */
 export async function readShipped(name: ShippedFile): Promise<Uint8Array> {
   if (isSea()) return new Uint8Array(getRawAsset(`${FOLDER}/${name}`))
-  // Undefined in a bundle that is no executable, which has no files beside it.
+  // Undefined in a plain bundle, which has neither embedded assets nor a checkout.
   const here: string | undefined = import.meta.dirname
   if (here !== undefined) return new Uint8Array(await readFile(join(here, '../files', name)))
-  throw new ImageError('no-agent', 'This program has no files to install with it', {
-    hint: 'Use the single executable, or a checkout.',
+  throw new ImageError('no-agent', 'This build does not include the files to install', {
+    hint: 'Use the standalone executable or a source checkout.',
   })
 }

@@ -1,4 +1,4 @@
-import { messageOf } from '@muster/runtime/logging/message-of.ts'
+import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { ImageError } from './image-error.ts'
 import { PATHS } from './layout.ts'
 import type { RunProgram } from './run-program.ts'
@@ -6,7 +6,7 @@ import type { RunProgram } from './run-program.ts'
 const UNIT = 'muster-agent.service'
 const CONSOLE_UNIT = 'muster-console.service'
 
-/** Makes the running system know what was installed, and starts the agent. @throws {ImageError} start-failed */
+/** Reloads systemd and starts the agent on the running system. @throws {ImageError} start-failed */
 export async function startAgent(
   run: RunProgram,
   options: { readonly hasChanged: boolean; readonly hasFullScreen: boolean },
@@ -14,7 +14,7 @@ export async function startAgent(
   const steps: readonly (readonly [string, ...string[]])[] = [
     ['systemd-tmpfiles', '--create', PATHS.tmpfiles],
     ['systemctl', 'daemon-reload'],
-    // One that runs already is what was installed, unless something has changed.
+    // Restart a running agent only if the install changed something.
     ['systemctl', options.hasChanged ? 'restart' : 'start', UNIT],
     ...(options.hasFullScreen ? [['systemctl', 'restart', CONSOLE_UNIT] as const] : []),
   ]
@@ -23,13 +23,13 @@ export async function startAgent(
       const reason = messageOf(cause)
       throw new ImageError('start-failed', `${program} ${args.join(' ')}: ${reason}`, {
         cause,
-        hint: `Everything is installed. Look at systemctl status ${UNIT} and journalctl -u ${UNIT}.`,
+        hint: `The installation is complete. Check systemctl status ${UNIT} and journalctl -u ${UNIT}.`,
       })
     })
   }
 }
 
-/** Stops the agent of the running system, which is about to be removed; a failure is no reason to keep it. */
+/** Stops the agent before an uninstall. Failures are ignored. */
 export async function stopAgent(run: RunProgram): Promise<void> {
   await run('systemctl', ['stop', UNIT]).catch(() => undefined)
 }

@@ -2,7 +2,7 @@ import { ImageError } from './image-error.ts'
 import type { ImageTree } from './image-tree.ts'
 import type { ReadShipped } from './shipped-files.ts'
 
-/** Facts about a tree on which an installation depends. */
+/** Properties of a tree that affect the installation. */
 export interface TreeFacts {
   /** `PRETTY_NAME` of its os-release. */
   readonly system: string
@@ -12,33 +12,33 @@ export interface TreeFacts {
   readonly selinux: SelinuxFacts | undefined
 }
 
-/** SELinux of a tree. */
+/** A tree's SELinux configuration. */
 export interface SelinuxFacts {
   /** Name of the policy: `targeted`. */
   readonly type: string
-  /** Whether it is on when the machine starts. */
+  /** Whether SELinux is enabled at boot. */
   readonly isActive: boolean
-  /** Files of local contexts that ours are added to. */
+  /** The `file_contexts.local` files to append to. */
   readonly files: readonly string[]
-  /** Ours. */
+  /** The lines to append. */
   readonly text: string
 }
 
 const MAX_BYTES = 1024 * 1024
 
-/** Looks at a tree. @throws {ImageError} no-root-tree */
+/** Inspects a tree. @throws {ImageError} no-root-tree */
 export async function readTreeFacts(tree: ImageTree, read: ReadShipped): Promise<TreeFacts> {
   const system = await systemName(tree)
   if (system === undefined) {
-    throw new ImageError('no-root-tree', `${tree.root} is no root tree of Linux: it has no /etc/os-release`, {
-      hint: 'Give --root the top directory of an installed system, for example where its image is mounted.',
+    throw new ImageError('no-root-tree', `${tree.root} is not a Linux root file system: /etc/os-release is missing`, {
+      hint: 'Point --root at the top directory of an installed system, such as a mounted image.',
     })
   }
   return { system, bash: await bashOf(tree), selinux: await selinuxOf(tree, read) }
 }
 
 async function systemName(tree: ImageTree): Promise<string | undefined> {
-  // /etc/os-release is a link to the other one nearly everywhere.
+  // On most systems /etc/os-release is a symlink to /usr/lib/os-release.
   for (const path of ['/etc/os-release', '/usr/lib/os-release']) {
     if ((await tree.entry(path))?.kind !== 'file') continue
     const text = new TextDecoder().decode(await tree.read(path, MAX_BYTES))
@@ -55,8 +55,8 @@ async function bashOf(tree: ImageTree): Promise<string | undefined> {
 }
 
 /**
- * Local contexts stand twice: where the tools of SELinux read them, and in the store from which the first is made
- * again whenever the policy is built.
+ * Local file contexts live in two locations: the file that the SELinux tools read, and the policy store from which that
+ * file is regenerated on every policy build.
  */
 async function selinuxOf(tree: ImageTree, read: ReadShipped): Promise<SelinuxFacts | undefined> {
   if ((await tree.entry('/etc/selinux/config'))?.kind !== 'file') return undefined

@@ -6,7 +6,7 @@ import { removeEntry } from './remove-entry.ts'
 /** Options of an uninstall. */
 export interface UninstallRequest {
   readonly root: string
-  /** Takes changed configuration and the state of the agent too. */
+  /** Also remove modified config files and the agent's state. */
   readonly isPurge: boolean
 }
 
@@ -15,13 +15,13 @@ export interface UninstallReport {
   readonly root: string
   readonly version: string
   readonly removed: readonly string[]
-  /** Paths that stay, since they were changed or filled after the install. */
+  /** Paths that were kept because they were modified or are not empty. */
   readonly kept: readonly string[]
 }
 
 /**
- * Takes away what was installed and is still as it was left. The list of what was installed goes last, so that an
- * uninstall that was stopped is finished by the next one.
+ * Removes all installed items that are unmodified. The manifest is removed last, so an interrupted uninstall can be
+ * completed by running it again.
  *
  * @throws {ImageError} not-installed, damaged-manifest, unsafe-path, not-permitted, write-failed
  */
@@ -31,7 +31,7 @@ export async function uninstall({ root, isPurge }: UninstallRequest): Promise<Un
   const removed: string[] = []
   const kept: string[] = []
   if (isPurge && (await tree.entry(PATHS.state))?.kind === 'directory') await tree.empty(PATHS.state)
-  // The units that start the agent were installed last, and go first.
+  // Reverse order, so that the units that start the agent are removed first.
   for (const entry of [...manifest.entries].reverse()) {
     if (entry.kind === 'file') await tree.remove(temporaryOf(entry.path))
     const result = await removeEntry(tree, entry, isPurge)
@@ -40,7 +40,7 @@ export async function uninstall({ root, isPurge }: UninstallRequest): Promise<Un
   }
   await tree.remove(PATHS.manifest)
   for (const path of [...manifest.madeDirectories].sort().reverse()) {
-    // A directory that is not empty is in use by others now.
+    // Non-empty directories are in use by others and are kept.
     if ((await tree.entry(path))?.kind === 'directory') await tree.remove(path)
   }
   return { root, version: manifest.version, removed, kept }

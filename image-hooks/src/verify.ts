@@ -1,10 +1,10 @@
-import { findIdentity, type IdentityNote } from './image-notes.ts'
 import { type ImageTree, openImageTree, temporaryOf } from './image-tree.ts'
 import { PATHS } from './layout.ts'
+import { findIdentity, type IdentityNote } from './machine-identity.ts'
 import { installedManifest, type ManifestEntry } from './manifest.ts'
 import { readText } from './plan-steps.ts'
 
-/** `config-changed` is a file that an administrator may change. */
+/** `config-changed` marks a file that administrators are allowed to modify. */
 export type DifferenceKind =
   | 'missing'
   | 'changed'
@@ -16,31 +16,31 @@ export type DifferenceKind =
   | 'leftover'
   | 'identity'
 
-/** One thing that is not as it was installed. */
+/** A deviation from the installed state. */
 export interface Difference {
   readonly path: string
   readonly kind: DifferenceKind
   readonly detail: string
 }
 
-/** How a tree stands beside what was installed in it. */
+/** The result of comparing a tree with its manifest. */
 export interface VerifyReport {
   readonly root: string
   readonly version: string
   readonly differences: readonly Difference[]
-  /** Configuration that was changed: no difference, since it may be. */
+  /** Modified config files. These are allowed and do not count as differences. */
   readonly changedConfig: readonly Difference[]
   /** Newer versions that self-update has fetched. */
   readonly extraVersions: readonly string[]
   readonly identity: readonly IdentityNote[]
-  /** How many things were looked at. */
+  /** Number of entries checked. */
   readonly checked: number
 }
 
 /**
- * Compares a tree with what was installed in it. Reads only.
+ * Compares a tree with its manifest, without changing anything.
  *
- * @param options - `isImage`: what belongs to one machine is a difference
+ * @param options - `isImage`: also report machine-specific data as a difference
  * @throws {ImageError} not-installed, damaged-manifest, unsafe-path, not-permitted
  */
 export async function verify(root: string, options: { readonly isImage: boolean }): Promise<VerifyReport> {
@@ -48,7 +48,7 @@ export async function verify(root: string, options: { readonly isImage: boolean 
   const manifest = await installedManifest(tree)
   const found: Difference[] = []
   if (!manifest.isComplete)
-    found.push({ path: PATHS.manifest, kind: 'incomplete', detail: 'an install was stopped; run it again' })
+    found.push({ path: PATHS.manifest, kind: 'incomplete', detail: 'an install was interrupted; run it again' })
   for (const entry of manifest.entries) found.push(...(await compare(tree, entry)))
   const identity = await findIdentity(tree)
   if (options.isImage)
@@ -69,28 +69,30 @@ async function compare(tree: ImageTree, entry: ManifestEntry): Promise<readonly 
   const leftover = temporaryOf(path)
   const found: Difference[] =
     entry.kind === 'file' && (await tree.entry(leftover)) !== undefined
-      ? [{ path: leftover, kind: 'leftover', detail: 'of an install that was stopped' }]
+      ? [{ path: leftover, kind: 'leftover', detail: 'left by an interrupted install' }]
       : []
   const present = await tree.entry(path)
   const differs = (kind: DifferenceKind, detail: string) => [...found, { path, kind, detail }]
-  if (present === undefined) return differs('missing', `${entry.kind} is not there`)
+  if (present === undefined) return differs('missing', `${entry.kind} is missing`)
   if (entry.kind === 'text') {
     const lines = new Set((await readText(tree, path))?.text.split('\n'))
-    return entry.text.split('\n').every((line) => lines.has(line)) ? found : differs('changed', 'our lines are missing')
+    return entry.text.split('\n').every((line) => lines.has(line))
+      ? found
+      : differs('changed', 'the lines added by Muster are missing')
   }
   if (present.kind !== entry.kind) return differs('kind', `is a ${present.kind}, not a ${entry.kind}`)
   if (entry.kind === 'link') {
     const target = present.kind === 'link' ? present.target : ''
-    return target === entry.target ? found : differs(changedKind(entry), `leads to ${target}, not ${entry.target}`)
+    return target === entry.target ? found : differs(changedKind(entry), `points to ${target}, not ${entry.target}`)
   }
   if (tree.setsOwner && present.owner !== '0:0')
-    found.push({ path, kind: 'owner', detail: `belongs to ${present.owner}` })
+    found.push({ path, kind: 'owner', detail: `owned by ${present.owner}` })
   if ('mode' in present && present.mode !== entry.mode && entry.kind === 'directory')
     return differs('mode', `${octal(present.mode)}, not ${octal(entry.mode)}`)
   if (entry.kind === 'directory') return found
   if ('mode' in present && present.mode !== entry.mode)
     found.push({ path, kind: 'mode', detail: `${octal(present.mode)}, not ${octal(entry.mode)}` })
-  return (await tree.digest(path)) === entry.sha256 ? found : differs(changedKind(entry), 'its content is another')
+  return (await tree.digest(path)) === entry.sha256 ? found : differs(changedKind(entry), 'content differs')
 }
 
 function changedKind({ isConfig }: { readonly isConfig: boolean }): DifferenceKind {

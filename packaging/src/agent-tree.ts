@@ -3,10 +3,10 @@ import { join } from 'node:path'
 import { BuildError } from './build-error.ts'
 import { runTool } from './run-tool.ts'
 
-/** The files of a package, as they come to stand in a machine. */
+/** A package's files, laid out as they will be installed. */
 export interface PackageTree {
   readonly folder: string
-  /** Files that an administrator may change and an upgrade leaves alone; with their leading slash, sorted. */
+  /** Sorted absolute paths of the config files, whose local changes survive an upgrade. */
   readonly configFiles: readonly string[]
 }
 
@@ -14,9 +14,9 @@ const MANIFEST = 'usr/lib/muster/manifest.json'
 const ENABLED = 'etc/systemd/system/multi-user.target.wants'
 
 /**
- * Lays out what the agent installs when it is asked to: a package has the same files as an image. Not in it: whether
- * the unit is enabled, which presets decide, and `/bin/sh.before` and `/bin/sh.after`, which a package cannot have
- * where `/bin` is a link; the scripts of the packages do both.
+ * Runs the agent's installer into `folder`, so that a package has the same files as an image. Two things are left to
+ * the maintainer scripts: enabling the unit, which presets decide, and `/bin/sh.before` and `/bin/sh.after`, which a
+ * package cannot ship where `/bin` is a symlink.
  */
 export function layAgentTree(agent: string, folder: string): PackageTree {
   mkdirSync(join(folder, 'etc'), { recursive: true, mode: 0o755 })
@@ -35,7 +35,7 @@ function configFilesOf(manifest: string): readonly string[] {
   )
   if (files.some((path) => path.startsWith(`/${ENABLED}`)) || files.length === 0) {
     throw new BuildError(
-      'the agent has installed other files than its packages know',
+      'the files that the agent installed do not match the package layout',
       'See packaging/src/agent-tree.ts.',
     )
   }

@@ -8,21 +8,22 @@ import { stripNode } from './executable.ts'
 import { SHIPPED_PROGRAMS, type ShippedProgram } from './shipped-program.ts'
 
 /**
- * Builds one executable into the cache unless it is there, and prints its folder: `flock LOCK node build-cached.ts NAME
- * [VERSION]`. Whoever runs it holds the lock; see {@link cachedBuild}. A folder gets its name only when all is in it.
+ * Builds one executable into the cache if it is missing, and prints its folder. Usage: `flock LOCK node build-cached.ts
+ * NAME [VERSION]`. The caller holds the lock; see {@link cachedBuild}. A folder gets its final name only once it is
+ * complete.
  */
-const KEPT = 6
-/** One that was used so lately may be about to be copied. */
+const MIN_CACHED = 6
+/** Builds used within this time are kept, since another process may be about to copy them. */
 const IN_USE_MS = 3_600_000
-/** However lately they were used: the disk is not ours. */
-const KEPT_AT_MOST = 20
+/** Hard limit on the number of cached builds, however recently they were used. */
+const MAX_CACHED = 20
 const DRAFT = 'draft-'
 const draftsOf = ({ name }: ShippedProgram) => `${DRAFT}${name}.`
 
 async function main([name, version]: readonly string[]): Promise<void> {
   const program = SHIPPED_PROGRAMS.find((candidate) => candidate.name === name)
   if (program === undefined)
-    throw new BuildError(`${name} is not shipped`, 'Name one of packaging/src/shipped-program.ts.')
+    throw new BuildError(`${name} is not a shipped program`, 'Choose one from packaging/src/shipped-program.ts.')
   mkdirSync(BUILD_CACHE, { recursive: true })
   removeOld(program, systemClock.now())
   const draft = mkdtempSync(join(BUILD_CACHE, draftsOf(program)))
@@ -33,12 +34,12 @@ async function main([name, version]: readonly string[]): Promise<void> {
   }
 }
 
-/** @returns the digest below which the executable stands */
+/** @returns the digest, which is also the name of the cache folder */
 async function build(program: ShippedProgram, draft: string, version: string | undefined): Promise<string> {
   const root = join(import.meta.dirname, '../..')
   const { bundle, outfile, digest } = await bundleWithDigest(program, { folder: draft, version })
   if (takeCached(program, digest) !== undefined) return digest
-  process.stderr.write(`executables: building ${program.name} once, into .cache/executables\n`)
+  process.stderr.write(`executables: building ${program.name} into .cache/executables\n`)
   const node = join(draft, 'node')
   stripNode(process.execPath, node)
   const out = join(draft, 'finished')
@@ -47,17 +48,17 @@ async function build(program: ShippedProgram, draft: string, version: string | u
   return digest
 }
 
-/** Drafts of this program are of builders that were killed, since only one builds it at a time. */
+/** Evicts old builds and this program's drafts. With the lock held, any such draft was left by a killed builder. */
 function removeOld(program: ShippedProgram, now: number): void {
   const entries = readdirSync(BUILD_CACHE, { withFileTypes: true }).filter((entry) => entry.isDirectory())
   const names = entries.map(({ name }) => name)
   const finished = names
     .filter((name) => !name.startsWith(DRAFT))
-    // Builders of other programs remove old ones as well.
+    // Builders of other programs may delete entries concurrently.
     .map((name) => ({ name, usedAt: statSync(join(BUILD_CACHE, name), { throwIfNoEntry: false })?.mtimeMs ?? 0 }))
     .sort((a, b) => b.usedAt - a.usedAt)
   const old = finished.filter(
-    ({ usedAt }, place) => place >= KEPT_AT_MOST || (place >= KEPT && now - usedAt > IN_USE_MS),
+    ({ usedAt }, position) => position >= MAX_CACHED || (position >= MIN_CACHED && now - usedAt > IN_USE_MS),
   )
   for (const name of [...names.filter((one) => one.startsWith(draftsOf(program))), ...old.map((one) => one.name)]) {
     rmSync(join(BUILD_CACHE, name), { recursive: true, force: true })

@@ -1,4 +1,4 @@
-/** Something that cannot be built here; says what to do about it. */
+/** A build failure, with a hint on how to fix it. */
 export class BuildError extends Error {
   static readonly exitCode = 70
   readonly hint: string

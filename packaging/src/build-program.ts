@@ -12,14 +12,14 @@ export interface BuildInput {
   readonly root: string
   /** Folder for the results. */
   readonly out: string
-  /** Node whose copy is in each program; it makes the code cache too, so it must run here. */
+  /** Node binary to embed. It also generates the code cache, so it must run on this machine. */
   readonly node: string
-  /** Its version, for the bill of materials. @default that of this process */
+  /** Its version, for the SBOM. @default the version of this process */
   readonly nodeVersion?: string
   readonly commit: string | undefined
-  /** Told by `--version` instead of the manifest's version with the commit. */
+  /** Overrides the output of `--version`, which is otherwise the manifest version plus the commit. */
   readonly version?: string | undefined
-  /** Time of the source, in seconds since 1970. */
+  /** Source timestamp, in Unix seconds. */
   readonly epoch: number
 }
 
@@ -32,7 +32,7 @@ export interface BuiltProgram {
   readonly sbom: string
 }
 
-/** Builds programs, one after the other: each takes some seconds of a processor and 300 MB of the disk meanwhile. */
+/** Builds programs sequentially. Each takes a few CPU seconds and 300 MB of temporary disk space. */
 export async function buildPrograms(
   input: BuildInput,
   programs: readonly ShippedProgram[],
@@ -60,7 +60,7 @@ async function buildProgram(
   return finishProgram(input, program, { bundle, outfile, node })
 }
 
-/** Makes the executable and its bill of materials of a bundle. Intermediate files are put beside the bundle. */
+/** Turns a bundle into an executable and its SBOM. Intermediate files are written next to the bundle. */
 export async function finishProgram(
   { root, out, epoch, nodeVersion = process.versions.node }: Pick<BuildInput, 'root' | 'out' | 'epoch' | 'nodeVersion'>,
   program: ShippedProgram,

@@ -13,7 +13,7 @@ export interface BundleInput {
   readonly outfile: string
   /** Short commit hash in the output of `--version`; undefined outside a checkout. */
   readonly commit: string | undefined
-  /** Told by `--version` instead of the manifest's version with the commit. */
+  /** Overrides the output of `--version`, which is otherwise the manifest version plus the commit. */
   readonly version?: string | undefined
 }
 
@@ -25,8 +25,8 @@ export interface Bundle extends SplitBundle {
 const INSIDE = join(import.meta.dirname, 'inside/unpacked-assets.ts')
 
 /**
- * Bundles a program into one script, or for a program in parts into several. What is imported dynamically is evaluated
- * when it is asked for, as from source: libp2p costs an agent without a mesh nothing but the bytes.
+ * Bundles a program into one script, or several if it is split. Dynamic imports stay lazy, so an agent without a mesh
+ * never evaluates libp2p.
  */
 export async function bundleProgram(input: BundleInput): Promise<Bundle> {
   const { root, program } = input
@@ -41,7 +41,7 @@ export async function bundleProgram(input: BundleInput): Promise<Bundle> {
     keepNames: true,
     logLevel: 'error',
     legalComments: 'none',
-    // Optional faster driver of PostgreSQL; the plain one is used.
+    // Optional native PostgreSQL driver. The JavaScript one is used instead.
     external: ['pg-native'],
     plugins: [embedVersion(root, program, version), ...(program.unpacksAssets ? [addonFromAssets, pagesOfApi] : [])],
     ...(program.unpacksAssets && {
@@ -68,7 +68,7 @@ async function bundleWhole(options: BuildOptions, { program, outfile }: BundleIn
   return { inputs: Object.keys(metafile.inputs).sort(), parts: [] }
 }
 
-/** The version of the manifest with the commit as build metadata, which semantic versioning ignores in comparisons. */
+/** Returns the manifest version with the commit as semver build metadata, which comparisons ignore. */
 function versionOf({ root, program, commit }: BundleInput): string {
   const manifest: unknown = JSON.parse(readFileSync(join(root, program.manifest), 'utf8'))
   const version =
@@ -76,7 +76,7 @@ function versionOf({ root, program, commit }: BundleInput): string {
   return commit === undefined ? version : `${version}+${commit}`
 }
 
-/** Programs read their version from their manifest; of that file nothing else goes in. */
+/** Replaces the program's package.json with just its version. */
 function embedVersion(root: string, program: ShippedProgram, version: string): Plugin {
   const manifest = join(root, program.manifest)
   return {
@@ -89,7 +89,7 @@ function embedVersion(root: string, program: ShippedProgram, version: string): P
   }
 }
 
-/** better-sqlite3 looks for its addon beside its code; here it is an asset. */
+/** Makes better-sqlite3 load its addon from the assets instead of from its package folder. */
 const addonFromAssets: Plugin = {
   name: 'addon',
   setup({ onLoad }) {
@@ -102,7 +102,7 @@ export function getBinding() { return (addon ??= loadDatabaseAddon()) }`,
   },
 }
 
-/** Of the package that looks for files beside its code, one module stands a folder above the others. */
+/** Adjusts `__dirname` for swagger-ui's index.js, which is one folder above the package's other modules. */
 const pagesOfApi: Plugin = {
   name: 'pages of the API',
   setup({ onLoad }) {

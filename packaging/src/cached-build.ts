@@ -8,7 +8,7 @@ import { type Bundle, bundleProgram } from './bundle.ts'
 import { digestOfProgram } from './program-digest.ts'
 import { type ShippedProgram, shippedProgram } from './shipped-program.ts'
 
-/** Which executable is wanted. */
+/** Selects the executable to build. */
 export interface CachedBuildOptions {
   /** @default 'muster-agent' */
   readonly name?: ShippedProgram['name']
@@ -16,27 +16,27 @@ export interface CachedBuildOptions {
   readonly version?: string
 }
 
-/** An executable of the sources as they are. It is shared: copy it, and leave it as it is. */
+/** An executable built from the current sources. It is shared, so copy it instead of modifying it. */
 export interface CachedBuild {
   readonly file: string
-  /** Its bill of materials. */
+  /** Path of its SBOM. */
   readonly sbom: string
-  /** Digest of all inputs, as hex: another digest is another executable. Usable in the key of another cache. */
+  /** Hex digest of all build inputs. Suitable for use in other cache keys. */
   readonly digest: string
 }
 
 const ROOT = join(import.meta.dirname, '../..')
-/** Where finished executables are kept, below their digests. */
+/** Cache of finished executables, with one folder per digest. */
 export const BUILD_CACHE = join(ROOT, '.cache/executables')
-/** Finding an executable takes seconds, as the program is bundled for its digest. */
+/** In-process cache. A lookup takes seconds, because computing the digest requires bundling. */
 const known = new Map<string, CachedBuild>()
 
 /**
- * The executable of a program for the sources as they are now, from the cache, or built when it is not there: about ten
- * seconds of a processor. Of several callers at once, in any process, one builds and the others wait for it. A process
- * that asks again gets the same one, even if the sources have changed since.
+ * Returns a program's executable for the current sources, building it if it is not cached (about ten CPU seconds).
+ * Concurrent callers in any process wait for a single build. Within one process the result is memoized, even if the
+ * sources change.
  *
- * @throws {BuildError} when it cannot be built; the builder's own words were printed
+ * @throws {BuildError} if the build fails; the builder has already printed the details
  */
 export async function cachedBuild({ name = 'muster-agent', version }: CachedBuildOptions = {}): Promise<CachedBuild> {
   const key = `${name} ${version ?? ''}`
@@ -46,7 +46,7 @@ export async function cachedBuild({ name = 'muster-agent', version }: CachedBuil
 }
 
 async function findOrBuild(program: ShippedProgram, version: string | undefined): Promise<CachedBuild> {
-  // Bundling takes half of the time, and the builder does it again: in a fresh checkout there is nothing to look for.
+  // With an empty cache, skip computing the digest: bundling takes half the build time, and the builder repeats it.
   if (!hasBuildOf(program)) return buildUnderLock(program, version)
   const work = mkdtempSync(join(tmpdir(), 'muster-digest-'))
   try {
@@ -59,7 +59,7 @@ async function findOrBuild(program: ShippedProgram, version: string | undefined)
   return buildUnderLock(program, version)
 }
 
-/** Bundles a program and says what its executable will be made of. */
+/** Bundles a program and computes the digest of its build inputs. */
 export async function bundleWithDigest(
   program: ShippedProgram,
   { folder, version }: { readonly folder: string; readonly version: string | undefined },
@@ -69,7 +69,7 @@ export async function bundleWithDigest(
   return { bundle, outfile, digest: digestOfProgram({ root: ROOT, program, main: outfile, parts: bundle.parts }) }
 }
 
-/** The finished executable of a digest, noted as used now; undefined when there is none. */
+/** Returns the cached executable for a digest and updates its last-used time, or undefined on a miss. */
 export function takeCached({ name }: ShippedProgram, digest: string): CachedBuild | undefined {
   const file = join(BUILD_CACHE, digest, name)
   if (!existsSync(file)) return undefined
@@ -78,12 +78,12 @@ export function takeCached({ name }: ShippedProgram, digest: string): CachedBuil
   return { file, sbom: `${file}.cdx.json`, digest }
 }
 
-/** Whether an executable of a program is there, of whatever sources. */
+/** Whether the cache has any build of the program. */
 function hasBuildOf({ name }: ShippedProgram): boolean {
   return existsSync(BUILD_CACHE) && readdirSync(BUILD_CACHE).some((entry) => existsSync(join(BUILD_CACHE, entry, name)))
 }
 
-/** The builder finds the digest itself: the sources may change while it waits for its turn. */
+/** The builder recomputes the digest, since the sources may change while it waits for the lock. */
 async function buildUnderLock(program: ShippedProgram, version: string | undefined): Promise<CachedBuild> {
   mkdirSync(BUILD_CACHE, { recursive: true })
   const builder = join(import.meta.dirname, 'build-cached.ts')
@@ -100,5 +100,5 @@ async function buildUnderLock(program: ShippedProgram, version: string | undefin
   )
   const built = code === 0 ? takeCached(program, basename(folder.trim())) : undefined
   if (built !== undefined) return built
-  throw new BuildError(`${program.name} could not be built`, 'See what the builder printed above.')
+  throw new BuildError(`${program.name} could not be built`, 'See the build output above.')
 }

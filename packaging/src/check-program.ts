@@ -7,15 +7,14 @@ import { checkCoordinator } from './check-coordinator.ts'
 import type { ShippedProgram } from './shipped-program.ts'
 import { compareVersions, neededGlibc } from './symbol-versions.ts'
 
-/** Contexts that every program which knows contexts must find nothing wrong with. */
+/** Built-in contexts, which every program must accept without errors. */
 const LIBRARY = join(import.meta.dirname, '../../contexts/library')
 
 /**
- * Looks at a built program: that it starts and tells its version, that V8 takes its code cache, that it does what it is
- * for, what it needs of the machine, how large it is.
+ * Smoke-tests a built program: its version output, code cache, main function, glibc requirement and size.
  *
- * @param objects - what it loads besides, as the database addon
- * @returns what is wrong, nothing when all is well
+ * @param objects - shared objects that it also loads, such as the database addon
+ * @returns the problems found
  */
 export async function checkProgram(
   { program, file, version }: BuiltProgram,
@@ -23,10 +22,10 @@ export async function checkProgram(
 ): Promise<readonly string[]> {
   const problems: string[] = []
   const { status, stdout, stderr } = spawnSync(file, ['--version'], { encoding: 'utf8' })
-  if (status !== 0 || stdout !== `${version}\n`) problems.push(`--version ended with ${status}: ${stdout}${stderr}`)
-  if (stderr !== '') problems.push(`it says: ${stderr.trim()}`)
+  if (status !== 0 || stdout !== `${version}\n`) problems.push(`--version exited with ${status}: ${stdout}${stderr}`)
+  if (stderr !== '') problems.push(`unexpected output on stderr: ${stderr.trim()}`)
   const { size } = statSync(file)
-  if (size > program.maxBytes) problems.push(`it has ${size} bytes, ${program.maxBytes} are allowed`)
+  if (size > program.maxBytes) problems.push(`size is ${size} bytes, over the limit of ${program.maxBytes}`)
   problems.push(...checkGlibc([file, ...objects], program.glibc), ...(await checkWork(program.name, file)))
   return problems.map((problem) => `${program.name}: ${problem}`)
 }
@@ -35,11 +34,11 @@ function checkGlibc(objects: readonly string[], promised: string): readonly stri
   return objects.flatMap((object) => {
     const needed = neededGlibc(object)
     if (needed === undefined || compareVersions(needed, promised) <= 0) return []
-    return [`${object} needs glibc ${needed}, ${promised} was promised`]
+    return [`${object} requires glibc ${needed}, but the supported minimum is ${promised}`]
   })
 }
 
-/** One piece of what the program is for. */
+/** Exercises the program's main function. */
 async function checkWork(name: ShippedProgram['name'], file: string): Promise<readonly string[]> {
   const contexts = readdirSync(LIBRARY).map((context) => join(LIBRARY, context))
   switch (name) {
@@ -54,7 +53,7 @@ async function checkWork(name: ShippedProgram['name'], file: string): Promise<re
   }
 }
 
-/** Each driver is loaded when it is opened, so each is opened: without credentials, that is as far as it comes. */
+/** Drivers are loaded lazily, so open each one. Without credentials, it only gets as far as the credential check. */
 function checkDrivers(file: string): readonly string[] {
   const folder = mkdtempSync(join(tmpdir(), 'muster-cloud-agent-'))
   try {
@@ -63,7 +62,7 @@ function checkDrivers(file: string): readonly string[] {
       writeFileSync(config, `driver = ${driver}\nstate = ${folder}\n[${driver}]\n${settings}`)
       const { stdout, stderr } = spawnSync(file, ['doctor', '--json', '--config', config], { encoding: 'utf8' })
       const isLoaded = /"name": "credentials",\s+"isOk": (true|false,\s+"message": "The credentials in)/.test(stdout)
-      return isLoaded ? [] : [`the driver ${driver} does not work: ${stdout}${stderr}`]
+      return isLoaded ? [] : [`the ${driver} driver failed to load: ${stdout}${stderr}`]
     })
   } finally {
     rmSync(folder, { recursive: true, force: true })
@@ -81,5 +80,5 @@ const DRIVER_SETTINGS = {
 
 function checkCommand(file: string, args: readonly string[]): readonly string[] {
   const { status, stdout, stderr } = spawnSync(file, args, { encoding: 'utf8' })
-  return status === 0 ? [] : [`${args.slice(0, 3).join(' ')} ended with ${status}: ${stdout}${stderr}`]
+  return status === 0 ? [] : [`${args.slice(0, 3).join(' ')} exited with ${status}: ${stdout}${stderr}`]
 }

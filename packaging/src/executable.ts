@@ -12,23 +12,23 @@ export interface ExecutableInput {
   readonly root: string
   /** Bundle of the program; intermediate files are put beside it. */
   readonly bundle: string
-  /** Node with nothing but what running takes; see {@link stripNode}. */
+  /** A stripped Node binary; see {@link stripNode}. */
   readonly node: string
-  /** Flags of V8 that it always runs with. */
+  /** V8 flags to embed. */
   readonly flags: readonly string[]
-  /** Folders and files to put inside, from the root of the checkout. */
+  /** Folders and files to embed, relative to the checkout root. */
   readonly assets: readonly string[]
-  /** Whether the program unpacks them at its start; else it asks Node for them. */
+  /** Whether the program unpacks its assets at startup instead of reading them through `node:sea`. */
   readonly unpacksAssets: boolean
-  /** Parts of the program, to put inside as well. */
+  /** Lazily loaded chunks to embed. */
   readonly parts: readonly BundledPart[]
   readonly outfile: string
 }
 
-/** Marks the place in Node that says whether it carries a program. */
+/** Sentinel in the Node binary that records whether it contains an application. */
 const FUSE = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2'
 
-/** Copies a node without symbols. Before anything is put in: stripped later, it would lose that. */
+/** Copies a Node binary and strips its symbols. This must precede injection, or stripping would remove the blob. */
 export function stripNode(from: string, to: string): void {
   mkdirSync(dirname(to), { recursive: true })
   copyFileSync(from, to)
@@ -36,14 +36,14 @@ export function stripNode(from: string, to: string): void {
   runTool('strip', ['--strip-all', to])
 }
 
-/** Puts a bundle with its code cache and assets into a copy of node. The same input gives the same bytes. */
+/** Injects a bundle, its code cache and its assets into a copy of Node. The output is reproducible. */
 export async function makeExecutable(input: ExecutableInput): Promise<void> {
   const { bundle, node, flags, outfile } = input
   const assets = input.assets.flatMap((path) => filesOf(input.root, path))
   const folder = dirname(bundle)
   const name = basename(bundle)
   const config = {
-    // The blob contains this path: relative, so that it is the same in every checkout.
+    // This path ends up in the blob, so keep it relative for reproducibility.
     main: name,
     output: `${name}.blob`,
     disableExperimentalSEAWarning: true,
@@ -64,7 +64,7 @@ export async function makeExecutable(input: ExecutableInput): Promise<void> {
   if (input.unpacksAssets) attachFiles(outfile, assets)
 }
 
-/** The files that an asset stands for, a folder for all in it, with their keys; in a fixed order. */
+/** Expands an asset path, recursively for a folder, into sorted key and file pairs. */
 export function filesOf(root: string, path: string): readonly (readonly [key: string, file: string])[] {
   const file = join(root, path)
   if (!statSync(file).isDirectory()) return [[path, file]]
@@ -73,7 +73,7 @@ export function filesOf(root: string, path: string): readonly (readonly [key: st
     .flatMap((entry) => filesOf(root, `${path}/${entry}`))
 }
 
-/** The injector warns of names of note sections, which stripping has removed, on the console. */
+/** Silences the injector's warnings about note sections that stripping has removed. */
 async function withoutWarnings(work: () => Promise<void>): Promise<void> {
   const { warn, error, log } = console
   const silent = () => undefined

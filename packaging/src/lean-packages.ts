@@ -3,8 +3,8 @@ import { join } from 'node:path'
 import type { Plugin } from 'esbuild'
 
 /**
- * Leaves out of packages what programs in parts never run: less text, and fewer modules of Node that are loaded for nothing.
- * A part that is needed after all is noticed: it throws, or the bundler misses it.
+ * Bundler plugins that drop dependency code which split programs never run, reducing size and module loads. If dropped
+ * code turns out to be needed, it throws or the build fails.
  */
 export const leanPackages: readonly Plugin[] = [
   narrowImports(),
@@ -13,10 +13,7 @@ export const leanPackages: readonly Plugin[] = [
   withoutWebAssembly(),
 ]
 
-/**
- * `typebox` and its `Value` are objects that hold everything; imported as namespaces, the bundler sees what is used of
- * them and drops two thirds.
- */
+/** typebox's `Type` and `Value` objects cannot be tree-shaken. Namespace imports let the bundler drop two thirds. */
 function narrowImports(): Plugin {
   return {
     name: 'narrow imports',
@@ -32,7 +29,9 @@ function narrowImports(): Plugin {
   }
 }
 
-/** Modules of `typebox` only define things, which its package does not state: those that nothing uses are left out. */
+/**
+ * Marks typebox modules as free of side effects, which its package does not declare, so that unused ones are dropped.
+ */
 function withoutUnusedTypes(): Plugin {
   return {
     name: 'without unused types',
@@ -42,7 +41,7 @@ function withoutUnusedTypes(): Plugin {
         const found = await resolve(path, { importer, kind, resolveDir, pluginData: 'typebox' })
         return { ...found, sideEffects: false }
       })
-      // Its modules name each other in full, thousands of times. The bundler would read all folders anew for each question.
+      // Resolve its thousands of relative imports directly. The bundler would re-read the folders for each one.
       onResolve({ filter: /^\..*\.mjs$/ }, ({ path, importer, resolveDir }) =>
         importer.includes('/node_modules/typebox/') ? { path: join(resolveDir, path), sideEffects: false } : undefined,
       )
@@ -50,28 +49,28 @@ function withoutUnusedTypes(): Plugin {
   }
 }
 
-/** A module that packages load and never use here. */
+/** A module that dependencies import but never use in these programs. */
 interface Unused {
   readonly module: RegExp
-  /** The packages that load it. */
+  /** Matches the importing packages. */
   readonly by: RegExp
-  /** What they get instead. */
+  /** Replacement source. */
   readonly contents: string
 }
 
 const refusal = (what: string) => `module.exports = () => { throw new Error('this build has no ${what}') }`
 
 const UNUSED: readonly Unused[] = [
-  // pino can write its log from another thread, which nothing here asks for.
-  { module: /^\.\/(lib\/)?transport$/, by: /\/pino\//, contents: refusal('threads for its log') },
+  // pino's worker-thread transports are not used.
+  { module: /^\.\/(lib\/)?transport$/, by: /\/pino\//, contents: refusal('log transports') },
   { module: /^worker_threads$/, by: /\/(pino|sonic-boom)\//, contents: 'exports.isMainThread = true' },
   {
     module: /^assert$/,
     by: /\/(pino|sonic-boom)\//,
     contents: 'module.exports = (value, message) => { if (!value) throw new Error(message) }',
   },
-  // The pages are served from a list of their own.
-  { module: /^glob$/, by: /\/@fastify\/static\//, contents: refusal('patterns of files') },
+  // Static files are served from an explicit list.
+  { module: /^glob$/, by: /\/@fastify\/static\//, contents: refusal('glob support') },
 ]
 
 function withoutUnusedModules(): Plugin {
@@ -90,7 +89,7 @@ function withoutUnusedModules(): Plugin {
   }
 }
 
-/** The ciphers of noise as WebAssembly, which `mesh/src/transport/libp2p/patches/noise-ciphers.ts` does without. */
+/** Stubs the WebAssembly noise ciphers, which `mesh/src/transport/libp2p/patches/noise-ciphers.ts` replaces. */
 function withoutWebAssembly(): Plugin {
   const refuse = "() => { throw new Error('this build has no WebAssembly') }"
   const contents = `export const newInstance = () => undefined

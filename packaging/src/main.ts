@@ -13,14 +13,14 @@ import { makeRpmPackage } from './rpm-package.ts'
 import { runTool } from './run-tool.ts'
 import { SHIPPED_PROGRAMS } from './shipped-program.ts'
 
-/** `npm run build:bin`; {@link BUILD_HELP} says what it does. */
+/** Entry point of `npm run build:bin`; see {@link BUILD_HELP}. */
 const root = join(import.meta.dirname, '../..')
 const options = readBuildOptions(process.argv.slice(2))
 
 if (typeof options === 'string') {
   console.error(`${options}\n\n${BUILD_HELP}`)
   process.exitCode = EXIT.usage
-} else if (options.isHelpWanted) console.log(BUILD_HELP)
+} else if (options.isHelp) console.log(BUILD_HELP)
 else await run(options)
 
 async function run({ node: given, out = join(root, 'dist'), hasPackages, isChecked }: BuildOptions): Promise<void> {
@@ -28,7 +28,7 @@ async function run({ node: given, out = join(root, 'dist'), hasPackages, isCheck
     const commit = git('rev-parse', '--short=12', 'HEAD')
     const epoch = Number(process.env['SOURCE_DATE_EPOCH'] ?? git('log', '-1', '--format=%ct') ?? 0)
     const node = chooseNode(given)
-    if (given !== undefined) console.log(`with Node ${node.version} of ${node.file}`)
+    if (given !== undefined) console.log(`using Node ${node.version} from ${node.file}`)
     const input = { root, out: resolve(out), node: node.file, nodeVersion: node.version, commit, epoch }
     const built = await buildAll(input, hasPackages)
     for (const file of built.files) console.log(`${(statSync(file).size / 1e6).toFixed(1).padStart(7)} MB  ${file}`)
@@ -36,7 +36,7 @@ async function run({ node: given, out = join(root, 'dist'), hasPackages, isCheck
       ? [...(await check(built.programs)), ...(await compareWithAnother(input, hasPackages))]
       : []
     for (const problem of problems) console.error(problem)
-    if (isChecked && problems.length === 0) console.log('checked: the programs run, and a second build is the same')
+    if (isChecked && problems.length === 0) console.log('checked: the programs run, and the build is reproducible')
     process.exitCode = problems.length === 0 ? 0 : 1
   } catch (error) {
     if (!(error instanceof BuildError)) throw error
@@ -45,7 +45,7 @@ async function run({ node: given, out = join(root, 'dist'), hasPackages, isCheck
   }
 }
 
-/** Builds everything; the list of sums is the last file. */
+/** Builds everything. The checksum file is last in the returned list. */
 async function buildAll(
   input: BuildInput,
   hasPackages: boolean,
@@ -73,7 +73,7 @@ async function check(programs: readonly BuiltProgram[]): Promise<readonly string
   return problems
 }
 
-/** Builds again in another folder; the same input must give the same bytes. */
+/** Rebuilds in another folder to verify that the build is reproducible. */
 async function compareWithAnother(input: BuildInput, hasPackages: boolean): Promise<readonly string[]> {
   const out = mkdtempSync(join(tmpdir(), 'muster-second-build-'))
   try {

@@ -3,22 +3,22 @@ import { resolve } from 'node:path'
 import { BuildError } from './build-error.ts'
 import { runTool } from './run-tool.ts'
 
-/** A Node whose copy goes into the programs. */
+/** The Node binary to embed in the programs. */
 export interface NodeBinary {
   readonly file: string
   /** For example `24.21.0`. */
   readonly version: string
 }
 
-/** Expression with which a Node program describes itself. */
+/** Expression that prints a Node binary's version and architecture. */
 const FACTS = 'JSON.stringify({ version: process.versions.node, arch: process.arch })'
 
 /**
- * The Node to build with: the one that runs this, or another one, fetched and checked by the release manager. It makes the
- * code cache as well, so it must run here.
+ * Selects the Node binary to embed: the running one, or one that the release manager has downloaded and verified. It
+ * also generates the code cache, so it must run on this machine.
  *
- * @param given - path of the other one
- * @throws {BuildError} no such program, no Node, another processor or another major version
+ * @param given - path of the alternative binary
+ * @throws {BuildError} if it is missing, is not Node, or has a different architecture or major version
  */
 export function chooseNode(given: string | undefined): NodeBinary {
   const { execPath, versions, arch } = process
@@ -28,12 +28,12 @@ export function chooseNode(given: string | undefined): NodeBinary {
   const facts = factsOf(file)
   const major = versions.node.split('.')[0]
   if (facts.version.split('.')[0] !== major) {
-    throw new BuildError(`${file} is Node ${facts.version}`, `Fetch a Node ${major}: the programs are made for it.`)
+    throw new BuildError(`${file} is Node ${facts.version}`, `Use Node ${major}, which the programs require.`)
   }
   if (facts.arch === arch) return { file, version: facts.version }
   throw new BuildError(
-    `${file} is for ${facts.arch}`,
-    `Fetch the one for ${arch}, or build on a machine with ${facts.arch}.`,
+    `${file} is built for ${facts.arch}`,
+    `Use a Node binary for ${arch}, or build on a ${facts.arch} machine.`,
   )
 }
 
@@ -42,22 +42,22 @@ function requireProgram(file: string): void {
     accessSync(file, constants.X_OK)
     if (statSync(file).isFile()) return
   } catch (cause) {
-    throw new BuildError(`${file} cannot be run`, 'Give bin/node of an unpacked release of Node.js.', { cause })
+    throw new BuildError(`${file} is not executable`, 'Pass bin/node from an unpacked Node.js release.', { cause })
   }
-  throw new BuildError(`${file} is no file`, 'Give bin/node of an unpacked release of Node.js.')
+  throw new BuildError(`${file} is not a file`, 'Pass bin/node from an unpacked Node.js release.')
 }
 
 function factsOf(file: string): { readonly version: string; readonly arch: string } {
   try {
-    // Nothing of this process: it may say to Node what to load.
+    // Use an empty environment, since variables such as NODE_OPTIONS could load extra code.
     const facts: unknown = JSON.parse(runTool(file, ['--print', FACTS], { env: {} }))
     if (typeof facts === 'object' && facts !== null && 'version' in facts && 'arch' in facts) {
       return { version: String(facts.version), arch: String(facts.arch) }
     }
   } catch (cause) {
-    throw new BuildError(`${file} does not answer as Node does`, 'Give bin/node of an unpacked release of Node.js.', {
+    throw new BuildError(`${file} is not a working Node binary`, 'Pass bin/node from an unpacked Node.js release.', {
       cause,
     })
   }
-  throw new BuildError(`${file} does not answer as Node does`, 'Give bin/node of an unpacked release of Node.js.')
+  throw new BuildError(`${file} is not a working Node binary`, 'Pass bin/node from an unpacked Node.js release.')
 }

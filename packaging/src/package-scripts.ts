@@ -1,12 +1,12 @@
 /**
- * Scripts that Debian and RPM packages of the agent run at install and removal. In a chroot nothing is started;
- * `systemctl preset` works there as well. A running agent is asked to stop by systemd, and ends what it applies first.
+ * Maintainer scripts for the agent's Debian and RPM packages. In a chroot nothing is started, but `systemctl preset`
+ * still works. A running agent is stopped through systemd, which lets it settle any apply in progress.
  */
 const HAS_SYSTEMD = '[ -d /run/systemd/system ]'
 const UNIT = 'muster-agent.service'
 
-/** After the files came; at the first install the preset decides whether the agent is enabled. */
-const SETTLE = `if command -v systemd-tmpfiles >/dev/null; then systemd-tmpfiles --create muster.conf || true; fi
+/** Runs after unpacking. On the first install, the preset decides whether the agent is enabled. */
+const SET_UP = `if command -v systemd-tmpfiles >/dev/null; then systemd-tmpfiles --create muster.conf || true; fi
 for name in before after; do
   if [ ! -e "/bin/sh.$name" ] && [ ! -L "/bin/sh.$name" ]; then ln -s bash "/bin/sh.$name"; fi
 done
@@ -16,7 +16,7 @@ const START = `if ${HAS_SYSTEMD}; then systemctl daemon-reload; systemctl start 
 const RESTART = `if ${HAS_SYSTEMD}; then systemctl daemon-reload; systemctl try-restart --no-block ${UNIT} || true; fi`
 const STOP = `if ${HAS_SYSTEMD}; then systemctl stop ${UNIT} || true; fi
 if command -v systemctl >/dev/null; then systemctl --no-reload disable ${UNIT} || true; fi`
-const FORGET = `for name in before after; do
+const CLEAN_UP = `for name in before after; do
   if [ "$(readlink "/bin/sh.$name")" = bash ]; then rm -f "/bin/sh.$name"; fi
 done
 if ${HAS_SYSTEMD}; then systemctl daemon-reload; fi`
@@ -29,11 +29,11 @@ const PURGE = `rm -rf /var/lib/muster /run/muster
 rm -f /etc/muster/join.conf
 rmdir /etc/muster 2>/dev/null || true`
 
-/** Scripts of the Debian package, by their names there. */
+/** Debian maintainer scripts, by name. */
 export const DEBIAN_SCRIPTS: Readonly<Record<string, string>> = {
   postinst: script(`case "$1" in
 configure)
-${indent(SETTLE)}
+${indent(SET_UP)}
   if [ -z "$2" ]; then
 ${indent(ENABLE, 2)}
     if [ -x /usr/sbin/policy-rc.d ] && ! /usr/sbin/policy-rc.d muster-agent start >/dev/null 2>&1; then exit 0; fi
@@ -48,7 +48,7 @@ ${indent(STOP)}
 fi`),
   postrm: script(`case "$1" in
 remove)
-${indent(FORGET)}
+${indent(CLEAN_UP)}
   ;;
 purge)
 ${indent(PURGE)}
@@ -56,9 +56,9 @@ ${indent(PURGE)}
 esac`),
 }
 
-/** Scriptlets of the RPM package, by their sections. `$1` is how many versions there are afterwards. */
+/** RPM scriptlets, by section. `$1` is the number of versions installed after the transaction. */
 export const RPM_SCRIPTS: Readonly<Record<string, string>> = {
-  post: `${SETTLE}if [ "$1" -eq 1 ]; then
+  post: `${SET_UP}if [ "$1" -eq 1 ]; then
 ${indent(ENABLE)}
 ${indent(START)}
 fi
@@ -67,7 +67,7 @@ if command -v semodule >/dev/null && command -v restorecon >/dev/null; then rest
 ${indent(STOP)}
 fi`,
   postun: `if [ "$1" -eq 0 ]; then
-${indent(FORGET)}
+${indent(CLEAN_UP)}
 else
 ${indent(RESTART)}
 fi`,

@@ -16,13 +16,13 @@ import type { BuildInput, BuiltProgram } from './build-program.ts'
 import { DEBIAN_SCRIPTS } from './package-scripts.ts'
 import { runTool } from './run-tool.ts'
 
-/** Where packages go, of which time, and how hard they are compressed. */
+/** Output folder, timestamp and compression level for packages. */
 export interface PackageInput extends Pick<BuildInput, 'out' | 'epoch'> {
-  /** `small` takes minutes a file; `fast` is for tests. @default 'small' */
+  /** `small` takes minutes per file; `fast` is for tests. @default 'small' */
   readonly compression?: 'small' | 'fast'
 }
 
-/** What packages have besides the program, by its name: units and settings. */
+/** Extra files for each package (units and config files), by program name. */
 const FILES = join(import.meta.dirname, '../files')
 const ARCHITECTURES: Readonly<Record<string, string>> = { x64: 'amd64', arm64: 'arm64' }
 const DEBIAN_COMPRESSION = { small: ['-Zxz', '-z6', '--threads-max=1'], fast: ['-Znone'] } as const
@@ -30,10 +30,7 @@ const DEBIAN_COMPRESSION = { small: ['-Zxz', '-z6', '--threads-max=1'], fast: ['
 /** Maintainer field of the packages; the project has no address yet. */
 const MAINTAINER = 'Muster <muster@localhost>'
 
-/**
- * `NAME-VERSION-linux-ARCH.tar.xz` with the program and its bill of materials. Names, owners, times and order are the
- * same in each build.
- */
+/** Builds a reproducible `NAME-VERSION-linux-ARCH.tar.xz` with the program and its SBOM. */
 export function makeTarball(input: PackageInput, { program, version, file, sbom }: BuiltProgram): string {
   const level = input.compression === 'fast' ? '-0' : '-6'
   const name = `${program.name}-${version}-linux-${process.arch}.tar.xz`
@@ -44,7 +41,7 @@ export function makeTarball(input: PackageInput, { program, version, file, sbom 
   return target
 }
 
-/** `NAME_VERSION_ARCH.deb`; of the agent with all that it would install itself. */
+/** Builds `NAME_VERSION_ARCH.deb`. The agent's package includes everything that `muster-agent install` would. */
 export function makeDebianPackage({ out, epoch, compression = 'small' }: PackageInput, built: BuiltProgram): string {
   const { program, version } = built
   const architecture = ARCHITECTURES[process.arch] ?? process.arch
@@ -70,7 +67,7 @@ export function makeDebianPackage({ out, epoch, compression = 'small' }: Package
   }
 }
 
-/** Lays out the files of a package, with the bill of materials and the license among the documents. */
+/** Lays out a package's files, with the SBOM and license under /usr/share/doc. */
 export function layPackageTree(built: BuiltProgram, folder: string): PackageTree {
   const { program, file, sbom } = built
   const documents = join(folder, 'usr/share/doc', program.name)
@@ -83,7 +80,7 @@ export function layPackageTree(built: BuiltProgram, folder: string): PackageTree
   return { folder, configFiles: files.filter((path) => path.startsWith('etc/')).map((path) => `/${path}`) }
 }
 
-/** Files below a folder, sorted; none when there is no such folder. */
+/** Lists a folder's files recursively, sorted. Returns nothing if it does not exist. */
 function listFiles(folder: string): readonly string[] {
   if (!existsSync(folder)) return []
   const entries = readdirSync(folder, { recursive: true, withFileTypes: true })
@@ -109,7 +106,7 @@ function copy(from: string, folder: string, name: string, mode: number): void {
   chmodSync(join(folder, name), mode)
 }
 
-/** Packaging tools need a search path and nothing else: what the environment says must not change the bytes. */
+/** A minimal environment for packaging tools, so that the caller's environment cannot affect the output. */
 export function toolEnvironment(): NodeJS.ProcessEnv {
   return { PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin', LC_ALL: 'C' }
 }

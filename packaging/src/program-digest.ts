@@ -5,11 +5,11 @@ import { filesOf } from './executable.ts'
 import type { ShippedProgram } from './shipped-program.ts'
 import type { BundledPart } from './split-bundle.ts'
 
-/** Sources of the build itself, which shape each executable. */
-const MAKERS = ['executable.ts', 'code-cache.ts', 'inside/attached-files.ts']
+/** Build sources that affect the bytes of every executable. */
+const BUILD_SOURCES = ['executable.ts', 'code-cache.ts', 'inside/attached-files.ts']
 const MANIFEST_OF_INJECTOR = 'node_modules/postject/package.json'
 
-/** Everything that decides the bytes of an executable that this node would make, as hex. */
+/** Returns a hex digest of everything that determines an executable's bytes. */
 export function digestOfProgram(input: {
   readonly root: string
   readonly program: ShippedProgram
@@ -23,7 +23,7 @@ export function digestOfProgram(input: {
   hash.update(JSON.stringify([node, program.name, program.flags]))
   addFile(hash, 'main', main)
   for (const { key, file } of parts) addFile(hash, key, file)
-  for (const maker of MAKERS) addFile(hash, maker, join(import.meta.dirname, maker))
+  for (const maker of BUILD_SOURCES) addFile(hash, maker, join(import.meta.dirname, maker))
   addFile(hash, MANIFEST_OF_INJECTOR, join(root, MANIFEST_OF_INJECTOR))
   for (const [key, file] of program.assets.flatMap((path) => filesOf(root, path))) addFile(hash, key, file)
   return hash.digest('hex').slice(0, 32)

@@ -10,12 +10,12 @@ import { layPackageTree, type PackageInput, toolEnvironment } from './packages.t
 import { runTool } from './run-tool.ts'
 
 const ARCHITECTURES: Readonly<Record<string, string>> = { x64: 'x86_64', arm64: 'aarch64' }
-/** Format that the oldest supported rpm (EL 8) can read. */
+/** Payload formats that the oldest supported rpm (EL 8) can read. */
 const PAYLOAD = { small: 'w6.xzdio', fast: 'w.ufdio' } as const
-/** Folders that the package owns; all others are the system's. */
+/** Directories that the package owns. All others belong to the system. */
 const OWN_FOLDER = /^\/(etc|usr\/lib|usr\/share|var\/lib)\/muster(\/|$)|^\/usr\/share\/doc\/muster/
 
-/** `NAME-VERSION-1.ARCH.rpm`, of the same files as the Debian package. */
+/** Builds `NAME-VERSION-1.ARCH.rpm` from the same files as the Debian package. */
 export function makeRpmPackage({ out, epoch, compression = 'small' }: PackageInput, built: BuiltProgram): string {
   const architecture = ARCHITECTURES[process.arch] ?? process.arch
   const folder = mkdtempSync(join(tmpdir(), 'muster-rpm-'))
@@ -36,7 +36,8 @@ export function makeRpmPackage({ out, epoch, compression = 'small' }: PackageInp
     })
     const made = join(folder, 'top/RPMS', architecture)
     const [name, ...others] = readdirSync(made)
-    if (name === undefined || others.length > 0) throw new BuildError('rpmbuild made another number of packages', made)
+    if (name === undefined || others.length > 0)
+      throw new BuildError('rpmbuild did not produce exactly one package', made)
     const target = join(out, name)
     copyFileSync(join(made, name), target)
     return target
@@ -45,7 +46,7 @@ export function makeRpmPackage({ out, epoch, compression = 'small' }: PackageInp
   }
 }
 
-/** Nothing is compiled, and nothing may be stripped: that would take the program out of its executable. */
+/** The spec disables post-processing, because stripping would remove the application from the executable. */
 function specOf({ program, version }: BuiltProgram, tree: PackageTree): string {
   const scripts = program.name === 'muster-agent' ? Object.entries(RPM_SCRIPTS) : []
   return `%global debug_package %{nil}

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { BuildError } from './build-error.ts'
 
-/** Where a tool runs, and what it gets beside the environment of this process. */
+/** Working directory and environment for a tool. */
 export interface ToolOptions {
   readonly cwd?: string
   readonly env?: NodeJS.ProcessEnv
@@ -10,10 +10,10 @@ export interface ToolOptions {
 const MAX_OUTPUT_BYTES = 64 * 1024 * 1024
 
 /**
- * Runs a program of the machine to its end.
+ * Runs a host program to completion.
  *
- * @returns what it printed
- * @throws {BuildError} when it is missing or fails
+ * @returns its standard output
+ * @throws {BuildError} if it is missing or fails
  */
 export function runTool(program: string, args: readonly string[], options: ToolOptions = {}): string {
   const { status, stdout, stderr, error } = spawnSync(program, args, {
@@ -22,8 +22,8 @@ export function runTool(program: string, args: readonly string[], options: ToolO
     maxBuffer: MAX_OUTPUT_BYTES,
   })
   if (error !== undefined) {
-    throw new BuildError(`${program} cannot be started: ${error.message}`, `Install ${program} and run this again.`)
+    throw new BuildError(`${program} cannot be started: ${error.message}`, `Install ${program} and try again.`)
   }
-  if (status !== 0) throw new BuildError(`${program} ended with ${status}`, `${stdout}${stderr}`.trim())
+  if (status !== 0) throw new BuildError(`${program} exited with ${status}`, `${stdout}${stderr}`.trim())
   return stdout
 }

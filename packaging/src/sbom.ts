@@ -1,6 +1,6 @@
 import { Enums, Models, Serialize, Spec } from '@cyclonedx/cyclonedx-library'
 
-/** A package that went into a program. */
+/** A package bundled into a program. */
 export interface BundledPackage {
   readonly name: string
   readonly version: string
@@ -8,24 +8,24 @@ export interface BundledPackage {
   readonly license: string | undefined
 }
 
-/** The lockfile of npm, as far as it is read. */
+/** The parts of npm's lockfile that are used here. */
 export interface PackageLock {
   readonly packages: Readonly<Record<string, { readonly version?: string; readonly license?: string }>>
 }
 
-/** Program that a bill of materials is about. */
+/** The program that an SBOM describes. */
 export interface SbomSubject {
   readonly name: string
   readonly version: string
-  /** Version of the Node inside. */
+  /** Version of the embedded Node. */
   readonly node: string
-  /** Time of the source, in seconds since 1970: a bill of the same source is the same. */
+  /** Source timestamp in Unix seconds, which keeps the SBOM reproducible. */
   readonly epoch: number
 }
 
 /**
- * The packages that own the files, by the lockfile; sorted, each version once however many folders hold it: two of the
- * same name and version would get random references.
+ * Maps files to their packages using the lockfile. The result is sorted and deduplicated by name and version, since
+ * duplicates would get random SBOM references.
  */
 export function packagesOf(files: readonly string[], lock: PackageLock): readonly BundledPackage[] {
   const folders = new Set(files.flatMap((file) => /^(?:.*\/)?node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? []))
@@ -38,7 +38,7 @@ export function packagesOf(files: readonly string[], lock: PackageLock): readonl
   return [...new Map(packages.map((one) => [`${one.name}@${one.version}`, one])).values()]
 }
 
-/** A CycloneDX bill of materials as JSON: the program, the Node in it, and the packages whose code is in its bundle. */
+/** Renders a CycloneDX SBOM as JSON, listing the program, its embedded Node and all bundled packages. */
 export function renderSbom(subject: SbomSubject, packages: readonly BundledPackage[]): string {
   const { Application, Library, Platform } = Enums.ComponentType
   const program = new Models.Component(Application, subject.name, { version: subject.version, bomRef: subject.name })

@@ -3,38 +3,38 @@ import { BuildError } from './build-error.ts'
 /** A program that is shipped as one file. */
 export interface ShippedProgram {
   readonly name: 'muster-agent' | 'muster-cloud-agent' | 'muster' | 'muster-coordinator'
-  /** Its entry file, from the root of the checkout. */
+  /** Entry file, relative to the checkout root. */
   readonly entry: string
   /** Manifest that its version is read from. */
   readonly manifest: string
-  /** Folders and files that it reads while it runs, from the root of the checkout: assets, with these paths as keys. */
+  /** Folders and files to embed, relative to the checkout root. These paths are also the asset keys. */
   readonly assets: readonly string[]
-  /** Whether it reads them by path: then each start lays them into a folder of its own. */
+  /** Whether it reads assets by path, which requires unpacking them to a temporary folder on each start. */
   readonly unpacksAssets: boolean
-  /** Whether what it imports dynamically are parts of their own; see `split-bundle.ts`. */
+  /** Whether dynamic imports are split into separate chunks; see `split-bundle.ts`. */
   readonly isInParts: boolean
-  /** Of the files that it imports dynamically those that belong to its usual start. */
+  /** Dynamic imports that a normal start needs. They are inlined into the main file. */
   readonly startsWith: readonly string[]
-  /** Newest version of glibc that it may need. */
+  /** Highest glibc version that it may require. */
   readonly glibc: string
-  /** Flags of V8 that are always on. Measured in docs/reference/binaries.md. */
+  /** Embedded V8 flags. See docs/reference/binaries.md for measurements. */
   readonly flags: readonly string[]
-  /** Most that the file may take of the disk, in bytes. */
+  /** Maximum size of the executable, in bytes. */
   readonly maxBytes: number
   readonly summary: string
 }
 
 const MB = 1_000_000
-/** Debian 10 and EL 8: what Node itself needs. */
+/** Node's own requirement, met by Debian 10 and EL 8. */
 const GLIBC_OF_NODE = '2.28'
 /** Requirement of the prebuilt database addon: Debian 12, EL 9 and Ubuntu 22.04 have it. */
 const GLIBC_OF_DATABASE = '2.34'
-/** The shared database addon, in the package that brings it; the architecture follows. */
+/** Path prefix of the prebuilt database addon. The architecture is appended. */
 export const DATABASE_ADDON = 'node_modules/better-sqlite3/prebuilds/linux-'
 
 /**
- * The agent waits nearly always, and its machine is there for others: code is interpreted, and garbage is collected
- * before the heap grows. An idle member saves 25 MiB that way after half an hour, for a twentieth more of processor time.
+ * The agent is mostly idle and shares its machine with real workloads, so these flags trade speed for memory: no JIT,
+ * and early garbage collection. An idle member saves 25 MiB after half an hour, for 5% more CPU time.
  */
 const FLAGS_OF_AGENT = [
   '--max-semi-space-size=1',
@@ -44,7 +44,7 @@ const FLAGS_OF_AGENT = [
   '--memory-saver-mode',
 ] as const
 
-/** Everything that is shipped. */
+/** All shipped programs. */
 export const SHIPPED_PROGRAMS: readonly ShippedProgram[] = [
   {
     name: 'muster-agent',
@@ -58,7 +58,7 @@ export const SHIPPED_PROGRAMS: readonly ShippedProgram[] = [
     glibc: GLIBC_OF_NODE,
     flags: FLAGS_OF_AGENT,
     maxBytes: 115 * MB,
-    summary: 'Agent that turns a virtual machine into what its context says',
+    summary: 'Agent that configures a virtual machine from its context',
   },
   {
     name: 'muster-cloud-agent',
@@ -66,19 +66,19 @@ export const SHIPPED_PROGRAMS: readonly ShippedProgram[] = [
     manifest: 'cloud-agent/package.json',
     assets: [],
     unpacksAssets: false,
-    // Of the drivers only one is used, and that of EC2 is as large as all else.
+    // Only one driver is used at a time, and the EC2 driver is as large as everything else combined.
     isInParts: true,
     startsWith: ['cloud-agent/src/agent/run-agent.ts'],
     glibc: GLIBC_OF_NODE,
     flags: ['--max-semi-space-size=1', '--memory-saver-mode'],
     maxBytes: 125 * MB,
-    summary: 'Agent that makes the machines of clusters in one cloud account',
+    summary: 'Agent that manages cluster machines in one cloud account',
   },
   {
     name: 'muster',
     entry: 'cli/src/main.ts',
     manifest: 'cli/package.json',
-    // To start from; see cli/src/ready-files.ts.
+    // Built-in templates; see cli/src/files/templates.ts.
     assets: ['contexts/library', 'clusters/library'],
     unpacksAssets: false,
     isInParts: false,
@@ -86,7 +86,7 @@ export const SHIPPED_PROGRAMS: readonly ShippedProgram[] = [
     glibc: GLIBC_OF_NODE,
     flags: [],
     maxBytes: 115 * MB,
-    summary: 'Command line for contexts, machines and clusters',
+    summary: 'CLI for managing contexts, machines and clusters',
   },
   {
     name: 'muster-coordinator',
@@ -94,27 +94,28 @@ export const SHIPPED_PROGRAMS: readonly ShippedProgram[] = [
     manifest: 'coordinator/package.json',
     assets: [
       'coordinator/web/dist',
-      // For its market; see coordinator/src/market/ready-texts.ts.
+      // For its market; see coordinator/src/market/built-in-texts.ts.
       'contexts/library',
       'clusters/library',
       'node_modules/@fastify/swagger-ui/static',
       `${DATABASE_ADDON}${process.arch}.node`,
     ],
     unpacksAssets: true,
-    // A coordinator without clusters does without libp2p.
+    // A coordinator without clusters never loads libp2p.
     isInParts: true,
     startsWith: ['coordinator/src/serve.ts'],
     glibc: GLIBC_OF_DATABASE,
-    // Its new space would take 20 MiB more while it starts, and never give them back when it is idle.
+    // Otherwise the young generation grows by 20 MiB during startup and never shrinks while idle.
     flags: ['--max-semi-space-size=4'],
     maxBytes: 125 * MB,
-    summary: 'Coordinator with its web pages',
+    summary: 'Coordinator and web UI',
   },
 ]
 
-/** The program of this name. */
+/** Finds a shipped program by name. */
 export function shippedProgram(name: ShippedProgram['name']): ShippedProgram {
   const program = SHIPPED_PROGRAMS.find((candidate) => candidate.name === name)
-  if (program === undefined) throw new BuildError(`${name} is not shipped`, 'See packaging/src/shipped-program.ts.')
+  if (program === undefined)
+    throw new BuildError(`${name} is not a shipped program`, 'See packaging/src/shipped-program.ts.')
   return program
 }

@@ -4,30 +4,30 @@ import { type BuildOptions, build, type Metafile, transform } from 'esbuild'
 import { BuildError } from './build-error.ts'
 import type { ShippedProgram } from './shipped-program.ts'
 
-/** A part of a program that is loaded when it is asked for. */
+/** A lazily loaded chunk of a program. */
 export interface BundledPart {
-  /** Key as an asset; below the folder of the bundle also its path. */
+  /** Asset key, which is also the path relative to the bundle's folder. */
   readonly key: string
   readonly file: string
 }
 
-/** Parts of a bundle beside its main file. */
+/** The chunks of a bundle, other than its main file. */
 export interface SplitBundle {
-  /** Files that went in, from the root of the checkout. */
+  /** Input files, relative to the checkout root. */
   readonly inputs: readonly string[]
   readonly parts: readonly BundledPart[]
 }
 
-/** Folder of the parts, below that of the main file, and first part of their keys. */
+/** Subfolder for the chunks, and the prefix of their asset keys. */
 const ASSETS = 'code'
 const MAIN = join(import.meta.dirname, 'inside/run-parts.ts')
 const CJS = { format: 'cjs', platform: 'node', target: 'node24', minify: true, legalComments: 'none' } as const
 
 /**
- * Bundles a program into a main file, with all that its usual start needs, and parts for what it imports dynamically.
- * In one file that would cost memory in each process, since the text and all functions of a file are made at its start.
- * The bundler splits modules of JavaScript only, and a single executable has only scripts: so each part is turned into
- * one, and {@link MAIN} joins them.
+ * Bundles a program into a main file with everything a normal start needs, plus chunks for dynamic imports. A single
+ * file would waste memory, because V8 loads all of a file's source and functions at startup. The bundler can only split
+ * ES modules, while a single executable only runs scripts, so each chunk is converted to a script and {@link MAIN}
+ * links them.
  */
 export async function bundleInParts(
   options: BuildOptions,
@@ -47,7 +47,7 @@ export async function bundleInParts(
   const scripts = new Map<string, string>()
   for (const { path, text } of outputFiles) scripts.set(`./${basename(path)}`, await scriptOf(text))
   const names = paths.map((path) => `./${basename(path)}`)
-  const inMain = names.filter((_, place) => main.has(paths[place] ?? ''))
+  const inMain = names.filter((_, position) => main.has(paths[position] ?? ''))
   const entry = `./${basename(outputOf(metafile, program.entry))}`
   writeFileSync(outfile, await mainFile(scripts, inMain, entry))
   return {
@@ -56,7 +56,7 @@ export async function bundleInParts(
   }
 }
 
-/** The outputs that are evaluated with an entry: its own and what that imports statically. */
+/** Returns an entry's output and, transitively, its static imports. */
 function neededFor(metafile: Metafile, entry: string): readonly string[] {
   const needed = new Set<string>()
   const add = (path: string) => {
@@ -73,16 +73,12 @@ function neededFor(metafile: Metafile, entry: string): readonly string[] {
 function outputOf(metafile: Metafile, entry: string): string {
   const found = Object.entries(metafile.outputs).find(([, { entryPoint }]) => entryPoint === entry)
   if (found !== undefined) return found[0]
-  throw new BuildError(
-    `${entry} is imported dynamically nowhere`,
-    'Correct startsWith in packaging/src/shipped-program.ts.',
-  )
+  throw new BuildError(`${entry} is never imported dynamically`, 'Fix startsWith in packaging/src/shipped-program.ts.')
 }
 
-/** A part as a function of the modules that it uses. */
+/** Wraps a chunk in a CommonJS module function. */
 async function scriptOf(text: string): Promise<string> {
-  // Node's own modules are loaded by `require` as well: `import()` would load its machinery for modules, and evaluate
-  // all that a module exports.
+  // Load Node's built-in modules with `require` too. `import()` would start the ESM loader and evaluate every export.
   const { code } = await transform(text, { ...CJS, supported: { 'dynamic-import': false } })
   return `(function(exports,require,module){${code}})`
 }

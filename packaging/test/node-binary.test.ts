@@ -35,7 +35,7 @@ test.each([
 
 test('the command line of a build is read, or told what is wrong with it', () => {
   const options = readBuildOptions(['--node', 'x/bin/node', '--check'])
-  expect(options).toMatchObject({ node: 'x/bin/node', isChecked: true, hasPackages: false, isHelpWanted: false })
+  expect(options).toMatchObject({ node: 'x/bin/node', isChecked: true, hasPackages: false, isHelp: false })
   expect(readBuildOptions(['--nonsense'])).toContain('--nonsense')
   expect(readBuildOptions(['--node'])).toContain('--node')
 })

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { UNIT_FILE, WANTED_FILE } from '@muster/contexts/bootstrap/layout.ts'
+import { DROP_IN_FILE, UNIT_FILE } from '@muster/contexts/bootstrap/layout.ts'
 import { compressUserData, renderUserData, type UserDataInput } from '@muster/contexts/bootstrap/user-data.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
@@ -74,6 +74,6 @@ describe.runIf(canBuildTrees())('the cloud-init of Debian', () => {
       encoding: 'utf8',
     })
     expect([verify.status, verify.stderr]).toEqual([0, ''])
-    expect(readFileSync(join(tree.root, WANTED_FILE), 'utf8')).toBe('[Unit]\nWants=muster-bootstrap.service\n')
+    expect(readFileSync(join(tree.root, DROP_IN_FILE), 'utf8')).toBe('[Unit]\nWants=muster-bootstrap.service\n')
   })
 })

@@ -4,7 +4,7 @@ import { arch, tmpdir } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
 import { renderUserData, type UserDataFormat } from '@muster/contexts/bootstrap/user-data.ts'
 import { sealChannel } from '@muster/protocol/release/channel.ts'
-import { channelPath, filePath, type Release } from '@muster/protocol/wire/release-manifest.ts'
+import { channelPath, filePath, type Release } from '@muster/protocol/wire/releases/release-manifest.ts'
 import { parse } from 'yaml'
 import { type Ended, startProgram } from '../program.ts'
 

@@ -6,7 +6,7 @@ import { createApiClient } from '@muster/protocol/api/client.ts'
 import { createCookieFetch } from '@muster/protocol/api/cookie-fetch.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 import { expect, onTestFinished, test } from 'vitest'
-import { decodeWorldOptions } from '../../demo/options.ts'
+import { parseDemoOptions } from '../../demo/options.ts'
 import { PROJECT_ROOT, type RunningProgram, startProgram } from '../program.ts'
 import { ownByPin } from '../running/own.ts'
 import { until } from '../until.ts'
@@ -26,8 +26,8 @@ const WITHOUT_COORDINATOR = [
   /is lost \(SIGKILL\)\n[\s\S]*?names the one in (meadow|harbor)/,
   'has made a new machine',
   'jobs run on worker-0@harbor, worker-0@meadow, worker-1@harbor',
-  'all 4 have run, on 3 workers',
-  'no worker is left, and nothing in harbor',
+  'all 4 jobs ran, on 3 workers',
+  'no workers remain, and harbor is empty',
 ] as const
 
 test('the tour pairs a machine, deploys a cluster that follows its queue while the coordinator is dead, and deletes it', async () => {
@@ -36,8 +36,8 @@ test('the tour pairs a machine, deploys a cluster that follows its queue while t
   expect(stdout).toContain('every check held')
   const [, rest = ''] = stdout.split('the coordinator is killed')
   const [alone = '', after = ''] = rest.split('the coordinator is back')
-  const places = WITHOUT_COORDINATOR.map((text) => alone.search(text))
-  expect(places).toEqual(places.filter((place) => place >= 0).toSorted((one, other) => one - other))
+  const positions = WITHOUT_COORDINATOR.map((text) => alone.search(text))
+  expect(positions).toEqual(positions.filter((position) => position >= 0).toSorted((one, other) => one - other))
   expect(alone).toMatch(/target 5 s: (met|MISSED)/)
   expect(after).toMatch(/opened harbor: .* found no room in meadow[\s\S]*closed harbor: it had no workers/)
   expect(after).toContain('nothing of it is left')
@@ -182,7 +182,7 @@ test('a folder with something else is refused', async () => {
 })
 
 test('options are read', () => {
-  expect(decodeWorldOptions(['--tour', '--data', 'x', '--dist', 'dist/release'])).toEqual({
+  expect(parseDemoOptions(['--tour', '--data', 'x', '--dist', 'dist/release'])).toEqual({
     isTour: true,
     isHelp: false,
     dataFolder: 'x',

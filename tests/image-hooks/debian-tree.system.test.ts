@@ -24,7 +24,7 @@ const MAX_EXPOSURE = {
 
 function analyze(verb: string, ...args: readonly string[]) {
   const { status, stdout, stderr } = spawnSync('systemd-analyze', ['--no-pager', verb, ...args], { encoding: 'utf8' })
-  return { status, said: `${stdout}${stderr}` }
+  return { status, output: `${stdout}${stderr}` }
 }
 
 describe.skipIf(!canBuildTrees() || !hasProgram('systemd-analyze'))(
@@ -68,13 +68,13 @@ describe.skipIf(!canBuildTrees() || !hasProgram('systemd-analyze'))(
     test('the units are understood by its systemd, wait for each other in no circle, and are as closed as can be', async () => {
       await run('install', '--agent', agent(), '--console', 'full-screen')
       const units = Object.keys(MAX_EXPOSURE)
-      expect(analyze('verify', `--root=${tree.root}`, ...units)).toEqual({ status: 0, said: '' })
+      expect(analyze('verify', `--root=${tree.root}`, ...units)).toEqual({ status: 0, output: '' })
       // All that starts with the machine, cloud-init included.
       const whole = analyze('verify', `--root=${tree.root}`, 'default.target', 'cloud-init.target')
-      expect(whole.said).not.toMatch(/cycle|muster/i)
+      expect(whole.output).not.toMatch(/cycle|muster/i)
       for (const [unit, limit] of Object.entries(MAX_EXPOSURE)) {
         const judged = analyze('security', '--offline=yes', `--root=${tree.root}`, `--threshold=${limit}`, unit)
-        expect(judged.status, judged.said).toBe(0)
+        expect(judged.status, judged.output).toBe(0)
       }
       await run('uninstall')
     })
@@ -84,7 +84,7 @@ describe.skipIf(!canBuildTrees() || !hasProgram('systemd-analyze'))(
       const unit = join(tree.root, 'usr/lib/systemd/system/muster-agent.service.d')
       spawnSync('mkdir', ['-p', unit])
       writeFileSync(join(unit, 'circle.conf'), '[Unit]\nAfter=cloud-final.service\n')
-      expect(analyze('verify', `--root=${tree.root}`, 'default.target', 'cloud-init.target').said).toMatch(/cycle/i)
+      expect(analyze('verify', `--root=${tree.root}`, 'default.target', 'cloud-init.target').output).toMatch(/cycle/i)
       rmSync(unit, { recursive: true })
       await run('uninstall')
     })

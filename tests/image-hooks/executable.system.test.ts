@@ -92,13 +92,13 @@ describe('the command line', () => {
     [['--root', '/usr', '--agent', '/nonexistent'], 65, '--agent FILE'],
     [['--root', '/usr', '--agent', '/etc/passwd'], 65, 'no /etc/os-release'],
     [['--root', '/usr', '--agent', '/etc/passwd', '--release-key', '/etc/passwd'], 64, 'Ed25519'],
-  ])('install %j ends with %i and the next step', async (args, code, words) => {
+  ])('install %j ends with %i and the next step', async (args, code, expected) => {
     // A built agent would have an agent to install: itself.
     const env = { MUSTER_PROGRAMS: '' }
     expect(await runMuster('muster-agent', ['install', ...args], { env })).toMatchObject({
       code,
       stdout: '',
-      stderr: expect.stringContaining(words),
+      stderr: expect.stringContaining(expected),
     })
   })
 

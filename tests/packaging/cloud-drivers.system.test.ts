@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { cachedBuild } from '@muster/packaging/cached-build.ts'
 import { beforeAll, expect, test } from 'vitest'
 import { hasProgram } from '../capabilities.ts'
-import { EC2_KEY, EC2_TYPE, startEc2Server } from '../clouds/ec2-server.ts'
+import { EC2_KEY, EC2_TYPE, startEc2Server } from '../clouds/fakes/ec2-server.ts'
 import { startProgram } from '../program.ts'
 
 const canBuild = hasProgram('strip') && hasProgram('objdump') && hasProgram('flock')

@@ -74,8 +74,8 @@ describe.skipIf(!canBuild)('packages of the agent', { timeout: 600_000 }, () => 
   })
 })
 
-async function agent(wanted?: string): Promise<BuiltProgram> {
-  const built = await cachedBuild(wanted === undefined ? {} : { version: wanted })
+async function agent(desired?: string): Promise<BuiltProgram> {
+  const built = await cachedBuild(desired === undefined ? {} : { version: desired })
   return { ...built, program: shippedProgram('muster-agent'), version: run(built.file, '--version').trim() }
 }
 

@@ -49,16 +49,16 @@ function relay(target: URL, incoming: IncomingMessage, outgoing: ServerResponse,
   chunks.push(Buffer.from(`\n>>> ${incoming.method} ${incoming.url}\n${JSON.stringify(headers)}\n`))
   const forwarded = request(
     { host: target.hostname, port: target.port, method: incoming.method, path: incoming.url, headers },
-    (answer) => {
-      const isCompressed = (answer.headers['content-encoding'] ?? 'identity') !== 'identity'
+    (response) => {
+      const isCompressed = (response.headers['content-encoding'] ?? 'identity') !== 'identity'
       if (isCompressed) outgoing.destroy(new Error('the answer is compressed and cannot be searched'))
-      const isPageFile = /javascript|css|font|image|wasm/.test(answer.headers['content-type'] ?? '')
-      chunks.push(Buffer.from(`\n<<< ${answer.statusCode}\n${JSON.stringify(answer.headers)}\n`))
-      outgoing.writeHead(answer.statusCode ?? 502, answer.headers)
-      answer.on('data', (chunk: Buffer) => {
+      const isPageFile = /javascript|css|font|image|wasm/.test(response.headers['content-type'] ?? '')
+      chunks.push(Buffer.from(`\n<<< ${response.statusCode}\n${JSON.stringify(response.headers)}\n`))
+      outgoing.writeHead(response.statusCode ?? 502, response.headers)
+      response.on('data', (chunk: Buffer) => {
         if (!isPageFile) chunks.push(chunk)
       })
-      answer.pipe(outgoing)
+      response.pipe(outgoing)
     },
   )
   incoming.on('data', (chunk: Buffer) => chunks.push(chunk))

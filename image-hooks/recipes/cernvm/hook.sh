@@ -1,6 +1,6 @@
 #!/bin/sh
-# For the build of CernVM 5, and of any image that is built as a container: called with the root tree when its
-# packages are in it, before it is packed or published.
+# Build hook for CernVM 5 and other images that are built as containers. Call it with the root file system after
+# installing packages and before packing or publishing the image.
 #
 #   hook.sh ROOTFS
 #
@@ -10,8 +10,8 @@
 #   RUN /tmp/muster-agent install --coordinator https://muster.example.org && rm /tmp/muster-agent \
 #    && muster-agent verify --image
 #
-# CernVM images have /bin/sh.before and /bin/sh.after of their own; those stay. The cloud-init of the image hands its
-# contexts to the agent by the part handler that is installed; amiconfig should not be in the image, or both apply them.
+# CernVM images have their own /bin/sh.before and /bin/sh.after, which are kept. cloud-init passes contexts to the agent
+# through the installed part handler. Leave amiconfig out of the image, or contexts are applied twice.
 set -eu
 
 if [ $# -ne 1 ] || [ ! -d "$1" ]; then
@@ -19,6 +19,6 @@ if [ $# -ne 1 ] || [ ! -d "$1" ]; then
   exit 64
 fi
 if [ -e "$1/usr/sbin/amiconfig" ] || [ -e "$1/usr/bin/amiconfig" ]; then
-  printf 'note: %s has amiconfig: it would apply contexts beside muster-agent. Leave its package out.\n' "$1" >&2
+  printf 'note: %s contains amiconfig, which would apply contexts a second time. Remove its package.\n' "$1" >&2
 fi
 exec "$(dirname -- "$0")/../install-into-tree.sh" "$1"

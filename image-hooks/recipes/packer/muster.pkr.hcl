@@ -1,5 +1,4 @@
-# Debian's cloud image with muster-agent, built in a virtual machine. Packer 1.7 or later. Not run yet
-# (2026-11-22).
+# Debian's cloud image with muster-agent, built in a VM. Requires Packer 1.7+. Untested as of 2026-11-22.
 #
 #   packer init . && packer build -var image=debian-12-genericcloud-amd64.qcow2 -var checksum=sha512:… \
 #     -var agent=../../../dist/muster-agent -var coordinator=https://muster.example.org .
@@ -15,7 +14,7 @@ packer {
 
 variable "image" {
   type        = string
-  description = "Cloud image to start from: a path or address"
+  description = "Base cloud image, as a path or URL"
 }
 
 variable "checksum" {
@@ -25,17 +24,17 @@ variable "checksum" {
 
 variable "agent" {
   type        = string
-  description = "The executable muster-agent"
+  description = "Path of the muster-agent executable"
 }
 
 variable "coordinator" {
   type        = string
   default     = ""
-  description = "Who hands out PINs and contexts"
+  description = "URL of the coordinator"
 }
 
 locals {
-  # For the time of the build only.
+  # Temporary account, used only during the build.
   user     = "packer"
   password = uuidv4()
 }
@@ -52,7 +51,7 @@ source "qemu" "debian" {
   ssh_username     = local.user
   ssh_password     = local.password
   ssh_timeout      = "15m"
-  # The account of the build goes last, by a shell that is root already.
+  # Delete the build account last, from a shell that is already root.
   shutdown_command = "sudo sh -c 'userdel --force --remove ${local.user}; systemctl poweroff'"
 
   cd_label = "cidata"
@@ -86,7 +85,7 @@ build {
       "chmod 0755 /tmp/muster-agent",
       "/tmp/muster-agent install $${COORDINATOR:+--coordinator \"$COORDINATOR\"}",
       "rm /tmp/muster-agent",
-      # What belongs to this one machine. The agent was never started.
+      # Remove machine-specific data. The agent has never been started.
       "cloud-init clean --logs --seed",
       "rm -f /etc/ssh/ssh_host_* /etc/sudoers.d/90-cloud-init-users",
       "muster-agent install --reset",

@@ -1,9 +1,9 @@
 #!/bin/sh
-# Puts muster-agent into a disk image with virt-customize (libguestfs), without starting it as a machine.
+# Installs muster-agent into a disk image with virt-customize (libguestfs), without booting it.
 #
 #   customize.sh IMAGE AGENT [COORDINATOR]
 #
-# IMAGE is changed in place: work on a copy. Its arguments are tested; on a real image it was not run yet (2026-11-22).
+# IMAGE is modified in place, so work on a copy. As of 2026-11-22, only the arguments are tested, not a real image.
 set -eu
 
 if [ $# -lt 2 ] || [ $# -gt 3 ] || [ ! -f "$1" ] || [ ! -f "$2" ]; then
@@ -14,12 +14,12 @@ image=$1
 agent=$2
 coordinator=${3:-}
 
-# An address goes into a command line of the guest.
+# The URL ends up in a command line in the guest, so restrict its characters.
 case $coordinator in
-  *[!A-Za-z0-9:/.\[\]_-]*) printf '%s is no address of a coordinator\n' "$coordinator" >&2; exit 64 ;;
+  *[!A-Za-z0-9:/.\[\]_-]*) printf '%s is not a valid coordinator URL\n' "$coordinator" >&2; exit 64 ;;
 esac
 
-# Uploaded under another name, so that "install" finds a file that is not where it installs to.
+# Upload under a temporary name, so that the source of "install" differs from its destination.
 exec virt-customize -a "$image" \
   --upload "$agent:/usr/lib/muster-agent.new" \
   --chmod 0755:/usr/lib/muster-agent.new \

@@ -11,16 +11,16 @@ import {
 import { dirname, join } from 'node:path'
 
 /**
- * Files behind the end of an executable, where the system does not map it into memory: assets of Node are mapped, and
- * once they were read they count as memory of the process for as long as it runs.
+ * Files appended to the end of an executable, where they are not memory-mapped. Node's own assets are mapped and, once
+ * read, count toward the process's memory until it exits.
  *
- * The files stand one after the other, then their paths and sizes as JSON, and at the very end the length of that text.
+ * Layout: the file contents, then a JSON index of paths and sizes, then the length of that index.
  */
 type Index = readonly { readonly path: string; readonly bytes: number }[]
 
 const LENGTH_BYTES = 4
 
-/** Attaches files to a finished executable, with the paths below which they are unpacked. */
+/** Appends files to a finished executable, along with the paths to unpack them to. */
 export function attachFiles(program: string, files: readonly (readonly [path: string, file: string])[]): void {
   const index: Index = files.map(([path, file]) => {
     const content = readFileSync(file)
@@ -33,7 +33,7 @@ export function attachFiles(program: string, files: readonly (readonly [path: st
   appendFileSync(program, Buffer.concat([text, length]))
 }
 
-/** Writes the attached files of an executable below a folder. */
+/** Extracts an executable's attached files into a folder. */
 export function unpackFiles(program: string, folder: string): void {
   const source = openSync(program, 'r')
   try {

@@ -4,15 +4,14 @@ import { getAsset, isSea } from 'node:sea'
 import { Script } from 'node:vm'
 
 /**
- * Main file of a program in parts. The parts that each start needs stand in front of this text; the others are assets,
- * read when they are first asked for, so that a process has no memory for code that it does not run. Beside a checkout
- * they are files in the folder of this one.
+ * Entry point of a split program. The chunks needed on every start are inlined above this code. The others are assets
+ * that are loaded on first use, so unused code takes no memory. Outside an executable, they are files next to this one.
  */
 type Part = (exports: object, require: (name: string) => unknown, module: { exports: object }) => void
 
-/** Parts in this file, by the names under which parts ask for each other. */
+/** The inlined chunks, by import name. */
 declare const PARTS: Readonly<Record<string, Part>>
-/** The part to begin with. */
+/** Name of the entry chunk. */
 declare const ENTRY: string
 /** Folder of the assets. */
 declare const ASSETS: string

@@ -5,24 +5,23 @@ import { pathToFileURL } from 'node:url'
 import { unpackFiles } from './attached-files.ts'
 
 /**
- * Part of the bundle of a program with assets, evaluated before anything else: what it reads by path (pages, the
- * database addon) becomes files in a folder that only this user can enter. The names below stand in the bundle for
- * Node's own, which a bundle does not have.
+ * Runs first in a program that unpacks its assets. It extracts the files that are read by path (web assets and the
+ * database addon) into a private temporary folder. Its exports replace `import.meta.url` and `__dirname` in the bundle.
  */
-/** Containers may share a temporary folder, and number their processes alike. */
+/** Includes the PID namespace, because containers may share a temporary folder and have overlapping PIDs. */
 const PREFIX = `muster-assets-${/\d+/.exec(readlinkSync('/proc/self/ns/pid'))}-`
 removeLeftOver()
 const folder = mkdtempSync(join(tmpdir(), `${PREFIX}${process.pid}-`))
 process.on('exit', () => rmSync(folder, { recursive: true, force: true }))
 unpackFiles(process.execPath, folder)
 
-/** As if the program stood in its checkout: `coordinator/src`, two folders below the root. */
+/** Mimics the program's location in a checkout: `coordinator/src`, two folders below the root. */
 export const bundleUrl: string = pathToFileURL(join(folder, 'coordinator/src/main.js')).href
 
-/** Folder of the one package that finds its files from where its code stands. */
+/** Replaces `__dirname` for swagger-ui, the only package that locates files relative to its code. */
 export const bundleFolder: string = join(folder, 'node_modules/@fastify/swagger-ui/lib')
 
-/** What programs have left that were killed: nothing else would ever remove it. What cannot be removed must not stop this one. */
+/** Removes folders left by killed processes. Failures must not prevent startup. */
 function removeLeftOver(): void {
   const isLeftOver = (name: string) =>
     name.startsWith(PREFIX) && !existsSync(`/proc/${name.slice(PREFIX.length).split('-')[0]}`)
@@ -37,11 +36,11 @@ function tryTo(act: () => void): void {
   try {
     act()
   } catch {
-    // Of another user, who removes it; or the folder cannot be listed.
+    // The folder belongs to another user, or the temporary directory cannot be listed.
   }
 }
 
-/** Loads the database addon, once: `require` of a single executable knows modules of Node only. */
+/** Loads the database addon with dlopen, because `require` in a single executable only supports built-in modules. */
 export function loadDatabaseAddon(): unknown {
   const module = { exports: {} }
   process.dlopen(module, join(folder, `node_modules/better-sqlite3/prebuilds/linux-${process.arch}.node`))

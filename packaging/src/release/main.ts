@@ -2,10 +2,10 @@ import { readFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
+import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { decodeReleaseKeys } from '@muster/protocol/release/release-keys.ts'
-import { DEFAULT_CHANNEL, isChannelName } from '@muster/protocol/wire/release-manifest.ts'
+import { DEFAULT_CHANNEL, isChannelName } from '@muster/protocol/wire/releases/release-manifest.ts'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
-import { messageOf } from '@muster/runtime/logging/message-of.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { readProgramFile } from './program-file.ts'
 import { publish } from './publish.ts'
@@ -16,22 +16,21 @@ import { verifyDist } from './verify.ts'
 const HELP = `npm run release -- COMMAND
 
   keygen --out FILE
-      Makes a key: its private half goes into FILE (0600), its public half, for release.keys, is printed.
+      Generate a signing key. Writes the private key to FILE (0600) and prints the public key for release.keys.
 
   publish --key FILE [--dist DIR] [--channel NAME] PROGRAM…
-      Copies programs into a dist folder and has a channel offer them, signed.
-      --release-version and --commit say what the programs do not print themselves, --arch (x64, arm64) what a
-      script is for.
+      Copy programs into a dist folder and publish them in a signed channel.
+      Use --release-version and --commit if the programs do not print them, and --arch (x64, arm64) for scripts.
 
   verify --keys FILE [--dist DIR] [--channel NAME]
-      Looks at a dist folder as a machine does that pins the keys in FILE.
+      Verify a dist folder the way a machine that pins the keys in FILE would.
 
-DIR is dist/release when it is left out, NAME is ${DEFAULT_CHANNEL}, or for verify all that are there.
-Exit codes: 0 done, 1 verify has found problems, 64 wrong command line, 65 a file that cannot be used.`
+DIR defaults to dist/release. NAME defaults to ${DEFAULT_CHANNEL} for publish, and to all channels for verify.
+Exit codes: 0 success, 1 verification failed, 64 usage error, 65 unusable file.`
 
 const DIST = 'dist/release'
 
-// Not awaited at the top level, as in the other programs.
+// No top-level await, as in the other entry points.
 void runLine(process.argv.slice(2))
 
 async function runLine([command, ...args]: readonly string[]): Promise<void> {
@@ -39,7 +38,7 @@ async function runLine([command, ...args]: readonly string[]): Promise<void> {
     process.exitCode = await run(command, args)
   } catch (error) {
     if (!(error instanceof CodedError)) throw error
-    complain(`error[${error.code}]: ${error.message}${error.hint === undefined ? '' : `\n  next: ${error.hint}`}`)
+    printError(`error[${error.code}]: ${error.message}${error.hint === undefined ? '' : `\n  next: ${error.hint}`}`)
     process.exitCode = error.code === 'usage' ? EXIT.usage : EXIT.badInput
   }
 }
@@ -47,19 +46,19 @@ async function runLine([command, ...args]: readonly string[]): Promise<void> {
 async function run(command: string | undefined, args: readonly string[]): Promise<number> {
   const { values, positionals } = readFlags(args)
   if (values.help || command === '--help' || command === 'help') {
-    say(HELP)
+    print(HELP)
     return EXIT.done
   }
   switch (command) {
     case 'keygen':
-      say(await makeSigningKey(resolve(needed(values.out, '--out'))))
+      print(await makeSigningKey(resolve(needed(values.out, '--out'))))
       return EXIT.done
     case 'publish':
       return publishPrograms(values, positionals)
     case 'verify':
       return verifyFolder(values)
     default:
-      throw usage(command === undefined ? 'a command is missing' : `${command} is no command`)
+      throw usage(command === undefined ? 'missing command' : `unknown command: ${command}`)
   }
 }
 
@@ -91,16 +90,16 @@ function readFlags(args: readonly string[]) {
 async function publishPrograms(flags: Flags, paths: readonly string[]): Promise<number> {
   const channel = channelOf(flags.channel) ?? DEFAULT_CHANNEL
   const { arch } = flags
-  if (arch !== undefined && arch !== 'x64' && arch !== 'arm64') throw usage('--arch is x64 or arm64')
-  if (paths.length === 0) throw usage('no program is given')
+  if (arch !== undefined && arch !== 'x64' && arch !== 'arm64') throw usage('--arch must be x64 or arm64')
+  if (paths.length === 0) throw usage('no program specified')
   const signer = await readSigningKey(resolve(needed(flags.key, '--key')))
   const programs = await Promise.all(paths.map((path) => readProgramFile(resolve(path), arch)))
   const { commit, 'release-version': version } = flags
   const dist = resolve(flags.dist)
   const release = await publish({ dist, channel, signer, programs, version, commit, now: systemClock.now() })
-  say(`channel ${channel} offers ${release.version}, published ${release.publishedAt}`)
+  print(`channel ${channel} now serves ${release.version}, published ${release.publishedAt}`)
   for (const { name, os, arch, bytes, sha256 } of release.files) {
-    say(`  ${name} ${os} ${arch}, ${(bytes / 1e6).toFixed(1)} MB, ${sha256}`)
+    print(`  ${name} ${os} ${arch}, ${(bytes / 1e6).toFixed(1)} MB, ${sha256}`)
   }
   return EXIT.done
 }
@@ -110,40 +109,41 @@ async function verifyFolder(flags: Flags): Promise<number> {
   const keys = decodeReleaseKeys(await readText(path), path)
   const findings = await verifyDist(resolve(flags.dist), keys, channelOf(flags.channel))
   for (const { channel, release, problems } of findings) {
-    const what = release === undefined ? 'cannot be believed' : `offers ${release.version} of ${release.publishedAt}`
-    say(`channel ${channel} ${what}${problems.length === 0 ? ', all files are right' : ''}`)
-    for (const problem of problems) complain(`  ${problem}`)
+    const what =
+      release === undefined ? 'failed verification' : `serves ${release.version}, published ${release.publishedAt}`
+    print(`channel ${channel} ${what}${problems.length === 0 ? ', all files verified' : ''}`)
+    for (const problem of problems) printError(`  ${problem}`)
   }
-  if (findings.length === 0) complain('there is no channel')
+  if (findings.length === 0) printError('no channels found')
   return findings.length > 0 && findings.every(({ problems }) => problems.length === 0) ? EXIT.done : EXIT.failed
 }
 
 function channelOf(name: string | undefined): string | undefined {
   if (name === undefined || isChannelName(name)) return name
-  throw usage('the name of a channel has small letters, digits and dashes')
+  throw usage('a channel name may contain only lowercase letters, digits and dashes')
 }
 
 async function readText(path: string): Promise<string> {
   try {
     return await readFile(path, 'utf8')
   } catch (cause) {
-    throw new PublishError('bad-file', `${path} cannot be read`, { cause, hint: 'Check that it is there.' })
+    throw new PublishError('bad-file', `${path} cannot be read`, { cause, hint: 'Check that the file exists.' })
   }
 }
 
 function needed(value: string | undefined, flag: string): string {
-  if (value === undefined) throw usage(`${flag} is missing`)
+  if (value === undefined) throw usage(`${flag} is required`)
   return value
 }
 
 function usage(message: string): PublishError {
-  return new PublishError('usage', message, { hint: 'npm run release -- --help shows the commands.' })
+  return new PublishError('usage', message, { hint: 'Run npm run release -- --help for usage.' })
 }
 
-function say(line: string): void {
+function print(line: string): void {
   process.stdout.write(`${line}\n`)
 }
 
-function complain(line: string): void {
+function printError(line: string): void {
   process.stderr.write(`${line}\n`)
 }

@@ -3,8 +3,8 @@ import { createHash } from 'node:crypto'
 import { constants, createReadStream } from 'node:fs'
 import { access, open, stat } from 'node:fs/promises'
 import { basename, resolve } from 'node:path'
-import type { ReleaseFile } from '@muster/protocol/wire/release-manifest.ts'
-import { messageOf } from '@muster/runtime/logging/message-of.ts'
+import { messageOf } from '@muster/protocol/errors/message-of.ts'
+import type { ReleaseFile } from '@muster/protocol/wire/releases/release-manifest.ts'
 import { PublishError } from './publish-error.ts'
 
 type Arch = ReleaseFile['arch']
@@ -15,15 +15,15 @@ export interface ProgramFile {
   readonly file: ReleaseFile
 }
 
-/** Where ELF has the machine that a program is for, and two of its numbers. */
+/** Offset of the ELF `e_machine` field. */
 const ELF_MACHINE_OFFSET = 18
 const ARCH_OF_MACHINE: Readonly<Record<number, Arch>> = { 62: 'x64', 183: 'arm64' }
-const VERSION_LIMIT_MS = 60_000
+const VERSION_TIMEOUT_MS = 60_000
 
 /**
- * Looks at a program: its name is that of the file, the machine that it is for stands in it.
+ * Inspects a program for publishing. Its name comes from the file name, and its architecture from the ELF header.
  *
- * @param arch - for programs that do not say so, as scripts
+ * @param arch - fallback for non-ELF programs, such as scripts
  * @throws {PublishError} bad-file
  */
 export async function readProgramFile(path: string, arch: Arch | undefined): Promise<ProgramFile> {
@@ -43,37 +43,41 @@ export async function readProgramFile(path: string, arch: Arch | undefined): Pro
     const why = messageOf(cause)
     throw new PublishError('bad-file', `${path} cannot be published: ${why}`, {
       cause,
-      hint: 'Give an executable, for example dist/muster-agent, which "npm run build:bin" makes.',
+      hint: 'Pass an executable, such as dist/muster-agent from "npm run build:bin".',
     })
   }
 }
 
 /**
- * The output of `--version` of a program for this kind of machine.
+ * Runs a program with `--version`. It must match this machine's architecture.
  *
  * @throws {PublishError} bad-file
  */
-export function askVersion({ path, file }: ProgramFile): string {
+export function readVersion({ path, file }: ProgramFile): string {
   if (file.arch !== process.arch) {
-    throw new PublishError('bad-file', `${path} is for ${file.arch} and cannot be asked for its version here`, {
-      hint: 'Give it with --release-version, or publish it together with the one for this machine.',
-    })
+    throw new PublishError(
+      'bad-file',
+      `${path} is built for ${file.arch}, so its version cannot be read on this machine`,
+      {
+        hint: 'Pass --release-version, or publish it together with a build for this machine.',
+      },
+    )
   }
-  const { status, stdout, stderr } = spawnSync(path, ['--version'], { encoding: 'utf8', timeout: VERSION_LIMIT_MS })
+  const { status, stdout, stderr } = spawnSync(path, ['--version'], { encoding: 'utf8', timeout: VERSION_TIMEOUT_MS })
   if (status === 0) return stdout.trim()
-  throw new PublishError('bad-file', `${path} --version ended with ${status}: ${stderr.trim()}`, {
-    hint: 'Publish a program that runs.',
+  throw new PublishError('bad-file', `${path} --version exited with ${status}: ${stderr.trim()}`, {
+    hint: 'Publish a working executable.',
   })
 }
 
-/** SHA-256 in hex, read piece by piece. */
+/** Streams a file and returns its SHA-256 in hex. */
 export async function hashFile(path: string): Promise<string> {
   const hash = createHash('sha256')
   for await (const piece of createReadStream(path)) hash.update(piece)
   return hash.digest('hex')
 }
 
-/** The machine that an ELF program is for; undefined for what is no ELF program. */
+/** Returns an ELF program's architecture, or undefined if the file is not ELF. */
 async function archOf(path: string): Promise<Arch | undefined> {
   const file = await open(path, 'r')
   try {
@@ -81,7 +85,7 @@ async function archOf(path: string): Promise<Arch | undefined> {
     await file.read(head, 0, head.length, 0)
     if (head.toString('latin1', 0, 4) !== '\x7fELF') return undefined
     const arch = ARCH_OF_MACHINE[head.readUInt16LE(ELF_MACHINE_OFFSET)]
-    if (arch === undefined) throw new Error('it is for another machine than x64 and arm64')
+    if (arch === undefined) throw new Error('its architecture is neither x64 nor arm64')
     return arch
   } finally {
     await file.close()

@@ -1,13 +1,15 @@
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 
 /**
- * Why a release cannot be published or checked.
+ * Reasons why publishing or verifying a release fails.
  *
- * `usage` the command line is wrong · `exists` a key would be written over · `bad-key` the file holds no private key of
- * Ed25519 · `bad-file` a program cannot be read, or does not print its version · `older` agents would refuse it, since
- * the channel has had a later one
+ * - `usage`: invalid arguments
+ * - `exists`: a key file would be overwritten
+ * - `bad-key`: the file is not an Ed25519 private key
+ * - `bad-file`: a program is unreadable or does not print its version
+ * - `older`: the channel already has a later release, so agents would reject this one
  */
 export type PublishErrorCode = 'usage' | 'exists' | 'bad-key' | 'bad-file' | 'older'
 
-/** Something that cannot be published; exit code 64 for `usage`, else 65. */
+/** A release failure. The exit code is 64 for `usage` and 65 otherwise. */
 export class PublishError extends CodedError<PublishErrorCode> {}

@@ -1,16 +1,16 @@
 import { chmod, copyFile, mkdir, open, readFile, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { openChannel, type ReleaseSigner, type SignedRelease, sealChannel } from '@muster/protocol/release/channel.ts'
-import { channelPath, filePath, Release, type ReleaseFile } from '@muster/protocol/wire/release-manifest.ts'
-import { compareVersions, isVersion } from '@muster/protocol/wire/version.ts'
+import { channelPath, filePath, Release, type ReleaseFile } from '@muster/protocol/wire/releases/release-manifest.ts'
+import { compareVersions, isVersion } from '@muster/protocol/wire/releases/version.ts'
 import { syncPath } from '@muster/runtime/files/durable-file.ts'
 import { Value } from 'typebox/value'
-import { askVersion, hashFile, type ProgramFile } from './program-file.ts'
+import { hashFile, type ProgramFile, readVersion } from './program-file.ts'
 import { PublishError } from './publish-error.ts'
 
 /** Programs to publish, and their destination. */
 export interface Publication {
-  /** Dist folder; made when it is missing. */
+  /** Dist folder, created if missing. */
   readonly dist: string
   readonly channel: string
   readonly signer: ReleaseSigner
@@ -23,8 +23,8 @@ export interface Publication {
 }
 
 /**
- * Puts programs into a dist folder and has a channel offer them. The files come first: whoever reads the channel finds
- * all that it names, also when this is interrupted.
+ * Copies programs into a dist folder and publishes them in a channel. The files are written before the channel, so it
+ * never references a missing file, even after an interruption.
  *
  * @throws {PublishError} bad-file, older
  */
@@ -49,14 +49,15 @@ function releaseOf({ channel, programs, version, commit, now }: Publication): Re
   }
   if (Value.Check(Release, release)) return release
   const where = Value.Errors(Release, release)[0]
-  const hint = 'Give --release-version 1.2.3 and --commit HASH, or programs built from a checkout, which print both.'
-  throw new PublishError('bad-file', `this is no release: ${where?.instancePath || 'it'} ${where?.message}`, { hint })
+  const hint =
+    'Pass --release-version 1.2.3 and --commit HASH, or use programs built from a checkout, which print both.'
+  throw new PublishError('bad-file', `invalid release: ${where?.instancePath || 'it'} ${where?.message}`, { hint })
 }
 
-/** All programs that can be asked here must be of one version. */
+/** All programs that can run on this machine must report the same version. */
 function versionOf(programs: readonly ProgramFile[]): string {
   const askable = programs.filter(({ file }) => file.arch === process.arch)
-  const versions = [...new Set((askable.length === 0 ? programs : askable).map(askVersion))]
+  const versions = [...new Set((askable.length === 0 ? programs : askable).map(readVersion))]
   const [version, ...others] = versions
   if (version !== undefined && others.length === 0 && isVersion(version)) return version
   throw new PublishError('bad-file', `the programs have different versions: ${versions.join(', ') || 'none'}`, {
@@ -64,7 +65,9 @@ function versionOf(programs: readonly ProgramFile[]): string {
   })
 }
 
-/** The release that the channel offers now. Machines with this key never saw a channel of another key. */
+/**
+ * Returns the channel's current release. One signed with another key is ignored, as it is by machines with this key.
+ */
 async function currentRelease(
   dist: string,
   channel: string,
@@ -78,22 +81,26 @@ async function currentRelease(
 }
 
 function refuseOlder(before: Release, release: Release): void {
-  const hint = 'Agents do not go back. Publish what you want them to run as a new version.'
+  const hint = 'Agents never downgrade. Publish the code you want them to run under a new version.'
   if (compareVersions(release.version, before.version) < 0) {
     throw new PublishError('older', `the channel has ${before.version}, which is newer than ${release.version}`, {
       hint,
     })
   }
   if (release.publishedAt <= before.publishedAt) {
-    throw new PublishError('older', `the channel has a release of ${before.publishedAt}, which is not before now`, {
-      hint: 'Set the clock of this machine.',
-    })
+    throw new PublishError(
+      'older',
+      `the channel's current release is dated ${before.publishedAt}, which is not in the past`,
+      {
+        hint: "Check this machine's clock.",
+      },
+    )
   }
 }
 
 async function putFile(dist: string, { path, file }: ProgramFile): Promise<void> {
   const target = join(dist, filePath(file.sha256))
-  if (await isWhole(target, file)) return
+  if (await isIntact(target, file)) return
   await mkdir(join(dist, 'sha256'), { recursive: true })
   const temporary = `${target}.new`
   await copyFile(path, temporary)
@@ -101,7 +108,7 @@ async function putFile(dist: string, { path, file }: ProgramFile): Promise<void>
   await finish(temporary, target)
 }
 
-/** Readable for all: the web server that serves channels usually runs as another user. */
+/** Writes a world-readable file, since the web server usually runs as another user. */
 async function replaceServed(path: string, text: string): Promise<void> {
   await mkdir(join(path, '..'), { recursive: true })
   const temporary = `${path}.new`
@@ -126,12 +133,12 @@ async function finish(temporary: string, target: string): Promise<void> {
   await syncPath(join(target, '..'))
 }
 
-/** Whether a file is there with the right content. */
-export async function isWhole(path: string, { bytes, sha256 }: ReleaseFile): Promise<boolean> {
+/** Whether a file exists with the expected size and digest. */
+export async function isIntact(path: string, { bytes, sha256 }: ReleaseFile): Promise<boolean> {
   try {
     return (await stat(path)).size === bytes && (await hashFile(path)) === sha256
   } catch {
-    // Missing or unreadable: it is put there.
+    // Missing or unreadable.
     return false
   }
 }

@@ -1,16 +1,16 @@
 import { createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
+import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import type { ReleaseSigner } from '@muster/protocol/release/channel.ts'
 import type { ReleaseKey } from '@muster/protocol/release/release-keys.ts'
 import { createFile } from '@muster/runtime/files/durable-file.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
-import { messageOf } from '@muster/runtime/logging/message-of.ts'
 import { PublishError } from './publish-error.ts'
 
 /**
- * Makes a key and writes its private half as PEM (PKCS #8), mode 0600; nothing is written over.
+ * Generates a key pair and writes the private key as PKCS #8 PEM with mode 0600. Never overwrites a file.
  *
- * @returns the public half, for `release.keys`
+ * @returns the public key, for `release.keys`
  * @throws {PublishError} exists
  */
 export async function makeSigningKey(path: string): Promise<ReleaseKey> {
@@ -20,9 +20,9 @@ export async function makeSigningKey(path: string): Promise<ReleaseKey> {
     await createFile(path, pem)
   } catch (cause) {
     if (systemCode(cause) !== 'EEXIST') throw cause
-    throw new PublishError('exists', `${path} is there already`, {
+    throw new PublishError('exists', `${path} already exists`, {
       cause,
-      hint: 'Give the new key a file of its own: machines that pin the old one need releases signed by the old one.',
+      hint: 'Write the new key to another file. Machines that pin the old key still need releases signed with it.',
     })
   }
   return publicHalf(privateKey)
@@ -34,7 +34,7 @@ export async function readSigningKey(path: string): Promise<ReleaseSigner> {
     const key = createPrivateKey(await readFile(path))
     const { kty, crv, x, d } = key.export({ format: 'jwk' })
     if (kty === 'OKP' && crv === 'Ed25519' && x !== undefined && d !== undefined) return { kty, crv, x, d }
-    throw new PublishError('bad-key', `${path} holds a key of another kind`, { hint: HINT })
+    throw new PublishError('bad-key', `${path} contains the wrong type of key`, { hint: HINT })
   } catch (cause) {
     if (cause instanceof PublishError) throw cause
     const why = messageOf(cause)
@@ -42,7 +42,7 @@ export async function readSigningKey(path: string): Promise<ReleaseSigner> {
   }
 }
 
-const HINT = 'A private key of Ed25519 as PEM is needed; "npm run release -- keygen --out FILE" makes one.'
+const HINT = 'Expected an Ed25519 private key in PEM format. Generate one with "npm run release -- keygen --out FILE".'
 
 function publicHalf(privateKey: KeyObject): ReleaseKey {
   return createPublicKey(privateKey).export({ format: 'jwk' }).x ?? ''

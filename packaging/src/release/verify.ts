@@ -3,21 +3,21 @@ import { join } from 'node:path'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { openChannel } from '@muster/protocol/release/channel.ts'
 import type { ReleaseKey } from '@muster/protocol/release/release-keys.ts'
-import { channelPath, filePath, type Release } from '@muster/protocol/wire/release-manifest.ts'
-import { isWhole } from './publish.ts'
+import { channelPath, filePath, type Release } from '@muster/protocol/wire/releases/release-manifest.ts'
+import { isIntact } from './publish.ts'
 
 /** Result of checking one channel. */
 export interface ChannelFinding {
   readonly channel: string
   readonly release: Release | undefined
-  /** Empty when machines that pin the keys can install all of it. */
+  /** Empty if machines that pin the keys can install every file. */
   readonly problems: readonly string[]
 }
 
 /**
- * Looks at a dist folder as machines do that pin these keys.
+ * Verifies a dist folder the way a machine that pins these keys would.
  *
- * @param channel - @default all that are there
+ * @param channel - defaults to all channels
  */
 export async function verifyDist(
   dist: string,
@@ -34,8 +34,8 @@ async function verifyChannel(dist: string, keys: readonly ReleaseKey[], channel:
     const { release } = await openChannel(token, { keys, channel })
     const problems: string[] = []
     for (const file of release.files) {
-      if (await isWhole(join(dist, filePath(file.sha256)), file)) continue
-      problems.push(`${file.name} for ${file.os} ${file.arch}: ${filePath(file.sha256)} is missing or another`)
+      if (await isIntact(join(dist, filePath(file.sha256)), file)) continue
+      problems.push(`${file.name} for ${file.os} ${file.arch}: ${filePath(file.sha256)} is missing or corrupt`)
     }
     return { channel, release, problems }
   } catch (error) {

@@ -71,13 +71,13 @@ test.each([
   [['publish', '--key', 'release.pem', 'nowhere'], 65, 'error[bad-file]'],
   [['publish', '--key', 'release.keys', 'muster-agent'], 65, 'error[bad-key]'],
   [['publish', '--key', 'release.pem', '--channel', '../x', 'muster-agent'], 64, 'small letters'],
-  [['publish', '--key', 'release.pem'], 64, 'no program is given'],
+  [['publish', '--key', 'release.pem'], 64, 'no program specified'],
   [['keygen'], 64, '--out is missing'],
   [['sign'], 64, 'sign is no command'],
   [['keygen', '--size', '1'], 64, 'error[usage]'],
-])('%j is refused and says what to do', (args, status, words) => {
+])('%j is refused and says what to do', (args, status, commandArgs) => {
   const ended = release(...args)
   expect(ended.status).toBe(status)
-  expect(ended.stderr).toContain(words)
+  expect(ended.stderr).toContain(commandArgs)
   expect(ended.stderr).toContain('next: ')
 })

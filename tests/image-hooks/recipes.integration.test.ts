@@ -78,9 +78,9 @@ describe('the recipes for image builders', () => {
   })
 
   test('virt-customize is asked to install, to leave no identity, and to check', () => {
-    const asked = run('virt-customize/customize.sh', ['executable', 'executable', 'https://muster.example.org'])
-    expect(asked.stdout).toContain('install --coordinator https://muster.example.org --reset')
-    expect(asked.stdout).toContain('muster-agent verify --image')
+    const requests = run('virt-customize/customize.sh', ['executable', 'executable', 'https://muster.example.org'])
+    expect(requests.stdout).toContain('install --coordinator https://muster.example.org --reset')
+    expect(requests.stdout).toContain('muster-agent verify --image')
     expect(run('virt-customize/customize.sh', ['executable', 'executable', 'https://a; reboot'])).toMatchObject({
       status: 64,
     })

@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { openAccount } from '../../demo/seed.ts'
-import { startCoordinatorHere } from '../cli/coordinator-here.ts'
+import { startCoordinatorHere } from '../cli/harness/in-process-coordinator.ts'
 
 test('the account of npm start, opened again, replaces the agent of a cloud, which its token may not', async () => {
   const coordinator = await startCoordinatorHere()
   onTestFinished(() => coordinator.stop())
-  const folder = mkdtempSync(join(tmpdir(), 'muster-world-'))
+  const folder = mkdtempSync(join(tmpdir(), 'muster-demo-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const { cloud } = await (await openAccount(coordinator.url, folder, folder)).api.clouds.create({ name: 'meadow' })
   const again = await openAccount(coordinator.url, folder, folder)

@@ -5,7 +5,7 @@ import { createServer, type Server } from 'node:http'
 import { join } from 'node:path'
 import { USER_DATA_FORMATS } from '@muster/contexts/bootstrap/user-data.ts'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
-import { createCommandLine } from '../cli/command-line.ts'
+import { createCommandLine } from '../cli/harness/command-line.ts'
 import { type Coordinator, startCoordinator } from '../running/coordinator.ts'
 import { freePort } from '../running/free-port.ts'
 import { createShellWorld, type ShellWorld, STAND_IN } from './shell-world.ts'
@@ -39,9 +39,9 @@ const workFolder = (machine: ShellWorld) => join(machine.root, 'var/lib/muster-b
 
 /** Answers as a test wants; gives what was asked. */
 async function serve(
-  answer: Parameters<typeof createServer>[1],
+  handler: Parameters<typeof createServer>[1],
 ): Promise<{ readonly url: string; readonly server: Server }> {
-  const server = createServer(answer).listen(0, '127.0.0.1')
+  const server = createServer(handler).listen(0, '127.0.0.1')
   await once(server, 'listening')
   onTestFinished(() => {
     server.closeAllConnections()
@@ -107,10 +107,10 @@ describe('the bootstrap', () => {
   test.each(['curl', 'wget', 'python3'])('goes on where a download with %s was interrupted', async (fetcher) => {
     const machine = await machineWith(fetcher)
     machine.stub('sleep', '#!/bin/sh\nexit 0\n')
-    const asked: (string | undefined)[] = []
+    const requests: (string | undefined)[] = []
     const half = STAND_IN.length / 2
     const { url } = await serve((request, response) => {
-      asked.push(request.headers.range)
+      requests.push(request.headers.range)
       const start = Number(/^bytes=(\d+)-/.exec(request.headers.range ?? '')?.[1] ?? 0)
       const headers = { 'content-length': STAND_IN.length - start, 'accept-ranges': 'bytes' }
       const range = { 'content-range': `bytes ${start}-${STAND_IN.length - 1}/${STAND_IN.length}` }
@@ -120,7 +120,7 @@ describe('the bootstrap', () => {
     })
     const { code, stdout } = await machine.run(['dash'], machine.program(url, 'cloud-config'))
     expect([code, machine.calls().length]).toEqual([0, 1])
-    expect(asked[0] === undefined && /^bytes=[1-9]\d*-$/.test(asked[1] ?? '')).toBe(true)
+    expect(requests[0] === undefined && /^bytes=[1-9]\d*-$/.test(requests[1] ?? '')).toBe(true)
     expect(stdout).toMatch(/\([1-9]\d* of \d+ bytes are here\)/)
   })
 

@@ -27,8 +27,8 @@ function makeBoot() {
   put('sys/class/net/lo/address', '00:00:00:00:00:00\n')
   const read = (path: string) => (existsSync(join(folder, path)) ? readFileSync(join(folder, path), 'utf8') : '')
   const start = () => {
-    const places = ['proc', 'sys', 'dev', 'run'].map((name) => join(folder, name))
-    const child = spawn('sh', [SCRIPT, ...places, '0.05'], { stdio: 'ignore' })
+    const paths = ['proc', 'sys', 'dev', 'run'].map((name) => join(folder, name))
+    const child = spawn('sh', [SCRIPT, ...paths, '0.05'], { stdio: 'ignore' })
     onTestFinished(() => void child.kill('SIGKILL'))
     return child
   }
@@ -43,13 +43,13 @@ test('a machine without an address says so on each console and above the prompts
   boot.put('sys/class/net/eth1/carrier', '1\n')
   boot.put('sys/class/net/docker0/address', '02:42:00:00:00:01\n')
   const child = boot.start()
-  for (const place of ['dev/tty0', 'dev/ttyS0', 'run/muster.issue']) {
-    await vi.waitFor(() => expect(boot.read(place)).toContain('is starting, and has no network address yet.'), patient)
-    expect(boot.read(place)).toMatch(/eth0 +52:54:00:12:34:56 +is not connected\n/)
-    expect(boot.read(place)).toMatch(/eth1 +52:54:00:12:34:57 +waits for an address\n/)
-    expect(boot.read(place)).toContain('Waiting for the network: check the cable or virtual network')
-    expect(boot.read(place)).not.toContain('docker0')
-    for (const line of boot.read(place).split('\n')) expect(line.length).toBeLessThanOrEqual(79)
+  for (const path of ['dev/tty0', 'dev/ttyS0', 'run/muster.issue']) {
+    await vi.waitFor(() => expect(boot.read(path)).toContain('is starting, and has no network address yet.'), patient)
+    expect(boot.read(path)).toMatch(/eth0 +52:54:00:12:34:56 +is not connected\n/)
+    expect(boot.read(path)).toMatch(/eth1 +52:54:00:12:34:57 +waits for an address\n/)
+    expect(boot.read(path)).toContain('Waiting for the network: check the cable or virtual network')
+    expect(boot.read(path)).not.toContain('docker0')
+    for (const line of boot.read(path).split('\n')) expect(line.length).toBeLessThanOrEqual(79)
   }
   expect(boot.read('dev/console')).toBe('')
 

@@ -2,11 +2,11 @@ import { spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { bundleProgram } from '@muster/packaging/bundle.ts'
-import { packagesOf, renderSbom } from '@muster/packaging/sbom.ts'
-import { SHIPPED_PROGRAMS } from '@muster/packaging/shipped-program.ts'
-import { compareVersions } from '@muster/packaging/symbol-versions.ts'
 import { afterAll, expect, test } from 'vitest'
+import { bundleProgram } from '../src/bundle.ts'
+import { packagesOf, renderSbom } from '../src/sbom.ts'
+import { SHIPPED_PROGRAMS } from '../src/shipped-program.ts'
+import { compareVersions } from '../src/symbol-versions.ts'
 
 const root = join(import.meta.dirname, '../..')
 const folder = mkdtempSync(join(tmpdir(), 'muster-bundle-test-'))
@@ -14,7 +14,7 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
 test('the agent in one file tells its version with the commit and plans a context', async () => {
   const program = SHIPPED_PROGRAMS.find(({ name }) => name === 'muster-agent')
-  if (program === undefined) throw new Error('the agent is not shipped')
+  if (program === undefined) throw new Error('the agent is not a shipped program')
   const outfile = join(folder, 'muster-agent.cjs')
   const { version, inputs } = await bundleProgram({ root, program, outfile, commit: 'abc123' })
   expect(version).toMatch(/^\d+\.\d+\.\d+\+abc123$/)

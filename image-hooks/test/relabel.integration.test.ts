@@ -10,8 +10,8 @@ import { makeSmallTree, requestFor, type SmallTree } from './small-tree.ts'
 
 /** Label of a file; empty without one. */
 function labelOf(tree: SmallTree, path: string): string {
-  const ask = 'import os, sys; print(os.getxattr(sys.argv[1], "security.selinux").decode().rstrip(chr(0)))'
-  return spawnSync('python3', ['-c', ask, join(tree.root, path)], { encoding: 'utf8' }).stdout.trim()
+  const script = 'import os, sys; print(os.getxattr(sys.argv[1], "security.selinux").decode().rstrip(chr(0)))'
+  return spawnSync('python3', ['-c', script, join(tree.root, path)], { encoding: 'utf8' }).stdout.trim()
 }
 
 const hasSetfiles = process.geteuid?.() === 0 && spawnSync('/usr/sbin/setfiles', ['-h']).error === undefined

@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { clusterSecret } from '@muster/clusters/definition/secrets.ts'
+import { clusterSecret } from '@muster/clusters/deploy/cluster-secrets.ts'
+import { packBundle } from '@muster/clusters/deploy/context-bundle.ts'
 import { draftDeployment, startDeployment } from '@muster/clusters/deploy/deploy-cluster.ts'
-import { packParcel } from '@muster/clusters/deploy/parcel.ts'
 import { sealText } from '@muster/contexts/context/seal.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
@@ -34,15 +34,15 @@ test('tokens, keys, contexts and secrets of a deployed cluster are only where th
   const { token: enrollment } = await api.clouds.create({ name: 'here' })
   expect(await cloud.enroll(recorder.url, enrollment)).toMatchObject({ code: 0 })
   const agent = cloud.start()
-  const offered = async () =>
-    await api.clouds.offer((await api.clouds.list()).items[0]?.id ?? '').catch(() => undefined)
-  await until('the offer of the cloud', offered)
+  const hasCatalog = async () =>
+    await api.clouds.catalog((await api.clouds.list()).items[0]?.id ?? '').catch(() => undefined)
+  await until('the offer of the cloud', hasCatalog)
 
   const service = { name: 'worker', kind: 'scalable', min: 2, max: 2, context: 'worker' } as const
   const definition = { services: [service], clouds: [{ name: 'here' }] }
   const draft = await draftDeployment(api, { name: 'farm', definition }, { ...options, now: systemClock.now() })
   const pack = { previous: undefined, open: async () => CONTEXT, random: systemRandom, ...options }
-  const contents = await packParcel(api, { definition: draft.definition, ...pack })
+  const contents = await packBundle(api, { definition: draft.definition, ...pack })
   await startDeployment(api, draft, { contents, clients: [] }, options)
   const pool = clusterSecret(new Secret(contents.seed), 'pool').reveal()
   const isConfigured = (root: string) => readIfThere(join(root, 'etc/cernvm/environment.conf')).includes(pool)
@@ -66,18 +66,19 @@ test('tokens, keys, contexts and secrets of a deployed cluster are only where th
   const metrics = await (await fetch(`${coordinator.url}/metrics`)).text()
   const logs = [agent, coordinator.program()].map((program) => program.stdout() + program.stderr())
   const consoles = cloud.roots().map((root) => readFileSync(join(root, '../agent.log'), 'utf8'))
-  expect(agent.stdout() + agent.stderr()).toContain('following a deployment')
-  const places: Readonly<Record<string, Buffer>> = {
+  expect(agent.stdout() + agent.stderr()).toContain('applied a deployment')
+  const locations: Readonly<Record<string, Buffer>> = {
     'the files of the coordinator': Buffer.concat(filesBelow(coordinator.dataFolder).map(({ bytes }) => bytes)),
     'logs, consoles and metrics': Buffer.from([...logs, ...consoles, metrics].join('\n')),
     'command lines and environments': processTexts(),
   }
-  for (const [place, bytes] of Object.entries(places)) expect(hunt(bytes, [...hidden, ...tokens]), place).toEqual([])
+  for (const [location, bytes] of Object.entries(locations))
+    expect(hunt(bytes, [...hidden, ...tokens]), location).toEqual([])
 
   // Tokens are for the coordinator, so they are there once: in the header for them, and in the answer that gives one.
-  const said = recorder.transcript().toString('latin1')
-  expect(said).toContain(enrolled.agent.token)
-  const rest = said.replaceAll(/"authorization":"Bearer [^"]+"/g, '').replace(`"token":"${enrolled.agent.token}"`, '')
+  const output = recorder.transcript().toString('latin1')
+  expect(output).toContain(enrolled.agent.token)
+  const rest = output.replaceAll(/"authorization":"Bearer [^"]+"/g, '').replace(`"token":"${enrolled.agent.token}"`, '')
   expect(hunt(Buffer.from(rest, 'latin1'), [...hidden, ...tokens]), 'between agent and coordinator').toEqual([])
 
   // The file that the context itself asks for is for all programs of the machine.

@@ -22,9 +22,9 @@ async function openTestQueue() {
       await worker.ended
     }
     onTestFinished(lose)
-    const tell = async (word: 'drain' | 'resume') =>
-      (await startProgram(join(queue.folder, 'drain'), [settings, word]).ended).code === 0
-    return { lose, tell }
+    const runDrain = async (arg: 'drain' | 'resume') =>
+      (await startProgram(join(queue.folder, 'drain'), [settings, arg]).ended).code === 0
+    return { lose, runDrain }
   }
   await queue.add(2, 'until [ -e ready ]; do sleep 0.1; done; echo "$MACHINE"')
   return { queue, report, startWorker }
@@ -35,14 +35,14 @@ const waiting = (jobs: number) => [{ slots: 1, jobs }]
 test('a worker that drains finishes its job, and takes the next one only when it is resumed', async () => {
   const { queue, report, startWorker } = await openTestQueue()
   const worker = await startWorker('worker-0@meadow')
-  await until('a job to begin', async () => (await queue.begun()).length === 1 || undefined)
-  expect(await worker.tell('drain')).toBe(false)
+  await until('a job to begin', async () => (await queue.startedJobs()).length === 1 || undefined)
+  expect(await worker.runDrain('drain')).toBe(false)
   await writeFile(join(queue.folder, 'ready'), '')
-  await until('the drain', async () => (await worker.tell('drain')) || undefined)
-  expect(await queue.begun()).toEqual([{ output: 'worker-0@meadow', isEnded: true }])
+  await until('the drain', async () => (await worker.runDrain('drain')) || undefined)
+  expect(await queue.startedJobs()).toEqual([{ output: 'worker-0@meadow', isEnded: true }])
   expect((await report())?.waiting).toEqual(waiting(1))
-  await worker.tell('resume')
-  await until('the next job', async () => (await queue.begun()).length === 2 || undefined)
+  await worker.runDrain('resume')
+  await until('the next job', async () => (await queue.startedJobs()).length === 2 || undefined)
 })
 
 test('a job of a lost worker waits again, and runs on another one', async () => {
@@ -60,9 +60,9 @@ test('a job of a lost worker waits again, and runs on another one', async () => 
 
   await startWorker('worker-1@harbor')
   await writeFile(join(queue.folder, 'ready'), '')
-  const ended = async () => (await queue.begun()).filter(({ isEnded }) => isEnded).length
+  const ended = async () => (await queue.startedJobs()).filter(({ isEnded }) => isEnded).length
   await until('the end of both jobs', async () => (await ended()) === 2 || undefined)
   const done = { output: 'worker-1@harbor', isEnded: true }
-  expect(await queue.begun()).toEqual([done, done])
+  expect(await queue.startedJobs()).toEqual([done, done])
   expect((await report())?.waiting).toEqual(waiting(0))
 })

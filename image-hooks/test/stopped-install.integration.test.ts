@@ -30,7 +30,7 @@ describe('an install that is stopped before any of its changes', { timeout: SLOW
   test('is made whole by the next one', async () => {
     using whole = makeSmallTree('el')
     await installIn(whole)
-    const wanted = snapshot(whole.root)
+    const desired = snapshot(whole.root)
     for (let changes = 0; ; changes++) {
       using tree = makeSmallTree('el')
       if (!(await installUntil(tree, changes))) break
@@ -38,7 +38,7 @@ describe('an install that is stopped before any of its changes', { timeout: SLOW
         kind: 'incomplete',
       })
       await installIn(tree)
-      expect(snapshot(tree.root), `${changes}`).toEqual(wanted)
+      expect(snapshot(tree.root), `${changes}`).toEqual(desired)
     }
   })
 
