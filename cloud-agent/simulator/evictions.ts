@@ -1,39 +1,39 @@
-import type { Eviction } from '@muster/protocol/wire/assignments.ts'
+import type { Eviction } from '@muster/protocol/wire/clusters/assignments.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 
-/** Machines that a cloud takes back. */
+/** Spot evictions scheduled in a simulated cloud. */
 export interface Evictions {
-  /** @param isTold - whether the machine learns of it */
-  announce(place: string, endsAt: number, isTold: boolean): void
-  /** The cloud keeps the machine after all. */
-  withdraw(place: string): void
-  /** What the machine of a place knows of its end. */
-  noticeOf(place: string): Eviction | null | undefined
-  /** Places whose machines end now; each once. */
+  /** @param isReported - whether the machine receives an eviction notice */
+  announce(record: string, endsAt: number, isReported: boolean): void
+  /** Cancels the eviction. */
+  withdraw(record: string): void
+  /** The eviction notice that the record's machine has received, if any. */
+  noticeOf(record: string): Eviction | null | undefined
+  /** Returns the names of records whose machines are evicted now. Each is returned once. */
   due(now: number): readonly string[]
-  /** Whether a machine is to end, or has heard of it. */
+  /** Whether any eviction or notice is outstanding. */
   readonly isAny: boolean
 }
 
-/** Creates the evictions of one cloud. */
+/** Creates the eviction schedule of one cloud. */
 export function createEvictions(): Evictions {
   const notices = new Map<string, Eviction | null>()
   const ends = new Map<string, number>()
   return {
-    announce(place, endsAt, isTold) {
-      ends.set(place, endsAt)
-      if (isTold) notices.set(place, { from: 'the cloud', endsAt: isoTime(endsAt) })
+    announce(record, endsAt, isReported) {
+      ends.set(record, endsAt)
+      if (isReported) notices.set(record, { from: 'the cloud', endsAt: isoTime(endsAt) })
     },
-    withdraw(place) {
-      ends.delete(place)
-      notices.set(place, null)
+    withdraw(record) {
+      ends.delete(record)
+      notices.set(record, null)
     },
-    noticeOf: (place) => notices.get(place),
+    noticeOf: (record) => notices.get(record),
     due(now) {
-      const due = [...ends].flatMap(([place, endsAt]) => (endsAt <= now ? place : []))
-      for (const place of due) {
-        ends.delete(place)
-        notices.delete(place)
+      const due = [...ends].flatMap(([record, endsAt]) => (endsAt <= now ? record : []))
+      for (const record of due) {
+        ends.delete(record)
+        notices.delete(record)
       }
       return due
     },

@@ -1,24 +1,24 @@
 import type { Slot } from '@muster/mesh/mesh.ts'
-import type { Ledger } from '../src/places/ledger.ts'
+import type { AgentState } from '../src/lifecycle/agent-state.ts'
 
 /**
- * Tells whether a member of a later generation has a place: its cluster does not let the former one in again. The members of
- * a ledger are counted once, as this is asked for all machines in each step.
+ * Returns a check for whether a slot is fenced: a later generation has joined, so the cluster rejects the older member.
+ * The result is cached per state, because the check runs for every machine in every step.
  */
-export function createFences(): (ledger: Ledger, slot: Slot) => boolean {
-  let counted: Ledger['places'] | undefined
+export function createFences(): (state: AgentState, slot: Slot) => boolean {
+  let counted: AgentState['records'] | undefined
   let latest: ReadonlyMap<string, number> = new Map()
-  return (ledger, slot) => {
-    if (counted !== ledger.places) latest = latestGenerations(ledger)
-    counted = ledger.places
+  return (state, slot) => {
+    if (counted !== state.records) latest = latestGenerations(state)
+    counted = state.records
     return latest.size > 0 && (latest.get(keyOf(slot)) ?? 0) > slot.generation
   }
 }
 
-function latestGenerations({ places }: Ledger): ReadonlyMap<string, number> {
+function latestGenerations({ records }: AgentState): ReadonlyMap<string, number> {
   const latest = new Map<string, number>()
-  for (const { slot, peer } of places.values()) {
-    // The first generation fences nobody off.
+  for (const { slot, peer } of records.values()) {
+    // Generation 1 has no predecessor to fence.
     if (peer === undefined || slot.generation === 1) continue
     latest.set(keyOf(slot), Math.max(latest.get(keyOf(slot)) ?? 0, slot.generation))
   }

@@ -1,28 +1,28 @@
-import type { Cloud, CreateOrder, Instance } from '../src/cloud/cloud.ts'
+import type { Cloud, CreateRequest, Instance } from '../src/cloud/cloud.ts'
 
-/** A cloud in memory; `created` are the orders it got, in order. */
+/** An in-memory cloud without faults. `created` holds the create requests it received, in order. */
 export function memoryCloud() {
   const instances = new Map<string, Instance>()
-  const created: CreateOrder[] = []
+  const created: CreateRequest[] = []
   const cloud: Cloud = {
     traits: { maxUserDataBytes: 16_384, isCreateRepeatable: true, hasConsoles: true, hasSpot: false },
     account: async () => ({ id: 'tester', region: undefined }),
-    offer: async () => ({
+    catalog: async () => ({
       flavors: [],
       images: [],
-      room: { instances: undefined, cpus: undefined, memoryMiB: undefined },
+      quota: { instances: undefined, cpus: undefined, memoryMiB: undefined },
     }),
-    async create(order) {
-      created.push(order)
-      const id = `vm of ${order.mark.name}`
+    async create(request) {
+      created.push(request)
+      const id = `vm of ${request.tags.name}`
       const common = { failure: undefined, addresses: [], createdAt: undefined }
-      instances.set(id, { id, mark: order.mark, state: 'running', ...common })
+      instances.set(id, { id, tags: request.tags, state: 'running', ...common })
       return id
     },
-    find: async ({ name }) => [...instances.values()].filter(({ mark }) => mark?.name === name),
-    look: async (id) => instances.get(id),
+    find: async ({ name }) => [...instances.values()].filter(({ tags }) => tags?.name === name),
+    get: async (id) => instances.get(id),
     list: async () => [...instances.values()],
-    remove: async (id) => void instances.delete(id),
+    delete: async (id) => void instances.delete(id),
     release: async () => undefined,
     console: async () => 'the last line',
   }

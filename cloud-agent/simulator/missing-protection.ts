@@ -1,29 +1,42 @@
-import type { LedgerEvent } from '../src/places/ledger.ts'
+import type { StateEvent } from '../src/lifecycle/agent-state.ts'
 import type { SimulatedCloud } from './simulated-cloud.ts'
 
 /**
- * A protection that is taken out, to see that the simulation needs it: `journal` the newest changes are lost when the
- * agent dies · `lock` repeating a request makes a second machine · `by-id` what no list has counts as gone · `alarm` the
- * agent does not notice that it hears nobody · `drain` machines that are to leave do not end their jobs · `token` any machine
- * that shows the name of a place may join · `first-list` an agent without its journal takes the cloud for empty until it has a
- * list · `rival` the agent goes on though another one uses its key
+ * A safeguard to disable, to prove that the simulation fails without it.
+ * - `journal`: the latest changes are lost when the agent crashes
+ * - `lock`: a repeated request creates a second machine
+ * - `by-id`: an instance missing from a list counts as gone
+ * - `alarm`: the agent does not detect that it is partitioned
+ * - `drain`: machines are deleted without finishing their jobs
+ * - `token`: any machine with a record's name may join
+ * - `first-list`: an agent without its journal assumes that the cloud is empty until the first list
+ * - `duplicate-agent`: the agent keeps working although another agent uses its key
  */
-export type MissingProtection = 'journal' | 'lock' | 'by-id' | 'alarm' | 'drain' | 'token' | 'first-list' | 'rival'
+export type MissingProtection =
+  | 'journal'
+  | 'lock'
+  | 'by-id'
+  | 'alarm'
+  | 'drain'
+  | 'token'
+  | 'first-list'
+  | 'duplicate-agent'
 
-/** What an agent without a protection makes of an event. */
-export function misunderstand(
-  event: LedgerEvent,
+/** Rewrites an event as an agent without the given safeguard would see it. */
+export function distortEvent(
+  event: StateEvent,
   without: MissingProtection | undefined,
   cloud: SimulatedCloud,
   now: number,
-): LedgerEvent {
-  if (without === 'rival' && event.type === 'rival') return { type: 'rival', isThere: false }
+): StateEvent {
+  if (without === 'duplicate-agent' && event.type === 'duplicate-agent')
+    return { type: 'duplicate-agent', isPresent: false }
   if (without === 'alarm' && event.type === 'silence') {
-    return { type: 'silence', silent: new Map([...event.silent].slice(0, 3)), doubted: new Map() }
+    return { type: 'silence', silent: new Map([...event.silent].slice(0, 3)), suspected: new Map() }
   }
-  if (without !== 'by-id' || event.type !== 'place' || event.news.event.type !== 'seen') return event
-  const { instance } = event.news.event
+  if (without !== 'by-id' || event.type !== 'record' || event.update.event.type !== 'seen') return event
+  const { instance } = event.update.event
   const isListed = cloud.list(now).some(({ id }) => id === instance.id)
   const gone = { type: 'confirmed-gone', instance: instance.id } as const
-  return isListed ? event : { type: 'place', news: { ...event.news, event: gone } }
+  return isListed ? event : { type: 'record', update: { ...event.update, event: gone } }
 }

@@ -1,15 +1,15 @@
-/** Time in which an agent has nothing to do: it needs not be asked again and again. */
+/** Tracks periods in which the agent has nothing to do, so that the simulation can skip its steps. */
 export interface QuietTime {
-  /** The agent has just found nothing to do. @param until - when something happens by itself */
+  /** Starts a quiet period. @param until - time of the next scheduled event */
   begin(until: number): void
-  /** Whether it would find nothing to do now. */
+  /** Whether the quiet period is still in effect. */
   lasts(now: number): boolean
 }
 
 /**
- * Creates the quiet time of one agent, which has not begun.
+ * Creates a tracker with no quiet period in effect.
  *
- * @param inputs - gives all that its decisions depend on besides time
+ * @param inputs - returns everything except time that the agent's decisions depend on
  */
 export function createQuietTime(inputs: () => readonly unknown[]): QuietTime {
   let endsAt = Number.NEGATIVE_INFINITY

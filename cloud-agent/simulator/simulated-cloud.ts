@@ -1,100 +1,103 @@
 import type { Random } from '@muster/runtime/time/random.ts'
-import type { Instance, InstanceState, PlaceMark } from '../src/cloud/cloud.ts'
+import type { Instance, InstanceState, InstanceTags } from '../src/cloud/cloud.ts'
 
-/** How a simulated cloud lies. Parts are from 0 to 1. */
-export interface CloudLies {
-  /** Creates whose answer is lost though the instance is made. */
-  readonly lostAnswers: number
-  /** Creates that fail with 503 and make nothing. */
+/** Faults that a simulated cloud injects. Probabilities range from 0 to 1. */
+export interface CloudFaults {
+  /** Probability that a create succeeds but its response is lost. */
+  readonly lostResponses: number
+  /** Probability that a create fails with 503 and has no effect. */
   readonly refusals: number
-  /** Instances that are in no list at first, for up to so long. */
+  /** Maximum delay before a new instance appears in lists. */
   readonly listDelayMs: number
-  /** Instances that a list leaves out by chance. */
+  /** Probability that a list omits an instance. */
   readonly omissions: number
-  /** Instances that fail or never join. */
+  /** Probability that an instance fails or never joins. */
   readonly badBoots: number
-  /** Creates that make two instances, as when a server on the way repeats a request. @default 0 */
-  readonly doubles?: number
+  /** Probability that a create yields two instances, as when a proxy retries the request. @default 0 */
+  readonly duplicates?: number
 }
 
-/** A machine of a simulated cloud. Times are epoch milliseconds. */
+/** A machine in a simulated cloud. Times are epoch milliseconds. */
 export interface SimulatedMachine {
   readonly id: string
-  readonly mark: PlaceMark
+  readonly tags: InstanceTags
   readonly createdAt: number
-  /** It was not asked for. */
-  readonly isDouble: boolean
+  /** Whether the cloud created it as an unrequested duplicate. */
+  readonly isDuplicate: boolean
   readonly listedFrom: number
   readonly bootsAt: number
   state: InstanceState
-  gonesAt: number
+  goneAt: number
   hasTried: boolean
-  /** Until then no member hears it. */
+  /** The machine is unreachable until this time. */
   silentUntil: number
 }
 
-/** A cloud without a second side: machines come, boot, are deleted, and what the cloud says of them is often old. */
+/**
+ * An in-process, eventually consistent cloud: machines are created, boot and are deleted, and responses are often
+ * stale.
+ */
 export class SimulatedCloud {
-  /** All that there ever were. */
+  /** Every machine ever created, by ID. */
   readonly machines = new Map<string, SimulatedMachine>()
-  /** Those that were there at the last look. */
+  /** Machines that existed at the last call of `living`. */
   #living: readonly SimulatedMachine[] = []
   readonly #number: number
   readonly #random: Random
-  readonly #lies: CloudLies
+  readonly #faults: CloudFaults
   readonly #isCreateRepeatable: boolean
   #count = 0
-  /** How often a machine was made, ended or cut off. */
+  /** Number of times a machine was created, deleted or partitioned. */
   changes = 0
   #seen = { changes: -1, until: 0 }
-  /** Instances that the account may have. */
+  /** Maximum number of instances in the account. */
   quota = Number.POSITIVE_INFINITY
-  /** Whether further spot machines can be had. */
-  hasSpotRoom = true
-  /** No machine that is made now ever boots. */
+  /** Whether more spot instances can be launched. */
+  hasSpotCapacity = true
+  /** If true, new machines never boot. */
   isImageBroken = false
-  /** When it has refused machines for lack of quota. */
+  /** Times at which a create was rejected for exceeding the quota. */
   readonly fullAt: number[] = []
 
-  /** @param number - of the cloud: machines of two clouds never have the same id */
-  constructor(number: number, random: Random, lies: CloudLies, isCreateRepeatable: boolean) {
+  /** @param number - distinguishes this cloud, so that machine IDs are unique across clouds */
+  constructor(number: number, random: Random, faults: CloudFaults, isCreateRepeatable: boolean) {
     this.#number = number
     this.#random = random
-    this.#lies = lies
+    this.#faults = faults
     this.#isCreateRepeatable = isCreateRepeatable
   }
 
-  /** @returns the id, `ambiguous` after a lost answer, or why nothing was made */
-  create(mark: PlaceMark, now: number, isSpot = false): string {
-    const former = this.living(now).find((one) => one.mark.name === mark.name)
+  /** @returns the instance ID, `ambiguous` if the response is lost, or an error code */
+  create(tags: InstanceTags, now: number, isSpot = false): string {
+    const former = this.living(now).find((one) => one.tags.name === tags.name)
     if (this.#isCreateRepeatable && former !== undefined) return former.id
-    if (this.#happens(this.#lies.refusals)) return 'unavailable'
+    if (this.#happens(this.#faults.refusals)) return 'unavailable'
     if (this.living(now).length >= this.quota) {
       this.fullAt.push(now)
       return 'quota'
     }
-    if (isSpot && !this.hasSpotRoom) return 'capacity'
-    const id = this.#make(mark, now, false)
-    if (this.#lies.doubles !== undefined && this.#happens(this.#lies.doubles)) this.#make(mark, now, true)
-    return this.#happens(this.#lies.lostAnswers) ? 'ambiguous' : id
+    if (isSpot && !this.hasSpotCapacity) return 'capacity'
+    const id = this.#make(tags, now, false)
+    if (this.#faults.duplicates !== undefined && this.#happens(this.#faults.duplicates)) this.#make(tags, now, true)
+    return this.#happens(this.#faults.lostResponses) ? 'ambiguous' : id
   }
 
-  #make(mark: PlaceMark, now: number, isDouble: boolean): string {
+  #make(tags: InstanceTags, now: number, isDuplicate: boolean): string {
     this.#count += 1
     this.changes += 1
     const id = `vm-${this.#number}-${this.#count}`
     const machine: SimulatedMachine = {
-      isDouble,
+      isDuplicate,
       id,
-      mark,
+      tags,
       createdAt: now,
-      listedFrom: now + this.#random.fraction() * this.#lies.listDelayMs,
+      listedFrom: now + this.#random.fraction() * this.#faults.listDelayMs,
       bootsAt:
-        this.isImageBroken || this.#happens(this.#lies.badBoots)
+        this.isImageBroken || this.#happens(this.#faults.badBoots)
           ? Number.POSITIVE_INFINITY
           : now + 20_000 + this.#random.integer(300_000),
       state: 'running',
-      gonesAt: Number.POSITIVE_INFINITY,
+      goneAt: Number.POSITIVE_INFINITY,
       hasTried: false,
       silentUntil: 0,
     }
@@ -105,32 +108,36 @@ export class SimulatedCloud {
 
   list(now: number): readonly Instance[] {
     return this.living(now)
-      .filter(({ listedFrom }) => listedFrom <= now && !this.#happens(this.#lies.omissions))
+      .filter(({ listedFrom }) => listedFrom <= now && !this.#happens(this.#faults.omissions))
       .map((one) => this.#shown(one))
   }
 
-  look(id: string, now: number): Instance | undefined {
+  get(id: string, now: number): Instance | undefined {
     const machine = this.machines.get(id)
-    return machine === undefined || machine.gonesAt <= now ? undefined : this.#shown(machine)
+    return machine === undefined || machine.goneAt <= now ? undefined : this.#shown(machine)
   }
 
-  remove(id: string, now: number): void {
+  delete(id: string, now: number): void {
     const machine = this.machines.get(id)
     if (machine === undefined || machine.state === 'ending') return
     this.changes += 1
     machine.state = 'ending'
-    machine.gonesAt = now + this.#random.integer(30_000)
+    machine.goneAt = now + this.#random.integer(30_000)
   }
 
-  /** Gives the same array again as long as no machine comes or goes. @param now - never earlier than before */
+  /**
+   * Returns the machines that exist. The array keeps its identity until a machine is added or removed.
+   *
+   * @param now - must not decrease between calls
+   */
   living(now: number): readonly SimulatedMachine[] {
-    if (this.#living.some(({ gonesAt }) => gonesAt <= now)) {
-      this.#living = this.#living.filter(({ gonesAt }) => gonesAt > now)
+    if (this.#living.some(({ goneAt }) => goneAt <= now)) {
+      this.#living = this.#living.filter(({ goneAt }) => goneAt > now)
     }
     return this.#living
   }
 
-  /** Cuts a machine off from all others. */
+  /** Makes a machine unreachable until the given time. */
   mute(id: string, until: number): void {
     const machine = this.machines.get(id)
     if (machine === undefined) return
@@ -138,24 +145,24 @@ export class SimulatedCloud {
     machine.silentUntil = until
   }
 
-  /** Ids of machines that an agent has asked for since then for one place. */
+  /** IDs of the machines that an agent has requested for one record since the given time. */
   madeFor(name: string, since: number): readonly string[] {
     const all = [...this.machines.values()]
-    return all.filter((one) => one.mark.name === name && one.createdAt > since && !one.isDouble).map(({ id }) => id)
+    return all.filter((one) => one.tags.name === name && one.createdAt > since && !one.isDuplicate).map(({ id }) => id)
   }
 
-  /** Whether any machine was made, ended, cut off, has booted or is gone since this was asked last. */
+  /** Whether any machine was created, deleted, partitioned, booted or removed since the last call. */
   hasChanged(now: number): boolean {
     if (this.#seen.changes === this.changes && now < this.#seen.until) return false
     this.#seen = { changes: this.changes, until: this.nextChangeAt(now) }
     return true
   }
 
-  /** When the next machine boots, is gone or is heard again, if nobody does anything. */
+  /** Time at which the next machine boots, disappears or becomes reachable again without outside action. */
   nextChangeAt(now: number): number {
     const ahead = (time: number) => (time > now ? time : Infinity)
     return this.living(now).reduce(
-      (next, { bootsAt, gonesAt, silentUntil }) => Math.min(next, ahead(bootsAt), ahead(gonesAt), ahead(silentUntil)),
+      (next, { bootsAt, goneAt, silentUntil }) => Math.min(next, ahead(bootsAt), ahead(goneAt), ahead(silentUntil)),
       Infinity,
     )
   }
@@ -164,7 +171,7 @@ export class SimulatedCloud {
     return this.#random.fraction() < part
   }
 
-  #shown({ id, mark, state, createdAt }: SimulatedMachine): Instance {
-    return { id, mark, state, createdAt, failure: undefined, addresses: [id] }
+  #shown({ id, tags, state, createdAt }: SimulatedMachine): Instance {
+    return { id, tags, state, createdAt, failure: undefined, addresses: [id] }
   }
 }

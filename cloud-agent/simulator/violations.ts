@@ -1,39 +1,47 @@
-import type { Place } from '../src/places/place.ts'
+import type { InstanceRecord } from '../src/lifecycle/instance-record.ts'
 import type { SimulatedCloud } from './simulated-cloud.ts'
 
-/** Notes what must never happen in one cloud, and did. */
+/** Collects invariant violations in one cloud. */
 export interface Violations {
-  /** As sentences. */
+  /** One message per violation. */
   readonly found: readonly string[]
-  /** A place never gets two machines from one agent, whatever the cloud has answered. */
-  checkCreated(place: string): void
-  /** One machine joins for each place, and a head only when the one before is gone. @param former - has joined there before */
-  checkJoined(place: Place, instance: string, former: string | undefined, now: number): void
-  /** What is removed as surplus is no member. @param owner - the place for which it has joined */
-  checkSurplus(instance: string, owner: Place | undefined): void
-  /** Another agent takes over, and knows nothing of what this one has done. */
+  /** Checks that one agent never creates two machines for a record, whatever the cloud responds. */
+  checkCreated(record: string): void
+  /**
+   * Checks that only one machine joins per record, and that a head joins only after its predecessor is gone.
+   *
+   * @param former - the instance that joined for this record earlier, if any
+   */
+  checkJoined(record: InstanceRecord, instance: string, former: string | undefined, now: number): void
+  /**
+   * Checks that garbage collection never deletes a member.
+   *
+   * @param owner - the record for which the instance joined, if any
+   */
+  checkSurplus(instance: string, owner: InstanceRecord | undefined): void
+  /** Resets the checks for a new agent that starts without the previous agent's state. */
   replaceAgent(now: number): void
 }
 
-/** Creates the notes of one cloud. */
+/** Creates the invariant checks for one cloud. */
 export function createViolations(cloud: SimulatedCloud): Violations {
   const found: string[] = []
   const heads = new Set<string>()
   let agentSince = 0
   return {
     found,
-    checkCreated(place) {
-      const made = cloud.madeFor(place, agentSince)
-      if (made.length > 1) found.push(`${made.join(' and ')} were made for one place`)
+    checkCreated(record) {
+      const made = cloud.madeFor(record, agentSince)
+      if (made.length > 1) found.push(`${made.join(' and ')} were created for one record`)
     },
     checkJoined({ slot }, instance, former, now) {
-      if (former !== undefined) found.push(`${former} and ${instance} have joined for one place`)
+      if (former !== undefined) found.push(`${former} and ${instance} joined for one record`)
       if (slot.service !== 'head') return
       for (const { id } of cloud.living(now)) if (heads.has(id)) found.push(`${instance} is a second head beside ${id}`)
       heads.add(instance)
     },
     checkSurplus(instance, owner) {
-      if (owner !== undefined) found.push(`${instance}, a member in the phase ${owner.phase}, counts as surplus`)
+      if (owner !== undefined) found.push(`${instance}, a member in phase ${owner.phase}, was treated as surplus`)
     },
     replaceAgent(now) {
       heads.clear()

@@ -1,340 +1,344 @@
 import type { MemberView } from '@muster/mesh/mesh.ts'
-import type { SpotWish } from '@muster/protocol/wire/clusters.ts'
+import type { SpotSpec } from '@muster/protocol/wire/clusters/clusters.ts'
 import { createSeededRandom, type Random } from '@muster/runtime/time/random.ts'
-import { createSilenceWatch } from '../src/clusters/silence-watch.ts'
-import type { ServiceWish } from '../src/places/change-places.ts'
-import { evictionNews } from '../src/places/eviction-news.ts'
+import { createSilenceWatch } from '../src/health/silence-watch.ts'
 import {
-  EMPTY_LEDGER,
-  type Ledger,
-  type LedgerEffect,
-  type LedgerEvent,
-  nextLedger,
-  type PlaceChange,
-} from '../src/places/ledger.ts'
-import { DEFAULT_LIMITS } from '../src/places/limits.ts'
-import { mayJoin, type PlaceEffect, type PlaceEvent } from '../src/places/next-place.ts'
-import type { Place } from '../src/places/place.ts'
-import { DEFAULT_SILENCE_LIMIT_MS } from '../src/places/silence.ts'
-import { askCloud } from './ask-cloud.ts'
+  type AgentState,
+  EMPTY_STATE,
+  nextState,
+  type RecordChange,
+  type StateEffect,
+  type StateEvent,
+} from '../src/lifecycle/agent-state.ts'
+import type { ServiceSpec } from '../src/lifecycle/diff-desired-state.ts'
+import type { InstanceRecord } from '../src/lifecycle/instance-record.ts'
+import { DEFAULT_LIMITS } from '../src/lifecycle/limits.ts'
+import { DEFAULT_LIVENESS_TIMEOUT_MS } from '../src/lifecycle/liveness.ts'
+import { mayJoin, type RecordEffect, type RecordEvent } from '../src/lifecycle/next-record.ts'
+import { evictionEvent } from '../src/lifecycle/spot-eviction.ts'
+import { callDriver } from './driver-calls.ts'
 import { createEvictions, type Evictions } from './evictions.ts'
 import { createFences } from './fences.ts'
-import { listen } from './listen.ts'
-import { type MissingProtection, misunderstand } from './missing-protection.ts'
+import { listen } from './membership.ts'
+import { distortEvent, type MissingProtection } from './missing-protection.ts'
 import { createQuietTime } from './quiet-time.ts'
-import { headAndWorkers } from './sample-wishes.ts'
-import { type CloudLies, SimulatedCloud, type SimulatedMachine } from './simulated-cloud.ts'
-import { createSlowAnswers, type SlowAnswers } from './slow-answers.ts'
+import { headAndWorkers } from './sample-specs.ts'
+import { type CloudFaults, SimulatedCloud, type SimulatedMachine } from './simulated-cloud.ts'
+import { createSlowResponses, type SlowResponses } from './slow-responses.ts'
 import { createViolations, type Violations } from './violations.ts'
 
 const AGENT = 'simulated'
-const silenceLimitMs = DEFAULT_SILENCE_LIMIT_MS
+const livenessTimeoutMs = DEFAULT_LIVENESS_TIMEOUT_MS
 const limits = DEFAULT_LIMITS
-const bootLimitMs = 900_000
-/** The cluster of each simulated world. */
+const bootTimeoutMs = 900_000
+/** ID of the cluster in every simulated world. */
 export const CLUSTER = 'clu_1'
 const STEP_MS = 5_000
-const LIST_EVERY_MS = 60_000
+const LIST_INTERVAL_MS = 60_000
 
-/** The real ledger with a cloud that lies, in virtual time; the agent may die between any two of its steps. */
+/** Runs the real state machine against a faulty cloud in virtual time. The agent may crash between any two steps. */
 export class World {
   readonly cloud: SimulatedCloud
   readonly random: Random
   readonly isCreateRepeatable: boolean
   now = 1_800_000_000_000
-  /** What is on the agent's disk: the ledger, and the requests whose text is there. */
-  ledger: Ledger = EMPTY_LEDGER
+  /** The agent's persisted state. `#requests` holds the names of records whose create request is persisted too. */
+  state: AgentState = EMPTY_STATE
   #requests = new Set<string>()
-  #effects: LedgerEffect[] = []
-  readonly #answers: SlowAnswers
+  #effects: StateEffect[] = []
+  readonly #responses: SlowResponses
   #listAt = 0
-  /** Places whose token was used, with the instance that used it. */
+  /** Maps each record whose join token was used to the instance that used it. */
   readonly joined: Map<string, string> = new Map()
-  /** Of the cloud in its cluster. */
+  /** Name of this cloud in the cluster definition. */
   name = 'here'
-  wishes: readonly ServiceWish[] = []
-  /** Names of places. */
+  specs: readonly ServiceSpec[] = []
+  /** Names of the records that the owner has drained. */
   drained: ReadonlySet<string> = new Set()
-  /** Of the workers. */
-  spot: SpotWish | undefined
-  /** Whether the machine of a place has a job; left out when there are none. */
-  isBusy: ((place: Place) => boolean) | undefined
-  /** Those that ran when their machine was taken back. */
+  /** Spot policy of the workers. */
+  spot: SpotSpec | undefined
+  /** Whether a record's machine is running a job. Undefined if the simulation has no jobs. */
+  isBusy: ((record: InstanceRecord) => boolean) | undefined
+  /** Number of jobs that were running when their machine was evicted. */
   lostJobs = 0
-  /** Machines that the cloud takes back. */
+  /** Scheduled spot evictions. */
   readonly evictions: Evictions = createEvictions()
-  /** The agent hears nobody. */
+  /** Whether the agent is partitioned from all members. */
   isCutOff = false
-  /** What a mesh tells the agent; without one, it hears each machine that runs. */
+  /** Members according to the mesh. If undefined, the agent sees every running machine. */
   meshView: readonly MemberView[] | undefined
-  /** How often the agent has died. */
+  /** Number of times the agent has crashed. */
   deaths = 0
-  /** Whether a service works, so that those that need it may start. */
+  /** Whether a service is ready, so that its dependents may start. */
   isReady = (service: string): boolean => this.serving(service) > 0
-  /** Hears of each change of a place, as the hooks of a real agent do. */
-  onChange: (change: PlaceChange) => void = () => undefined
+  /** Called for every record change, like the hooks of a real agent. */
+  onChange: (change: RecordChange) => void = () => undefined
   readonly #isFenced = createFences()
   readonly #silenceOf = createSilenceWatch()
   readonly #quiet = createQuietTime(() => this.#inputs())
-  /** Those whose machines finish their work in the quiet time. */
-  #draining: readonly Place[] = []
-  /** When anything may have changed last that others can see. */
+  /** Records that are draining during the current quiet period. */
+  #draining: readonly InstanceRecord[] = []
+  /** Time of the last change that may be visible from outside. */
   changedAt = 0
   readonly #violations: Violations
-  /** What must never happen, and did. */
+  /** Invariant violations found so far. */
   readonly violations: readonly string[]
   readonly #without: MissingProtection | undefined
-  #oldLedger: Ledger = EMPTY_LEDGER
+  #previousState: AgentState = EMPTY_STATE
 
-  /** @param original - of whose state folder this agent has a copy: both use one key and one account */
-  constructor(seed: number, lies: CloudLies, without?: MissingProtection, original?: World) {
+  /** @param original - the agent whose state folder this one is a copy of; both use the same key and account */
+  constructor(seed: number, faults: CloudFaults, without?: MissingProtection, original?: World) {
     this.random = createSeededRandom(seed)
-    this.#answers = createSlowAnswers(this.random)
+    this.#responses = createSlowResponses(this.random)
     this.isCreateRepeatable = seed % 2 === 0
     this.#without = without
     const isRepeatable = this.isCreateRepeatable && without !== 'lock'
-    this.cloud = original?.cloud ?? new SimulatedCloud(seed, this.random, lies, isRepeatable)
+    this.cloud = original?.cloud ?? new SimulatedCloud(seed, this.random, faults, isRepeatable)
     this.#violations = createViolations(this.cloud)
     this.violations = this.#violations.found
     if (original !== undefined) {
       this.now = original.now
-      this.ledger = original.ledger
+      this.state = original.state
       this.joined = new Map(original.joined)
     }
-    this.#tell({ type: 'deployed', cluster: CLUSTER })
+    this.#dispatch({ type: 'deployed', cluster: CLUSTER })
   }
 
-  /** Tells the agent whether another one uses its key. */
-  noticeRival(isThere = true): void {
-    this.#tell({ type: 'rival', isThere })
+  /** Reports to the agent whether another agent uses its key. */
+  noticeDuplicateAgent(isPresent = true): void {
+    this.#dispatch({ type: 'duplicate-agent', isPresent })
   }
 
-  /** Another agent takes over, without the journal of this one; then the cluster is deployed again. */
+  /** Replaces the agent with one that has no journal, then deploys the cluster again. */
   replaceAgent(): void {
-    this.ledger = this.#without === 'first-list' ? { ...EMPTY_LEDGER, former: new Map() } : EMPTY_LEDGER
-    // The mesh tells it anew who is there.
+    this.state = this.#without === 'first-list' ? { ...EMPTY_STATE, orphans: new Map() } : EMPTY_STATE
+    // The new agent rediscovers the members through the mesh.
     this.joined.clear()
     for (const machine of this.cloud.machines.values()) machine.hasTried = false
     this.#violations.replaceAgent(this.now)
     this.#requests = new Set()
     this.#effects = []
-    this.#answers.clear()
+    this.#responses.clear()
     this.#listAt = 0
-    this.#tell({ type: 'deployed', cluster: CLUSTER })
+    this.#dispatch({ type: 'deployed', cluster: CLUSTER })
   }
 
-  wish(count: number, build = 'one'): void {
-    this.wishes = headAndWorkers(count, build, this.spot)
+  desired(count: number, specHash = 'one'): void {
+    this.specs = headAndWorkers(count, specHash, this.spot)
   }
 
-  /** Has about this part of the members drained, and all others resumed. */
+  /** Drains roughly this fraction of the members and resumes all others. */
   drain(part: number): void {
-    const members = [...this.ledger.places.values()].filter(({ phase }) => phase === 'joined')
+    const members = [...this.state.records.values()].filter(({ phase }) => phase === 'joined')
     this.drained = new Set(members.filter(() => this.random.fraction() < part).map(({ name }) => name))
   }
 
-  /** Lets time pass. @param deaths - part of steps in which the agent is killed */
+  /** Advances virtual time. @param deaths - fraction of steps in which the agent is killed */
   run(steps: number, deaths = 0): void {
     for (let step = 0; step < steps; step += 1) {
       this.now += STEP_MS
-      this.#oldLedger = this.ledger
+      this.#previousState = this.state
       if (this.#quiet.lasts(this.now)) this.#passQuietly()
-      else this.#steer()
+      else this.#syncCluster()
       if (this.now >= this.#listAt) {
-        this.#listAt = this.now + LIST_EVERY_MS
-        this.#tell({ type: 'listed', instances: this.cloud.list(this.now) })
+        this.#listAt = this.now + LIST_INTERVAL_MS
+        this.#dispatch({ type: 'listed', instances: this.cloud.list(this.now) })
       }
       const lifetime = this.random.fraction() < deaths ? this.random.integer(6) : Number.POSITIVE_INFINITY
       this.#work(lifetime)
     }
   }
 
-  /** Tells the agent all that it would see by itself. */
-  #steer(): void {
-    const before = this.ledger
+  /** Dispatches the events that the real cluster controller would produce. */
+  #syncCluster(): void {
+    const before = this.state
     if (this.cloud.hasChanged(this.now) || this.evictions.isAny) this.changedAt = this.now
-    for (const [place, event] of this.#answers.arriving(this.now)) this.#tell({ type: 'place', news: { place, event } })
+    for (const [record, event] of this.#responses.arriving(this.now))
+      this.#dispatch({ type: 'record', update: { record, event } })
     this.#bootMachines()
     this.#takeBack()
-    const { news, unheard, doubted } = listen(this)
-    for (const one of news) this.#tell({ type: 'place', news: one })
-    this.#tell({ type: 'silence', ...this.#silenceOf({ unheard, doubted }, this.now) })
-    const wish = { cluster: CLUSTER, cloud: this.name, services: this.wishes, drained: this.drained }
-    this.#tell({ type: 'wish', wish, facts: { isReady: this.isReady } })
-    this.#tell({ type: 'due' })
-    if (this.ledger === before && this.#effects.length + unheard.length + doubted.length === 0) this.#rest()
+    const { updates, unreachable, suspected } = listen(this)
+    for (const one of updates) this.#dispatch({ type: 'record', update: one })
+    this.#dispatch({ type: 'silence', ...this.#silenceOf({ unreachable, suspected }, this.now) })
+    const desired = { cluster: CLUSTER, cloud: this.name, services: this.specs, drained: this.drained }
+    this.#dispatch({ type: 'desired-state', desired, facts: { isReady: this.isReady } })
+    this.#dispatch({ type: 'due' })
+    if (this.state === before && this.#effects.length + unreachable.length + suspected.length === 0) this.#rest()
   }
 
-  /** Until something changes, further steps find nothing to do either, unless they wait for something. */
+  /** Starts a quiet period, unless the agent is waiting for something. */
   #rest(): void {
-    const places = [...this.ledger.places.values()]
-    const isWaiting = this.#answers.isAny || this.evictions.isAny || places.some(({ phase }) => phase === 'wanted')
-    if (isWaiting || this.ledger.alarm !== undefined || this.ledger.silent.size > 0) return
-    this.#draining = this.isBusy === undefined ? [] : places.filter(({ phase }) => phase === 'draining')
-    const until = Math.min(this.cloud.nextChangeAt(this.now), ...places.map(({ dueAt }) => dueAt))
+    const records = [...this.state.records.values()]
+    const isWaiting = this.#responses.isAny || this.evictions.isAny || records.some(({ phase }) => phase === 'pending')
+    if (isWaiting || this.state.alarm !== undefined || this.state.silent.size > 0) return
+    this.#draining = this.isBusy === undefined ? [] : records.filter(({ phase }) => phase === 'draining')
+    const until = Math.min(this.cloud.nextChangeAt(this.now), ...records.map(({ dueAt }) => dueAt))
     this.#quiet.begin(until)
   }
 
-  /** A step in which the agent would hear nothing new. It draws as many numbers as any other: a seed gives one run. */
+  /**
+   * Skips a step in which nothing would change. It draws as many random numbers as a normal step, so runs stay
+   * reproducible.
+   */
   #passQuietly(): void {
-    this.#silenceOf({ unheard: [], doubted: [] }, this.now)
-    for (const _ of ['silence', 'wish', 'due']) this.random.fraction()
+    this.#silenceOf({ unreachable: [], suspected: [] }, this.now)
+    for (const _ of ['silence', 'desired-state', 'due']) this.random.fraction()
   }
 
-  /** All that the agent's decisions depend on besides time. */
+  /** Everything except time that the agent's decisions depend on. */
   #inputs(): readonly unknown[] {
-    const isBusy = this.#draining.every((place) => this.#isWorking(place))
-    const ready = this.wishes.flatMap(({ dependsOn }) => dependsOn.map((service) => this.isReady(service)))
-    const { ledger, wishes, drained, isCutOff, cloud, evictions, meshView } = this
-    return [ledger, wishes, drained, isCutOff, cloud.changes, evictions.isAny, meshView, isBusy, ...ready]
+    const isBusy = this.#draining.every((record) => this.#isWorking(record))
+    const ready = this.specs.flatMap(({ dependsOn }) => dependsOn.map((service) => this.isReady(service)))
+    const { state, specs, drained, isCutOff, cloud, evictions, meshView } = this
+    return [state, specs, drained, isCutOff, cloud.changes, evictions.isAny, meshView, isBusy, ...ready]
   }
 
-  /** Cuts a member off from the others, though its cloud says that it runs. @param forMs - from now */
-  mute(forMs: number, place: string): void {
-    this.cloud.mute(this.joined.get(place) ?? '', this.now + forMs)
+  /** Makes a member unreachable while the cloud still reports it as running. @param forMs - duration, starting now */
+  mute(forMs: number, record: string): void {
+    this.cloud.mute(this.joined.get(record) ?? '', this.now + forMs)
     this.changedAt = this.now
   }
 
-  /** Ends machines whose time has come; the others tell their agent what they know, again and again. */
+  /** Removes evicted machines whose time is up. The others keep reporting their eviction notices to the agent. */
   #takeBack(): void {
     for (const name of this.evictions.due(this.now)) {
       const machine = this.machineOf(name)
-      if (machine === undefined || machine.gonesAt <= this.now) continue
-      if (this.#isWorking(this.ledger.places.get(name))) this.lostJobs += 1
-      machine.gonesAt = this.now
+      if (machine === undefined || machine.goneAt <= this.now) continue
+      if (this.#isWorking(this.state.records.get(name))) this.lostJobs += 1
+      machine.goneAt = this.now
     }
-    for (const place of this.ledger.places.values()) {
-      const event = evictionNews(place, this.evictions.noticeOf(place.name))
-      if (event !== undefined) this.#tell({ type: 'place', news: { place: place.name, event } })
+    for (const record of this.state.records.values()) {
+      const event = evictionEvent(record, this.evictions.noticeOf(record.name))
+      if (event !== undefined) this.#dispatch({ type: 'record', update: { record: record.name, event } })
     }
-    for (const place of this.ledger.places.values()) {
-      if (place.phase !== 'draining' || this.isBusy === undefined || this.#isWorking(place)) continue
-      this.#tell({ type: 'place', news: { place: place.name, event: { type: 'drained' } } })
+    for (const record of this.state.records.values()) {
+      if (record.phase !== 'draining' || this.isBusy === undefined || this.#isWorking(record)) continue
+      this.#dispatch({ type: 'record', update: { record: record.name, event: { type: 'drained' } } })
     }
   }
 
-  #isWorking(place: Place | undefined): boolean {
-    return place !== undefined && this.#without !== 'drain' && this.isBusy?.(place) === true
+  #isWorking(record: InstanceRecord | undefined): boolean {
+    return record !== undefined && this.#without !== 'drain' && this.isBusy?.(record) === true
   }
 
-  /** Names of places whose machines are members. */
+  /** Names of the service's records whose machines have joined. */
   members(service: string): string[] {
-    return this.places(service).flatMap(({ phase, name }) => (phase === 'joined' ? [name] : []))
+    return this.records(service).flatMap(({ phase, name }) => (phase === 'joined' ? [name] : []))
   }
 
-  places(service: string): readonly Place[] {
-    return [...this.ledger.places.values()].filter(({ slot }) => slot.service === service)
+  records(service: string): readonly InstanceRecord[] {
+    return [...this.state.records.values()].filter(({ slot }) => slot.service === service)
   }
 
-  /** The place of a machine that has joined, drawn by chance. */
+  /** Name of a random record whose machine has joined. */
   anyMember(): string {
-    const places = [...this.joined.keys()]
-    return places[this.random.integer(Math.max(1, places.length))] ?? ''
+    const records = [...this.joined.keys()]
+    return records[this.random.integer(Math.max(1, records.length))] ?? ''
   }
 
-  /** The machine that has joined for a place. */
-  machineOf(place: string): SimulatedMachine | undefined {
-    return this.cloud.machines.get(this.joined.get(place) ?? '')
+  /** The machine that joined for a record. */
+  machineOf(record: string): SimulatedMachine | undefined {
+    return this.cloud.machines.get(this.joined.get(record) ?? '')
   }
 
-  /** Whether the other members hear the machine of a place. */
-  isMember({ name, slot }: Place): boolean {
-    const { silentUntil = 0, gonesAt = 0 } = this.machineOf(name) ?? {}
-    return silentUntil <= this.now && gonesAt > this.now && !this.#isFenced(this.ledger, slot)
+  /** Whether other members can reach the record's machine. */
+  isMember({ name, slot }: InstanceRecord): boolean {
+    const { silentUntil = 0, goneAt = 0 } = this.machineOf(name) ?? {}
+    return silentUntil <= this.now && goneAt > this.now && !this.#isFenced(this.state, slot)
   }
 
   serving(service: string): number {
     return this.members(service).length
   }
 
-  #tell(event: LedgerEvent): void {
-    const believed = misunderstand(event, this.#without, this.cloud, this.now)
-    const [{ now, isCreateRepeatable }, chance] = [this, this.random.fraction()]
-    const rules = { now, isCreateRepeatable, chance, agent: AGENT, silenceLimitMs, limits, bootLimitMs }
-    const { ledger, effects, changes } = nextLedger(this.ledger, believed, rules)
-    if (ledger !== this.ledger) this.changedAt = this.now
-    this.ledger = ledger
+  #dispatch(event: StateEvent): void {
+    const believed = distortEvent(event, this.#without, this.cloud, this.now)
+    const [{ now, isCreateRepeatable }, randomness] = [this, this.random.fraction()]
+    const rules = { now, isCreateRepeatable, randomness, agent: AGENT, livenessTimeoutMs, limits, bootTimeoutMs }
+    const { state, effects, changes } = nextState(this.state, believed, rules)
+    if (state !== this.state) this.changedAt = this.now
+    this.state = state
     for (const { after } of changes) if (after.phase === 'gone') this.#requests.delete(after.name)
     for (const change of changes) this.onChange(change)
     this.#effects.push(...effects)
   }
 
-  /** Carries out what is to be done, until nothing is left or the agent dies. */
+  /** Runs queued effects until none is left or the agent crashes. */
   #work(lifetime: number): void {
     if (this.#effects.length > 0) this.changedAt = this.now
     let left = lifetime
-    const later: LedgerEffect[] = []
+    const later: StateEffect[] = []
     for (let effect = this.#effects.shift(); effect !== undefined; effect = this.#effects.shift()) {
-      if (effect.type === 'place' && this.#answers.isAwaited(effect.place)) {
+      if (effect.type === 'record' && this.#responses.isAwaited(effect.record)) {
         later.push(effect)
         continue
       }
       left -= 1
-      // Killed before the request is on disk, before it is sent, or before the answer is.
+      // The crash may come before the request is persisted, before it is sent, or before the response is persisted.
       if (left < 0) break
-      if (effect.type === 'remove-surplus') this.#removeSurplus(effect.instance)
+      if (effect.type === 'delete-surplus') this.#removeSurplus(effect.instance)
       else if (effect.type === 'report-strays') continue
       else if (effect.type === 'check-account') {
-        this.#tell({ type: 'account', account: { id: 'tester', region: undefined } })
+        this.#dispatch({ type: 'account', account: { id: 'tester', region: undefined } })
       } else {
-        const event = this.#perform(effect.place, effect.effect)
+        const event = this.#perform(effect.record, effect.effect)
         left -= 1
         if (left < 0) break
-        this.#takeAnswer(effect, event)
+        this.#applyResponse(effect, event)
       }
     }
     this.#effects = later
     if (left < 0) this.#restart()
   }
 
-  #takeAnswer({ place, effect }: Extract<LedgerEffect, { type: 'place' }>, event: PlaceEvent | undefined): void {
-    if (event === undefined || (effect === 'create' && this.#answers.hold(place, event, this.now))) return
-    this.#tell({ type: 'place', news: { place, event } })
+  #applyResponse({ record, effect }: Extract<StateEffect, { type: 'record' }>, event: RecordEvent | undefined): void {
+    if (event === undefined || (effect === 'create' && this.#responses.delay(record, event, this.now))) return
+    this.#dispatch({ type: 'record', update: { record, event } })
   }
 
   #removeSurplus(instance: string): void {
-    const owner = [...this.ledger.places.values()].find(({ name }) => this.joined.get(name) === instance)
+    const owner = [...this.state.records.values()].find(({ name }) => this.joined.get(name) === instance)
     this.#violations.checkSurplus(instance, owner)
-    this.cloud.remove(instance, this.now)
+    this.cloud.delete(instance, this.now)
   }
 
   #restart(): void {
     this.deaths += 1
-    this.#answers.clear()
-    if (this.#without === 'journal') this.ledger = this.#oldLedger
+    this.#responses.clear()
+    if (this.#without === 'journal') this.state = this.#previousState
     this.#effects = []
     this.#listAt = 0
-    for (const name of this.ledger.places.keys()) {
-      const event: PlaceEvent = { type: 'restarted', wasRequested: this.#requests.has(name) }
-      this.#tell({ type: 'place', news: { place: name, event } })
+    for (const name of this.state.records.keys()) {
+      const event: RecordEvent = { type: 'restarted', wasRequested: this.#requests.has(name) }
+      this.#dispatch({ type: 'record', update: { record: name, event } })
     }
   }
 
-  #perform(name: string, effect: PlaceEffect): PlaceEvent | undefined {
-    const place = this.ledger.places.get(name)
-    if (place === undefined) return undefined
-    if (effect === 'drain') return this.#isWorking(place) ? undefined : { type: 'drained' }
+  #perform(name: string, effect: RecordEffect): RecordEvent | undefined {
+    const record = this.state.records.get(name)
+    if (record === undefined) return undefined
+    if (effect === 'drain') return this.#isWorking(record) ? undefined : { type: 'drained' }
     if (effect === 'create') this.#requests.add(name)
-    const event = askCloud(this.cloud, place, effect, { now: this.now, agent: AGENT })
+    const event = callDriver(this.cloud, record, effect, { now: this.now, agent: AGENT })
     if (effect === 'create') this.#violations.checkCreated(name)
     return event
   }
 
-  /** Machines that have booted show their token, once. */
+  /** Lets each machine that has booted present its join token, once. */
   #bootMachines(): void {
     for (const machine of this.cloud.living(this.now)) {
       if (machine.bootsAt > this.now || machine.hasTried || machine.state !== 'running') continue
-      const place = this.ledger.places.get(machine.mark.name)
-      // An agent without its journal may find its place later.
-      if (place === undefined) continue
+      const record = this.state.records.get(machine.tags.name)
+      // An agent without its journal may adopt the machine later.
+      if (record === undefined) continue
       machine.hasTried = true
       const peer = `peer of ${machine.id}`
-      const member = this.joined.get(place.name)
-      if (this.#without !== 'token' && (member !== undefined || !mayJoin(place, peer))) continue
-      this.#violations.checkJoined(place, machine.id, member, this.now)
-      this.joined.set(place.name, machine.id)
-      const event = { type: 'joined', peer, address: machine.id, isWorker: place.slot.service !== 'head' } as const
-      this.#tell({ type: 'place', news: { place: place.name, event } })
+      const member = this.joined.get(record.name)
+      if (this.#without !== 'token' && (member !== undefined || !mayJoin(record, peer))) continue
+      this.#violations.checkJoined(record, machine.id, member, this.now)
+      this.joined.set(record.name, machine.id)
+      const event = { type: 'joined', peer, address: machine.id, isWorker: record.slot.service !== 'head' } as const
+      this.#dispatch({ type: 'record', update: { record: record.name, event } })
     }
   }
 }

@@ -2,7 +2,7 @@ import { runCommandLine } from '@muster/runtime/commands/command-line.ts'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
 import { stopSignals } from '@muster/runtime/lifecycle/signals.ts'
 import type { AgentIo } from './commands/agent-io.ts'
-import { COMMAND_LINE } from './commands/program.ts'
+import { COMMAND_LINE } from './program.ts'
 
 const { drain, now } = stopSignals()
 now.addEventListener('abort', () => process.exit(EXIT.failed), { once: true })
@@ -19,11 +19,11 @@ const io: AgentIo = {
   },
 }
 
-// A reader that has seen enough (head, less) is no failure.
+// A closed pipe (`head`, `less`) is not an error.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code === 'EPIPE') process.exit(EXIT.done)
   throw error
 })
 
-// Not awaited at the top level: the single executable holds CommonJS, which has no such await.
+// No top-level await, because the single executable is bundled as CommonJS.
 void runCommandLine(COMMAND_LINE, io, process.argv.slice(2))

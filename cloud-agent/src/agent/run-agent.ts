@@ -1,88 +1,96 @@
 import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
 import { Secret } from '@muster/protocol/secret.ts'
-import { createNotifier, createNotifyService, type NotifyEnvironment } from '@muster/runtime/lifecycle/sd-notify.ts'
+import {
+  createNotifyService,
+  createSystemdNotifier,
+  type NotifyEnvironment,
+} from '@muster/runtime/lifecycle/sd-notify.ts'
 import { runServices, type Service } from '@muster/runtime/lifecycle/service.ts'
-import { createFullCloud } from '../clusters/full-cloud.ts'
-import { createReadyElsewhere } from '../clusters/ready-elsewhere.ts'
-import { createSteering } from '../clusters/steering.ts'
-import { createQuestions } from '../consoles/question-service.ts'
+import { createConsoleRequests } from '../consoles/console-requests.ts'
 import { createAgentControl } from '../control/agent-control.ts'
 import { listMachines } from '../control/machine-list.ts'
-import { collectNews } from '../exchange/agent-news.ts'
-import { createExchangeService } from '../exchange/exchange-service.ts'
-import { createRivalWatch } from '../exchange/rival-watch.ts'
-import { takeAnswer } from '../exchange/take-answer.ts'
-import { createOwnerService } from '../owner/owner-service.ts'
-import { mayExist } from '../places/place.ts'
-import { type AgentDeps, type AgentParts, createAgentParts } from './agent-parts.ts'
-import { type Enrollment, readEnrollment, replaced, writeEnrollment } from './enrollment.ts'
+import { collectStatus } from '../coordinator-sync/agent-status.ts'
+import { applyResponse } from '../coordinator-sync/apply-response.ts'
+import { createDuplicateAgentDetector } from '../coordinator-sync/duplicate-agent.ts'
+import { createSyncService } from '../coordinator-sync/sync-service.ts'
+import { type Enrollment, readEnrollment, replaced, writeEnrollment } from '../enrollment/enrollment.ts'
+import { createFailoverController } from '../failover/failover-controller.ts'
+import { mayExist } from '../lifecycle/instance-record.ts'
+import { createOrderService } from '../orders/order-service.ts'
+import { createClusterController } from '../provisioning/cluster-controller.ts'
+import { createRemoteReadiness } from '../provisioning/remote-readiness.ts'
+import { type AgentComponents, type AgentDeps, createAgentComponents } from './agent-components.ts'
 
-/** How long each part may take to end. What was asked of the cloud is found again at the next start. */
-const STOP_LIMIT_MS = 10_000
+/** Shutdown timeout for each service. Cloud calls that are cut short are recovered on the next start. */
+const STOP_TIMEOUT_MS = 10_000
 const RUN_BYTES = 12
 
-/** How the agent runs. */
+/** Options for `runAgent`. */
 export interface RunOptions {
   readonly notify: NotifyEnvironment
   readonly signal: AbortSignal
 }
 
 /**
- * Runs the agent until the signal aborts. Its machines run on.
+ * Runs the agent until the signal aborts. Its machines keep running afterwards.
  *
- * @throws {AgentError} replaced - the cloud has another agent; {MeshError} no address can be used
+ * @throws {AgentError} replaced - the cloud has a different agent; {MeshError} no listen address is usable
  */
 export async function runAgent(deps: AgentDeps, { notify, signal }: RunOptions): Promise<void> {
   const { clock, log } = deps
-  const parts = await createAgentParts(deps)
-  const { clusters, keeper, offers, changed } = parts
-  const contact = { isAnswered: false }
-  const elsewhere = createReadyElsewhere({ ...parts, clock, deployments: parts.deployments.all })
+  const components = await createAgentComponents(deps)
+  const { clusters, reconciler, catalogPoller, changed } = components
+  const contact = { isConnected: false }
+  const elsewhere = createRemoteReadiness({ ...components, clock, deployments: components.deployments.all })
   const services: readonly Service[] = [
     createAgentControl({
       ...deps,
       stateFolder: deps.settings.stateFolder,
-      machines: (abort) => machinesOf(parts, abort),
-      tryAgain() {
-        keeper.tell({ type: 'repaired' })
-        offers.lookAgain()
+      machines: (abort) => machinesOf(components, abort),
+      retryNow() {
+        reconciler.dispatch({ type: 'repaired' })
+        catalogPoller.refresh()
       },
     }),
-    // Before machines are asked for: each needs a token with which it can join.
+    // The mesh must start before the reconciler, because every launch needs a join token.
     clusters.service,
-    keeper.service,
-    offers.service,
+    reconciler.service,
+    catalogPoller.service,
     elsewhere.service,
-    parts.handovers.service,
-    createFullCloud({ ...parts, clock, identity: deps.keys.identity, limits: parts.power.limits }),
-    parts.budgets.service,
-    createSteering({ ...parts, clock, elsewhere }),
-    createOwnerService({ ...parts, clock }),
-    ...createExchange(deps, parts, contact),
+    components.failoverFence.service,
+    createFailoverController({ ...components, clock, identity: deps.keys.identity, limits: components.power.limits }),
+    components.budgets.service,
+    createClusterController({ ...components, clock, elsewhere }),
+    createOrderService({ ...components, clock }),
+    ...createSyncServices(deps, components, contact),
     createNotifyService({
       clock,
-      notifier: createNotifier({ log, environment: notify }),
+      notifier: createSystemdNotifier({ log, environment: notify }),
       environment: notify,
-      status: () => statusLine(parts, contact.isAnswered),
-      changed: changed.rung,
+      status: () => statusLine(components, contact.isConnected),
+      changed: changed.next,
     }),
   ]
-  await runServices(services, { signal, stopTimeoutMs: STOP_LIMIT_MS, clock, log })
+  await runServices(services, { signal, stopTimeoutMs: STOP_TIMEOUT_MS, clock, log })
 }
 
-async function machinesOf({ keeper, seen, mark }: AgentParts, signal: AbortSignal) {
-  const instances = await seen.cloud.list(signal)
-  return listMachines(keeper.ledger(), instances, mark)
+async function machinesOf({ reconciler, instanceCache, agentTag }: AgentComponents, signal: AbortSignal) {
+  const instances = await instanceCache.cloud.list(signal)
+  return listMachines(reconciler.state(), instances, agentTag)
 }
 
-function createExchange(deps: AgentDeps, parts: AgentParts, contact: { isAnswered: boolean }): readonly Service[] {
+function createSyncServices(
+  deps: AgentDeps,
+  components: AgentComponents,
+  contact: { isConnected: boolean },
+): readonly Service[] {
   const { clock, settings, api } = deps
-  const { deployments, events, changed, power, coordinator, refusals } = parts
+  const { deployments, events, changed, power, coordinator, refusals } = components
   const now = () => clock.now()
   const run = encodeBase64url(deps.random.bytes(RUN_BYTES))
-  const followRivals = createRivalFollower(run, deps, parts)
+  const checkForDuplicate = createDuplicateAgentGuard(run, deps, components)
   const sources = {
-    ...parts,
+    ...components,
     driver: settings.driver.name,
     run,
     defaultImage: settings.defaultImage,
@@ -92,57 +100,64 @@ function createExchange(deps: AgentDeps, parts: AgentParts, contact: { isAnswere
   }
   let { enrollment } = deps
   const ownApi = () => api.withToken(new Secret(enrollment.agent.token)).clouds
-  const questions = createQuestions({ ...deps, api: ownApi, answer: parts.answerConsole })
-  const exchange = createExchangeService({
+  const consoleRequests = createConsoleRequests({ ...deps, api: ownApi, response: components.handleConsole })
+  const exchange = createSyncService({
     ...deps,
     api: ownApi,
-    news: () => collectNews(sources),
+    status: () => collectStatus(sources),
     changed,
-    async take(answer, signal) {
-      questions.take(answer.questions ?? [])
+    async apply(response, signal) {
+      consoleRequests.apply(response.consoleRequests ?? [])
       await coordinator.learn(signal)
-      power.set(answer.isEnabled)
-      if (parts.notices.take(answer.notices ?? [])) changed.ring()
-      const mayAskSoon = followRivals(answer.formerRun)
-      return (await takeAnswer(answer, { ...parts, log: deps.log, now })) && mayAskSoon
+      power.set(response.isEnabled)
+      if (components.notices.apply(response.notices ?? [])) changed.notify()
+      const mayPollSoon = checkForDuplicate(response.formerRun)
+      return (await applyResponse(response, { ...components, log: deps.log, now })) && mayPollSoon
     },
-    onEventsTold: events.confirm,
+    onEventsAcknowledged: events.confirm,
     async onUnknown() {
       enrollment = await renewedEnrollment(settings.stateFolder, enrollment)
     },
-    onContact(isAnswered) {
-      if (contact.isAnswered === isAnswered) return
-      contact.isAnswered = isAnswered
-      changed.ring()
+    onContact(isConnected) {
+      if (contact.isConnected === isConnected) return
+      contact.isConnected = isConnected
+      changed.notify()
     },
   })
-  return [questions.service, exchange]
+  return [consoleRequests.service, exchange]
 }
 
-/** Stops creating while another agent has the same key. The result says whether the coordinator may be asked again soon. */
-function createRivalFollower(run: string, { clock, log }: AgentDeps, { keeper }: AgentParts) {
-  const watch = createRivalWatch(run)
+/**
+ * Suspends launches while another agent uses the same key. The returned function reports whether the next poll may
+ * follow immediately.
+ */
+function createDuplicateAgentGuard(run: string, { clock, log }: AgentDeps, { reconciler }: AgentComponents) {
+  const watch = createDuplicateAgentDetector(run)
   return (formerRun: string | undefined): boolean => {
-    const hadRival = keeper.ledger().alarm?.reason === 'other-agent'
-    const hasRival = watch(formerRun, clock.now())
-    if (hasRival !== hadRival) keeper.tell({ type: 'rival', isThere: hasRival })
-    if (hasRival && !hadRival) log.error({}, 'another agent uses the same key; nothing is created')
-    // Each ends the request of the other, so they ask less often once they have told of it.
-    return !(hasRival && hadRival)
+    const hadDuplicate = reconciler.state().alarm?.reason === 'other-agent'
+    const hasDuplicate = watch(formerRun, clock.now())
+    if (hasDuplicate !== hadDuplicate) reconciler.dispatch({ type: 'duplicate-agent', isPresent: hasDuplicate })
+    if (hasDuplicate && !hadDuplicate) log.error({}, 'another agent is using the same key; launches are suspended')
+    // The two agents cancel each other's long polls, so both slow down once the problem has been reported.
+    return !(hasDuplicate && hadDuplicate)
   }
 }
 
-/** The enrollment after this agent was enrolled anew while it runs. @throws {AgentError} replaced - it was not */
+/**
+ * Reloads the enrollment, in case the agent was re-enrolled while running.
+ *
+ * @throws {AgentError} replaced - it was not re-enrolled
+ */
 async function renewedEnrollment(stateFolder: string, known: Enrollment): Promise<Enrollment> {
   const latest = (await readEnrollment(stateFolder)) ?? known
   if (latest.agent.token !== known.agent.token && latest.agent.cloudId === known.agent.cloudId) return latest
-  // Written down, since after a restart it would delete the machines of its successor before it is told.
+  // Persist this. Otherwise a restarted agent could delete its successor's machines before it reaches the coordinator.
   if (latest.agent.token === known.agent.token) await writeEnrollment(stateFolder, { ...latest, isReplaced: true })
   throw replaced(known)
 }
 
-function statusLine({ keeper, deployments, power }: AgentParts, isAnswered: boolean): string {
-  const machines = [...keeper.ledger().places.values()].filter(mayExist).length
-  const contact = isAnswered ? '' : '; the coordinator does not answer'
-  return `${machines} machines of ${deployments.all().size} clusters${power.isOn() ? '' : '; switched off'}${contact}`
+function statusLine({ reconciler, deployments, power }: AgentComponents, isConnected: boolean): string {
+  const machines = [...reconciler.state().records.values()].filter(mayExist).length
+  const contact = isConnected ? '' : '; coordinator unreachable'
+  return `${machines} machines in ${deployments.all().size} clusters${power.isOn() ? '' : '; disabled'}${contact}`
 }

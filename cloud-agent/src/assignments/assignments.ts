@@ -1,75 +1,76 @@
-import { MeshError } from '@muster/mesh/fault.ts'
 import type { PeerId } from '@muster/mesh/mesh.ts'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
-import { hasSucceeded } from '@muster/protocol/wire/apply-success.ts'
+import { MeshError } from '@muster/mesh/mesh-error.ts'
+import { decodeJson, encodeJson } from '@muster/protocol/encoding/json.ts'
 import {
   type Assignment,
-  type AssignmentNews,
   AssignmentRequest,
-  type MoveAnswer,
-} from '@muster/protocol/wire/assignments.ts'
-import type { Bell } from '@muster/runtime/async/bell.ts'
+  type AssignmentResponse,
+  type MoveStatus,
+} from '@muster/protocol/wire/clusters/assignments.ts'
+import { hasSucceeded } from '@muster/protocol/wire/machines/apply-result.ts'
+import type { Notifier } from '@muster/runtime/async/notifier.ts'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
-import type { Ledger } from '../places/ledger.ts'
-import { isWorking, type Place } from '../places/place.ts'
-import { type ServiceAssignment, serviceAssignment } from './assignment.ts'
+import type { AgentState } from '../lifecycle/agent-state.ts'
+import { type InstanceRecord, isWorking } from '../lifecycle/instance-record.ts'
 import type { ContextNotices } from './context-notices.ts'
-import { type MachineWord, openMachineWords } from './machine-words.ts'
+import { type MachineStatus, openMachineStatuses } from './machine-statuses.ts'
+import { type ServiceAssignment, serviceAssignment } from './service-assignment.ts'
 
-/** Tells machines what they shall be. */
+/** Serves each machine its assignment: context, secrets, and whether to drain. */
 export interface Assignments {
   /**
-   * Answers a machine of a cluster, with nothing when there is no news; rejects when it holds no place.
+   * Handles a machine's long poll. Returns an empty response if nothing changed, and rejects peers without an instance
+   * record.
    *
-   * @param signal - aborts when the machine no longer waits
+   * @param signal - aborts when the machine disconnects
    */
-  answer(cluster: string, request: Uint8Array, peer: PeerId, signal: AbortSignal): Promise<Uint8Array>
-  /** What the machine of a place has told last. */
-  wordOf(place: string): MachineWord | undefined
+  handle(cluster: string, request: Uint8Array, peer: PeerId, signal: AbortSignal): Promise<Uint8Array>
+  /** The latest status reported by a record's machine. */
+  statusOf(record: string): MachineStatus | undefined
 }
 
-/** What assignments depend on. */
+/** Dependencies of `createAssignments`. */
 export interface AssignmentsDeps {
   readonly clock: Clock
-  readonly journal: Parameters<typeof openMachineWords>[0]
+  readonly journal: Parameters<typeof openMachineStatuses>[0]
   readonly notices: Pick<ContextNotices, 'of' | 'all'>
-  /** Rings after changes of ledger, deployments or notices. */
-  readonly changed: Bell
-  ledger(): Pick<Ledger, 'places'>
+  /** Fires when the state, the deployments or the notices change. */
+  readonly changed: Notifier
+  state(): Pick<AgentState, 'records'>
   deploymentOf(cluster: string): Deployment | undefined
-  /** A machine has told something new of its context. */
-  onWord(place: Place, word: MachineWord): void
-  /** A machine says whether its cloud takes it back; said again and again. */
-  onEviction(place: Place, eviction: AssignmentRequest['eviction']): void
-  /** A machine says whether it wants to be moved; said again and again. */
-  onMove(place: Place, wish: AssignmentRequest['move']): void
-  /** What has become of that wish. */
-  answerMover(place: Place, deployment: Deployment): MoveAnswer | undefined
-  /** A machine that was told to drain has no more work; said again and again. */
-  onDrained(place: Place): void
+  /** Called when a machine reports a new context state. */
+  onStatus(record: InstanceRecord, status: MachineStatus): void
+  /** Called on every poll with the machine's eviction notice, if any. */
+  onEviction(record: InstanceRecord, eviction: AssignmentRequest['eviction']): void
+  /** Called on every poll with the machine's move request, if any. */
+  onMove(record: InstanceRecord, moveRequest: AssignmentRequest['move']): void
+  /** Returns the current response to a machine's move request. */
+  moveResponseFor(record: InstanceRecord, deployment: Deployment): MoveStatus | undefined
+  /** Called, possibly repeatedly, when a draining machine reports that it has no work left. */
+  onDrained(record: InstanceRecord): void
 }
 
-/** A machine may ask before the agent has written down that it has joined. */
-const UNKNOWN_LIMIT_MS = 10_000
+/** How long to wait for an unknown peer's record. A machine may poll before its join has been recorded. */
+const UNKNOWN_MEMBER_TIMEOUT_MS = 10_000
 
-/** Assignments by ledger and deployments. */
+/** Creates the assignment handler, which derives assignments from the agent's state and deployments. */
 export function createAssignments(deps: AssignmentsDeps): Assignments {
   const { clock, changed } = deps
-  const words = openMachineWords(deps.journal)
+  const statuses = openMachineStatuses(deps.journal)
   let known = new WeakMap<Deployment, Map<string, ServiceAssignment>>()
   let noticed = deps.notices.all()
 
-  let index = indexMembers(deps.ledger())
+  let index = indexMembers(deps.state())
 
-  /** Each change wakes all machines that wait, so none of them looks at all places. */
-  const placeOf = (cluster: string, peer: PeerId) => {
-    const ledger = deps.ledger()
-    if (index.places !== ledger.places) index = indexMembers(ledger)
+  /** Every change wakes all waiting polls, so lookups use an index instead of scanning all records. */
+  const recordOf = (cluster: string, peer: PeerId) => {
+    const state = deps.state()
+    if (index.records !== state.records) index = indexMembers(state)
     return index.members.get(`${cluster} ${peer}`)
   }
 
-  /** One text for all machines of a service: there may be thousands that ask. */
+  /** Cached per service, because thousands of machines may be polling. */
   const serviceOf = (deployment: Deployment, service: string) => {
     if (noticed !== deps.notices.all()) known = new WeakMap()
     noticed = deps.notices.all()
@@ -81,81 +82,87 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
   }
 
   const assignmentOf = (cluster: string, peer: PeerId): Assignment | undefined => {
-    const place = placeOf(cluster, peer)
+    const record = recordOf(cluster, peer)
     const deployment = deps.deploymentOf(cluster)
-    if (place === undefined || deployment === undefined) return undefined
-    const { working, draining } = serviceOf(deployment, place.slot.service)
-    return isWorking(place) ? working : draining
+    if (record === undefined || deployment === undefined) return undefined
+    const { working, draining } = serviceOf(deployment, record.slot.service)
+    return isWorking(record) ? working : draining
   }
 
-  /** Undefined while the machine knows all. */
-  const newsOf = (cluster: string, peer: PeerId, request: AssignmentRequest): AssignmentNews | undefined => {
+  /** Returns undefined while the machine is up to date. */
+  const updatesOf = (cluster: string, peer: PeerId, request: AssignmentRequest): AssignmentResponse | undefined => {
     const assignment = assignmentOf(cluster, peer)
-    const isNew = assignment?.digest !== request.holding
-    const known = request.moveAnswer
+    const isNew = assignment?.digest !== request.received
+    const known = request.moveStatus
     if (assignment === undefined || known === undefined) return isNew ? assignment : undefined
-    const [place, deployment] = [placeOf(cluster, peer), deps.deploymentOf(cluster)]
-    const moveAnswer = place && deployment && deps.answerMover(place, deployment)
-    if (!isNew && moveAnswer?.state === known?.state) return undefined
-    return moveAnswer === undefined ? assignment : { ...assignment, moveAnswer }
+    const [record, deployment] = [recordOf(cluster, peer), deps.deploymentOf(cluster)]
+    const moveStatus = record && deployment && deps.moveResponseFor(record, deployment)
+    if (!isNew && moveStatus?.state === known?.state) return undefined
+    return moveStatus === undefined ? assignment : { ...assignment, moveStatus }
   }
 
   const listen = (cluster: string, peer: PeerId, request: AssignmentRequest) => {
-    const place = placeOf(cluster, peer)
+    const record = recordOf(cluster, peer)
     const deployment = deps.deploymentOf(cluster)
-    if (place === undefined || deployment === undefined) return
-    const { working, draining } = serviceOf(deployment, place.slot.service)
-    const isCurrent = request.holding === working.digest || request.holding === draining.digest
-    const context = isCurrent ? contextWord(working, request) : words.of(place.name)?.context
-    const word = { at: clock.now(), context, summary: request.summary }
-    if (words.note(place.name, word)) deps.onWord(place, word)
-    deps.onEviction(place, request.eviction)
-    deps.onMove(place, request.move)
-    words.keep(deps.ledger().places)
+    if (record === undefined || deployment === undefined) return
+    const { working, draining } = serviceOf(deployment, record.slot.service)
+    const isCurrent = request.received === working.digest || request.received === draining.digest
+    const context = isCurrent ? contextStatus(working, request) : statuses.of(record.name)?.context
+    const status = { at: clock.now(), context, summary: request.summary }
+    if (statuses.note(record.name, status)) deps.onStatus(record, status)
+    deps.onEviction(record, request.eviction)
+    deps.onMove(record, request.move)
+    statuses.keep(deps.state().records)
   }
 
-  /** Said of an assignment in which the machine was told to drain: an older word does not count. */
-  const drainedPlace = (cluster: string, peer: PeerId, request: AssignmentRequest) => {
-    const place = placeOf(cluster, peer)
+  /** Trust `isDrained` only if the machine has the current draining assignment. An older report is stale. */
+  const drainedRecord = (cluster: string, peer: PeerId, request: AssignmentRequest) => {
+    const record = recordOf(cluster, peer)
     const deployment = deps.deploymentOf(cluster)
-    if (!request.isDrained || place === undefined || deployment === undefined || isWorking(place)) return undefined
-    return request.holding === serviceOf(deployment, place.slot.service).draining.digest ? place : undefined
+    if (!request.isDrained || record === undefined || deployment === undefined || isWorking(record)) return undefined
+    return request.received === serviceOf(deployment, record.slot.service).draining.digest ? record : undefined
   }
 
   return {
-    wordOf: words.of,
-    async answer(cluster, bytes, peer, signal) {
+    statusOf: statuses.of,
+    async handle(cluster, bytes, peer, signal) {
       const request = decodeJson(AssignmentRequest, bytes)
-      if (request === undefined) throw new MeshError('malformed', 'The question has an unknown format')
-      const limitMs = assignmentOf(cluster, peer) === undefined ? UNKNOWN_LIMIT_MS : request.waitMs
+      if (request === undefined) throw new MeshError('malformed', 'The request is malformed')
+      const timeoutMs = assignmentOf(cluster, peer) === undefined ? UNKNOWN_MEMBER_TIMEOUT_MS : request.waitMs
       listen(cluster, peer, request)
-      const deadline = timeoutSignal(clock, limitMs, signal)
-      let told: Place | undefined
-      while (newsOf(cluster, peer, request) === undefined && !deadline.signal.aborted) {
-        const next = changed.rung(deadline.signal).catch(() => undefined)
-        const drained = drainedPlace(cluster, peer, request)
-        // Its end may be wanted long after the question.
-        if (drained !== undefined && drained !== told) deps.onDrained(drained)
-        told = drained
+      const deadline = timeoutSignal(clock, timeoutMs, signal)
+      let reported: InstanceRecord | undefined
+      while (updatesOf(cluster, peer, request) === undefined && !deadline.signal.aborted) {
+        const next = changed.next(deadline.signal).catch(() => undefined)
+        const drained = drainedRecord(cluster, peer, request)
+        // The machine may be selected for termination long after its poll began.
+        if (drained !== undefined && drained !== reported) deps.onDrained(drained)
+        reported = drained
         await next
       }
       deadline.cancel()
       signal.throwIfAborted()
       if (assignmentOf(cluster, peer) === undefined)
-        throw new MeshError('refused', 'This member holds no place of this agent')
-      const news = newsOf(cluster, peer, request)
-      return news === undefined ? new Uint8Array() : new TextEncoder().encode(JSON.stringify(news))
+        throw new MeshError('refused', 'This agent has no instance record for this member')
+      const update = updatesOf(cluster, peer, request)
+      return update === undefined ? new Uint8Array() : encodeJson(update)
     },
   }
 }
 
-function indexMembers({ places }: Pick<Ledger, 'places'>) {
-  return { places, members: new Map(Array.from(places.values(), (place) => [`${place.cluster} ${place.peer}`, place])) }
+function indexMembers({ records }: Pick<AgentState, 'records'>) {
+  return {
+    records,
+    members: new Map(Array.from(records.values(), (record) => [`${record.cluster} ${record.peer}`, record])),
+  }
 }
 
-function contextWord({ context }: Assignment, { context: state, summary }: AssignmentRequest): MachineWord['context'] {
+function contextStatus(
+  { context }: Assignment,
+  { context: state, summary }: AssignmentRequest,
+): MachineStatus['context'] {
   if (context === undefined || state === 'none') return undefined
-  // Applied, but a script has failed or something was left out: nobody would call that machine ready.
+  // A context that was applied with a failed script or a skipped step counts as failed.
   const hasFailed = state === 'configured' && summary !== undefined && !hasSucceeded(summary)
   const { text: _, ...named } = context
   return { ...named, state: hasFailed ? 'failed' : state }

@@ -1,34 +1,36 @@
 import { isDeepStrictEqual } from 'node:util'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
-import { VersionNotice } from '@muster/protocol/wire/cloud-agents.ts'
-import type { EntryNotice } from '@muster/protocol/wire/entry-notices.ts'
+import { VersionNotice } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import type { EntryNotice } from '@muster/protocol/wire/contexts/entry-notices.ts'
 import { Type } from 'typebox'
 import type { Journal } from '../journal/journal.ts'
 
-/** What the coordinator has said about contexts that machines have here, for their consoles. */
+/** Notices from the coordinator about the context versions in use here. Machines show them on their consoles. */
 export interface ContextNotices {
   of(id: string | undefined, version: number): EntryNotice | undefined
-  /** All of them, the same list until something changes. */
+  /** All notices. The array keeps its identity until they change. */
   all(): readonly VersionNotice[]
-  /** @returns whether they differ from those before */
-  take(notices: readonly VersionNotice[]): boolean
+  /** Replaces the notices. @returns whether they changed */
+  apply(notices: readonly VersionNotice[]): boolean
 }
 
 const FACT = 'context-notices'
 const Stored = Type.Array(VersionNotice)
 
-/** The notices in the journal. Forgotten at a restart, they would send all machines their contexts anew, twice. */
+/**
+ * Loads the notices from the journal. Without persistence, each restart would change every machine's assignment twice.
+ */
 export function openContextNotices(journal: Pick<Journal, 'factOf' | 'saveFact'>): ContextNotices {
   let notices: readonly VersionNotice[] = decodeJson(Stored, JSON.stringify(journal.factOf(FACT) ?? [])) ?? []
   return {
     of(id, version) {
-      const found = notices.find((one) => one.id === id && one.version === version)
+      const found = notices.find((item) => item.id === id && item.version === version)
       if (found === undefined) return undefined
       const { id: _id, version: _version, ...notice } = found
       return notice
     },
     all: () => notices,
-    take(next) {
+    apply(next) {
       if (isDeepStrictEqual(next, notices)) return false
       notices = next
       journal.saveFact(FACT, next)

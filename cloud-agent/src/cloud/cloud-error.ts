@@ -1,13 +1,17 @@
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 
 /**
- * Why a cloud did not do what it was asked for.
- *
- * `auth` the credentials are refused or have ended · `denied` they lack a right · `quota` the account's limit ·
- * `capacity` the cloud has no room for this flavor now · `throttled` too many requests · `invalid` the request can never
- * work: image, flavor, network or user-data · `conflict` the name or lock is taken · `unavailable` surely not carried
- * out; trying again is safe · `ambiguous` nobody knows whether it was carried out · `not-admitted` the cloud was not
- * asked, since the machine could not join its cluster
+ * Why a cloud request failed.
+ * - `auth`: the credentials are invalid or expired
+ * - `denied`: the credentials lack a permission
+ * - `quota`: the account's quota is exceeded
+ * - `capacity`: the cloud has no capacity for this flavor right now
+ * - `throttled`: too many requests
+ * - `invalid`: the request can never succeed (bad image, flavor, network or user-data)
+ * - `conflict`: the name or lock is already in use
+ * - `unavailable`: the request definitely had no effect, so a retry is safe
+ * - `ambiguous`: the request may or may not have taken effect
+ * - `not-admitted`: no request was sent, because the machine could not have joined its cluster
  */
 export type CloudErrorCode =
   | 'auth'
@@ -21,22 +25,22 @@ export type CloudErrorCode =
   | 'ambiguous'
   | 'not-admitted'
 
-/** A request that a cloud has not answered with success; exit code 69. The message holds the cloud's own words, cut. */
+/** A failed cloud request (exit code 69). The message includes the cloud's own error text, truncated. */
 export class CloudError extends CodedError<CloudErrorCode> {}
 
-/** Longest text of a cloud that is passed on. */
-const MAX_CLOUD_WORDS = 300
+/** Maximum length of error text from a cloud. */
+const MAX_CLOUD_MESSAGE_CHARS = 300
 
 /**
- * The words of a cloud for people: one line of printable text, cut.
+ * Reduces a cloud's error text to one truncated, printable line.
  *
- * @param secrets - texts that were in the request: clouds repeat what they refuse
+ * @param secrets - strings to redact, because clouds echo rejected input
  */
-export function cloudWords(text: string, secrets: readonly string[] = []): string {
+export function sanitizeCloudMessage(text: string, secrets: readonly string[] = []): string {
   const clean = secrets
     .filter((secret) => secret !== '')
     .reduce((rest, secret) => rest.replaceAll(secret, '…'), text)
     .replaceAll(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\s]+/gu, ' ')
     .trim()
-  return clean.length > MAX_CLOUD_WORDS ? `${clean.slice(0, MAX_CLOUD_WORDS - 1)}…` : clean
+  return clean.length > MAX_CLOUD_MESSAGE_CHARS ? `${clean.slice(0, MAX_CLOUD_MESSAGE_CHARS - 1)}…` : clean
 }

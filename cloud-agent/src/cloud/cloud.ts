@@ -1,149 +1,165 @@
 import type { Secret } from '@muster/protocol/secret.ts'
-import type { Price } from '@muster/protocol/wire/clouds.ts'
+import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { CloudErrorCode } from './cloud-error.ts'
 
 /**
- * One cloud account, as its agent uses it. A driver knows its cloud and nothing else: no clusters, no journal, no
- * limits, no retries. Every method ends with its signal, and throws `CloudError`; any other error of `create` counts as
- * `ambiguous`. Calls may overlap, but those for one instance never do.
+ * The driver interface: operations on one cloud account. A driver knows nothing about clusters, the journal or limits,
+ * and never retries.
+ *
+ * Every method honors its abort signal and throws `CloudError`. Any other error from `create` is treated as
+ * `ambiguous`. Calls may run concurrently, but never for the same instance.
  */
 export interface Cloud {
   readonly traits: CloudTraits
-  /** Whose credentials these are. The agent stops creating when the answer changes. */
+  /** Identifies the account that the credentials belong to. The agent stops launching if it changes. */
   account(signal: AbortSignal): Promise<CloudAccount>
-  /** What can be had here now. */
-  offer(signal: AbortSignal): Promise<CloudOffer>
+  /** Returns the available flavors and images, and the remaining quota. */
+  catalog(signal: AbortSignal): Promise<CloudCatalog>
   /**
-   * Makes one instance and starts it. Resolves with its id as soon as the cloud has given one.
+   * Creates and starts one instance. Resolves with its ID as soon as the cloud has assigned one.
    *
-   * What has to exist before the instance (a port, a free address) is passed to `order.reserve` first, which resolves
-   * when it is on disk; an order that is repeated brings it back in `order.reservation`.
+   * A driver that must create something first (a port, a floating IP) passes it to `request.reserve`, which resolves
+   * once it is persisted. A retry gets it back in `request.reservation`.
    */
-  create(order: CreateOrder, signal: AbortSignal): Promise<string>
-  /** The instances that were made for a place: none, one, or more after a lost answer. */
-  find(place: PlaceMark, reservation: Reservation | undefined, signal: AbortSignal): Promise<readonly Instance[]>
-  /** One instance by its id; undefined means that the cloud says it does not exist (any more). Lists never mean that. */
-  look(id: string, signal: AbortSignal): Promise<Instance | undefined>
-  /** All instances of the account that bear a mark of Muster, of other agents too. May leave out living ones. */
+  create(request: CreateRequest, signal: AbortSignal): Promise<string>
+  /** Finds the instances with these tags. After a lost create response there may be none, one or several. */
+  find(record: InstanceTags, reservation: Reservation | undefined, signal: AbortSignal): Promise<readonly Instance[]>
+  /**
+   * Gets one instance by ID. Undefined means that the cloud confirms it does not exist; absence from a list never
+   * proves that.
+   */
+  get(id: string, signal: AbortSignal): Promise<Instance | undefined>
+  /**
+   * Lists all instances in the account that have Muster's tags, including those of other agents. The list may be
+   * incomplete.
+   */
   list(signal: AbortSignal): Promise<readonly Instance[]>
-  /** Asks for the end of an instance; one that is gone or ending is fine. */
-  remove(id: string, signal: AbortSignal): Promise<void>
-  /** Deletes whatever else was made for a place (ports, addresses, disks, seeds). Called when its instances are gone. */
-  release(place: PlaceMark, reservation: Reservation | undefined, signal: AbortSignal): Promise<void>
-  /** The last lines of an instance's console; undefined where the cloud keeps none. */
+  /** Requests deletion of an instance. Succeeds if it is already gone or terminating. */
+  delete(id: string, signal: AbortSignal): Promise<void>
+  /**
+   * Deletes the other resources created for these tags (ports, addresses, disks, seed images). Called once the
+   * instances are gone.
+   */
+  release(record: InstanceTags, reservation: Reservation | undefined, signal: AbortSignal): Promise<void>
+  /** Returns the last lines of an instance's console, or undefined if the cloud has none. */
   console(id: string, signal: AbortSignal): Promise<string | undefined>
 }
 
-/** What a cloud can do and others cannot. */
+/** Capabilities that differ between clouds. */
 export interface CloudTraits {
-  /** Most bytes of user-data before any encoding. */
+  /** Maximum size of the user-data in bytes, before encoding. */
   readonly maxUserDataBytes: number
   /**
-   * Whether `create` with the same order and reservation never makes a second instance, but gives the first one or
-   * finishes it. Where it is false, an order without an answer is never repeated.
+   * Whether `create` is idempotent: repeating it with the same request and reservation returns or completes the first
+   * instance. If false, a create whose response was lost is never retried.
    */
   readonly isCreateRepeatable: boolean
-  /** Whether programs can read what machines have written to their consoles. */
+  /** Whether console output is available through the API. */
   readonly hasConsoles: boolean
-  /** Whether `isSpot` of an order means anything. */
+  /** Whether the cloud supports spot instances. */
   readonly hasSpot: boolean
 }
 
-/** Whose credentials an agent has; all texts are for people and for comparison. */
+/** The account that the agent's credentials belong to. The values are only displayed and compared. */
 export interface CloudAccount {
   /** Account, project or tenant. */
   readonly id: string
   readonly region: string | undefined
 }
 
-/** What belongs to a place at the cloud. */
-export interface PlaceMark {
-  /** `muster-` and 20 characters: host name, tag and token at once; see `place-name.ts`. */
+/** Tags that tie a cloud resource to its instance record and agent. */
+export interface InstanceTags {
+  /** `muster-` plus 20 characters. Serves as host name, tag and idempotency token; see `instance-name.ts`. */
   readonly name: string
-  /** The agent that owns it: several share an account in peace. Letters and digits, at most 32. */
+  /** The owning agent, so that several agents can share an account. At most 32 letters and digits. */
   readonly agent: string
 }
 
-/** What a driver has made before an instance; small JSON that only the driver reads. */
+/** Resources that a driver created ahead of an instance. Small JSON that is opaque to everything but the driver. */
 export type Reservation = Readonly<Record<string, string>>
 
-/** One instance that shall exist. */
-export interface CreateOrder {
-  readonly mark: PlaceMark
-  /** Ids of the cloud, as `offer` gives them. */
+/** A request to create one instance. */
+export interface CreateRequest {
+  readonly tags: InstanceTags
+  /** `flavor` and `image` are the cloud's IDs, as returned by `catalog`. */
   readonly flavor: string
   readonly image: string
-  /** Raw: the driver encodes it as its cloud wants it. */
+  /** Unencoded. The driver applies whatever encoding its cloud requires. */
   readonly userData: Secret
-  /** Whether people must reach it from outside the cloud. */
+  /** Whether the instance must be reachable from outside the cloud. */
   readonly isPublic: boolean
-  /** Whether the cloud may take it back when it needs the room, for less money. */
+  /** Whether to request a spot instance. */
   readonly isSpot: boolean
-  /** Left by an earlier call for the same place. */
+  /** The reservation from an earlier attempt for the same record, if any. */
   readonly reservation: Reservation | undefined
   reserve(reservation: Reservation): Promise<void>
 }
 
 /**
- * `starting` it will run · `running` the cloud says so, which does not mean that its system works · `stopped` it exists
- * and costs · `failed` it will never run · `ending` it is being deleted · `unknown` the cloud cannot tell now
+ * The state of an instance according to its cloud.
+ * - `starting`: it is being provisioned
+ * - `running`: it is powered on, which does not imply that it is healthy
+ * - `stopped`: it is powered off, but still exists and incurs costs
+ * - `failed`: it will never run
+ * - `ending`: it is being deleted
+ * - `unknown`: the cloud cannot determine the state right now
  */
 export type InstanceState = 'starting' | 'running' | 'stopped' | 'failed' | 'ending' | 'unknown'
 
-/** A machine, as its cloud states it. */
+/** An instance as reported by its cloud. */
 export interface Instance {
   readonly id: string
-  /** Undefined when somebody has taken the mark away, or it never had one. */
-  readonly mark: PlaceMark | undefined
+  /** Undefined if the instance never had Muster's tags, or they were removed. */
+  readonly tags: InstanceTags | undefined
   readonly state: InstanceState
-  /** Why it failed, or was ended by the cloud. */
+  /** Why the instance failed or was terminated by the cloud. */
   readonly failure: InstanceFailure | undefined
-  /** Inside the cloud first; then those that are reached from outside. */
+  /** Private addresses first, then public ones. */
   readonly addresses: readonly string[]
   /** Epoch milliseconds, by the cloud's clock. */
   readonly createdAt: number | undefined
 }
 
-/** Why an instance has failed, in the classes of errors of requests. */
+/** Why an instance failed, classified with the same codes as request errors. */
 export interface InstanceFailure {
   readonly code: CloudErrorCode
-  /** The cloud's own words, cut. */
-  readonly words: string
+  /** The cloud's own error text, truncated. */
+  readonly message: string
 }
 
-/** What can be had in a cloud now. */
-export interface CloudOffer {
+/** The flavors, images and remaining quota of a cloud account. */
+export interface CloudCatalog {
   readonly flavors: readonly Flavor[]
   readonly images: readonly Image[]
-  readonly room: Room
+  readonly quota: Quota
 }
 
-/** A size of machines. */
+/** An instance type. */
 export interface Flavor {
   readonly id: string
   readonly name: string
   readonly cpus: number
   readonly memoryMiB: number
-  /** Undefined when the image or the agent's settings decide it. */
+  /** Undefined if the image or the agent's configuration determines the disk size. */
   readonly diskGiB: number | undefined
   readonly tags: readonly string[]
   readonly price: Price | undefined
-  /** Of a spot machine; undefined where there are none, or the cloud does not tell. */
+  /** Hourly spot price. Undefined if the cloud has no spot instances or does not publish prices. */
   readonly spotPrice?: Price | undefined
 }
 
-/** A system that instances start from. */
+/** A boot image. */
 export interface Image {
   readonly id: string
   readonly name: string
   readonly tags: readonly string[]
-  /** Smallest disk and memory it needs; undefined when the cloud does not say. */
+  /** Minimum disk and memory that the image requires. Undefined if not reported. */
   readonly minDiskGiB: number | undefined
   readonly minMemoryMiB: number | undefined
 }
 
-/** What the account may still take; undefined where the cloud has no limit or does not tell. */
-export interface Room {
+/** The account's remaining quota. A value is undefined if it is unlimited or not reported. */
+export interface Quota {
   readonly instances: number | undefined
   readonly cpus: number | undefined
   readonly memoryMiB: number | undefined

@@ -1,7 +1,7 @@
 import type { CommandIo } from '@muster/runtime/commands/command-io.ts'
 
-/** What the commands get of their process. */
+/** The process environment that commands run in. */
 export interface AgentIo extends CommandIo {
-  /** Some drivers find credentials there, as the tools of their clouds do. */
+  /** Environment variables. Some drivers read credentials from them, like their cloud's own tools. */
   readonly environment: Readonly<Record<string, string | undefined>>
 }

@@ -1,15 +1,15 @@
 import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { Secret } from '@muster/protocol/secret.ts'
-import type { EnrolledAgent, Enrollment } from '@muster/protocol/wire/cloud-agents.ts'
+import type { EnrolledAgent, Enrollment } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { print } from '@muster/runtime/commands/command-io.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 import { type Command, InvalidArgumentError } from 'commander'
-import { AgentError } from '../agent/agent-error.ts'
-import { drawAgentKeys } from '../agent/agent-keys.ts'
-import { type AgentFlags, DEFAULT_CONFIG_PATH, loadAgentSettings } from '../agent/agent-settings.ts'
-import { writeEnrollment } from '../agent/enrollment.ts'
+import { type AgentFlags, DEFAULT_CONFIG_PATH, loadAgentSettings } from '../config/agent-settings.ts'
+import { AgentError } from '../enrollment/agent-error.ts'
+import { generateAgentKeys } from '../enrollment/agent-keys.ts'
+import { writeEnrollment } from '../enrollment/enrollment.ts'
 import type { AgentIo } from './agent-io.ts'
 import { withAgentOptions } from './agent-options.ts'
 import { openApi } from './open-api.ts'
@@ -22,22 +22,24 @@ interface EnrollFlags extends AgentFlags {
 }
 
 const HELP = `
-The token comes from "muster cloud add NAME", or from the page of the cloud. It is asked for here, or read from standard
-input. It can be used once. Enrolling again keeps keys and machines.`
+Get a single-use token from "muster cloud add NAME" or from the cloud's page in the web UI. Enter it at the prompt, or
+pipe it to standard input. Enrolling again keeps the agent's keys and machines.`
 
-/** Adds `enroll`. */
+/** Registers `enroll`. */
 export function registerEnroll(program: Command, io: AgentIo): void {
-  withAgentOptions(program.command('enroll').description('enroll this agent for a cloud, with a token of its owner'))
-    .requiredOption('--coordinator <url>', 'address of the coordinator', addressOf)
-    .option('--token-file <file>', 'file with the token, which only you can read')
+  withAgentOptions(
+    program.command('enroll').description("enroll this agent for a cloud, using a token from the cloud's owner"),
+  )
+    .requiredOption('--coordinator <url>', 'URL of the coordinator', addressOf)
+    .option('--token-file <file>', 'read the token from a file that only you can read')
     .addHelpText('after', HELP)
     .action((flags: EnrollFlags) => runCommand(io, false, () => enroll(io, flags)))
 }
 
 async function enroll(io: AgentIo, flags: EnrollFlags): Promise<ExitCode> {
   const { stateFolder, driver } = await loadAgentSettings(flags)
-  // Drawn first: a state folder that cannot be written must not cost the token.
-  const keys = await drawAgentKeys(stateFolder, systemRandom)
+  // Generate the keys first, so that an unwritable state folder does not waste the single-use token.
+  const keys = await generateAgentKeys(stateFolder, systemRandom)
   const token = await readToken(io, flags.tokenFile)
   const agent = await exchangeToken(flags.coordinator, token, { peer: keys.identity.peer, sealing: keys.sealing })
   await writeEnrollment(stateFolder, {
@@ -47,17 +49,18 @@ async function enroll(io: AgentIo, flags: EnrollFlags): Promise<ExitCode> {
     isReplaced: false,
   })
   const config = flags.config ?? DEFAULT_CONFIG_PATH
-  print(io, `This agent serves the cloud ${agent.name} of ${flags.coordinator}.`)
-  if (driver === undefined) print(io, `Next, say in ${config} which cloud it is: docs/guides/clouds has the settings.`)
+  print(io, `This agent is now enrolled for cloud ${agent.name} at ${flags.coordinator}.`)
+  if (driver === undefined)
+    print(io, `Next, configure the driver in ${config}. See docs/guides/clouds for the settings.`)
   const options = optionsAgain(flags)
   print(io, `${driver === undefined ? 'Then' : 'Next,'} check everything:  muster-cloud-agent doctor${options}`)
   print(io, `And start it:             muster-cloud-agent run${options}`)
   return EXIT.done
 }
 
-/** The other commands need the same files. */
+/** Repeats `--config` and `--state` for the suggested follow-up commands. */
 function optionsAgain({ config, state }: AgentFlags): string {
-  const given = Object.entries({ config, state }).filter((one): one is [string, string] => one[1] !== undefined)
+  const given = Object.entries({ config, state }).filter((item): item is [string, string] => item[1] !== undefined)
   return given.map(([name, path]) => ` --${name} ${quoteShell(path)}`).join('')
 }
 
@@ -66,16 +69,16 @@ async function exchangeToken(coordinatorUrl: string, token: Secret, keys: Enroll
     return await openApi(coordinatorUrl).withToken(token).clouds.enroll(keys)
   } catch (cause) {
     if (!(cause instanceof ApiError) || cause.status !== 401) throw cause
-    throw new AgentError('token-refused', 'The coordinator does not accept this token', {
+    throw new AgentError('token-refused', 'The coordinator rejected this token', {
       cause,
-      hint: 'It was used or replaced, or has expired. Get a new one with "muster cloud token NAME".',
+      hint: 'It has expired, was already used, or was replaced. Get a new one with "muster cloud token NAME".',
     })
   }
 }
 
 function addressOf(value: string): string {
   const url = URL.parse(value)
-  const isRight = url !== null && /^https?:$/.test(url.protocol) && url.username === '' && url.search === ''
-  if (!isRight) throw new InvalidArgumentError('It must be an address such as https://muster.example.org.')
+  const isValid = url !== null && /^https?:$/.test(url.protocol) && url.username === '' && url.search === ''
+  if (!isValid) throw new InvalidArgumentError('It must be a URL such as https://muster.example.org.')
   return value.replace(/\/+$/, '')
 }

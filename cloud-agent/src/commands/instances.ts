@@ -14,14 +14,14 @@ import {
   cloudFolder,
   loadAgentSettings,
   requireDriver,
-} from '../agent/agent-settings.ts'
-import { markOf, requireEnrollment } from '../agent/enrollment.ts'
+} from '../config/agent-settings.ts'
 import { ListedMachine, listMachines } from '../control/machine-list.ts'
+import { agentTagOf, requireEnrollment } from '../enrollment/enrollment.ts'
 import { openJournal } from '../journal/journal.ts'
 import { JournalError } from '../journal/journal-error.ts'
 import type { AgentIo } from './agent-io.ts'
 import { withAgentOptions } from './agent-options.ts'
-import { askAgent } from './ask-agent.ts'
+import { requestAgent } from './request-agent.ts'
 import { JOURNAL_FILE } from './run.ts'
 import { runCommand } from './run-command.ts'
 
@@ -30,13 +30,17 @@ interface InstancesFlags extends AgentFlags {
 }
 
 const HELP = `
-own      has a place in the journal                  missing  has one, and the cloud does not list it
-surplus  bears our mark without a place; is deleted  foreign  belongs to another agent; is never touched
-former   was made by an agent before this one; stays until its cluster is deployed again`
+own      recorded in the journal
+missing  recorded in the journal, but not listed by the cloud
+surplus  has this agent's tag but no record; will be deleted
+former   created by a previous agent; kept until its cluster is deployed again
+foreign  belongs to another agent; never touched`
 
-/** Adds `instances`. */
+/** Registers `instances`. */
 export function registerInstances(program: Command, io: AgentIo): void {
-  withAgentOptions(program.command('instances').description('list machines as the journal and the cloud know them'))
+  withAgentOptions(
+    program.command('instances').description('list machines from the journal and the cloud, side by side'),
+  )
     .option('--json', 'print JSON')
     .addHelpText('after', HELP)
     .action((flags: InstancesFlags) => runCommand(io, flags.json === true, () => showInstances(io, flags)))
@@ -50,11 +54,15 @@ async function showInstances(io: AgentIo, flags: InstancesFlags): Promise<ExitCo
   return EXIT.done
 }
 
-/** Asks the running agent, else the journal. An agent that is starting has the journal, and does not answer yet. */
+/**
+ * Queries the running agent, or reads the journal if none is running. Retries while a starting agent has locked the
+ * journal but is not responding yet.
+ */
 function findMachines(io: AgentIo, settings: AgentSettings, flags: AgentFlags): Promise<readonly ListedMachine[]> {
-  const look = async () =>
-    (await askAgent(settings, 'instances', decodeAnswer, io.signal))?.machines ?? (await lookAlone(io, settings, flags))
-  return retry(look, {
+  const poll = async () =>
+    (await requestAgent(settings, 'instances', decodeResponse, io.signal))?.machines ??
+    (await listWithoutAgent(io, settings, flags))
+  return retry(poll, {
     attempts: 10,
     baseMs: 200,
     maxMs: 1000,
@@ -65,25 +73,29 @@ function findMachines(io: AgentIo, settings: AgentSettings, flags: AgentFlags): 
   })
 }
 
-const HEAD = ['KIND', 'CLUSTER', 'MACHINE', 'PHASE', 'INSTANCE', 'CLOUD SAYS', 'ADDRESSES'] as const
+const HEAD = ['KIND', 'CLUSTER', 'MACHINE', 'PHASE', 'INSTANCE', 'CLOUD STATE', 'ADDRESSES'] as const
 
 function rowOf({ kind, cluster, machine, phase, instance, state, addresses, name }: ListedMachine) {
   return [kind, cluster ?? '', machine ?? name, phase ?? '', instance ?? '', state ?? '', addresses.join(' ')]
 }
 
-const Answer = Type.Object({ type: Type.Literal('instances'), machines: Type.Array(ListedMachine) })
-const decodeAnswer = (message: object) => (Value.Check(Answer, message) ? message : undefined)
+const Response = Type.Object({ type: Type.Literal('instances'), machines: Type.Array(ListedMachine) })
+const decodeResponse = (message: object) => (Value.Check(Response, message) ? message : undefined)
 
-/** Without a running agent its journal is free. */
-async function lookAlone(io: AgentIo, settings: AgentSettings, flags: AgentFlags): Promise<readonly ListedMachine[]> {
+/** Reads the journal directly, which is possible only while no agent is running. */
+async function listWithoutAgent(
+  io: AgentIo,
+  settings: AgentSettings,
+  flags: AgentFlags,
+): Promise<readonly ListedMachine[]> {
   const { agent } = await requireEnrollment(settings.stateFolder)
   const driver = requireDriver(settings, flags.config)
   const folder = cloudFolder(settings, agent.cloudId)
-  const world = { clock: systemClock, environment: io.environment, stateFolder: folder }
-  const instances = await (await driver.open(driver.settings, world)).list(io.signal)
+  const context = { clock: systemClock, environment: io.environment, stateFolder: folder }
+  const instances = await (await driver.open(driver.settings, context)).list(io.signal)
   const journal = openJournal(join(folder, JOURNAL_FILE))
   try {
-    return listMachines(journal.load(), instances, markOf(agent))
+    return listMachines(journal.load(), instances, agentTagOf(agent))
   } finally {
     journal.close()
   }

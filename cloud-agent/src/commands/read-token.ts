@@ -2,24 +2,24 @@ import { createInterface } from 'node:readline/promises'
 import { Writable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { Secret } from '@muster/protocol/secret.ts'
-import { AgentError } from '../agent/agent-error.ts'
-import { readCredentialsFile } from '../drivers/credentials-file.ts'
+import { readCredentialsFile } from '../drivers/settings/credentials-file.ts'
+import { AgentError } from '../enrollment/agent-error.ts'
 import type { AgentIo } from './agent-io.ts'
 
 const MAX_TOKEN_CHARS = 1000
 
 /**
- * The enrollment token: from a file that only its owner reads, else from the terminal, where it does not show, else from
- * standard input. Never from an argument, which every user of this machine could read.
+ * Reads the enrollment token from a private file, a hidden terminal prompt or standard input. It is never taken as an
+ * argument, which other users of the host could see.
  *
- * @throws {AgentError} no-token; {ConfigError} the file
+ * @throws {AgentError} no-token; {ConfigError} the file is unreadable or not private
  */
 export async function readToken(io: AgentIo, file: string | undefined): Promise<Secret> {
   const given = file !== undefined ? await readCredentialsFile(file) : await readInput(io)
   const token = given.trim()
   if (token !== '' && token.length <= MAX_TOKEN_CHARS && !/\s/.test(token)) return new Secret(token)
-  throw new AgentError('no-token', token === '' ? 'No token was given' : 'This is not a token', {
-    hint: 'Get one with "muster cloud add NAME", and type it here, or name its file with --token-file.',
+  throw new AgentError('no-token', token === '' ? 'No token was given' : 'This is not a valid token', {
+    hint: 'Get one with "muster cloud add NAME", then enter it here or pass --token-file.',
   })
 }
 
@@ -30,8 +30,8 @@ async function readInput({ input, errors, signal }: AgentIo): Promise<string> {
   const interrupted = new AbortController()
   lines.on('SIGINT', () => interrupted.abort())
   lines.on('close', () => interrupted.abort())
-  // Only now does the terminal no longer echo by itself.
-  errors.write('Token of the cloud (hidden as you type): ')
+  // Prompt only now that terminal echo is off.
+  errors.write('Enrollment token (input is hidden): ')
   try {
     return await lines.question('', { signal: AbortSignal.any([signal, interrupted.signal]) })
   } catch {

@@ -1,11 +1,11 @@
-import { MeshError } from '@muster/mesh/fault.ts'
+import { MeshError } from '@muster/mesh/mesh-error.ts'
 import { StorageError } from '@muster/mesh/storage/storage-error.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import { errorJson, errorLines } from '@muster/protocol/format/error-text.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
-import { AgentError, type AgentErrorCode } from '../agent/agent-error.ts'
 import { CloudError } from '../cloud/cloud-error.ts'
+import { AgentError, type AgentErrorCode } from '../enrollment/agent-error.ts'
 import { JournalError } from '../journal/journal-error.ts'
 import type { AgentIo } from './agent-io.ts'
 
@@ -18,7 +18,7 @@ const EXIT_BY_CODE: Readonly<Record<AgentErrorCode, ExitCode>> = {
   'not-ready': EXIT.tryAgain,
 }
 
-/** Exit code of a failure. */
+/** Maps an error to an exit code. */
 export function exitCodeOf(error: unknown): ExitCode {
   if (error instanceof AgentError) return EXIT_BY_CODE[error.code]
   if (error instanceof JournalError && error.code === 'in-use') return EXIT.tryAgain
@@ -29,7 +29,7 @@ export function exitCodeOf(error: unknown): ExitCode {
   return EXIT.internal
 }
 
-/** Runs a command to its end: a failure goes to standard error with its code and what to do next. */
+/** Runs a command and sets the exit code. Errors go to standard error with their code and hint. */
 export async function runCommand(io: AgentIo, isJson: boolean, work: () => Promise<ExitCode>): Promise<void> {
   try {
     io.setExitCode(await work())

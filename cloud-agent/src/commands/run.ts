@@ -4,28 +4,33 @@ import { createLog } from '@muster/runtime/logging/log.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 import type { Command } from 'commander'
-import { requireAgentKeys } from '../agent/agent-keys.ts'
-import { type AgentFlags, cloudFolder, loadAgentSettings, requireDriver } from '../agent/agent-settings.ts'
-import { requireEnrollment } from '../agent/enrollment.ts'
-import { openHost } from '../agent/open-host.ts'
-import { createRenewedCloud } from '../cloud/renewed-cloud.ts'
+import { withCredentialReload } from '../cloud/credential-reload.ts'
+import { type AgentFlags, cloudFolder, loadAgentSettings, requireDriver } from '../config/agent-settings.ts'
+import { requireAgentKeys } from '../enrollment/agent-keys.ts'
+import { requireEnrollment } from '../enrollment/enrollment.ts'
 import { openJournal } from '../journal/journal.ts'
+import { openHost } from '../mesh/open-host.ts'
 import type { AgentIo } from './agent-io.ts'
 import { withAgentOptions } from './agent-options.ts'
 import { openApi } from './open-api.ts'
 import { runCommand } from './run-command.ts'
 
-/** Name of the journal in the folder of a cloud. */
+/** File name of the journal in a cloud's folder. */
 export const JOURNAL_FILE = 'journal.db'
-/** `instances` has the journal for a moment when no agent runs, which may be long on a busy computer. */
-const JOURNAL_LIMIT_MS = 5_000
+/**
+ * How long to wait for the journal lock. `instances` takes it briefly when no agent is running, which can be slow on a
+ * busy host.
+ */
+const JOURNAL_LOCK_TIMEOUT_MS = 5_000
 
-/** Adds `run`. */
+/** Registers `run`. */
 export function registerRun(program: Command, io: AgentIo): void {
   withAgentOptions(
-    program.command('run').description('run the agent: make and delete machines as the clusters want them'),
+    program
+      .command('run')
+      .description("run the agent, which launches and deletes machines to match each cluster's desired state"),
   )
-    .addHelpText('after', '\nWhen it ends, its machines run on. It goes on with them at the next start.')
+    .addHelpText('after', '\nMachines keep running when the agent stops. It resumes managing them on the next start.')
     .action((flags: AgentFlags) => runCommand(io, false, () => run(io, flags)))
 }
 
@@ -35,12 +40,12 @@ async function run(io: AgentIo, flags: AgentFlags): Promise<ExitCode> {
   const enrollment = await requireEnrollment(settings.stateFolder)
   const log = createLog(settings.log)
   const folder = cloudFolder(settings, enrollment.agent.cloudId)
-  const world = { clock: systemClock, environment: io.environment, stateFolder: folder }
+  const context = { clock: systemClock, environment: io.environment, stateFolder: folder }
   const keys = await requireAgentKeys(settings.stateFolder, enrollment)
-  const cloud = await createRenewedCloud(() => driver.open(driver.settings, world))
-  const journal = openJournal(join(folder, JOURNAL_FILE), JOURNAL_LIMIT_MS)
+  const cloud = await withCredentialReload(() => driver.open(driver.settings, context))
+  const journal = openJournal(join(folder, JOURNAL_FILE), JOURNAL_LOCK_TIMEOUT_MS)
   try {
-    // The mesh takes most of the start; the other commands do without.
+    // Imported lazily: the mesh dominates startup time, and the other commands do not need it.
     const { runAgent } = await import('../agent/run-agent.ts')
     const deps = {
       clock: systemClock,

@@ -1,47 +1,47 @@
 import { join } from 'node:path'
+import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { Refusal } from '@muster/runtime/control/control-error.ts'
 import { createControlService } from '@muster/runtime/control/control-service.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
-import { messageOf } from '@muster/runtime/logging/message-of.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
-import { PROGRAM } from '../agent/agent-version.ts'
+import { PROGRAM } from '../config/agent-version.ts'
 import type { ListedMachine } from './machine-list.ts'
 
-/** Name of the socket in the state folder. */
+/** File name of the control socket in the state folder. */
 export const CONTROL_SOCKET = 'agent.sock'
-/** Version of questions and answers. */
+/** Version of the control protocol. */
 export const CONTROL_VERSION = 1
-const MAX_QUESTION_BYTES = 4096
+const MAX_REQUEST_BYTES = 4096
 
-/** What commands of this machine can ask the running agent. */
+/** Dependencies of `createAgentControl`. */
 export interface AgentControlDeps {
   readonly clock: Clock
   readonly random: Random
   readonly log: Log
   readonly stateFolder: string
-  /** @throws {CloudError} the cloud did not answer */
+  /** @throws {CloudError} if the instances cannot be listed */
   machines(signal: AbortSignal): Promise<readonly ListedMachine[]>
-  /** Tries at once what waited for people. */
-  tryAgain(): void
+  /** Clears the backoffs that wait for an operator's fix. */
+  retryNow(): void
 }
 
-/** Answers `instances`, as the journal belongs to the running agent alone, and `try-again`. */
+/** Serves the local control socket: `instances` (the running agent holds the journal lock) and `try-again`. */
 export function createAgentControl(deps: AgentControlDeps): Service {
   return createControlService({
     ...deps,
     socket: join(deps.stateFolder, CONTROL_SOCKET),
     version: CONTROL_VERSION,
     program: PROGRAM,
-    maxQuestionBytes: MAX_QUESTION_BYTES,
-    async answer({ ask }, client) {
-      if (ask === 'try-again') {
-        deps.tryAgain()
+    maxRequestBytes: MAX_REQUEST_BYTES,
+    async handle({ command }, client) {
+      if (command === 'try-again') {
+        deps.retryNow()
         await client.send({ type: 'trying' })
         return true
       }
-      if (ask !== 'instances') return false
+      if (command !== 'instances') return false
       const machines = await deps.machines(client.signal).catch((error: unknown) => {
         client.signal.throwIfAborted()
         throw new Refusal('unavailable', messageOf(error))

@@ -2,19 +2,22 @@ import { machineName } from '@muster/clusters/definition/slots.ts'
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import { type Static, Type } from 'typebox'
 import type { Instance } from '../cloud/cloud.ts'
-import { readPlaceName } from '../cloud/place-name.ts'
-import type { Ledger } from '../places/ledger.ts'
+import { parseInstanceName } from '../cloud/instance-name.ts'
+import type { AgentState } from '../lifecycle/agent-state.ts'
 
 /**
- * One machine as journal and cloud know it. `own` it has a place here · `missing` it has one, and the cloud does not list it ·
- * `surplus` it bears this cloud's mark and has no place; it is deleted · `former` so does it, and its cluster was not deployed
- * to this agent: it stays · `foreign` it belongs to another agent
+ * One machine, combining the journal's record and the cloud's instance.
+ * - `own`: it has a record
+ * - `missing`: it has a record, but the cloud does not list it
+ * - `surplus`: it has this agent's tag but no record, and will be deleted
+ * - `orphans`: like `surplus`, but its cluster is not deployed to this agent, so it is kept
+ * - `foreign`: it belongs to another agent
  */
 export const ListedMachine = Type.Object({
   kind: Type.Enum(['own', 'missing', 'surplus', 'former', 'foreign']),
   name: Type.String(),
   cluster: Type.Optional(Type.String()),
-  /** `SERVICE-SLOT`. */
+  /** Machine name in the form `SERVICE-SLOT`. */
   machine: Type.Optional(Type.String()),
   phase: Type.Optional(Type.String()),
   instance: Type.Optional(Type.String()),
@@ -23,33 +26,33 @@ export const ListedMachine = Type.Object({
 })
 export type ListedMachine = Static<typeof ListedMachine>
 
-/** Journal and cloud side by side. @param agent - the mark of this agent */
+/** Joins the journal's records with the cloud's instances. @param agent - this agent's tag */
 export function listMachines(
-  { places, deployed }: Pick<Ledger, 'places' | 'deployed'>,
+  { records, deployed }: Pick<AgentState, 'records' | 'deployed'>,
   instances: readonly Instance[],
   agent: string,
 ): readonly ListedMachine[] {
-  const own = [...places.values()]
-  const placed = own.map((place): ListedMachine => {
-    const shown = instances.find(({ id, mark }) => id === place.instance || mark?.name === place.name)
+  const own = [...records.values()]
+  const placed = own.map((record): ListedMachine => {
+    const shown = instances.find(({ id, tags }) => id === record.instance || tags?.name === record.name)
     return {
-      kind: place.instance !== undefined && shown === undefined ? 'missing' : 'own',
-      name: place.name,
-      cluster: place.cluster,
-      machine: machineName(place.slot),
-      phase: place.maintenance === undefined ? place.phase : 'maintenance',
-      ...(place.instance === undefined ? {} : { instance: place.instance }),
+      kind: record.instance !== undefined && shown === undefined ? 'missing' : 'own',
+      name: record.name,
+      cluster: record.cluster,
+      machine: machineName(record.slot),
+      phase: record.maintenance === undefined ? record.phase : 'maintenance',
+      ...(record.instance === undefined ? {} : { instance: record.instance }),
       ...(shown === undefined ? {} : { state: shown.state }),
       addresses: [...(shown?.addresses ?? [])],
     }
   })
   const known = new Set(own.map(({ instance }) => instance))
   const names = new Set(own.map(({ name }) => name))
-  const others = instances.flatMap(({ id, mark, state, addresses }): ListedMachine[] => {
-    if (mark === undefined || known.has(id) || (mark.agent === agent && names.has(mark.name))) return []
-    const isKnown = deployed.has(readPlaceName(mark.name)?.clusterTag ?? '')
-    const kind = mark.agent !== agent ? 'foreign' : isKnown ? 'surplus' : 'former'
-    return [{ kind, name: mark.name, instance: id, state, addresses: [...addresses] }]
+  const others = instances.flatMap(({ id, tags, state, addresses }): ListedMachine[] => {
+    if (tags === undefined || known.has(id) || (tags.agent === agent && names.has(tags.name))) return []
+    const isKnown = deployed.has(parseInstanceName(tags.name)?.clusterTag ?? '')
+    const kind = tags.agent !== agent ? 'foreign' : isKnown ? 'surplus' : 'former'
+    return [{ kind, name: tags.name, instance: id, state, addresses: [...addresses] }]
   })
   return [...placed.toSorted(byMachine), ...others.toSorted(byMachine)]
 }

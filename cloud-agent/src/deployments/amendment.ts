@@ -1,43 +1,51 @@
 import { machinesAfter } from '@muster/clusters/operations/replacements.ts'
 import { decodeBase64url } from '@muster/protocol/encoding/bytes.ts'
 import { readStatement } from '@muster/protocol/orders/statement.ts'
-import { Amendment } from '@muster/protocol/wire/cluster-orders.ts'
+import { Amendment } from '@muster/protocol/wire/clusters/cluster-orders.ts'
 import type { Deployment } from './open-deployment.ts'
 
-/** An amendment, as the agent keeps it and passes it on. */
-export interface HeldAmendment {
+/**
+ * An amendment with a valid signature. An amendment is a change that the owner made with `--via`, bypassing the
+ * coordinator.
+ */
+export interface VerifiedAmendment {
   readonly amendment: Amendment
-  /** Signing key of the owner's client. Whether it may say this is for the caller to decide. */
+  /** Signing key of the client. The caller must check that this client is authorized. */
   readonly by: string
-  /** As it came, base64url. */
+  /** The original signed statement in base64url, for storage and forwarding. */
   readonly signed: string
 }
 
-/** Reads an amendment and checks its signature. @throws {OrderError} forged, protocol; {PairingError} protocol */
-export function openAmendment(signed: string): HeldAmendment {
+/** Decodes an amendment and verifies its signature. @throws {OrderError} forged, protocol; {PairingError} protocol */
+export function openAmendment(signed: string): VerifiedAmendment {
   const { by, value } = readStatement('amendment', Amendment, decodeBase64url(signed))
   return { amendment: value, by, signed }
 }
 
-/** Of two amendments of one revision, all agents follow the same one. */
-export function isNewer(one: HeldAmendment, other: HeldAmendment | undefined): boolean {
-  if (other === undefined || one.amendment.number !== other.amendment.number) {
-    return one.amendment.number > (other?.amendment.number ?? 0)
+/** Orders two amendments of the same revision. Ties are broken deterministically, so all agents pick the same one. */
+export function isNewer(item: VerifiedAmendment, other: VerifiedAmendment | undefined): boolean {
+  if (other === undefined || item.amendment.number !== other.amendment.number) {
+    return item.amendment.number > (other?.amendment.number ?? 0)
   }
-  return one.signed > other.signed
+  return item.signed > other.signed
 }
 
 /**
- * The deployment as its owner has changed it.
+ * Applies an amendment to a deployment.
  *
- * @param deployment - as the coordinator has signed it
- * @throws {DeployError} count-refused - its definition does not allow it
+ * @param deployment - as signed by the coordinator
+ * @throws {DeployError} count-refused - the definition does not allow the change
  */
-export function amendDeployment(deployment: Deployment, held: HeldAmendment): Deployment {
-  const { change } = held.amendment
-  if (change.type === 'end') return { ...deployment, isEnding: true, amendment: held }
+export function amendDeployment(deployment: Deployment, verified: VerifiedAmendment): Deployment {
+  const { change } = verified.amendment
+  if (change.type === 'end') return { ...deployment, isEnding: true, amendment: verified }
   const { drained, isPaused = deployment.isPaused, leaving, destination } = change
   const course = leaving === undefined ? {} : { leaving, destination }
-  const machines = machinesAfter(deployment, held.amendment)
-  return { ...deployment, machines, drained, isPaused, ...course, amendment: held }
+  const machines = machinesAfter(deployment, verified.amendment)
+  return { ...deployment, machines, drained, isPaused, ...course, amendment: verified }
+}
+
+/** Number of the amendment in effect, or 0 if there is none. */
+export function amendmentNumberOf({ amendment }: Deployment): number {
+  return amendment?.amendment.number ?? 0
 }

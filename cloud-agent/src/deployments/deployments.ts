@@ -1,103 +1,106 @@
-import { isOver } from '@muster/clusters/deploy/end-time.ts'
-import { isSettled } from '@muster/clusters/failover/hand-overs.ts'
-import { isHandOverSigned } from '@muster/mesh/trust/hand-over.ts'
+import { isPastEndTime } from '@muster/clusters/deploy/end-time.ts'
+import { isSettled } from '@muster/clusters/failover/failovers.ts'
+import { isFailoverSigned } from '@muster/mesh/trust/failover.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
-import { DeploymentOrder, HandOver, MAX_HAND_OVERS } from '@muster/protocol/wire/deployments.ts'
+import { DeploymentRequest, Failover, MAX_FAILOVERS } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import { Type } from 'typebox'
-import type { CloudUsers } from '../agent/cloud-users.ts'
 import type { Journal } from '../journal/journal.ts'
-import { type HeldAmendment, isNewer, openAmendment } from './amendment.ts'
-import { changedDeployment, type DeploymentChanges } from './changed-deployment.ts'
+import { isNewer, openAmendment, type VerifiedAmendment } from './amendment.ts'
 import { DeploymentError } from './deployment-error.ts'
+import { type DeploymentChanges, effectiveDeployment } from './effective-deployment.ts'
 import { type Deployment, openDeployment, type Recipient } from './open-deployment.ts'
 import { RemovedServices, removedServices } from './removed-services.ts'
 
-/** The newest deployment of each cluster, on disk. */
+/** Persistent store of each cluster's latest deployment. */
 export interface Deployments {
-  /** By cluster; as their owners have amended them. */
+  /** The deployments in effect, including amendments and failovers, by cluster ID. */
   all(): ReadonlyMap<string, Deployment>
   /**
-   * Takes a newer one, which is on disk when this resolves, and ends the amendment of the one before. Never goes back to a
-   * lower revision.
+   * Verifies and persists a newer deployment, and discards the previous amendment. Lower revisions are ignored.
    *
-   * @param from - agents of other clouds do not end a cluster: one that it leaves gets an end of its own
-   * @returns why it was refused; undefined when it was taken or is known
-   * @throws the error of the journal
+   * @param from - a terminating deployment is ignored if it comes from a peer agent, because it may apply to that
+   * agent's cloud only
+   * @returns the reason for rejection, or undefined if it was accepted or already known
+   * @throws if the journal cannot be written
    */
-  accept(order: DeploymentOrder, from?: 'coordinator' | 'agent'): Promise<CodedError<string> | undefined>
-  /** The newest one as it came, for agents that lack it. */
-  orderOf(cluster: string): DeploymentOrder | undefined
+  accept(request: DeploymentRequest, from?: 'coordinator' | 'agent'): Promise<CodedError<string> | undefined>
+  /** The latest deployment as it was received, for forwarding to peer agents. */
+  rawRequestOf(cluster: string): DeploymentRequest | undefined
   /**
-   * Follows an amendment, which is on disk when this returns. Whether its signer may give orders was checked before.
+   * Persists and applies an amendment. The caller must already have authorized its signer.
    *
-   * @returns whether it is followed now; false when it is for another revision, or older than the one that is followed
-   * @throws {DeployError} count-refused; the error of the journal
+   * @returns false if it is for a different revision, or not newer than the current amendment
+   * @throws {DeployError} count-refused; also if the journal cannot be written
    */
-  amend(held: HeldAmendment): boolean
+  amend(verified: VerifiedAmendment): boolean
   /**
-   * Takes a hand-over, which is on disk when this returns. Whether it counts is seen from where the machine was.
+   * Persists a failover. It takes effect only if its signer's cloud had the singleton.
    *
-   * @returns whether it is known now; false unless an agent of the cluster has signed it, and when there are too many
-   * @throws the error of the journal
+   * @returns whether it is now known; false if no agent of the cluster signed it, or too many are stored
+   * @throws if the journal cannot be written
    */
-  handOver(cluster: string, handOver: HandOver): boolean
+  failover(cluster: string, failover: Failover): boolean
   /**
-   * Ends clusters whose time is over, as their definitions say, until they are deployed again. Also while the coordinator is
-   * away: machines that nobody wants any more cost money.
+   * Marks clusters that are past their `endsAt` as terminating, until they are deployed again. This works without the
+   * coordinator, because leftover machines cost money.
    *
    * @param now - epoch milliseconds
-   * @returns those that end just now
+   * @returns the deployments that expired in this call
    */
   endOverdue(now: number): readonly Deployment[]
-  /** The cluster has ended and nothing of it is left. */
+  /** Deletes everything stored for a cluster that has fully terminated. */
   forget(cluster: string): void
-  /** Those that were refused, since the start. */
+  /** Number of deployments rejected since the agent started. */
   refusals(): number
 }
 
-/** What deployments need. */
+/** Dependencies of `openDeployments`. */
 export interface DeploymentsDeps {
   readonly journal: Pick<Journal, 'factOf' | 'factNames' | 'saveFact' | 'removeFact'>
   readonly recipient: Recipient
-  readonly users: Pick<CloudUsers, 'refusalOf'>
+  /** Access control: returns why a new cluster's owner may not use this cloud, or undefined if access is allowed. */
+  readonly users: { refusalOf(deployment: Deployment): string | undefined }
   readonly log: Log
-  /** One was taken, amended or forgotten. */
+  /** Called when a deployment is accepted, changed or deleted. */
   onChange(cluster: string): void
 }
 
-const HandOvers = Type.Array(HandOver)
+const Failovers = Type.Array(Failover)
 const FACT = 'deployment '
 const AMENDMENT = 'amendment '
-const HAND_OVERS = 'hand-overs '
+const FAILOVERS = 'hand-overs '
 const REMOVED = 'removed-services '
 
-/** The deployments in the journal, each checked again. */
+/** Loads the deployments from the journal and verifies each one again. */
 export async function openDeployments(deps: DeploymentsDeps): Promise<Deployments> {
   const { journal, recipient, log } = deps
-  /** As the coordinator has signed them. */
+  /** The deployments as signed by the coordinator. */
   const signed = new Map<string, Deployment>()
   const followed = new Map<string, Deployment>()
   let refusals = 0
-  const hold = (deployment: Deployment, changes: DeploymentChanges) => {
-    const changed = changedDeployment(deployment, changes)
+  const store = (deployment: Deployment, changes: DeploymentChanges) => {
+    const changed = effectiveDeployment(deployment, changes)
     signed.set(deployment.cluster, deployment)
     followed.set(deployment.cluster, changed)
   }
-  const handOversOf = (cluster: string) => followed.get(cluster)?.handOvers ?? []
-  const stored = (name: string) => decodeJson(DeploymentOrder, JSON.stringify(journal.factOf(name) ?? null))
+  const failoversOf = (cluster: string) => followed.get(cluster)?.failovers ?? []
+  const stored = (name: string) => decodeJson(DeploymentRequest, JSON.stringify(journal.factOf(name) ?? null))
   for (const name of journal.factNames(FACT)) {
-    const order = stored(name)
-    const opened = order === undefined ? undefined : await open(order, recipient)
+    const request = stored(name)
+    const opened = request === undefined ? undefined : await open(request, recipient)
     if (opened !== undefined && !(opened instanceof CodedError))
-      hold(withStoredRemoved(opened, deps), storedChanges(opened, deps))
-    else log.error({ name, error: opened }, 'a stored deployment cannot be used; its machines stay as they are')
+      store(withStoredRemoved(opened, deps), storedChanges(opened, deps))
+    else log.error({ name, error: opened }, 'a stored deployment is invalid; leaving its machines unchanged')
   }
 
-  /** A cluster that is here can always be changed: what its owner may still start is a matter of limits. */
-  const openAllowed = async (order: DeploymentOrder) => {
-    const opened = await open(order, recipient)
+  /**
+   * Access is checked only for new clusters. An existing one can always be changed, and limits decide what it may
+   * launch.
+   */
+  const openAllowed = async (request: DeploymentRequest) => {
+    const opened = await open(request, recipient)
     if (opened instanceof CodedError || opened.isEnding || signed.has(opened.cluster)) return opened
     const refusal = deps.users.refusalOf(opened)
     return refusal === undefined ? opened : new DeploymentError('not-allowed', refusal)
@@ -105,58 +108,60 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
 
   return {
     all: () => followed,
-    orderOf: (cluster) => stored(FACT + cluster),
-    async accept(order, from = 'coordinator') {
-      const revisionOf = () => signed.get(order.cluster)?.revision ?? 0
-      if (order.revision <= revisionOf()) return undefined
-      const opened = await openAllowed(order)
+    rawRequestOf: (cluster) => stored(FACT + cluster),
+    async accept(request, from = 'coordinator') {
+      const revisionOf = () => signed.get(request.cluster)?.revision ?? 0
+      if (request.revision <= revisionOf()) return undefined
+      const opened = await openAllowed(request)
       if (opened instanceof CodedError) {
         refusals += 1
-        log.error({ cluster: order.cluster, revision: order.revision, error: opened }, 'refused a deployment')
+        log.error({ cluster: request.cluster, revision: request.revision, error: opened }, 'rejected a deployment')
         return opened
       }
-      // Another one may have come while this one was checked.
+      // A newer revision may have arrived during verification.
       if (opened.revision <= revisionOf() || (opened.isEnding && from === 'agent')) return undefined
       const removed = removedServices(signed.get(opened.cluster), opened.definition.services)
-      // First: once the former definition is overwritten, nothing else knows of them.
+      // Save these first: once the previous definition is overwritten, they cannot be recovered.
       journal.saveFact(REMOVED + opened.cluster, removed)
-      journal.saveFact(FACT + opened.cluster, order)
-      const handOvers = handOversOf(opened.cluster).filter((one) => !isSettled(opened.machines, one))
-      hold({ ...opened, removedServices: removed }, { amendment: undefined, handOvers })
+      journal.saveFact(FACT + opened.cluster, request)
+      const failovers = failoversOf(opened.cluster).filter((item) => !isSettled(opened.machines, item))
+      store({ ...opened, removedServices: removed }, { amendment: undefined, failovers })
       journal.removeFact(AMENDMENT + opened.cluster)
-      log.info({ cluster: opened.cluster, revision: opened.revision }, 'following a deployment')
+      log.info({ cluster: opened.cluster, revision: opened.revision }, 'applied a deployment')
       deps.onChange(opened.cluster)
       return undefined
     },
-    amend(held) {
-      const { cluster, revision, number } = held.amendment
+    amend(verified) {
+      const { cluster, revision, number } = verified.amendment
       const deployment = signed.get(cluster)
-      if (deployment?.revision !== revision || !isNewer(held, followed.get(cluster)?.amendment)) return false
-      const changes = { amendment: held, handOvers: handOversOf(cluster) }
-      // Whether it can be followed is seen before it is written down.
-      changedDeployment(deployment, changes)
-      journal.saveFact(AMENDMENT + cluster, held.signed)
-      hold(deployment, changes)
-      log.info({ cluster, revision, amendment: number }, 'following a change that the owner has ordered')
+      if (deployment?.revision !== revision || !isNewer(verified, followed.get(cluster)?.amendment)) return false
+      const changes = { amendment: verified, failovers: failoversOf(cluster) }
+      // Dry run, so that an invalid amendment throws before it is persisted.
+      effectiveDeployment(deployment, changes)
+      journal.saveFact(AMENDMENT + cluster, verified.signed)
+      store(deployment, changes)
+      log.info({ cluster, revision, amendment: number }, 'applied a change made with --via')
       deps.onChange(cluster)
       return true
     },
-    handOver(cluster, handOver) {
+    failover(cluster, failover) {
       const deployment = signed.get(cluster)
-      const known = handOversOf(cluster)
-      const isKnown = known.some(({ signature }) => signature === handOver.signature)
-      if (deployment === undefined || !isOfAgent(deployment, handOver)) return false
-      if (isKnown || isSettled(deployment.machines, handOver)) return true
-      if (known.length >= MAX_HAND_OVERS) return false
-      const handOvers = [...known, handOver]
-      journal.saveFact(HAND_OVERS + cluster, handOvers)
-      hold(deployment, { amendment: followed.get(cluster)?.amendment, handOvers })
-      log.info({ cluster, service: handOver.service, cloud: handOver.cloud }, 'following a hand-over')
+      const known = failoversOf(cluster)
+      const isKnown = known.some(({ signature }) => signature === failover.signature)
+      if (deployment === undefined || !isOfAgent(deployment, failover)) return false
+      if (isKnown || isSettled(deployment.machines, failover)) return true
+      if (known.length >= MAX_FAILOVERS) return false
+      const failovers = [...known, failover]
+      journal.saveFact(FAILOVERS + cluster, failovers)
+      store(deployment, { amendment: followed.get(cluster)?.amendment, failovers })
+      log.info({ cluster, service: failover.service, cloud: failover.cloud }, 'applied a failover')
       deps.onChange(cluster)
       return true
     },
     endOverdue(now) {
-      const overdue = [...followed.values()].filter(({ isEnding, definition }) => !isEnding && isOver(definition, now))
+      const overdue = [...followed.values()].filter(
+        ({ isEnding, definition }) => !isEnding && isPastEndTime(definition, now),
+      )
       for (const deployment of overdue) {
         followed.set(deployment.cluster, { ...deployment, isEnding: true })
         deps.onChange(deployment.cluster)
@@ -166,7 +171,7 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
     forget(cluster) {
       journal.removeFact(FACT + cluster)
       journal.removeFact(AMENDMENT + cluster)
-      journal.removeFact(HAND_OVERS + cluster)
+      journal.removeFact(FAILOVERS + cluster)
       journal.removeFact(REMOVED + cluster)
       signed.delete(cluster)
       if (followed.delete(cluster)) deps.onChange(cluster)
@@ -175,9 +180,9 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
   }
 }
 
-function isOfAgent({ cluster, definition }: Deployment, handOver: HandOver): boolean {
-  const isAgent = definition.clouds.some(({ agents = [] }) => agents.some(({ peer }) => peer === handOver.by))
-  return isAgent && isHandOverSigned(cluster, handOver)
+function isOfAgent({ cluster, definition }: Deployment, failover: Failover): boolean {
+  const isAgent = definition.clouds.some(({ agents = [] }) => agents.some(({ peer }) => peer === failover.by))
+  return isAgent && isFailoverSigned(cluster, failover)
 }
 
 function withStoredRemoved(deployment: Deployment, { journal }: DeploymentsDeps): Deployment {
@@ -185,28 +190,28 @@ function withStoredRemoved(deployment: Deployment, { journal }: DeploymentsDeps)
   return { ...deployment, removedServices: decodeJson(RemovedServices, stored) ?? [] }
 }
 
-/** What the journal has for a deployment: the amendment of this revision, and hand-overs that it does not know. */
+/** Loads the stored amendment for this revision, and the failovers that the deployment does not include yet. */
 function storedChanges(deployment: Deployment, { journal, log }: DeploymentsDeps): DeploymentChanges {
   const { cluster, revision, machines } = deployment
-  const known = decodeJson(HandOvers, JSON.stringify(journal.factOf(HAND_OVERS + cluster) ?? [])) ?? []
-  const handOvers = known.filter((one) => !isSettled(machines, one))
+  const known = decodeJson(Failovers, JSON.stringify(journal.factOf(FAILOVERS + cluster) ?? [])) ?? []
+  const failovers = known.filter((item) => !isSettled(machines, item))
   const amended = journal.factOf(AMENDMENT + cluster)
-  if (typeof amended !== 'string') return { amendment: undefined, handOvers }
+  if (typeof amended !== 'string') return { amendment: undefined, failovers }
   try {
     const amendment = openAmendment(amended)
-    if (amendment.amendment.revision !== revision) return { amendment: undefined, handOvers }
-    changedDeployment(deployment, { amendment, handOvers })
-    return { amendment, handOvers }
+    if (amendment.amendment.revision !== revision) return { amendment: undefined, failovers }
+    effectiveDeployment(deployment, { amendment, failovers })
+    return { amendment, failovers }
   } catch (error) {
     if (!(error instanceof CodedError)) throw error
-    log.error({ cluster, error }, 'a stored change of the owner cannot be used')
-    return { amendment: undefined, handOvers }
+    log.error({ cluster, error }, 'ignoring an invalid stored --via change')
+    return { amendment: undefined, failovers }
   }
 }
 
-async function open(order: DeploymentOrder, recipient: Recipient): Promise<Deployment | CodedError<string>> {
+async function open(request: DeploymentRequest, recipient: Recipient): Promise<Deployment | CodedError<string>> {
   try {
-    return await openDeployment(order, recipient)
+    return await openDeployment(request, recipient)
   } catch (error) {
     if (error instanceof CodedError) return error
     throw error

@@ -1,4 +1,4 @@
-import { isSelfScaling } from '@muster/clusters/autoscaler/scalable-services.ts'
+import { isSelfScaling } from '@muster/clusters/definition/scalable-services.ts'
 import { digestText } from '@muster/contexts/context/digest.ts'
 import type { PeerId } from '@muster/mesh/mesh.ts'
 import { verifyDefinition } from '@muster/mesh/trust/definition.ts'
@@ -6,98 +6,98 @@ import { verifyDeployment } from '@muster/mesh/trust/deployment.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { openSealed } from '@muster/protocol/orders/sealed.ts'
 import type { Secret } from '@muster/protocol/secret.ts'
-import { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import {
+  ContextBundle,
   type DeployedMachines,
-  type DeploymentOrder,
+  type DeploymentRequest,
   type DrainedMachines,
-  type HandOver,
-  Parcel,
-} from '@muster/protocol/wire/deployments.ts'
-import type { HeldAmendment } from './amendment.ts'
+  type Failover,
+} from '@muster/protocol/wire/clusters/deployments.ts'
+import type { VerifiedAmendment } from './amendment.ts'
 import { DeploymentError } from './deployment-error.ts'
 
-/** By whom a deployment must be signed, and for whom it must be. */
+/** The expected signer and recipient of a deployment. */
 export interface Recipient {
   readonly coordinator: PeerId
   readonly self: PeerId
-  /** `AGE-SECRET-KEY-…` of this agent. */
+  /** This agent's age secret key (`AGE-SECRET-KEY-…`). */
   readonly sealingSecret: Secret
 }
 
-/** A deployment whose signatures and contents were checked. */
+/** A verified deployment: what one cluster should run in each of its clouds. */
 export interface Deployment {
   readonly cluster: string
   readonly name: string
-  /** Account that owns the cluster, and its name. */
+  /** ID of the account that owns the cluster. `login` is its name. */
   readonly owner: string
   readonly login: string
-  /** Groups of the owner with which clouds of the cluster are shared. */
+  /** The owner's groups that the cluster's clouds are shared with. */
   readonly groups: readonly string[]
-  /** Signed list of its clients; undefined when it had none. */
+  /** The owner's signed list of clients, if there is one. */
   readonly keyring: string | undefined
   readonly revision: number
   /** Epoch milliseconds. */
   readonly signedAt: number
-  /** Its machines end, and nothing of it is to be left. */
+  /** Whether the cluster is terminating, so that all of its machines are deleted. */
   readonly isEnding: boolean
   readonly definition: ClusterDefinition
   readonly definitionVersion: number
-  /** As this agent remembers them; not part of what was signed. */
+  /** Drain timeouts of services that were removed from the definition. Tracked by this agent and not signed. */
   readonly removedServices?: readonly { readonly name: string; readonly drainSeconds: number }[]
-  /** The signed one, for the mesh. */
+  /** The signed definition, for the mesh. */
   readonly signedDefinition: string
-  /** The whole definition as its members fetch it. */
+  /** The full definition as JSON, which members fetch. */
   readonly document: string
   /** Name of this agent's cloud in the definition. */
   readonly cloud: string
-  /** In all clouds. */
+  /** Desired machines per service, for all clouds. */
   readonly machines: readonly DeployedMachines[]
-  /** Those of them that take no new work and stay; some may be gone. */
+  /** Machines that the owner has drained: they keep running but take no new work. Some may no longer exist. */
   readonly drained: Readonly<DrainedMachines>
-  /** No machine is started; those that run stay, and leave when they are idle. */
+  /** Whether launches are paused. Running machines stay, and still scale down when idle. */
   readonly isPaused: boolean
-  /** Names of clouds that its workers leave. */
+  /** Names of the clouds that workers are being moved out of. */
   readonly leaving: readonly string[]
-  /** Name of the cloud where they start first. */
+  /** Name of the preferred cloud for new workers. */
   readonly destination?: string | undefined
-  /** Undefined for a cluster without contexts, and for one that ends. */
-  readonly parcel: Parcel | undefined
+  /** The decrypted contexts. Undefined if the cluster has none or is terminating. */
+  readonly bundle: ContextBundle | undefined
   /**
-   * What its owner has changed since, without the coordinator: `machines`, `drained`, `isPaused`, `leaving`,
-   * `destination` and `isEnding` are as it says.
+   * The owner's latest change made with `--via`. It is already reflected in `machines`, `drained`, `isPaused`,
+   * `leaving`, `destination` and `isEnding`.
    */
-  readonly amendment: HeldAmendment | undefined
-  /** What agents have handed over since; `machines` are as they say. */
-  readonly handOvers: readonly HandOver[]
+  readonly amendment: VerifiedAmendment | undefined
+  /** Failovers since the coordinator signed this revision. They are already reflected in `machines`. */
+  readonly failovers: readonly Failover[]
 }
 
-/** Whether its workers come and go by themselves, with a queue or without one. */
+/** Whether the cluster autoscales its workers, from a queue or in vacuum mode. */
 export function hasOwnScaling({ definition }: Pick<Deployment, 'definition'>): boolean {
   return isSelfScaling(definition.services)
 }
 
 /**
- * Checks a deployment, on whichever way it came, and opens its contexts.
+ * Verifies a deployment, regardless of who delivered it, and decrypts its contexts.
  *
- * @throws {DeploymentError} {MeshError} - not signed by the coordinator; {OrderError} - not sealed for this agent
+ * @throws {DeploymentError} {MeshError} - not signed by the coordinator; {OrderError} - not sealed to this agent
  */
-export async function openDeployment(order: DeploymentOrder, recipient: Recipient): Promise<Deployment> {
-  const trust = { cluster: order.cluster, coordinator: recipient.coordinator }
-  const signed = await verifyDeployment(order.order, trust)
-  const definition = await verifyDefinition(order.definition, trust)
-  if (signed.revision !== order.revision) throw forged('its number')
-  if (definition.version !== signed.definition) throw forged('the version of its definition')
-  if (digestText(order.document) !== definition.document) throw forged('the text of its definition')
-  const document = decodeJson(ClusterDefinition, order.document)
-  if (document === undefined) throw forged('the form of its definition')
+export async function openDeployment(request: DeploymentRequest, recipient: Recipient): Promise<Deployment> {
+  const trust = { cluster: request.cluster, coordinator: recipient.coordinator }
+  const signed = await verifyDeployment(request.order, trust)
+  const definition = await verifyDefinition(request.definition, trust)
+  if (signed.revision !== request.revision) throw forged('its revision')
+  if (definition.version !== signed.definition) throw forged('its definition version')
+  if (digestText(request.document) !== definition.document) throw forged('its definition')
+  const document = decodeJson(ClusterDefinition, request.document)
+  if (document === undefined) throw forged('the format of its definition')
   const cloud = definition.clouds.find(({ agents }) => agents.some(({ peer }) => peer === recipient.self))
-  if (cloud === undefined) throw new DeploymentError('not-ours', 'The definition names no cloud of this agent')
-  const parcel = signed.isEnding ? undefined : await openParcel(order, signed.parcel, recipient)
-  const missing = signed.isEnding ? undefined : missingContext(document, parcel)
+  if (cloud === undefined) throw new DeploymentError('not-ours', "The definition does not include this agent's cloud")
+  const bundle = signed.isEnding ? undefined : await openBundle(request, signed.bundle, recipient)
+  const missing = signed.isEnding ? undefined : missingContext(document, bundle)
   if (missing !== undefined) throw new DeploymentError('incomplete', `The context ${missing} was not sent`)
   return {
-    cluster: order.cluster,
+    cluster: request.cluster,
     name: definition.name,
     owner: signed.owner,
     login: signed.login,
@@ -108,43 +108,47 @@ export async function openDeployment(order: DeploymentOrder, recipient: Recipien
     isEnding: signed.isEnding,
     definition: document,
     definitionVersion: definition.version,
-    signedDefinition: order.definition,
-    document: order.document,
+    signedDefinition: request.definition,
+    document: request.document,
     cloud: cloud.name,
     machines: signed.machines,
     drained: signed.drained ?? [],
     isPaused: signed.isPaused ?? false,
     leaving: signed.leaving ?? [],
     destination: signed.destination,
-    parcel,
+    bundle,
     amendment: undefined,
-    handOvers: [],
+    failovers: [],
   }
 }
 
-async function openParcel(
-  { cluster, parcel: sealed }: DeploymentOrder,
+async function openBundle(
+  { cluster, bundle: sealed }: DeploymentRequest,
   digest: string | undefined,
   { sealingSecret }: Recipient,
-): Promise<Parcel | undefined> {
+): Promise<ContextBundle | undefined> {
   if (digest === undefined) return undefined
   if (sealed === undefined) throw new DeploymentError('incomplete', 'The contexts were not sent')
-  if (digestText(sealed) !== digest) throw forged('its contexts')
-  const parcel = decodeJson(Parcel, await openSealed(sealingSecret, sealed))
-  if (parcel === undefined)
-    throw new DeploymentError('sealed', 'The contexts have a format that this version does not know')
-  // Whoever may seal could send the contexts of another cluster.
-  if (parcel.cluster !== cluster) throw forged('the cluster of its contexts')
-  return parcel
+  if (digestText(sealed) !== digest) throw forged('its context bundle')
+  const bundle = decodeJson(ContextBundle, await openSealed(sealingSecret, sealed))
+  if (bundle === undefined)
+    throw new DeploymentError('sealed', 'The contexts are in a format that this version does not support')
+  // Sealing does not authenticate, so the bundle could belong to a different cluster.
+  if (bundle.cluster !== cluster) throw forged('the cluster ID in its contexts')
+  return bundle
 }
 
-function missingContext({ services }: ClusterDefinition, parcel: Parcel | undefined): string | undefined {
-  const sent = new Set(parcel?.contexts.map(({ reference }) => reference))
+function missingContext({ services }: ClusterDefinition, bundle: ContextBundle | undefined): string | undefined {
+  const sent = new Set(bundle?.contexts.map(({ reference }) => reference))
   return services.map(({ context }) => context).find((context) => context !== undefined && !sent.has(context))
 }
 
 function forged(what: string): DeploymentError {
-  return new DeploymentError('forged', `The deployment was altered on its way: ${what} differs from what was signed`, {
-    hint: 'Check for a proxy between this agent and the coordinator.',
-  })
+  return new DeploymentError(
+    'forged',
+    `The deployment was modified in transit: ${what} does not match what was signed`,
+    {
+      hint: 'Check for a proxy between this agent and the coordinator.',
+    },
+  )
 }

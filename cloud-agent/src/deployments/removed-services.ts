@@ -1,8 +1,8 @@
-import type { ClusterService } from '@muster/protocol/wire/clusters.ts'
+import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import { type Static, Type } from 'typebox'
 import type { Deployment } from './open-deployment.ts'
 
-/** Services that earlier definitions had, the latest first: their machines keep their time to drain. */
+/** Services removed from the definition, most recent first. Their remaining machines keep their drain timeout. */
 export const RemovedServices = Type.Array(Type.Object({ name: Type.String(), drainSeconds: Type.Integer() }))
 export type RemovedServices = Static<typeof RemovedServices>
 
@@ -10,15 +10,18 @@ type Known = Pick<Deployment, 'definition' | 'removedServices'>
 
 const MAX_REMOVED = 256
 
-/** The removed services after a new definition, which has these services. Those with the usual time are left out. */
+/**
+ * Updates the removed services for a new definition with these `services`. Those with the default drain timeout are
+ * omitted.
+ */
 export function removedServices(before: Known | undefined, services: readonly ClusterService[]): RemovedServices {
   return [...(before?.definition.services ?? []), ...(before?.removedServices ?? [])]
-    .filter(({ name }) => !services.some((one) => one.name === name))
+    .filter(({ name }) => !services.some((item) => item.name === name))
     .flatMap(({ name, drainSeconds }) => (drainSeconds === undefined ? [] : [{ name, drainSeconds }]))
     .slice(0, MAX_REMOVED)
 }
 
-/** What the last definition with this service has said of its drains. */
+/** The drain timeout from the latest definition that included the service. */
 export function drainSettingOf(
   { definition, removedServices: removed = [] }: Known,
   service: string,

@@ -2,30 +2,32 @@ import type { ConfigOf, Fields } from '@muster/runtime/config/config.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Cloud } from '../cloud/cloud.ts'
 
-/** What drivers are opened with, besides their settings. */
-export interface DriverWorld {
+/** What a driver receives in addition to its settings. */
+export interface DriverContext {
   readonly clock: Clock
-  /** Of the agent: some clouds have their credentials there. */
+  /** The agent's environment variables, which may contain credentials. */
   readonly environment: Readonly<Record<string, string | undefined>>
-  /** Of the agent; a driver that keeps files has a folder of its own below it. */
+  /** The agent's state folder. A driver that stores files uses its own subfolder. */
   readonly stateFolder: string
 }
 
-/** One kind of cloud. */
+/** A driver for one kind of cloud: its settings and how to open it. */
 export interface Driver {
-  /** Keys of its section in the agent's configuration. */
+  /** The keys of the driver's section in the configuration file. */
   readonly fields: Fields
   /**
-   * @param settings - as `fields` decode them
-   * @throws {ConfigError} credentials or certificates that cannot be read
+   * Opens the driver for one account.
+   *
+   * @param settings - values decoded with `fields`
+   * @throws {ConfigError} if the credentials or certificates cannot be read
    */
-  open(settings: Readonly<Record<string, unknown>>, world: DriverWorld): Promise<Cloud>
+  open(settings: Readonly<Record<string, unknown>>, context: DriverContext): Promise<Cloud>
 }
 
-/** A driver from its fields and what opens it with their values. */
+/** Builds a `Driver` from its configuration fields and a typed `open` function. */
 export function driverOf<F extends Fields>(
   fields: F,
-  open: (settings: ConfigOf<F>, world: DriverWorld) => Promise<Cloud>,
+  open: (settings: ConfigOf<F>, context: DriverContext) => Promise<Cloud>,
 ): Driver {
-  return { fields, open: (settings, world) => open(settings as ConfigOf<F>, world) }
+  return { fields, open: (settings, context) => open(settings as ConfigOf<F>, context) }
 }

@@ -7,7 +7,7 @@ import { OPENNEBULA_FIELDS } from './opennebula/opennebula-settings.ts'
 import { OPENSTACK_FIELDS } from './openstack/openstack-settings.ts'
 import { PROCESS_FIELDS } from './process/process-settings.ts'
 
-/** All drivers by name. Each is loaded when it is opened: an agent needs one of them. */
+/** The registry of drivers, by name. Each is imported lazily, because an agent uses only one. */
 export const DRIVERS: ReadonlyMap<string, Driver> = new Map([
   [
     'process',
@@ -19,16 +19,16 @@ export const DRIVERS: ReadonlyMap<string, Driver> = new Map([
   ],
   [
     'openstack',
-    driverOf(OPENSTACK_FIELDS, async (settings, world) => {
+    driverOf(OPENSTACK_FIELDS, async (settings, context) => {
       const { openOpenstackCloud } = await import('./openstack/openstack-cloud.ts')
-      return openOpenstackCloud(settings, world)
+      return openOpenstackCloud(settings, context)
     }),
   ],
   [
     'opennebula',
-    driverOf(OPENNEBULA_FIELDS, async (settings, world) => {
+    driverOf(OPENNEBULA_FIELDS, async (settings, context) => {
       const { openOpennebulaCloud } = await import('./opennebula/opennebula-cloud.ts')
-      return openOpennebulaCloud(settings, world)
+      return openOpennebulaCloud(settings, context)
     }),
   ],
   [

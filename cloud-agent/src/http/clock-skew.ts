@@ -1,16 +1,16 @@
-import type { CloudAnswer } from './cloud-http.ts'
+import { MINUTE_MS } from '@muster/protocol/time/units.ts'
+import type { CloudResponse } from './cloud-http.ts'
 
-/** Clouds take signatures up to 5 minutes old or early. */
+/** Maximum clock skew that clouds tolerate in signatures. */
 const TOLERATED_MS = 5 * 60_000
-const MINUTE_MS = 60_000
 
 /**
- * How far the clock of this computer is from that of a cloud, in words; undefined when it is near enough, or the answer
- * has no date. A clock that is wrong makes clouds refuse good credentials.
+ * Describes the skew between this host's clock and the cloud's, which can make valid credentials fail. Returns
+ * undefined if the skew is tolerable or the response has no date.
  */
-export function clockSkew({ headers }: Pick<CloudAnswer, 'headers'>, now: number): string | undefined {
+export function clockSkew({ headers }: Pick<CloudResponse, 'headers'>, now: number): string | undefined {
   const skewMs = now - Date.parse(headers.date ?? '')
   if (!(Math.abs(skewMs) >= TOLERATED_MS)) return undefined
   const minutes = Math.round(Math.abs(skewMs) / MINUTE_MS)
-  return `the clock of this computer is ${minutes} minutes ${skewMs > 0 ? 'ahead of' : 'behind'} that of the cloud`
+  return `this host's clock is ${minutes} minutes ${skewMs > 0 ? 'ahead of' : 'behind'} the cloud's`
 }

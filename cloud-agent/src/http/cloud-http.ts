@@ -5,60 +5,63 @@ import type { TLSSocket } from 'node:tls'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
 import { CloudError } from '../cloud/cloud-error.ts'
 
-/** Largest answer: 100,000 machines in any of the formats. */
-const MAX_ANSWER_BYTES = 64 * 1024 * 1024
-/** A cloud that needs longer for one answer has lost it. */
-const ANSWER_LIMIT_MS = 60_000
+/** Maximum response size, enough for 100,000 machines in any cloud's format. */
+const MAX_RESPONSE_BYTES = 64 * 1024 * 1024
+/** Timeout for one request, after which the response is considered lost. */
+const RESPONSE_TIMEOUT_MS = 60_000
 const MAX_CONNECTIONS = 8
 
-/** How to reach a cloud's interface, besides its address. */
+/** TLS and transport options for a cloud's API. */
 export interface CloudHttpOptions {
   readonly clock: Clock
-  /** Certificates (PEM) that are trusted instead of the system's. */
+  /** CA certificates (PEM) to trust instead of the system's. */
   readonly ca?: string
-  /** SHA-256 of the server's certificate, 64 hex digits: it is trusted whatever name it has and whoever signed it. */
+  /** SHA-256 fingerprint (64 hex digits) of the server certificate to pin. Its name and issuer are then not checked. */
   readonly fingerprint?: string
-  /** The client's certificate and key (PEM), where the cloud asks for one. */
+  /** Client certificate and key (PEM), for clouds that use mutual TLS. */
   readonly clientCertificate?: { readonly certificate: string; readonly key: string }
-  /** A Unix socket instead of the host and port of the address. */
+  /** Unix socket to connect to instead of the URL's host and port. */
   readonly socketPath?: string
 }
 
-/** One request to a cloud. */
+/** One HTTP request to a cloud. */
 export interface CloudRequest {
   readonly method: 'GET' | 'HEAD' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
   readonly url: string
   readonly headers?: Readonly<Record<string, string>>
   readonly body?: string
-  /** Whether repeating it does no harm, so that a lost answer means `unavailable`. @default GET and HEAD are */
+  /**
+   * Whether the request is safe to retry, so that a lost response is `unavailable` rather than `ambiguous`. @default
+   * true for GET and HEAD
+   */
   readonly isRepeatable?: boolean
   readonly signal: AbortSignal
 }
 
-/** A complete answer, whatever its status. */
-export interface CloudAnswer {
+/** A complete HTTP response with any status. */
+export interface CloudResponse {
   readonly status: number
   readonly headers: IncomingHttpHeaders
   readonly text: string
 }
 
 /**
- * Sends one request and reads the whole answer, once: what may be repeated is for others to decide.
+ * Sends one request and reads the full response. It never retries.
  *
- * @throws {CloudError} unavailable - no connection came about, so the request was surely not carried out; also for any
- *   failure of a request that may be repeated
- * @throws {CloudError} ambiguous - the connection broke, the time was over, or the answer is too large, after a request
- *   that may not be repeated was sent
+ * @throws {CloudError} unavailable - no connection was established, so the request had no effect; also for any failure
+ * of a repeatable request
+ * @throws {CloudError} ambiguous - a non-repeatable request was sent, and then the connection broke, the timeout
+ * expired or the response was too large
  */
-export type CloudHttp = (request: CloudRequest) => Promise<CloudAnswer>
+export type CloudHttp = (request: CloudRequest) => Promise<CloudResponse>
 
-/** A client for one cloud; it keeps a few connections open. */
+/** Creates an HTTP client for one cloud, with a small connection pool. */
 export function createCloudHttp(options: CloudHttpOptions): CloudHttp {
-  // A connection that was kept open may be closed by the cloud just when something is asked on it, and then nobody knows
-  // whether it was done: what changes something gets a new one.
+  // Writes always use a new connection. The server may close a kept-alive one just as a request is sent, leaving the
+  // outcome unknown.
   const agents = { reading: agentsFor(options, true), changing: agentsFor(options, false) }
   return async (request) => {
-    const deadline = timeoutSignal(options.clock, ANSWER_LIMIT_MS, request.signal)
+    const deadline = timeoutSignal(options.clock, RESPONSE_TIMEOUT_MS, request.signal)
     const sent = { isSent: false }
     try {
       const { plain, tls } = onlyReads(request) ? agents.reading : agents.changing
@@ -74,7 +77,7 @@ export function createCloudHttp(options: CloudHttpOptions): CloudHttp {
 }
 
 function agentsFor(options: CloudHttpOptions, keepAlive: boolean) {
-  const common = { keepAlive, maxSockets: MAX_CONNECTIONS, timeout: ANSWER_LIMIT_MS }
+  const common = { keepAlive, maxSockets: MAX_CONNECTIONS, timeout: RESPONSE_TIMEOUT_MS }
   const plain = new HttpAgent(common)
   const tls = new HttpsAgent({
     ...common,
@@ -82,8 +85,8 @@ function agentsFor(options: CloudHttpOptions, keepAlive: boolean) {
     ...(options.clientCertificate === undefined
       ? {}
       : { cert: options.clientCertificate.certificate, key: options.clientCertificate.key }),
-    // The fingerprint is checked before anything is sent; see `trustConnection`. A session that is taken up again shows no
-    // certificate.
+    // `trustConnection` checks the fingerprint before anything is sent. Session caching is off because a resumed
+    // session presents no certificate.
     ...(options.fingerprint === undefined ? {} : { rejectUnauthorized: false, maxCachedSessions: 0 }),
   })
   return { plain, tls }
@@ -97,20 +100,20 @@ interface Exchange {
   readonly agent: HttpAgent | HttpsAgent
   readonly signal: AbortSignal
   readonly options: CloudHttpOptions
-  /** Whether the cloud may have got the request. */
+  /** Whether the cloud may have received the request. */
   readonly sent: { isSent: boolean }
 }
 
-function exchange({ method, url, headers, body }: CloudRequest, deps: Exchange): Promise<CloudAnswer> {
+function exchange({ method, url, headers, body }: CloudRequest, deps: Exchange): Promise<CloudResponse> {
   const { agent, signal, options, sent } = deps
   const send = url.startsWith('https:') ? requestTls : requestPlain
   const length = body === undefined ? {} : { 'content-length': String(Buffer.byteLength(body)) }
   return new Promise((resolve, reject) => {
-    const place = options.socketPath === undefined ? {} : { socketPath: options.socketPath }
-    const request = send(url, { method, headers: { ...headers, ...length }, agent, signal, ...place })
+    const location = options.socketPath === undefined ? {} : { socketPath: options.socketPath }
+    const request = send(url, { method, headers: { ...headers, ...length }, agent, signal, ...location })
     request.on('error', reject)
-    request.on('response', (answer) => readAnswer(answer).then(resolve, reject))
-    // Nothing is written before the connection stands and its server is the right one.
+    request.on('response', (response) => readResponse(response).then(resolve, reject))
+    // Write nothing until the connection is established and the server is verified.
     request.on('socket', (socket) => {
       const start = () => {
         try {
@@ -132,29 +135,31 @@ function trustConnection(socket: TLSSocket, fingerprint: string): void {
   const { raw } = socket.getPeerCertificate()
   const actual = createHash('sha256').update(raw).digest('hex')
   if (actual === fingerprint.toLowerCase().replaceAll(':', '')) return
-  throw new CloudError('unavailable', 'The cloud shows another certificate than the configured one', {
+  throw new CloudError('unavailable', "The cloud's certificate does not match the configured fingerprint", {
     hint: `If the cloud has a new certificate, set fingerprint to ${actual}.`,
   })
 }
 
-async function readAnswer(answer: IncomingMessage): Promise<CloudAnswer> {
+async function readResponse(response: IncomingMessage): Promise<CloudResponse> {
   const chunks: Uint8Array[] = []
   let bytes = 0
-  for await (const chunk of answer as AsyncIterable<Uint8Array>) {
+  for await (const chunk of response as AsyncIterable<Uint8Array>) {
     bytes += chunk.length
-    if (bytes > MAX_ANSWER_BYTES) throw new Error(`its answer is larger than ${MAX_ANSWER_BYTES / 1024 / 1024} MiB`)
+    if (bytes > MAX_RESPONSE_BYTES)
+      throw new Error(`its response is larger than ${MAX_RESPONSE_BYTES / 1024 / 1024} MiB`)
     chunks.push(chunk)
   }
-  return { status: answer.statusCode ?? 0, headers: answer.headers, text: Buffer.concat(chunks).toString('utf8') }
+  return { status: response.statusCode ?? 0, headers: response.headers, text: Buffer.concat(chunks).toString('utf8') }
 }
 
 function broken(request: CloudRequest, isSent: boolean, cause: unknown): CloudError {
   const why = cause instanceof Error ? cause.message : 'the connection failed'
   const { host } = new URL(request.url)
   const { isRepeatable = onlyReads(request) } = request
-  if (isSent && !isRepeatable) return new CloudError('ambiguous', `No clear answer from ${host}: ${why}`, { cause })
-  return new CloudError('unavailable', `Cannot use the interface of the cloud at ${host}: ${why}`, {
+  if (isSent && !isRepeatable)
+    return new CloudError('ambiguous', `No complete response from ${host}: ${why}`, { cause })
+  return new CloudError('unavailable', `Cannot reach the cloud API at ${host}: ${why}`, {
     cause,
-    hint: 'Check the address, the network between here and there, and the certificate.',
+    hint: 'Check the URL, the network connection and the certificate.',
   })
 }

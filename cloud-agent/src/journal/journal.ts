@@ -1,22 +1,22 @@
 import { chmodSync, mkdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { DatabaseSync, type StatementSync } from 'node:sqlite'
-import type { DayCosts } from '@muster/protocol/wire/costs.ts'
-import { messageOf } from '@muster/runtime/logging/message-of.ts'
-import type { Backoff, BackoffScope } from '../places/backoffs.ts'
-import type { FormerCluster } from '../places/former-machines.ts'
-import { EMPTY_LEDGER, type Ledger } from '../places/ledger.ts'
-import type { Place } from '../places/place.ts'
-import type { Spending } from '../places/spending.ts'
+import { messageOf } from '@muster/protocol/errors/message-of.ts'
+import type { DayCosts } from '@muster/protocol/wire/clusters/costs.ts'
+import type { ClusterOrphans } from '../lifecycle/adoption.ts'
+import { type AgentState, EMPTY_STATE } from '../lifecycle/agent-state.ts'
+import type { Backoff, BackoffScope } from '../lifecycle/backoffs.ts'
+import type { InstanceRecord } from '../lifecycle/instance-record.ts'
+import type { Spending } from '../lifecycle/monthly-spending.ts'
 import { JournalError } from './journal-error.ts'
 
-/** Version of the tables. */
+/** Schema version. */
 const VERSION = 1
-/** An agent keeps the journal, so waiting for one is in vain. */
-const BUSY_LIMIT_MS = 1000
+/** Default time to wait for the lock. It is short because a running agent never releases it. */
+const BUSY_TIMEOUT_MS = 1000
 
 const TABLES = `
-CREATE TABLE IF NOT EXISTS place (name TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS instance_record (name TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS request (name TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS generation (slot TEXT PRIMARY KEY, value INTEGER NOT NULL) STRICT, WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS costs (cluster TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
@@ -24,45 +24,52 @@ CREATE TABLE IF NOT EXISTS event (number INTEGER PRIMARY KEY AUTOINCREMENT, valu
 CREATE TABLE IF NOT EXISTS fact (name TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
 `
 
-/** What an agent must know after it was killed at any moment. Every write is on the disk when the call returns. */
+/** The agent's crash-safe state store. Every write is durable by the time the call returns. */
 export interface Journal {
-  /** The ledger as it was saved last. @throws {JournalError} damaged */
-  load(): Ledger
-  /** Writes what differs, all or nothing. @throws the error of the database, for example when the disk is full */
-  save(before: Ledger, after: Ledger): void
-  /** The exact request for a place: clouds refuse the same token with other bytes. Holds a join token. */
-  saveRequest(place: string, request: string): void
-  requestOf(place: string): string | undefined
-  /** Facts of other parts of the agent, as JSON, by name. */
+  /** Loads the last saved state. @throws {JournalError} damaged */
+  load(): AgentState
+  /**
+   * Writes the difference between two states in one transaction.
+   *
+   * @throws database errors, for example on a full disk
+   */
+  save(before: AgentState, after: AgentState): void
+  /**
+   * Stores a record's exact create request, including its join token. Clouds reject a reused idempotency token with a
+   * different request.
+   */
+  saveRequest(record: string, request: string): void
+  requestOf(record: string): string | undefined
+  /** Stores a fact: a JSON value under a name. Other components use facts as their key-value store. */
   saveFact(name: string, value: unknown): void
   factOf(name: string): unknown
-  /** Names of facts that begin alike. */
+  /** Lists the names of all facts with a prefix. */
   factNames(prefix: string): readonly string[]
   removeFact(name: string): void
   readonly events: EventStore
   close(): void
 }
 
-/** Numbered values. */
+/** Storage for events, keyed by sequence number. */
 export interface EventStore {
-  /** In order. */
+  /** All events in ascending order. */
   all(): readonly { readonly number: number; readonly value: unknown }[]
-  /** The highest number that there ever was; 0 before the first. */
+  /** The highest number ever stored, or 0 if there was none. */
   last(): number
   add(number: number, value: unknown): void
   remove(number: number): void
-  /** Removes all up to this number. */
+  /** Removes all events up to and including this number. */
   removeTo(number: number): void
 }
 
 /**
- * Opens the journal, a SQLite file that only its owner reads. One process has it at a time.
+ * Opens the journal, a SQLite file readable only by its owner, and locks it exclusively.
  *
- * @param busyLimitMs - how long to wait for another process that has it
+ * @param busyTimeoutMs - how long to wait for another process to release the lock
  * @throws {JournalError} damaged, in-use, newer, unusable
  */
-export function openJournal(path: string, busyLimitMs = BUSY_LIMIT_MS): Journal {
-  const database = openDatabase(path, busyLimitMs)
+export function openJournal(path: string, busyTimeoutMs = BUSY_TIMEOUT_MS): Journal {
+  const database = openDatabase(path, busyTimeoutMs)
   try {
     prepareDatabase(database, path)
     return createJournal(database)
@@ -93,14 +100,14 @@ function prepareDatabase(database: DatabaseSync, path: string): void {
     if (/locked|busy/i.test(messageOf(cause))) {
       throw new JournalError('in-use', `Another process has the journal ${path} open`, {
         cause,
-        hint: 'Stop the other agent: two agents with one journal would make machines twice.',
+        hint: 'Stop the other agent. Two agents sharing one journal would launch duplicate machines.',
       })
     }
     throw damaged(path, cause)
   }
   const version = Number(database.prepare('PRAGMA user_version').get()?.['user_version'])
   if (version > VERSION) {
-    const hint = 'Install that version again; it will not be read by this one.'
+    const hint = 'Reinstall the newer version. This version cannot read the journal.'
     throw new JournalError('newer', `The journal ${path} was written by a newer version`, { hint })
   }
   database.exec(`BEGIN; ${TABLES} PRAGMA user_version = ${VERSION}; COMMIT`)
@@ -111,7 +118,10 @@ function createJournal(database: DatabaseSync): Journal {
     database.prepare(
       `INSERT INTO ${table} (${key}, value) VALUES (?, ?) ON CONFLICT DO UPDATE SET value = excluded.value`,
     )
-  const places = { write: write('place', 'name'), remove: database.prepare('DELETE FROM place WHERE name = ?') }
+  const records = {
+    write: write('instance_record', 'name'),
+    remove: database.prepare('DELETE FROM instance_record WHERE name = ?'),
+  }
   const requests = { write: write('request', 'name'), remove: database.prepare('DELETE FROM request WHERE name = ?') }
   const requestOf = database.prepare('SELECT value FROM request WHERE name = ?')
   const generations = {
@@ -124,14 +134,14 @@ function createJournal(database: DatabaseSync): Journal {
   const removeFact = database.prepare('DELETE FROM fact WHERE name = ?')
   const factOf = (name: string): unknown => parse(facts.read.get(name)?.['value'], name)
   return {
-    load: () => readLedger(database, factOf),
+    load: () => readState(database, factOf),
     save(before, after) {
       if (before === after) return
       inTransaction(database, () => {
-        saveChanged(before.places, after.places, {
-          write: (name, place) => void places.write.run(name, JSON.stringify(place)),
+        saveChanged(before.records, after.records, {
+          write: (name, record) => void records.write.run(name, JSON.stringify(record)),
           remove(name) {
-            places.remove.run(name)
+            records.remove.run(name)
             requests.remove.run(name)
           },
         })
@@ -146,8 +156,8 @@ function createJournal(database: DatabaseSync): Journal {
         saveFacts(facts.write, before, after)
       })
     },
-    saveRequest: (place, request) => void requests.write.run(place, request),
-    requestOf: (place) => requestOf.get(place)?.['value'] as string | undefined,
+    saveRequest: (record, request) => void requests.write.run(record, request),
+    requestOf: (record) => requestOf.get(record)?.['value'] as string | undefined,
     saveFact: (name, value) => void facts.write.run(name, JSON.stringify(value ?? null)),
     factOf,
     factNames: (prefix) => factNames.all(prefix).map(({ name }) => String(name)),
@@ -173,7 +183,7 @@ function createEventStore(database: DatabaseSync): EventStore {
   }
 }
 
-/** Entries are compared by identity. */
+/** Writes the difference between two maps, comparing values by identity. */
 function saveChanged<T>(
   before: ReadonlyMap<string, T>,
   after: ReadonlyMap<string, T>,
@@ -184,56 +194,56 @@ function saveChanged<T>(
   for (const key of before.keys()) if (!after.has(key)) remove(key)
 }
 
-function saveFacts(write: StatementSync, before: Ledger, after: Ledger): void {
+function saveFacts(write: StatementSync, before: AgentState, after: AgentState): void {
   if (before.deployed !== after.deployed) write.run('deployed', JSON.stringify([...after.deployed]))
-  if (before.former !== after.former)
-    write.run('former', JSON.stringify(after.former === undefined ? null : [...after.former]))
+  if (before.orphans !== after.orphans)
+    write.run('orphans', JSON.stringify(after.orphans === undefined ? null : [...after.orphans]))
   if (before.backoffs !== after.backoffs) write.run('backoffs', JSON.stringify([...after.backoffs]))
   if (before.spending !== after.spending) write.run('spending', JSON.stringify([...after.spending]))
   if (before.account !== after.account) write.run('account', JSON.stringify(after.account ?? null))
   if (before.alarm !== after.alarm) write.run('alarm', JSON.stringify(after.alarm ?? null))
 }
 
-function readLedger(database: DatabaseSync, factOf: (name: string) => unknown): Ledger {
-  const placeRows = database.prepare('SELECT name, value FROM place ORDER BY name').all()
+function readState(database: DatabaseSync, factOf: (name: string) => unknown): AgentState {
+  const recordRows = database.prepare('SELECT name, value FROM instance_record ORDER BY name').all()
   const generationRows = database.prepare('SELECT slot, value FROM generation').all()
   const costRows = database.prepare('SELECT cluster, value FROM costs').all()
-  const former = (factOf('former') ?? null) as readonly (readonly [string, FormerCluster])[] | null
+  const orphans = (factOf('orphans') ?? null) as readonly (readonly [string, ClusterOrphans])[] | null
   const backoffs = (factOf('backoffs') ?? []) as readonly (readonly [
     BackoffScope,
     Backoff & { until: number | null },
   ])[]
   return {
-    ...EMPTY_LEDGER,
-    places: new Map(placeRows.map(({ name, value }) => [String(name), decodePlace(parse(value, String(name)))])),
+    ...EMPTY_STATE,
+    records: new Map(recordRows.map(({ name, value }) => [String(name), decodeRecord(parse(value, String(name)))])),
     generations: new Map(generationRows.map(({ slot, value }) => [String(slot), Number(value)])),
     deployed: new Set((factOf('deployed') ?? []) as readonly string[]),
-    // Earlier versions have counted them only: the next list tells which they are.
-    former: former?.every(([, { machines }]) => Array.isArray(machines)) === true ? new Map(former) : undefined,
+    // Earlier versions stored only a count. In that case the next list rediscovers the orphans.
+    orphans: orphans?.every(([, { machines }]) => Array.isArray(machines)) === true ? new Map(orphans) : undefined,
     backoffs: new Map(backoffs.map(([scope, backoff]) => [scope, { ...backoff, until: backoff.until ?? Infinity }])),
     spending: new Map((factOf('spending') ?? []) as readonly (readonly [string, Spending])[]),
     costs: new Map(
       costRows.map(({ cluster, value }) => [String(cluster), parse(value, `costs of ${cluster}`) as DayCosts[]]),
     ),
-    account: (factOf('account') ?? undefined) as Ledger['account'],
-    alarm: (factOf('alarm') ?? undefined) as Ledger['alarm'],
+    account: (factOf('account') ?? undefined) as AgentState['account'],
+    alarm: (factOf('alarm') ?? undefined) as AgentState['alarm'],
   }
 }
 
-/** JSON has no infinity and no undefined: the one becomes null, the other a key that is missing. */
-function decodePlace(value: unknown): Place {
-  const place = value as Place & { readonly dueAt: number | null }
-  return { ...ABSENT, ...place, dueAt: place.dueAt ?? Infinity }
+/** Restores what JSON cannot represent: Infinity is stored as null, and undefined as a missing key. */
+function decodeRecord(value: unknown): InstanceRecord {
+  const record = value as InstanceRecord & { readonly dueAt: number | null }
+  return { ...ABSENT, ...record, dueAt: record.dueAt ?? Infinity }
 }
 
 const ABSENT = {
-  market: 'ordinary',
-  askedAt: undefined,
+  capacityType: 'on-demand',
+  requestedAt: undefined,
   instance: undefined,
   reservation: undefined,
   peer: undefined,
   address: undefined,
-  ending: undefined,
+  termination: undefined,
   maintenance: undefined,
   stoppedSince: undefined,
 } as const
@@ -261,6 +271,6 @@ function parse(text: unknown, name: string): unknown {
 function damaged(what: string, cause: unknown): JournalError {
   return new JournalError('damaged', `The journal is damaged at ${what}: ${messageOf(cause)}`, {
     cause,
-    hint: 'Put back a copy of it, or look at the machines of this agent in the cloud and start with a new state folder.',
+    hint: "Restore it from a backup. Or review this agent's machines in the cloud and start with a new state folder.",
   })
 }

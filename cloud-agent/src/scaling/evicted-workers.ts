@@ -1,58 +1,64 @@
-import { queueOwner } from '@muster/clusters/autoscaler/scalable-services.ts'
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import { queueOwner } from '@muster/clusters/definition/scalable-services.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { type Static, Type } from 'typebox'
-import type { PlaceChange } from '../places/ledger.ts'
-import { isSpot, type Place } from '../places/place.ts'
+import type { RecordChange } from '../lifecycle/agent-state.ts'
+import { type InstanceRecord, isSpot } from '../lifecycle/instance-record.ts'
 
 /**
- * A spot worker with an eviction notice, whose replacement is left to the head: it knows the other clouds. Until the head has
- * decided, one machine fewer is wanted here than its last word says.
- *
- * `new` the head has not heard of it · `told` it is in the last answer · `settled` the head has decided, or the notice is withdrawn
+ * An evicted spot worker whose replacement is left to the head, which can choose another cloud. Until the head decides,
+ * the desired count here is one below its last target.
+ * - `new`: not reported to the head yet
+ * - `reported`: included in the last response
+ * - `settled`: the head has decided, or the notice was withdrawn
  */
 export const EvictedWorker = Type.Object({
-  place: Type.String(),
+  record: Type.String(),
   service: Type.String(),
-  state: Type.Union([Type.Literal('new'), Type.Literal('told'), Type.Literal('settled')]),
+  state: Type.Union([Type.Literal('new'), Type.Literal('reported'), Type.Literal('settled')]),
 })
 export type EvictedWorker = Static<typeof EvictedWorker>
 
-/** The evicted workers after a change of a place; the same array when it is none of their business. */
-export function withPlaceChange(
+/** Updates the evicted workers after a record change. Returns the same array if the change is irrelevant. */
+export function withRecordChange(
   evicted: readonly EvictedWorker[],
-  { before, after }: PlaceChange,
+  { before, after }: RecordChange,
   { services, clouds }: Pick<ClusterDefinition, 'services' | 'clouds'>,
 ): readonly EvictedWorker[] {
-  const known = evicted.find(({ place }) => place === after.name)
-  // Each counts once: a machine that gives and withdraws notices must not have one worker after the other leave.
+  const known = evicted.find(({ record }) => record === after.name)
+  // Count each machine once, so that a flapping notice cannot lower the desired count repeatedly.
   if (known !== undefined) {
     const isWithdrawn = known.state === 'new' && after.phase === 'joined'
-    return isWithdrawn ? evicted.map((one) => (one === known ? { ...one, state: 'settled' } : one)) : evicted
+    return isWithdrawn ? evicted.map((item) => (item === known ? { ...item, state: 'settled' } : item)) : evicted
   }
-  if (before?.phase !== 'joined' || after.ending?.reason !== 'evicted' || !isSpot(after)) return evicted
+  if (before?.phase !== 'joined' || after.termination?.reason !== 'evicted' || !isSpot(after)) return evicted
   const { service } = after.slot
   const spot = services.find(({ name }) => name === service)?.spot
   const hasOtherCloud = clouds.some(({ name, max }) => name !== after.slot.cloud && max !== 0)
   if (spot === undefined || spot.fallback === true || !hasOtherCloud || queueOwner(services) === undefined)
     return evicted
-  return [...evicted, { place: after.name, service, state: 'new' }]
+  return [...evicted, { record: after.name, service, state: 'new' }]
 }
 
-/** After a word of the head, which was decided on the last answer. Those that are settled and gone are forgotten. */
-export function afterWord(evicted: readonly EvictedWorker[], places: readonly Place[]): EvictedWorker[] {
-  return evicted.flatMap((one): EvictedWorker[] => {
-    if (one.state === 'new') return [one]
-    return places.some(({ name }) => name === one.place) ? [{ ...one, state: 'settled' }] : []
+/**
+ * Settles the reported evictions once the head has sent targets based on them, and drops those whose record is gone.
+ */
+export function afterHeadRequest(
+  evicted: readonly EvictedWorker[],
+  records: readonly InstanceRecord[],
+): EvictedWorker[] {
+  return evicted.flatMap((item): EvictedWorker[] => {
+    if (item.state === 'new') return [item]
+    return records.some(({ name }) => name === item.record) ? [{ ...item, state: 'settled' }] : []
   })
 }
 
-/** After an answer to the head; the same array when nothing was new in it. */
-export function afterAnswer(evicted: readonly EvictedWorker[]): readonly EvictedWorker[] {
+/** Marks new evictions as reported after a response. Returns the same array if there were none. */
+export function afterHeadResponse(evicted: readonly EvictedWorker[]): readonly EvictedWorker[] {
   if (!evicted.some(({ state }) => state === 'new')) return evicted
-  return evicted.map((one) => (one.state === 'new' ? { ...one, state: 'told' } : one))
+  return evicted.map((item) => (item.state === 'new' ? { ...item, state: 'reported' } : item))
 }
 
-/** How many workers of a service wait for the head to choose the cloud of their replacement. */
+/** Counts a service's evicted workers for which the head has yet to choose a replacement cloud. */
 export function countUnreplaced(evicted: readonly EvictedWorker[] | undefined, service: string): number {
-  return evicted?.filter((one) => one.service === service && one.state !== 'settled').length ?? 0
+  return evicted?.filter((item) => item.service === service && item.state !== 'settled').length ?? 0
 }

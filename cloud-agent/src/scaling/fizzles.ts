@@ -1,22 +1,24 @@
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
-import type { ClusterService } from '@muster/protocol/wire/clusters.ts'
+import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { Journal } from '../journal/journal.ts'
-import type { PlaceChange } from '../places/ledger.ts'
+import type { RecordChange } from '../lifecycle/agent-state.ts'
 import { Fizzle, fizzleAfter } from './vacuum.ts'
 
-/** Which services without a queue have had machines that found no work; outlives the agent. */
+/**
+ * Persists the last fizzle of each vacuum service. A fizzle is a machine that exited early because it found no work.
+ */
 export interface Fizzles {
   of(cluster: string, service: string): Fizzle | undefined
-  /** Learns from what becomes of a machine. @param services - of its cluster */
-  learn(change: PlaceChange, services: readonly ClusterService[], now: number): void
-  /** What found no work may find some now. */
+  /** Updates the fizzle from a record change. @param services - the services of the record's cluster */
+  learn(change: RecordChange, services: readonly ClusterService[], now: number): void
+  /** Clears a cluster's fizzles, for example after a new deployment. */
   forget(cluster: string): void
 }
 
 const FACT = 'fizzle '
 const DEFAULT_FIZZLE_SECONDS = 600
 
-/** How long a machine of a service lives at least when it has found work. */
+/** The lifetime below which a machine counts as having fizzled, in milliseconds. */
 export function fizzleMsOf({ fizzleSeconds = DEFAULT_FIZZLE_SECONDS }: ClusterService): number {
   return fizzleSeconds * 1000
 }
@@ -40,7 +42,7 @@ export function openFizzles(journal: Pick<Journal, 'factOf' | 'factNames' | 'sav
       else journal.saveFact(name, after)
     },
     forget(cluster) {
-      for (const name of [...known.keys()].filter((one) => one.startsWith(factOf(cluster, '')))) {
+      for (const name of [...known.keys()].filter((item) => item.startsWith(factOf(cluster, '')))) {
         journal.removeFact(name)
         known.delete(name)
       }

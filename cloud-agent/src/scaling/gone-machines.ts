@@ -1,24 +1,24 @@
-import { queueOwner } from '@muster/clusters/autoscaler/scalable-services.ts'
+import { queueOwner } from '@muster/clusters/definition/scalable-services.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
-import type { ClusterService } from '@muster/protocol/wire/clusters.ts'
+import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import { Type } from 'typebox'
 import type { Journal } from '../journal/journal.ts'
-import type { PlaceChange } from '../places/ledger.ts'
+import type { RecordChange } from '../lifecycle/agent-state.ts'
 
 /**
- * Addresses of machines that are gone, by the word of their cloud. A head asks for them: its queue may have jobs on machines that
- * were lost before it came, and of which it never hears. Outlives the agent.
+ * Persists the addresses of machines that the cloud has confirmed as deleted. A new head needs them: its queue may
+ * still have jobs on machines that were lost before it started.
  */
 export interface GoneMachines {
-  /** In the order in which they went. A later machine may have the address of one that is gone. */
+  /** The addresses, oldest first. A newer machine may have reused one. */
   of(cluster: string): readonly string[]
-  /** Learns from what becomes of a machine. @param services - of its cluster */
-  learn(change: PlaceChange, services: readonly ClusterService[]): void
+  /** Stores the address when a record reaches `gone`. @param services - the services of the record's cluster */
+  learn(change: RecordChange, services: readonly ClusterService[]): void
   forget(cluster: string): void
 }
 
 const FACT = 'gone '
-/** Of one cluster. Queues forget by themselves those that went long ago. */
+/** Maximum number of addresses per cluster. Queues time out older machines on their own. */
 const MAX_KNOWN = 1000
 const Addresses = Type.Array(Type.String())
 
@@ -32,7 +32,7 @@ export function openGoneMachines(
     of: addressesOf,
     learn({ after: { cluster, phase, address } }, services) {
       if (phase !== 'gone' || address === undefined || queueOwner(services) === undefined) return
-      const others = addressesOf(cluster).filter((one) => one !== address)
+      const others = addressesOf(cluster).filter((item) => item !== address)
       const addresses = [...others, address].slice(-MAX_KNOWN)
       known.set(FACT + cluster, addresses)
       journal.saveFact(FACT + cluster, addresses)

@@ -1,49 +1,56 @@
-import type { Price } from '@muster/protocol/wire/clouds.ts'
-import type { ClusterService } from '@muster/protocol/wire/clusters.ts'
-import { MAX_MOVABLE, type ScaleState } from '@muster/protocol/wire/scaling.ts'
-import { isEvicting } from '../places/eviction-news.ts'
-import { isWorking, type Place } from '../places/place.ts'
+import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
+import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
+import { MAX_MOVABLE, type ScaleState } from '@muster/protocol/wire/clusters/scaling.ts'
+import { type InstanceRecord, isWorking } from '../lifecycle/instance-record.ts'
+import { isEvicting } from '../lifecycle/spot-eviction.ts'
 import { countUnreplaced } from './evicted-workers.ts'
 import type { KnownTargets } from './scaling-targets.ts'
 
-/** What the head has to know to move workers. */
+/** Inputs of `movingState`. */
 export interface MovingFacts {
   readonly known: KnownTargets | undefined
-  /** Names of places whose machines have asked to be moved. */
-  readonly wishes: ReadonlySet<string>
+  /** Names of the records with an accepted move request. */
+  readonly moveRequests: ReadonlySet<string>
   readonly price: Price | undefined
-  isLost(place: Place): boolean
+  isLost(record: InstanceRecord): boolean
   readonly now: number
 }
 
-/** A younger machine does not move for price: it has not been worth its boot yet, and prices may swing back. */
+/**
+ * Minimum age before a machine may move for a better price. A younger one has not paid off its boot time, and prices
+ * may swing back.
+ */
 const AGED_MS = 3_600_000
 
-/** Which workers of a service could move, and which do; empty for most. @param places - all of the service */
+/**
+ * Reports which workers of a service could move and how many are moving. Usually empty.
+ *
+ * @param records - all of the service's records
+ */
 export function movingState(
   { name, spot, moveForPrice }: ClusterService,
-  places: readonly Place[],
-  { known, wishes, price, isLost, now }: MovingFacts,
-): Pick<ScaleState, 'currency' | 'aged' | 'wishing' | 'moving' | 'isEvicting' | 'unreplaced'> {
-  // The head has just named them: they drain in a moment.
+  records: readonly InstanceRecord[],
+  { known, moveRequests, price, isLost, now }: MovingFacts,
+): Pick<ScaleState, 'currency' | 'aged' | 'moveRequested' | 'moving' | 'isEvicting' | 'unreplaced'> {
+  // Slots that the head has just selected to move. They are about to drain.
   const named = known?.targets.find(({ service }) => service === name)?.moves?.slots ?? []
-  const isNamed = (place: Place) => isWorking(place) && named.includes(place.slot.slot)
-  const numbersOf = (isChosen: (place: Place) => boolean) =>
-    places
-      .filter((place) => isChosen(place) && isWorking(place) && !isNamed(place) && !isLost(place))
+  const isNamed = (record: InstanceRecord) => isWorking(record) && named.includes(record.slot.slot)
+  const numbersOf = (isChosen: (record: InstanceRecord) => boolean) =>
+    records
+      .filter((record) => isChosen(record) && isWorking(record) && !isNamed(record) && !isLost(record))
       .slice(0, MAX_MOVABLE)
       .map(({ slot }) => slot.slot)
-  const wishing = wishes.size === 0 ? [] : numbersOf((place) => wishes.has(place.name))
-  const moving = places.filter(
-    (one) => (one.phase === 'draining' && one.ending?.reason === 'moved') || isNamed(one),
+  const wishing = moveRequests.size === 0 ? [] : numbersOf((record) => moveRequests.has(record.name))
+  const moving = records.filter(
+    (item) => (item.phase === 'draining' && item.termination?.reason === 'moved') || isNamed(item),
   ).length
   const unreplaced = countUnreplaced(known?.evicted, name)
-  const isAged = ({ askedAt, since }: Place) => now - (askedAt ?? since) > AGED_MS
+  const isAged = ({ requestedAt, since }: InstanceRecord) => now - (requestedAt ?? since) > AGED_MS
   return {
     ...(moveForPrice === true && price !== undefined && { currency: price.currency, aged: numbersOf(isAged) }),
-    ...(wishing.length > 0 && { wishing }),
+    ...(wishing.length > 0 && { moveRequested: wishing }),
     ...(moving > 0 && { moving }),
-    ...(spot !== undefined && (unreplaced > 0 || isEvicting(places, now)) && { isEvicting: true }),
+    ...(spot !== undefined && (unreplaced > 0 || isEvicting(records, now)) && { isEvicting: true }),
     ...(unreplaced > 0 && { unreplaced }),
   }
 }

@@ -1,50 +1,50 @@
 import { decodeJson, isSameJson } from '@muster/protocol/encoding/json.ts'
-import { Allowance, CloudPhase, ScaleTarget, ServiceLoad } from '@muster/protocol/wire/scaling.ts'
+import { Allowance, CloudPhase, ScaleTarget, ServiceLoad } from '@muster/protocol/wire/clusters/scaling.ts'
 import { type Static, Type } from 'typebox'
 import type { Journal } from '../journal/journal.ts'
-import type { ClusterWish } from '../places/change-places.ts'
-import { isServing, type Place } from '../places/place.ts'
+import type { DesiredState } from '../lifecycle/diff-desired-state.ts'
+import { type InstanceRecord, isActive } from '../lifecycle/instance-record.ts'
 import { countUnreplaced, EvictedWorker } from './evicted-workers.ts'
 import { type Fizzles, openFizzles } from './fizzles.ts'
 import { type GoneMachines, openGoneMachines } from './gone-machines.ts'
-import { type MoveWishes, openMoveWishes } from './move-wishes.ts'
+import { type MoveRequests, openMoveRequests } from './move-requests.ts'
 
 const Known = Type.Object({
-  /** Of the head's place: one that was replaced has no say any more. */
+  /** Generation of the head that sent the targets. Targets from an older head are rejected. */
   generation: Type.Integer(),
-  /** When it was said, by the clock of this agent. */
+  /** When the targets were received, by this agent's clock. */
   at: Type.Integer(),
   targets: Type.Array(ScaleTarget),
-  /** Of all clouds. */
+  /** The machine counts allowed in every cloud. */
   allowances: Type.Optional(Type.Array(Allowance)),
   phase: Type.Optional(CloudPhase),
   loads: Type.Optional(Type.Array(ServiceLoad)),
-  trouble: Type.Optional(Type.String()),
+  problem: Type.Optional(Type.String()),
   evicted: Type.Optional(Type.Array(EvictedWorker)),
 })
-/** What the head of a cluster has said last. */
+/** The latest scaling targets of a cluster. */
 export type KnownTargets = Static<typeof Known>
 
-/** How many machines clusters that scale by themselves need here; outlives the agent. */
+/** Persists the desired worker counts of autoscaled clusters in this cloud. */
 export interface ScalingTargets {
   of(cluster: string): KnownTargets | undefined
-  /** @returns false for a head that was replaced; else it is on disk */
-  take(cluster: string, said: KnownTargets): boolean
-  /** Changes the evicted workers of a cluster whose head has spoken. */
+  /** Stores new targets. @returns false if they come from a head that has been replaced */
+  apply(cluster: string, received: KnownTargets): boolean
+  /** Updates a cluster's evicted workers. Does nothing if the cluster has no targets yet. */
   changeEvicted(cluster: string, change: (evicted: readonly EvictedWorker[]) => readonly EvictedWorker[]): void
-  /** The cluster was changed: a cloud that could not be opened may be tried again at once. */
-  tryAgain(cluster: string): void
+  /** Resets fizzles and overflow failures after a new deployment, so that this cloud is retried immediately. */
+  retryNow(cluster: string): void
   forget(cluster: string): void
-  /** Of clusters without a queue. */
+  /** Used by vacuum clusters. */
   readonly fizzles: Fizzles
-  /** Of clusters with one. */
+  /** Used by clusters with a queue. */
   readonly gone: GoneMachines
-  readonly wishes: MoveWishes
+  readonly moveRequests: MoveRequests
 }
 
 const FACT = 'scaling '
-/** Without a word of the head for so long, nobody knows whether more machines are needed. */
-const FRESH_MS = 120_000
+/** Maximum age of the head's targets. Older targets never trigger a scale-up. */
+const MAX_REPORT_AGE_MS = 120_000
 
 export function openScalingTargets(
   journal: Pick<Journal, 'factOf' | 'factNames' | 'saveFact' | 'removeFact'>,
@@ -52,23 +52,29 @@ export function openScalingTargets(
   const known = new Map<string, KnownTargets>()
   const fizzles = openFizzles(journal)
   const gone = openGoneMachines(journal)
-  const wishes = openMoveWishes(journal)
+  const moveRequests = openMoveRequests(journal)
   for (const name of journal.factNames(FACT)) {
-    const kept = decodeJson(Known, JSON.stringify(journal.factOf(name)))
-    if (kept !== undefined) known.set(name.slice(FACT.length), kept)
+    const stored = decodeJson(Known, JSON.stringify(journal.factOf(name)))
+    if (stored !== undefined) known.set(name.slice(FACT.length), stored)
   }
   return {
     fizzles,
     gone,
-    wishes,
+    moveRequests,
     of: (cluster) => known.get(cluster),
-    take(cluster, said) {
+    apply(cluster, received) {
       const before = known.get(cluster)
-      if (before !== undefined && said.generation < before.generation) return false
-      // The same numbers again only say that the head lives: not worth a write each time.
-      const wordsOf = (one?: KnownTargets) => [one?.targets, one?.phase, one?.trouble, one?.allowances, one?.evicted]
-      if (!isSameJson(wordsOf(before), wordsOf(said))) journal.saveFact(FACT + cluster, said)
-      known.set(cluster, said)
+      if (before !== undefined && received.generation < before.generation) return false
+      // Skip the write if the targets are unchanged, since the request is then only a heartbeat.
+      const persistedFields = (item?: KnownTargets) => [
+        item?.targets,
+        item?.phase,
+        item?.problem,
+        item?.allowances,
+        item?.evicted,
+      ]
+      if (!isSameJson(persistedFields(before), persistedFields(received))) journal.saveFact(FACT + cluster, received)
+      known.set(cluster, received)
       return true
     },
     changeEvicted(cluster, change) {
@@ -81,7 +87,7 @@ export function openScalingTargets(
       known.set(cluster, next)
       journal.saveFact(FACT + cluster, next)
     },
-    tryAgain(cluster) {
+    retryNow(cluster) {
       fizzles.forget(cluster)
       const before = known.get(cluster)
       if (before?.phase === undefined || before.phase.failures === 0) return
@@ -92,7 +98,7 @@ export function openScalingTargets(
     forget(cluster) {
       fizzles.forget(cluster)
       gone.forget(cluster)
-      wishes.forget(cluster)
+      moveRequests.forget(cluster)
       journal.removeFact(FACT + cluster)
       known.delete(cluster)
     },
@@ -100,37 +106,41 @@ export function openScalingTargets(
 }
 
 /**
- * The wishes of a cluster with the numbers that its queue needs. While the head is silent, machines stay, and none is added.
- * Machines that their owner has drained stay, whatever the queue needs.
+ * Overrides the counts in a desired state with the autoscaler's targets. If the targets are stale, existing machines
+ * stay but none are added. Machines that the owner has drained always stay.
  *
- * @param places - of this cluster
+ * @param records - the cluster's records
  */
-export function scaleWish(
-  wish: ClusterWish,
+export function scaleDesiredState(
+  desired: DesiredState,
   known: KnownTargets | undefined,
-  places: readonly Place[],
+  records: readonly InstanceRecord[],
   now: number,
-): ClusterWish {
-  if (known === undefined) return wish
-  const serving = places.filter(isServing)
-  const services = wish.services.map((service) => {
-    const target = known.targets.find((one) => one.service === service.service)
+): DesiredState {
+  if (known === undefined) return desired
+  const serving = records.filter(isActive)
+  const services = desired.services.map((service) => {
+    const target = known.targets.find((item) => item.service === service.service)
     if (service.isFixed || target === undefined) return service
     const present = serving.filter(({ slot }) => slot.service === service.service)
-    const drained = present.filter(({ name }) => wish.drained.has(name))
+    const drained = present.filter(({ name }) => desired.drained.has(name))
     const count = Math.max(countNow(known, target, present.length, now), drained.length)
     return { ...service, count, awaited: 0, idle: new Set(target.idle), ...(target.moves && { moves: target.moves }) }
   })
-  return { ...wish, services }
+  return { ...desired, services }
 }
 
-/** How many machines of a service the head's last word allows. @param present - those that there are, or were begun */
+/**
+ * The desired count of a service according to the latest targets.
+ *
+ * @param present - number of machines that are running or launching
+ */
 export function countNow({ at, evicted }: KnownTargets, target: ScaleTarget, present: number, now: number): number {
   const count = Math.max(0, target.count - countUnreplaced(evicted, target.service))
   return isFresh(at, now) ? count : Math.min(count, present)
 }
 
-/** Whether the head's last word still brings machines. */
-export function isFresh(saidAt: number, now: number): boolean {
-  return now - saidAt < FRESH_MS
+/** Whether targets are recent enough to trigger a scale-up. */
+export function isFresh(receivedAt: number, now: number): boolean {
+  return now - receivedAt < MAX_REPORT_AGE_MS
 }

@@ -1,90 +1,90 @@
-import { countWords } from '@muster/protocol/format/count.ts'
-import { spanWords } from '@muster/protocol/format/duration.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
+import { formatDuration } from '@muster/protocol/format/duration.ts'
+import { MINUTE_MS } from '@muster/protocol/time/units.ts'
 import { type Static, Type } from 'typebox'
-import type { PlaceChange } from '../places/ledger.ts'
-import { type EndReason, isServing, type Place } from '../places/place.ts'
+import type { RecordChange } from '../lifecycle/agent-state.ts'
+import { type InstanceRecord, isActive, type TerminationReason } from '../lifecycle/instance-record.ts'
 
-/** The last machine of a service that has found no work. */
+/** The most recent machine of a service that exited without finding work. */
 export const Fizzle = Type.Object({
-  /** When it ended, epoch milliseconds. */
+  /** When it exited, in epoch milliseconds. */
   at: Type.Integer(),
-  /** Since it had joined. */
+  /** How long it ran after joining. */
   livedMs: Type.Integer(),
 })
 export type Fizzle = Static<typeof Fizzle>
 
-/** A service in this cloud whose machines fetch their work from a queue that nobody here sees. */
-export interface VacuumSight {
-  /** Of the service, without those that are lost. */
-  readonly places: readonly Place[]
-  /** Most machines of it that this cloud may have, by the definition. */
-  readonly most: number
-  /** Machines that the cloud still has room for; undefined when it does not say so. */
-  readonly room: number | undefined
-  /** A machine that lives longer has found work. */
+/** The state of a vacuum service in this cloud. Its machines pull work from a queue that Muster cannot see. */
+export interface VacuumInput {
+  /** The service's records, excluding lost machines. */
+  readonly records: readonly InstanceRecord[]
+  /** Maximum number of machines that the definition allows in this cloud. */
+  readonly maxCount: number
+  /** Remaining instance quota, or undefined if the cloud does not report one. */
+  readonly quota: number | undefined
+  /** A machine that runs at least this long is assumed to have found work. */
   readonly fizzleMs: number
   readonly fizzle: Fizzle | undefined
   readonly now: number
 }
 
-/** How many machines there shall be, and why, for people. */
+/** The desired count and a user-facing explanation. */
 export interface VacuumDecision {
   readonly count: number
   readonly why: string
 }
 
-const MINUTE_MS = 60_000
-/** Of the most machines, for each minute. */
-const STARTED_PART = 0.1
+/** Fraction of the maximum count that may launch per minute. */
+const LAUNCH_FRACTION_PER_MINUTE = 0.1
 
 /**
- * Vcycle's rule. Machines that find no work end by themselves, soon. While others live on there is work, and more are started.
- * After one that ended early nothing is started for a while; then one machine looks for all.
+ * Computes the desired count with Vcycle's vacuum algorithm. Machines that find no work exit quickly. While machines
+ * keep running there must be work, so more are launched. After a fizzle, launches pause, and then a single machine
+ * probes for work.
  */
-export function decideVacuum(sight: VacuumSight): VacuumDecision {
-  const { places, most, room, fizzleMs, fizzle, now } = sight
-  const serving = places.filter(isServing)
+export function decideVacuum(input: VacuumInput): VacuumDecision {
+  const { records, maxCount, quota, fizzleMs, fizzle, now } = input
+  const serving = records.filter(isActive)
   const working = serving.filter(({ phase, since }) => phase === 'joined' && now - since >= fizzleMs)
-  const looking = serving.length - working.length
-  const atOnce = Math.max(1, Math.floor(most * STARTED_PART))
-  const left = Math.min(most, serving.filter(({ phase }) => phase !== 'wanted').length + (room ?? Infinity))
-  const mayStart = atOnce - places.filter((place) => isFresh(place, now)).length
-  const more = (wanted: number, why: string): VacuumDecision => {
-    const count = Math.min(left, serving.length + Math.max(0, Math.min(wanted, mayStart)))
-    if (wanted <= 0 || serving.length < left) return { count, why }
-    return { count, why: `${why}; ${left < most ? 'the cloud has no room for more' : `at most ${most} may be here`}` }
+  const probing = serving.length - working.length
+  const atOnce = Math.max(1, Math.floor(maxCount * LAUNCH_FRACTION_PER_MINUTE))
+  const left = Math.min(maxCount, serving.filter(({ phase }) => phase !== 'pending').length + (quota ?? Infinity))
+  const mayStart = atOnce - records.filter((record) => isFresh(record, now)).length
+  const more = (desired: number, why: string): VacuumDecision => {
+    const count = Math.min(left, serving.length + Math.max(0, Math.min(desired, mayStart)))
+    if (desired <= 0 || serving.length < left) return { count, why }
+    return {
+      count,
+      why: `${why}; ${left < maxCount ? "the cloud's quota is exhausted" : `the limit in this cloud is ${maxCount}`}`,
+    }
   }
   if (fizzle !== undefined && !working.some(({ since }) => since > fizzle.at)) {
-    const found = `a machine ended after ${spanWords(fizzle.livedMs)}, so there was no work`
-    if (now - fizzle.at < fizzleMs) return more(0, `${found}; none is started for ${spanWords(fizzleMs)}`)
-    return more(looking === 0 ? 1 : 0, `${found}; one machine looks whether there is some again`)
+    const found = `a machine exited after ${formatDuration(fizzle.livedMs)} without finding work`
+    if (now - fizzle.at < fizzleMs) return more(0, `${found}; pausing launches for ${formatDuration(fizzleMs)}`)
+    return more(probing === 0 ? 1 : 0, `${found}; launching one machine to check for new work`)
   }
-  const span = spanWords(fizzleMs)
+  const span = formatDuration(fizzleMs)
   if (working.length > 0)
-    return more(atOnce, `there is work: ${countWords(working.length, 'machine')} had some for ${span}`)
-  return more(atOnce - looking, `the first machines look for work; more come when one has had some for ${span}`)
+    return more(atOnce, `work is available: ${formatCount(working.length, 'machine')} stayed busy for ${span}`)
+  return more(atOnce - probing, `the first machines are checking for work; more launch once one stays busy for ${span}`)
 }
 
-/** Whether it counts as started within this minute. */
-function isFresh({ phase, askedAt = 0 }: Place, now: number): boolean {
-  return phase === 'wanted' || now - askedAt < MINUTE_MS
+/** Whether the record counts toward this minute's launches. */
+function isFresh({ phase, requestedAt = 0 }: InstanceRecord, now: number): boolean {
+  return phase === 'pending' || now - requestedAt < MINUTE_MS
 }
 
-/** Ends that a machine brings about itself, as its cloud tells them. */
-const BY_ITSELF: ReadonlySet<EndReason> = new Set(['stopped', 'deleted', 'failed'])
+/** Termination reasons that indicate that a machine shut itself down. */
+const SELF_TERMINATION_REASONS: ReadonlySet<TerminationReason> = new Set(['stopped', 'deleted', 'failed'])
 
-/**
- * What is to be remembered of machines without work after a machine has changed.
- *
- * @param fizzle - what was remembered before
- */
+/** Updates a service's last fizzle after a record change. @param fizzle - the previous value */
 export function fizzleAfter(
   fizzle: Fizzle | undefined,
-  { before, after }: PlaceChange,
-  { fizzleMs, now }: Pick<VacuumSight, 'fizzleMs' | 'now'>,
+  { before, after }: RecordChange,
+  { fizzleMs, now }: Pick<VacuumInput, 'fizzleMs' | 'now'>,
 ): Fizzle | undefined {
-  if (before?.phase !== 'joined' || before.ending !== undefined || before.maintenance !== undefined) return fizzle
-  if (after.ending === undefined || !BY_ITSELF.has(after.ending.reason)) return fizzle
+  if (before?.phase !== 'joined' || before.termination !== undefined || before.maintenance !== undefined) return fizzle
+  if (after.termination === undefined || !SELF_TERMINATION_REASONS.has(after.termination.reason)) return fizzle
   const at = before.stoppedSince ?? now
   const livedMs = Math.max(0, at - before.since)
   if (livedMs < fizzleMs) return { at, livedMs }

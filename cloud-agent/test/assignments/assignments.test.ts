@@ -1,31 +1,35 @@
-import { serviceAssignment } from '@muster/cloud-agent/assignments/assignment.ts'
 import { createAssignments } from '@muster/cloud-agent/assignments/assignments.ts'
 import { openContextNotices } from '@muster/cloud-agent/assignments/context-notices.ts'
 import { openDeployment } from '@muster/cloud-agent/deployments/open-deployment.ts'
-import type { Place } from '@muster/cloud-agent/places/place.ts'
-import { clusterSecret } from '@muster/clusters/definition/secrets.ts'
+import { clusterSecret } from '@muster/clusters/deploy/cluster-secrets.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { Secret } from '@muster/protocol/secret.ts'
-import { AssignmentNews, type AssignmentRequest, type MoveAnswer } from '@muster/protocol/wire/assignments.ts'
-import { createBell } from '@muster/runtime/async/bell.ts'
+import {
+  type AssignmentRequest,
+  AssignmentResponse,
+  type MoveStatus,
+} from '@muster/protocol/wire/clusters/assignments.ts'
+import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { beforeEach, expect, test } from 'vitest'
-import { CLUSTER, drawParties, PARCEL, signOrder } from '../deployments/signed-deployment.ts'
-import { samplePlace } from '../places/sample-place.ts'
+import { serviceAssignment } from '../../src/assignments/service-assignment.ts'
+import type { InstanceRecord } from '../../src/lifecycle/instance-record.ts'
+import { BUNDLE, CLUSTER, drawParties, signOrder } from '../deployments/signed-deployment.ts'
+import { sampleRecord } from '../lifecycle/sample-record.ts'
 
 const parties = await drawParties()
 const deployment = await openDeployment(await signOrder(parties), parties.recipient)
-const placeOf = (service: string, peer: string) => samplePlace({ slot: { service }, phase: 'joined', peer })
+const recordOf = (service: string, peer: string) => sampleRecord({ slot: { service }, phase: 'joined', peer })
 
-let places: ReadonlyMap<string, Place>
+let records: ReadonlyMap<string, InstanceRecord>
 let drained: string[]
-let moveAnswer: MoveAnswer | undefined
+let moveStatus: MoveStatus | undefined
 const evictions: unknown[] = []
 const facts = new Map<string, unknown>()
 const saveFact = (name: string, value: unknown) => void facts.set(name, value)
 const removeFact = (name: string) => void facts.delete(name)
 const clock = createVirtualClock()
-const changed = createBell()
+const changed = createNotifier()
 const notices = openContextNotices({ factOf: () => undefined, saveFact: () => undefined })
 const create = () =>
   createAssignments({
@@ -33,34 +37,34 @@ const create = () =>
     clock,
     changed,
     notices,
-    ledger: () => ({ places }),
+    state: () => ({ records }),
     deploymentOf: (cluster) => (cluster === CLUSTER ? deployment : undefined),
-    onWord: () => undefined,
+    onStatus: () => undefined,
     onEviction: (_, eviction) => evictions.push(eviction),
     onMove: () => undefined,
-    answerMover: () => moveAnswer,
+    moveResponseFor: () => moveStatus,
     onDrained: ({ slot }) => drained.push(slot.service),
   })
 let assignments: ReturnType<typeof create>
 beforeEach(() => {
-  setPlaces(placeOf('head', 'peer-1'), placeOf('worker', 'peer-2'))
+  setRecords(recordOf('head', 'peer-1'), recordOf('worker', 'peer-2'))
   drained = []
-  moveAnswer = undefined
+  moveStatus = undefined
   facts.clear()
   assignments = create()
 })
 
-function setPlaces(...all: readonly Place[]): void {
-  places = new Map(all.map((place) => [place.name, place]))
-  changed.ring()
+function setRecords(...all: readonly InstanceRecord[]): void {
+  records = new Map(all.map((record) => [record.name, record]))
+  changed.notify()
 }
 const forever = new AbortController().signal
 const send = (peer: string, request: Partial<AssignmentRequest>, signal = forever) => {
-  const question = { context: 'none', isDrained: false, waitMs: 0, ...request }
-  return assignments.answer(CLUSTER, new TextEncoder().encode(JSON.stringify(question)), peer, signal)
+  const payload = { context: 'none', isDrained: false, waitMs: 0, ...request }
+  return assignments.handle(CLUSTER, new TextEncoder().encode(JSON.stringify(payload)), peer, signal)
 }
 const ask = async (peer: string, request: Partial<AssignmentRequest> = {}) => {
-  const assignment = decodeJson(AssignmentNews, await send(peer, request))
+  const assignment = decodeJson(AssignmentResponse, await send(peer, request))
   if (assignment === undefined) throw new Error('the answer is no assignment')
   return assignment
 }
@@ -68,7 +72,7 @@ const ask = async (peer: string, request: Partial<AssignmentRequest> = {}) => {
 test('each machine gets the context of its own service, with the secrets that it names', async () => {
   const [head, worker] = [await ask('peer-1'), await ask('peer-2')]
   expect([head.context?.name, worker.context?.name]).toEqual(['head', 'worker'])
-  expect(worker.secrets).toEqual({ worker: clusterSecret(new Secret(PARCEL.seed), 'worker').reveal() })
+  expect(worker.secrets).toEqual({ worker: clusterSecret(new Secret(BUNDLE.seed), 'worker').reveal() })
   expect(worker.context).toEqual({ name: 'worker', version: 2, text: expect.stringContaining('cluster.secret') })
 })
 
@@ -76,7 +80,7 @@ test('who holds no place gets nothing, also not with a wait', async () => {
   const refused = expect(ask('stranger')).rejects.toMatchObject({ code: 'refused' })
   await clock.advance(10_000)
   await refused
-  await expect(assignments.answer(CLUSTER, new TextEncoder().encode('{}'), 'peer-1', forever)).rejects.toMatchObject({
+  await expect(assignments.handle(CLUSTER, new TextEncoder().encode('{}'), 'peer-1', forever)).rejects.toMatchObject({
     code: 'malformed',
   })
 })
@@ -84,7 +88,7 @@ test('who holds no place gets nothing, also not with a wait', async () => {
 test('the answer for a machine that is gone ends with it', async () => {
   const { digest } = await ask('peer-1')
   const gone = new AbortController()
-  const waiting = send('peer-1', { holding: digest, waitMs: 50_000 }, gone.signal)
+  const waiting = send('peer-1', { received: digest, waitMs: 50_000 }, gone.signal)
   gone.abort(new Error('gone'))
   await expect(waiting).rejects.toThrow('gone')
   expect(clock.pending).toBe(0)
@@ -93,58 +97,58 @@ test('the answer for a machine that is gone ends with it', async () => {
 test('a machine that asks before it was written down is answered as soon as it is', async () => {
   const early = ask('peer-3')
   await clock.advance(1000)
-  setPlaces(placeOf('worker', 'peer-3'))
+  setRecords(recordOf('worker', 'peer-3'))
   expect((await early).context?.name).toBe('worker')
 })
 
 test('an answer waits for something new: here, that the machine is to drain', async () => {
   const { digest: holding } = await ask('peer-2')
-  let answer: AssignmentNews | undefined
-  const waiting = ask('peer-2', { holding, context: 'configured', waitMs: 50_000 }).then((one) => {
-    answer = one
+  let response: AssignmentResponse | undefined
+  const waiting = ask('peer-2', { received: holding, context: 'configured', waitMs: 50_000 }).then((one) => {
+    response = one
   })
   await clock.advance(20_000)
-  expect(answer).toBeUndefined()
-  expect(assignments.wordOf(placeOf('worker', '').name)?.context).toEqual({
+  expect(response).toBeUndefined()
+  expect(assignments.statusOf(recordOf('worker', '').name)?.context).toEqual({
     name: 'worker',
     version: 2,
     state: 'configured',
   })
-  setPlaces({ ...placeOf('worker', 'peer-2'), phase: 'draining' })
+  setRecords({ ...recordOf('worker', 'peer-2'), phase: 'draining' })
   await waiting
-  expect(answer?.isDraining).toBe(true)
+  expect(response?.isDraining).toBe(true)
 })
 
 test('what a context has come to is known after a restart, until its machine is gone', async () => {
   const { digest: holding } = await ask('peer-2')
-  const told = send('peer-2', { holding, context: 'configured' })
+  const reported = send('peer-2', { received: holding, context: 'configured' })
   await clock.advance(1)
-  await told
+  await reported
   assignments = create()
-  expect(assignments.wordOf(placeOf('worker', '').name)?.context?.state).toBe('configured')
-  setPlaces(placeOf('head', 'peer-1'))
+  expect(assignments.statusOf(recordOf('worker', '').name)?.context?.state).toBe('configured')
+  setRecords(recordOf('head', 'peer-1'))
   await ask('peer-1')
   await ask('peer-1')
-  expect([...facts.keys()].filter((name) => name.endsWith(placeOf('worker', '').name))).toEqual([])
+  expect([...facts.keys()].filter((name) => name.endsWith(recordOf('worker', '').name))).toEqual([])
 })
 
 test('a machine that its owner has drained is told like one that leaves, and works again when it is resumed', async () => {
   const { digest: working } = await ask('peer-2')
-  setPlaces({ ...placeOf('worker', 'peer-2'), maintenance: 'draining' })
-  const { digest: draining, isDraining } = await ask('peer-2', { holding: working })
+  setRecords({ ...recordOf('worker', 'peer-2'), maintenance: 'draining' })
+  const { digest: draining, isDraining } = await ask('peer-2', { received: working })
   expect(isDraining).toBe(true)
-  setPlaces(placeOf('worker', 'peer-2'))
-  expect(await ask('peer-2', { holding: draining, isDrained: true })).toMatchObject({ digest: working })
+  setRecords(recordOf('worker', 'peer-2'))
+  expect(await ask('peer-2', { received: draining, isDrained: true })).toMatchObject({ digest: working })
   expect(drained).toEqual([])
 })
 
 test('a machine that was drained for its owner counts as drained at once when its end is wanted', async () => {
-  const joined = placeOf('worker', 'peer-2')
-  setPlaces({ ...joined, maintenance: 'draining' })
+  const joined = recordOf('worker', 'peer-2')
+  setRecords({ ...joined, maintenance: 'draining' })
   const { digest: holding } = await ask('peer-2')
-  const waiting = send('peer-2', { holding, isDrained: true, waitMs: 50_000 })
+  const waiting = send('peer-2', { received: holding, isDrained: true, waitMs: 50_000 })
   await clock.advance(1)
-  setPlaces({ ...joined, phase: 'draining' })
+  setRecords({ ...joined, phase: 'draining' })
   await clock.advance(1)
   expect(drained).toEqual(['worker', 'worker'])
   await clock.advance(50_000)
@@ -153,10 +157,10 @@ test('a machine that was drained for its owner counts as drained at once when it
 
 test('a machine is drained when it says so of the order to drain, not of an older one', async () => {
   const { digest: working } = await ask('peer-2')
-  setPlaces({ ...placeOf('worker', 'peer-2'), phase: 'draining' })
-  const { digest: draining } = await ask('peer-2', { holding: working, isDrained: true })
+  setRecords({ ...recordOf('worker', 'peer-2'), phase: 'draining' })
+  const { digest: draining } = await ask('peer-2', { received: working, isDrained: true })
   expect(drained).toEqual([])
-  const last = send('peer-2', { holding: draining, isDrained: true })
+  const last = send('peer-2', { received: draining, isDrained: true })
   await clock.advance(1)
   // There is nothing new for it.
   expect(await last).toHaveLength(0)
@@ -173,25 +177,31 @@ test('what a machine says about its end is passed on, and what it does not know 
 
 test('what there is to say about a context reaches its machines, which have the same context as before', async () => {
   const id = 'ctx_1'
-  const said = openContextNotices({ factOf: () => [{ id, version: 2, isWithdrawn: true }], saveFact: () => undefined })
-  const named = deployment.parcel?.contexts.map((context) => ({ ...context, id })) ?? []
-  const parcel = deployment.parcel && { ...deployment.parcel, contexts: named }
-  const before = serviceAssignment({ ...deployment, parcel }, 'worker', notices).working
-  const after = serviceAssignment({ ...deployment, parcel }, 'worker', said).working
+  const received = openContextNotices({
+    factOf: () => [{ id, version: 2, isWithdrawn: true }],
+    saveFact: () => undefined,
+  })
+  const named = deployment.bundle?.contexts.map((context) => ({ ...context, id })) ?? []
+  const bundle = deployment.bundle && { ...deployment.bundle, contexts: named }
+  const before = serviceAssignment({ ...deployment, bundle }, 'worker', notices).working
+  const after = serviceAssignment({ ...deployment, bundle }, 'worker', received).working
   expect(after).toEqual({ ...before, digest: after.digest, notice: { isWithdrawn: true } })
   expect(after.digest).not.toBe(before.digest)
 })
 
 test('a worker hears each new answer to its wish to be moved once, and an older one none', async () => {
   const { digest: holding } = await ask('peer-2')
-  moveAnswer = { state: 'accepted' }
-  expect(await ask('peer-2', { holding, move: {}, moveAnswer: null })).toMatchObject({ digest: holding, moveAnswer })
-  const older = send('peer-2', { holding, move: {}, waitMs: 50_000 })
-  const waiting = ask('peer-2', { holding, move: {}, moveAnswer, waitMs: 50_000 })
+  moveStatus = { state: 'accepted' }
+  expect(await ask('peer-2', { received: holding, move: {}, moveStatus: null })).toMatchObject({
+    digest: holding,
+    moveStatus,
+  })
+  const older = send('peer-2', { received: holding, move: {}, waitMs: 50_000 })
+  const waiting = ask('peer-2', { received: holding, move: {}, moveStatus, waitMs: 50_000 })
   await clock.advance(1000)
-  moveAnswer = { state: 'replacing' }
-  changed.ring()
-  expect((await waiting).moveAnswer).toEqual({ state: 'replacing' })
+  moveStatus = { state: 'replacing' }
+  changed.notify()
+  expect((await waiting).moveStatus).toEqual({ state: 'replacing' })
   await clock.advance(50_000)
   expect(await older).toHaveLength(0)
 })

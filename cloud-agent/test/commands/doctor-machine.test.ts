@@ -14,7 +14,7 @@ test.each([
   [{ progress: 'connected' }, 'connected to this agent, but did not join', 'console'],
   [{ instance: { state: 'starting', failure: undefined } }, 'is starting after 900 s', 'pages of the cloud'],
   [
-    { instance: { state: 'failed', failure: { code: 'capacity', words: 'no host' } } },
+    { instance: { state: 'failed', failure: { code: 'capacity', message: 'no host' } } },
     'could not start: no host',
     'image',
   ],

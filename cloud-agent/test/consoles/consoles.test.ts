@@ -1,29 +1,32 @@
 import type { Cloud } from '@muster/cloud-agent/cloud/cloud.ts'
 import { CloudError } from '@muster/cloud-agent/cloud/cloud-error.ts'
-import { answerQuestion } from '@muster/cloud-agent/consoles/answer-question.ts'
-import { createConsoleOf } from '@muster/cloud-agent/consoles/console-of.ts'
-import { createFreshQuestions } from '@muster/cloud-agent/consoles/fresh-questions.ts'
 import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
-import { drawParty, openParty, type Party } from '@muster/protocol/orders/party.ts'
+import { generateParty, openParty, type Party } from '@muster/protocol/orders/party.ts'
 import { openSealed } from '@muster/protocol/orders/sealed.ts'
 import { signStatement } from '@muster/protocol/orders/statement.ts'
-import { ConsoleAnswer, type ConsoleQuestion, MAX_CONSOLE_CHARS } from '@muster/protocol/wire/consoles.ts'
-import type { Keyring } from '@muster/protocol/wire/keyring.ts'
+import type { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
+import { type ConsoleQuery, ConsoleResponse, MAX_CONSOLE_CHARS } from '@muster/protocol/wire/clusters/consoles.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { describe, expect, test } from 'vitest'
-import { SAMPLE_CLUSTER, samplePlace } from '../places/sample-place.ts'
+import { handleConsoleRequest } from '../../src/consoles/console-handler.ts'
+import { createConsoleReader } from '../../src/consoles/read-console.ts'
+import { createReplayGuard } from '../../src/consoles/replay-guard.ts'
+import { SAMPLE_CLUSTER, sampleRecord } from '../lifecycle/sample-record.ts'
 
 const signal = new AbortController().signal
 const NOW = Date.UTC(2026, 0, 31, 12)
 const clock = createVirtualClock(NOW)
-const places = [samplePlace({ phase: 'joined', instance: 'vm-0' }), samplePlace({ slot: { slot: 1 }, phase: 'asked' })]
-const ledger = () => ({ places: new Map(places.map((place) => [place.name, place])) })
+const records = [
+  sampleRecord({ phase: 'joined', instance: 'vm-0' }),
+  sampleRecord({ slot: { slot: 1 }, phase: 'requested' }),
+]
+const state = () => ({ records: new Map(records.map((record) => [record.name, record])) })
 const worker = (slot: number) => ({ service: 'worker', cloud: 'here', slot, generation: 1 })
 const consoleOf = (console: Cloud['console'], hasConsoles = true) => {
   const traits = { maxUserDataBytes: 0, isCreateRepeatable: true, hasConsoles, hasSpot: false }
-  return createConsoleOf({ clock, cloud: { console, traits }, settings: { driver: { name: 'opennebula' } }, ledger })
+  return createConsoleReader({ clock, cloud: { console, traits }, settings: { driver: { name: 'opennebula' } }, state })
 }
 const login = consoleOf(async (id) => `${id} login:`)
 
@@ -72,59 +75,62 @@ describe('the console of a machine', () => {
 
 describe('a question through the coordinator', async () => {
   const random = createSeededRandom(3)
-  const [owner, coordinator] = [await openParty(await drawParty(random)), await openParty(await drawParty(random))]
+  const [owner, coordinator] = [
+    await openParty(await generateParty(random)),
+    await openParty(await generateParty(random)),
+  ]
   const client = { ...owner.keys, name: 'laptop', addedAt: '2026-01-01T00:00:00Z' }
   const keyring: Keyring = { accountId: 'acc_01jd0000000000000000000000', version: 1, clients: [client] }
   const deps = {
     consoleOf: login,
     keyringOf: (cluster: string) => (cluster === SAMPLE_CLUSTER ? keyring : undefined),
-    requireFresh: createFreshQuestions(createVirtualClock(NOW)),
+    requireFresh: createReplayGuard(createVirtualClock(NOW)),
   }
-  const ask = async (signer: Party, change: Partial<ConsoleQuestion> = {}, known: Partial<typeof deps> = {}) => {
+  const send = async (signer: Party, change: Partial<ConsoleQuery> = {}, known: Partial<typeof deps> = {}) => {
     const expiresAt = new Date(NOW + 30_000).toISOString()
-    const question = { cluster: SAMPLE_CLUSTER, machine: worker(0), sealing: signer.keys.sealing, expiresAt, ...change }
-    const signed = encodeBase64url(signStatement('console', question, signer.signer))
-    const sealed = (await answerQuestion(signed, { ...deps, ...known }, signal)) ?? ''
-    return { sealed, answer: decodeJson(ConsoleAnswer, await openSealed(signer.identity, sealed)) }
+    const request = { cluster: SAMPLE_CLUSTER, machine: worker(0), sealing: signer.keys.sealing, expiresAt, ...change }
+    const signed = encodeBase64url(signStatement('console', request, signer.signer))
+    const sealed = (await handleConsoleRequest(signed, { ...deps, ...known }, signal)) ?? ''
+    return { sealed, response: decodeJson(ConsoleResponse, await openSealed(signer.identity, sealed)) }
   }
 
   test('is answered for the client that has signed it, and for nobody else', async () => {
-    const { sealed, answer } = await ask(owner)
-    expect(answer).toEqual({ type: 'console', text: 'vm-0 login:' })
+    const { sealed, response } = await send(owner)
+    expect(response).toEqual({ type: 'console', text: 'vm-0 login:' })
     await expect(openSealed(coordinator.identity, sealed)).rejects.toMatchObject({ code: 'forged' })
   })
 
   test('brings nothing to those whom the agent does not know as the owner', async () => {
-    const refused = { answer: { type: 'refused', code: 'unknown-client' } }
-    expect(await ask(coordinator)).toMatchObject(refused)
-    expect(await ask(owner, {}, { keyringOf: () => undefined })).toMatchObject(refused)
-    expect(await ask(owner, {}, { keyringOf: () => ({ ...keyring, clients: [] }) })).toMatchObject(refused)
+    const refused = { response: { type: 'refused', code: 'unknown-client' } }
+    expect(await send(coordinator)).toMatchObject(refused)
+    expect(await send(owner, {}, { keyringOf: () => undefined })).toMatchObject(refused)
+    expect(await send(owner, {}, { keyringOf: () => ({ ...keyring, clients: [] }) })).toMatchObject(refused)
   })
 
   // Clients let a question expire in 45 seconds.
   test.each([-150_000, 150_000])('is answered while the clocks differ by %d ms', async (skewMs) => {
     const expiresAt = new Date(NOW + skewMs + 45_000).toISOString()
-    expect(await ask(owner, { expiresAt })).toMatchObject({ answer: { type: 'console' } })
+    expect(await send(owner, { expiresAt })).toMatchObject({ response: { type: 'console' } })
   })
 
   test('is answered again only for as long as the coordinator may wait for it', async () => {
     const own = createVirtualClock(NOW)
-    const known = { requireFresh: createFreshQuestions(own) }
-    await ask(owner, {}, known)
+    const known = { requireFresh: createReplayGuard(own) }
+    await send(owner, {}, known)
     await own.advance(10_000)
-    expect(await ask(owner, {}, known)).toMatchObject({ answer: { type: 'console' } })
+    expect(await send(owner, {}, known)).toMatchObject({ response: { type: 'console' } })
     await own.advance(10_000)
-    expect(await ask(owner, {}, known)).toMatchObject({ answer: { type: 'refused', code: 'expired' } })
+    expect(await send(owner, {}, known)).toMatchObject({ response: { type: 'refused', code: 'expired' } })
     const expiresAt = new Date(own.now() + 45_000).toISOString()
-    expect(await ask(owner, { expiresAt }, known)).toMatchObject({ answer: { type: 'console' } })
+    expect(await send(owner, { expiresAt }, known)).toMatchObject({ response: { type: 'console' } })
   })
 
   test.each([-150_000, 210_001])('that is kept back or valid for long is not answered (%d ms)', async (leftMs) => {
     const expiresAt = new Date(NOW + leftMs).toISOString()
-    expect(await ask(owner, { expiresAt })).toMatchObject({ answer: { type: 'refused', code: 'expired' } })
+    expect(await send(owner, { expiresAt })).toMatchObject({ response: { type: 'refused', code: 'expired' } })
   })
 
   test('that nobody has signed is none', async () => {
-    expect(await answerQuestion('c2lnbmVk', deps, signal)).toBeUndefined()
+    expect(await handleConsoleRequest('c2lnbmVk', deps, signal)).toBeUndefined()
   })
 })

@@ -1,42 +1,42 @@
 import { openDeployment } from '@muster/cloud-agent/deployments/open-deployment.ts'
-import type { DeploymentOrder } from '@muster/protocol/wire/deployments.ts'
+import type { DeploymentRequest } from '@muster/protocol/wire/clusters/deployments.ts'
 import { expect, test } from 'vitest'
-import { drawParties, machines, PARCEL, signOrder } from './signed-deployment.ts'
+import { BUNDLE, drawParties, machines, signOrder } from './signed-deployment.ts'
 
 const parties = await drawParties()
 const order = await signOrder(parties)
 
 test('opens what the coordinator has signed and sealed for this agent', async () => {
   const opened = await openDeployment(order, parties.recipient)
-  expect(opened).toMatchObject({ revision: 1, cloud: 'here', isEnding: false, parcel: PARCEL })
+  expect(opened).toMatchObject({ revision: 1, cloud: 'here', isEnding: false, bundle: BUNDLE })
   expect(opened.machines).toEqual([machines('head', 1), machines('worker', 2)])
 })
 
-const other = await signOrder(parties, { revision: 2, parcel: { ...PARCEL, seed: 'B'.repeat(43) } })
+const other = await signOrder(parties, { revision: 2, bundle: { ...BUNDLE, seed: 'B'.repeat(43) } })
 const stranger = await signOrder(await drawParties(), { agent: parties.recipient.self })
 
-test.each<[string, { readonly [K in keyof DeploymentOrder]?: string | number | undefined }, string]>([
+test.each<[string, { readonly [K in keyof DeploymentRequest]?: string | number | undefined }, string]>([
   ['a higher number than the signed one', { revision: 5 }, 'forged'],
   ['another text of the definition', { document: order.document.replace('"max":9', '"max":99') }, 'forged'],
-  ['the contexts of another change', { parcel: other.parcel }, 'forged'],
-  ['no contexts', { parcel: undefined }, 'incomplete'],
+  ['the contexts of another change', { bundle: other.bundle }, 'forged'],
+  ['no contexts', { bundle: undefined }, 'incomplete'],
   ['the signature of somebody else', { order: stranger.order }, 'bad-signature'],
   ['the definition of somebody else', { definition: stranger.definition }, 'bad-signature'],
 ])('refuses %s', async (_, change, code) => {
-  const changed = { ...order, ...change } as DeploymentOrder
+  const changed = { ...order, ...change } as DeploymentRequest
   await expect(openDeployment(changed, parties.recipient)).rejects.toMatchObject({ code })
 })
 
 test('refuses what is for another agent, another cluster, or lacks a context', async () => {
   const foreign = await signOrder(parties, { agent: (await drawParties()).recipient.self })
   await expect(openDeployment(foreign, parties.recipient)).rejects.toMatchObject({ code: 'not-ours' })
-  const mixed = await signOrder(parties, { parcel: { ...PARCEL, cluster: 'clu_01jd0000000000000000000009' } })
+  const mixed = await signOrder(parties, { bundle: { ...BUNDLE, cluster: 'clu_01jd0000000000000000000009' } })
   await expect(openDeployment(mixed, parties.recipient)).rejects.toMatchObject({ code: 'forged' })
-  const partial = await signOrder(parties, { parcel: { ...PARCEL, contexts: PARCEL.contexts.slice(0, 1) } })
+  const partial = await signOrder(parties, { bundle: { ...BUNDLE, contexts: BUNDLE.contexts.slice(0, 1) } })
   await expect(openDeployment(partial, parties.recipient)).rejects.toMatchObject({ code: 'incomplete' })
 })
 
 test('the end of a cluster needs no contexts', async () => {
-  const { parcel: _, ...ending } = await signOrder(parties, { isEnding: true })
-  expect(await openDeployment(ending, parties.recipient)).toMatchObject({ isEnding: true, parcel: undefined })
+  const { bundle: _, ...ending } = await signOrder(parties, { isEnding: true })
+  expect(await openDeployment(ending, parties.recipient)).toMatchObject({ isEnding: true, bundle: undefined })
 })

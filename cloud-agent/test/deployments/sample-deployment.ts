@@ -21,9 +21,9 @@ export function sampleDeployment(change: Partial<Deployment>): Deployment {
     drained: [],
     isPaused: false,
     leaving: [],
-    parcel: undefined,
+    bundle: undefined,
     amendment: undefined,
-    handOvers: [],
+    failovers: [],
     ...change,
   }
 }

@@ -1,11 +1,16 @@
-import { sealParcel } from '@muster/clusters/deploy/parcel.ts'
+import { sealBundle } from '@muster/clusters/deploy/context-bundle.ts'
 import { digestText } from '@muster/contexts/context/digest.ts'
 import { signDefinition } from '@muster/mesh/trust/definition.ts'
 import { signDeployment } from '@muster/mesh/trust/deployment.ts'
 import { createIdentity } from '@muster/mesh/trust/identity.ts'
-import { drawParty, openParty } from '@muster/protocol/orders/party.ts'
-import type { ClusterService } from '@muster/protocol/wire/clusters.ts'
-import type { DeployedMachines, DeploymentOrder, DrainedMachines, Parcel } from '@muster/protocol/wire/deployments.ts'
+import { generateParty, openParty } from '@muster/protocol/orders/party.ts'
+import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
+import type {
+  ContextBundle,
+  DeployedMachines,
+  DeploymentRequest,
+  DrainedMachines,
+} from '@muster/protocol/wire/clusters/deployments.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 
 export const CLUSTER = 'clu_01jd0000000000000000000000'
@@ -16,7 +21,7 @@ export async function drawParties() {
   const coordinator = createIdentity(random.bytes(32))
   const seed = random.bytes(32)
   const self = createIdentity(seed)
-  const party = await openParty(await drawParty(random))
+  const party = await openParty(await generateParty(random))
   const recipient = { coordinator: coordinator.peer, self: self.peer, sealingSecret: party.identity }
   return { coordinator, recipient, seed, sealing: party.keys.sealing }
 }
@@ -31,7 +36,7 @@ export function machines(service: string, count: number, cloud = 'here'): Deploy
   return { service, cloud, count, flavor: 'small', image: 'debian' }
 }
 
-const contextOf = (reference: string): Parcel['contexts'][number] => {
+const contextOf = (reference: string): ContextBundle['contexts'][number] => {
   const [name = '', version] = reference.split('@')
   return {
     reference,
@@ -40,7 +45,7 @@ const contextOf = (reference: string): Parcel['contexts'][number] => {
     text: `[hostname]\nhostname=${name}-{{cluster.secret.${name}}}\n`,
   }
 }
-export const PARCEL: Parcel = {
+export const BUNDLE: ContextBundle = {
   cluster: CLUSTER,
   seed: 'AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8',
   contexts: ['head@1', 'worker@2'].map(contextOf),
@@ -54,12 +59,12 @@ export interface SignOptions {
   readonly services?: readonly ClusterService[]
   readonly machines?: readonly DeployedMachines[]
   readonly drained?: DrainedMachines
-  readonly parcel?: Parcel
+  readonly bundle?: ContextBundle
   readonly agent?: string
   readonly owner?: string
   readonly keyring?: string
   /** Agent of a second cloud, `there`. */
-  readonly colleague?: string
+  readonly peerAgent?: string
   /** Of the parcel, besides this agent. */
   readonly recipients?: readonly string[]
   /** Name of the account that the cluster belongs to. */
@@ -72,14 +77,14 @@ export interface SignOptions {
 export async function signOrder(
   { coordinator, recipient, sealing }: Awaited<ReturnType<typeof drawParties>>,
   options: SignOptions = {},
-): Promise<DeploymentOrder> {
+): Promise<DeploymentRequest> {
   const { revision = 1, isEnding = false, agent = recipient.self, login = 'alice', cluster = CLUSTER } = options
-  const { parcel = { ...PARCEL, cluster }, services: defined = SERVICES } = options
+  const { bundle = { ...BUNDLE, cluster }, services: defined = SERVICES } = options
   const cloudOf = (name: string, peer: string) => ({
     name,
     agents: [{ peer, addresses: ['/ip4/192.0.2.1/tcp/4002'] }],
   })
-  const others = options.colleague === undefined ? [] : [cloudOf('there', options.colleague)]
+  const others = options.peerAgent === undefined ? [] : [cloudOf('there', options.peerAgent)]
   const clouds = [cloudOf('here', agent), ...others]
   const metadata = { name: 'farm' }
   const file = {
@@ -95,9 +100,9 @@ export async function signOrder(
   const services = defined.map(({ name, kind }) => ({ name, kind, ownsDemand: false }))
   const content = { ...shared, name: 'farm', version: 1, clouds, services, document: digestText(document) }
   const { token: definition } = await signDefinition(content, coordinator)
-  const sealed = await sealParcel(parcel, [sealing, ...(options.recipients ?? [])])
+  const sealed = await sealBundle(bundle, [sealing, ...(options.recipients ?? [])])
   const drained = options.drained === undefined ? {} : { drained: options.drained }
-  const wanted = { machines: [...(options.machines ?? [machines('head', 1), machines('worker', 2)])], ...drained }
+  const desired = { machines: [...(options.machines ?? [machines('head', 1), machines('worker', 2)])], ...drained }
   const claims = {
     ...shared,
     owner: options.owner ?? `acc_${login}`,
@@ -106,9 +111,9 @@ export async function signOrder(
     revision,
     definition: 1,
     isEnding,
-    parcel: digestText(sealed),
-    ...wanted,
+    bundle: digestText(sealed),
+    ...desired,
   }
   const order = await signDeployment(claims, coordinator)
-  return { cluster, revision, order, definition, document, parcel: sealed }
+  return { cluster, revision, order, definition, document, bundle: sealed }
 }

@@ -1,14 +1,14 @@
-import { endingOf } from '@muster/cloud-agent/places/place.ts'
 import {
-  afterAnswer,
-  afterWord,
+  afterHeadRequest,
+  afterHeadResponse,
   countUnreplaced,
-  withPlaceChange,
+  withRecordChange,
 } from '@muster/cloud-agent/scaling/evicted-workers.ts'
 import { countNow } from '@muster/cloud-agent/scaling/scaling-targets.ts'
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { expect, test } from 'vitest'
-import { samplePlace } from '../places/sample-place.ts'
+import { terminationOf } from '../../src/lifecycle/instance-record.ts'
+import { sampleRecord } from '../lifecycle/sample-record.ts'
 
 const DEFINITION: ClusterDefinition = {
   services: [
@@ -17,25 +17,25 @@ const DEFINITION: ClusterDefinition = {
   ],
   clouds: [{ name: 'here' }, { name: 'there' }],
 }
-const before = samplePlace({ phase: 'joined', market: 'spot' })
-const after = { ...before, phase: 'draining', ending: endingOf('evicted') } as const
-const EVICTED = withPlaceChange([], { before, after }, DEFINITION)
+const before = sampleRecord({ phase: 'joined', capacityType: 'spot' })
+const after = { ...before, phase: 'draining', termination: terminationOf('evicted') } as const
+const EVICTED = withRecordChange([], { before, after }, DEFINITION)
 
 test('a word of the head settles only the evictions that it has heard of', () => {
-  expect(countUnreplaced(afterWord(EVICTED, []), 'worker')).toBe(1)
-  expect(countUnreplaced(afterAnswer(EVICTED), 'worker')).toBe(1)
-  expect(countUnreplaced(afterWord(afterAnswer(EVICTED), [after]), 'worker')).toBe(0)
-  expect(afterWord(afterAnswer(EVICTED), [])).toEqual([])
+  expect(countUnreplaced(afterHeadRequest(EVICTED, []), 'worker')).toBe(1)
+  expect(countUnreplaced(afterHeadResponse(EVICTED), 'worker')).toBe(1)
+  expect(countUnreplaced(afterHeadRequest(afterHeadResponse(EVICTED), [after]), 'worker')).toBe(0)
+  expect(afterHeadRequest(afterHeadResponse(EVICTED), [])).toEqual([])
 })
 
 test('a notice that is withdrawn needs no replacement, and a second one is answered here', () => {
-  const withdrawn = withPlaceChange(EVICTED, { before: after, after: before }, DEFINITION)
+  const withdrawn = withRecordChange(EVICTED, { before: after, after: before }, DEFINITION)
   expect(countUnreplaced(withdrawn, 'worker')).toBe(0)
-  expect(countUnreplaced(withPlaceChange(withdrawn, { before, after }, DEFINITION), 'worker')).toBe(0)
+  expect(countUnreplaced(withRecordChange(withdrawn, { before, after }, DEFINITION), 'worker')).toBe(0)
 })
 
 test('without a queue there is no head to wait for', () => {
-  expect(withPlaceChange([], { before, after }, { ...DEFINITION, services: DEFINITION.services.slice(1) })).toEqual([])
+  expect(withRecordChange([], { before, after }, { ...DEFINITION, services: DEFINITION.services.slice(1) })).toEqual([])
 })
 
 test('while the head is silent, an evicted worker is not replaced: nobody knows whether jobs wait', () => {

@@ -1,12 +1,12 @@
 import { openGoneMachines } from '@muster/cloud-agent/scaling/gone-machines.ts'
 import { expect, test } from 'vitest'
-import { samplePlace } from '../places/sample-place.ts'
+import { sampleRecord } from '../lifecycle/sample-record.ts'
 import { createMemoryFacts } from './memory-facts.ts'
 
 const SERVICES = [{ name: 'head', kind: 'singleton', demand: { source: 'slurm' } } as const]
 const gone = (address: string | undefined) => ({
   before: undefined,
-  after: samplePlace({ cluster: 'clu_1', phase: 'gone', address }),
+  after: sampleRecord({ cluster: 'clu_1', phase: 'gone', address }),
 })
 
 test('an agent that starts again still knows which machines are gone', () => {

@@ -1,11 +1,11 @@
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
-import { ScaleAnswer, ScaleRequest } from '@muster/protocol/wire/scaling.ts'
+import { ScaleRequest, ScaleResponse } from '@muster/protocol/wire/clusters/scaling.ts'
 import type { Static, TSchema } from 'typebox'
-import type { Answering } from './network.ts'
+import type { ScaleHandler } from './network.ts'
 
 /** The same agent, with requests and answers that travel as JSON. @throws {TypeError} one of them breaks its schema */
-export function encoded(answer: Answering): Answering {
-  return (request) => asReceived(ScaleAnswer, answer(asReceived(ScaleRequest, request)))
+export function encoded(handle: ScaleHandler): ScaleHandler {
+  return (request) => asReceived(ScaleResponse, handle(asReceived(ScaleRequest, request)))
 }
 
 function asReceived<S extends TSchema>(schema: S, message: Static<S>): Static<S> {

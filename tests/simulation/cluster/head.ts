@@ -1,9 +1,9 @@
 import type { MemberView } from '@muster/mesh/mesh.ts'
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
-import type { AskAgent } from '@muster/vm-agent/demand/ask-program.ts'
 import type { ClusterSession } from '@muster/vm-agent/demand/demand-service.ts'
+import type { SendScaleRequest } from '@muster/vm-agent/demand/peer-requests.ts'
 import { createQueueFollower } from '@muster/vm-agent/demand/queue-follower.ts'
 import type { JobQueue } from './jobs.ts'
 
@@ -14,25 +14,25 @@ export interface HeadOptions {
   readonly queue: Pick<JobQueue, 'report' | 'forget'>
   /** The members that it hears. */
   readonly members: () => readonly MemberView[]
-  readonly askAgent: AskAgent
+  readonly sendScaleRequest: SendScaleRequest
 }
 
 /** Follows the queue with the real program of the head, until the signal aborts. */
 export async function runHead(options: HeadOptions, signal: AbortSignal): Promise<void> {
-  const { clock, definition, queue, members, askAgent } = options
+  const { clock, definition, queue, members, sendScaleRequest } = options
   const follow = createQueueFollower({
     clock,
     log: silentLog,
     readDefinition: async () => definition,
-    askAgent,
+    sendScaleRequest,
     readQueue: async () => queue.report(),
-    forgetWorkers: async (_, addresses) => queue.forget(addresses),
+    removeMachines: async (_, addresses) => queue.forget(addresses),
   })
   const session = { mesh: { members } } as unknown as ClusterSession
   try {
     while (!signal.aborted) {
-      const [report, heard] = [queue.report(), members()]
-      const isSame = () => queue.report() === report && members() === heard
+      const [report, visible] = [queue.report(), members()]
+      const isSame = () => queue.report() === report && members() === visible
       const { lookMs, decideMs } = await follow(session, signal)
       const decideAt = clock.monotonic() + decideMs
       do await clock.sleep(Math.min(lookMs, decideAt - clock.monotonic()), signal)

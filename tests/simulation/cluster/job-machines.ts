@@ -21,11 +21,11 @@ export function createJobMachines(site: Site, { slots, ...now }: JobMachinesOpti
     const key = Number(isReached) + 2 * Number(isBlackHole)
     if (known?.key === key && known.at >= world.changedAt) return known.machines
     const machines = workersOf(site)
-      .filter(({ name }) => (world.machineOf(name)?.gonesAt ?? 0) > world.now)
-      .map((place) => ({
-        address: place.address ?? '',
+      .filter(({ name }) => (world.machineOf(name)?.goneAt ?? 0) > world.now)
+      .map((record) => ({
+        address: record.address ?? '',
         slots,
-        takesJobs: place.phase === 'joined' && isReached && world.isMember(place),
+        takesJobs: record.phase === 'joined' && isReached && world.isMember(record),
         isBlackHole,
       }))
     known = { key, at: world.now, machines: known && isSameJson(known.machines, machines) ? known.machines : machines }

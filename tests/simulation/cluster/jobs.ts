@@ -1,4 +1,4 @@
-import type { QueueLook } from '@muster/vm-agent/demand/read-queue.ts'
+import type { QueueSnapshot } from '@muster/vm-agent/batch/batch-system.ts'
 
 /** A machine that can take jobs. */
 export interface JobMachine {
@@ -34,7 +34,7 @@ export interface JobQueue {
   cancel(): void
   isBusy(address: string): boolean
   /** The same look again as long as nothing has changed. */
-  report(): QueueLook
+  report(): QueueSnapshot
   /** How often something has changed. */
   readonly changes: number
   /** Has the jobs of machines that are gone begun again. */
@@ -71,15 +71,15 @@ export function createJobQueue(): JobQueue {
   let [lost, failed] = [0, 0]
   const slotsInUse = new Map<string, number>()
   let advancedAt = 0
-  let told: readonly JobMachine[] = []
+  let reported: readonly JobMachine[] = []
   /** When something happens by itself. */
   let nextAt = 0
-  let [changes, look]: [number, QueueLook | undefined] = [0, undefined]
+  let [changes, snapshot]: [number, QueueSnapshot | undefined] = [0, undefined]
 
   const change = () => {
     nextAt = 0
     changes += 1
-    look = undefined
+    snapshot = undefined
   }
   const usedSlots = (address: string) => slotsInUse.get(address) ?? 0
   const end = ({ address, isFailing }: RunningJob) => {
@@ -124,7 +124,7 @@ export function createJobQueue(): JobQueue {
       else if (!missedSince.has(address)) missedSince.set(address, advancedAt)
     }
     known = machines.filter(({ takesJobs }) => takesJobs)
-    told = machines
+    reported = machines
     for (const { address } of known) awaited.add(address)
   }
 
@@ -136,7 +136,7 @@ export function createJobQueue(): JobQueue {
     return next
   }
 
-  const report = (): QueueLook => ({
+  const report = (): QueueSnapshot => ({
     waiting: waiting.length === 0 ? [] : [{ slots: 1, jobs: waiting.length }],
     machines: known.map(({ address, slots }) => {
       const counts = ended.get(address)
@@ -151,8 +151,8 @@ export function createJobQueue(): JobQueue {
       change()
     },
     advance(now, machines) {
-      if (machines !== told || now >= nextAt) {
-        if (machines !== told) see(machines)
+      if (machines !== reported || now >= nextAt) {
+        if (machines !== reported) see(machines)
         const vanished = [...missedSince].flatMap(([address, at]) => (now - at >= TIMEOUT_MS ? address : []))
         if (vanished.length > 0) forget(new Set(vanished))
         const isOver = ({ address, endsAt }: RunningJob) => endsAt <= now && present.has(address)
@@ -174,8 +174,8 @@ export function createJobQueue(): JobQueue {
     isBusy: (address) => present.has(address) && usedSlots(address) > 0,
     forget,
     report() {
-      look ??= report()
-      return look
+      snapshot ??= report()
+      return snapshot
     },
     get changes() {
       return changes

@@ -37,7 +37,7 @@ export function createMeshViews(mesh: World): MeshViews {
     const holder = roster.get(key)
     if (holder === undefined || slotOf(holder).generation < slotOf(id).generation) roster.set(key, id)
   }
-  const look = (id: PeerId, observer: Observer) => {
+  const refresh = (id: PeerId, observer: Observer) => {
     const peers = [...mesh.node(id).member.statuses().keys(), ...mesh.network.connectionsOf(id)]
     for (const peer of peers) learn(observer, peer)
     const view = Array.from(observer.roster.values(), (peer) => viewMember(mesh, id, peer, admitted.get(peer)))
@@ -53,7 +53,7 @@ export function createMeshViews(mesh: World): MeshViews {
     of(id) {
       if (id === undefined || !mesh.nodes.has(id)) return NOBODY
       const observer = observerOf(id)
-      if (!observer.isCurrent) look(id, observer)
+      if (!observer.isCurrent) refresh(id, observer)
       return observer.view
     },
     outdate() {
@@ -73,7 +73,7 @@ function viewMember(mesh: World, observer: PeerId, id: PeerId, admitted: MemberV
     status: member.statusOf(id) ?? (mesh.network.connectionsOf(observer).has(id) ? 'alive' : 'gone'),
     isDraining: presence?.state === 'draining',
     address: presence === undefined ? undefined : admitted?.address,
-    ...{ heardAgoMs: undefined, connection: undefined, program: undefined, certificateExpiresAt: undefined },
+    ...{ lastSeenAgoMs: undefined, connection: undefined, program: undefined, certificateExpiresAt: undefined },
   }
 }
 

@@ -12,7 +12,7 @@ const NOBODY: readonly MemberView[] = []
 /** What one member knows of the machines of one cloud. */
 interface Delivery {
   /** What there is to know. */
-  readonly news: () => readonly MemberView[]
+  readonly latest: () => readonly MemberView[]
   /** Part of the records that is lost on the way; undefined when nothing has to travel. */
   readonly loss: number | undefined
   known: readonly MemberView[]
@@ -33,10 +33,10 @@ export function createModeledMesh({ random, sites, network, travel }: ClusterMes
     const own = sites.map((site: Site): Delivery => {
       const isNear = site.name === cloud
       const members = isAgent ? site.fixedMembers : site.members
-      const news = () => (network.isOpen(site.name, cloud) ? members() : NOBODY)
+      const latest = () => (network.isOpen(site.name, cloud) ? members() : NOBODY)
       // An agent admits the machines of its cloud itself.
       const nearLoss = isAgent ? undefined : 0
-      return { news, loss: isNear ? nearLoss : travel.lost, known: NOBODY, dueAt: undefined }
+      return { latest, loss: isNear ? nearLoss : travel.lost, known: NOBODY, dueAt: undefined }
     })
     deliveries.push(...own)
     const join = createSameList<MemberView>()
@@ -48,10 +48,10 @@ export function createModeledMesh({ random, sites, network, travel }: ClusterMes
 
   /** @returns whether something has arrived */
   const deliver = (delivery: Delivery, stepMs: number) => {
-    const news = delivery.news()
-    if (news !== delivery.known) delivery.dueAt ??= delivery.loss === undefined ? now : now + delayMs(delivery.loss)
+    const latest = delivery.latest()
+    if (latest !== delivery.known) delivery.dueAt ??= delivery.loss === undefined ? now : now + delayMs(delivery.loss)
     if (delivery.dueAt === undefined || delivery.dueAt >= now + stepMs) return false
-    delivery.known = news
+    delivery.known = latest
     delivery.dueAt = undefined
     return true
   }

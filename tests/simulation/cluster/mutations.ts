@@ -1,6 +1,5 @@
 import type { ScalingTargets } from '@muster/cloud-agent/scaling/scaling-targets.ts'
-import type { ScaleAnswer } from '@muster/protocol/wire/scaling.ts'
-import { MORE_SCENARIOS } from './more-scenarios.ts'
+import type { ScaleResponse } from '@muster/protocol/wire/clusters/scaling.ts'
 import type { Scenario, Tampering } from './scenario.ts'
 import { SCENARIOS } from './scenarios.ts'
 
@@ -23,28 +22,28 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     without: 'requests that can be repeated',
     tampering: () => ({ missing: 'lock' }),
-    scenario: SCENARIOS.lostAnswers,
+    scenario: SCENARIOS.lostResponses,
   },
   {
     without: 'asking for a machine by its id before it counts as gone',
     tampering: () => ({ missing: 'by-id' }),
-    scenario: SCENARIOS.lostAnswers,
+    scenario: SCENARIOS.lostResponses,
   },
   {
     without: 'tokens with which one machine joins for each place',
     tampering: () => ({ missing: 'token' }),
-    scenario: SCENARIOS.lostAnswers,
+    scenario: SCENARIOS.lostResponses,
   },
   {
     without: 'waiting for the first list of the cloud',
     tampering: () => ({ missing: 'first-list' }),
-    scenario: MORE_SCENARIOS.lostJournal,
+    scenario: SCENARIOS.lostJournal,
     firstSeed: 2,
   },
   {
     without: 'agents that stop when another one has their key',
-    tampering: () => ({ missing: 'rival' }),
-    scenario: SCENARIOS.rivalAgents,
+    tampering: () => ({ missing: 'duplicate-agent' }),
+    scenario: SCENARIOS.duplicateAgents,
   },
   {
     without: 'the alarm of an agent that hears nobody',
@@ -54,28 +53,28 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     without: 'waiting for jobs before a machine leaves',
     tampering: () => ({ missing: 'drain' }),
-    scenario: MORE_SCENARIOS.move,
+    scenario: SCENARIOS.move,
   },
   {
     without: 'refusing words of the head that do not follow from the last answer',
-    tampering: () => ({ changeExchange: takesOldWords() }),
+    tampering: () => ({ changeExchange: acceptsStaleRequests() }),
     scenario: SCENARIOS.badWay,
   },
   {
     without: 'counting machines that were allowed and are not there yet',
-    tampering: () => ({ changeExchange: changeAnswers(onlyPresent) }),
-    scenario: MORE_SCENARIOS.storm,
+    tampering: () => ({ changeExchange: changeResponses(onlyPresent) }),
+    scenario: SCENARIOS.storm,
     firstSeed: 7,
   },
   {
     without: 'agents that know what other clouds may have',
-    tampering: () => ({ changeExchange: changeAnswers(({ allowances: _, ...answer }) => answer) }),
-    scenario: MORE_SCENARIOS.lateCloud,
+    tampering: () => ({ changeExchange: changeResponses(({ allowances: _, ...handle }) => handle) }),
+    scenario: SCENARIOS.lateCloud,
   },
   {
     without: 'agents that remember which machines are gone',
     tampering: () => ({ changeTargets: (targets) => ({ ...targets, gone: { ...targets.gone, of: () => [] } }) }),
-    scenario: MORE_SCENARIOS.lostTogether,
+    scenario: SCENARIOS.lostTogether,
   },
   {
     without: 'an age limit for the words of the head',
@@ -86,21 +85,21 @@ export const MUTATIONS: readonly Mutation[] = [
 
 type ChangeExchange = NonNullable<Tampering['changeExchange']>
 
-function changeAnswers(change: (answer: ScaleAnswer) => ScaleAnswer): ChangeExchange {
-  return (_, answer) => (request) => change(answer(request))
+function changeResponses(change: (handle: ScaleResponse) => ScaleResponse): ChangeExchange {
+  return (_, handle) => (request) => change(handle(request))
 }
 
-function onlyPresent(answer: ScaleAnswer): ScaleAnswer {
-  const services = answer.services.map((one) => ({ ...one, allowed: one.live + one.coming + one.drained }))
-  return { ...answer, services }
+function onlyPresent(handle: ScaleResponse): ScaleResponse {
+  const services = handle.services.map((one) => ({ ...one, allowed: one.live + one.provisioning + one.drained }))
+  return { ...handle, services }
 }
 
-function takesOldWords(): ChangeExchange {
+function acceptsStaleRequests(): ChangeExchange {
   const numbers = new Map<string, number>()
-  return (agent, answer) => (request) => {
-    const answered = answer({ ...request, number: numbers.get(agent) ?? 0 })
-    numbers.set(agent, answered.number)
-    return answered
+  return (agent, handle) => (request) => {
+    const responded = handle({ ...request, number: numbers.get(agent) ?? 0 })
+    numbers.set(agent, responded.number)
+    return responded
   }
 }
 

@@ -1,8 +1,8 @@
-import { MeshError } from '@muster/mesh/fault.ts'
-import type { ScaleAnswer, ScaleRequest } from '@muster/protocol/wire/scaling.ts'
+import { MeshError } from '@muster/mesh/mesh-error.ts'
+import type { ScaleRequest, ScaleResponse } from '@muster/protocol/wire/clusters/scaling.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
-import { AGENT_LIMIT_MS } from '@muster/vm-agent/demand/ask-program.ts'
+import { SCALE_REQUEST_TIMEOUT_MS } from '@muster/vm-agent/demand/peer-requests.ts'
 
 /** How messages travel. Parts are from 0 to 1. */
 export interface Travel {
@@ -14,7 +14,7 @@ export interface Travel {
 }
 
 /** An agent that answers the head. @throws {MeshError} when it refuses */
-export type Answering = (request: ScaleRequest) => ScaleAnswer
+export type ScaleHandler = (request: ScaleRequest) => ScaleResponse
 
 /** Messages between the clouds of a cluster. */
 export interface Network {
@@ -26,13 +26,13 @@ export interface Network {
    * @returns undefined after a refusal, or when the head has waited in vain
    * @throws the signal's reason
    */
-  ask(
+  send(
     from: string,
     to: string,
-    answer: Answering,
+    handle: ScaleHandler,
     request: ScaleRequest,
     signal: AbortSignal,
-  ): Promise<ScaleAnswer | undefined>
+  ): Promise<ScaleResponse | undefined>
 }
 
 const LONGEST_WAY_MS = 400
@@ -45,36 +45,36 @@ export function createNetwork(clock: Clock, random: Random, travel: Travel): Net
   const happens = (part: number) => random.fraction() < part
   const inVain = (ms: number, signal: AbortSignal) => clock.sleep(ms, signal).then(() => undefined)
   /** Nobody hears of the answer, or that there is none. */
-  const arriveLate = async (from: string, to: string, answer: Answering, request: ScaleRequest) => {
+  const arriveLate = async (from: string, to: string, handle: ScaleHandler, request: ScaleRequest) => {
     await clock.sleep(random.integer(LATEST_MS))
-    if (isOpen(from, to)) unlessRefused(answer, request)
+    if (isOpen(from, to)) unlessRefused(handle, request)
   }
 
   return {
     isOpen,
     cut: (from, to) => void cuts.add(`${from} ${to}`),
     heal: () => cuts.clear(),
-    async ask(from, to, answer, request, signal) {
+    async send(from, to, handle, request, signal) {
       const isFar = from !== to
       const arrives = (start: string, end: string) => isOpen(start, end) && !(isFar && happens(travel.lost))
-      if (isFar && happens(travel.repeated)) void arriveLate(from, to, answer, request)
+      if (isFar && happens(travel.repeated)) void arriveLate(from, to, handle, request)
       if (isFar && happens(travel.late)) {
-        void arriveLate(from, to, answer, request)
-        return inVain(AGENT_LIMIT_MS, signal)
+        void arriveLate(from, to, handle, request)
+        return inVain(SCALE_REQUEST_TIMEOUT_MS, signal)
       }
       const wayMs = random.integer(LONGEST_WAY_MS)
       await clock.sleep(wayMs)
-      if (!arrives(from, to)) return inVain(AGENT_LIMIT_MS - wayMs, signal)
-      const word = unlessRefused(answer, request)
+      if (!arrives(from, to)) return inVain(SCALE_REQUEST_TIMEOUT_MS - wayMs, signal)
+      const response = unlessRefused(handle, request)
       signal.throwIfAborted()
-      return word === undefined || arrives(to, from) ? word : inVain(AGENT_LIMIT_MS - wayMs, signal)
+      return response === undefined || arrives(to, from) ? response : inVain(SCALE_REQUEST_TIMEOUT_MS - wayMs, signal)
     },
   }
 }
 
-function unlessRefused(answer: Answering, request: ScaleRequest): ScaleAnswer | undefined {
+function unlessRefused(handle: ScaleHandler, request: ScaleRequest): ScaleResponse | undefined {
   try {
-    return answer(request)
+    return handle(request)
   } catch (error) {
     if (!(error instanceof MeshError)) throw error
     return undefined

@@ -1,4 +1,4 @@
-import type { Place } from '@muster/cloud-agent/places/place.ts'
+import type { InstanceRecord } from '@muster/cloud-agent/lifecycle/instance-record.ts'
 import { isKind } from '@muster/mesh/internal/records/record-codec.ts'
 import type { MemberView, PeerId } from '@muster/mesh/mesh.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
@@ -13,7 +13,7 @@ const COORDINATOR_DIES_AFTER_MS = 60_000
 /** A machine of a simulated cloud that runs a member of the mesh. */
 interface Node {
   readonly id: PeerId
-  readonly place: Place
+  readonly record: InstanceRecord
   isFrozen: boolean
   isDraining: boolean
 }
@@ -67,37 +67,37 @@ function createFollower(
   /** By name of the place, until that is gone. */
   const nodes = new Map<string, Node>()
   let deaths = 0
-  const start = (place: Place) => {
-    const view = site.memberOf(place)
+  const start = (record: InstanceRecord) => {
+    const view = site.memberOf(record)
     const id = mesh.add(view.role, view.slot)
     onJoin(id, view)
-    nodes.set(place.name, { id, place, isFrozen: false, isDraining: false })
+    nodes.set(record.name, { id, record, isFrozen: false, isDraining: false })
   }
   const follow = (node: Node) => {
-    const { id, place } = node
+    const { id, record } = node
     const { life, hasLeft } = mesh.node(id)
     if (life === 'up' && !hasLeft) followMachine(mesh, node, site, random)
-    if (world.ledger.places.has(place.name)) return
-    mesh.tell(agentOf(site.name), { type: 'confirmed-gone', peer: id })
-    nodes.delete(place.name)
+    if (world.state.records.has(record.name)) return
+    mesh.dispatch(agentOf(site.name), { type: 'confirmed-gone', peer: id })
+    nodes.delete(record.name)
   }
   return () => {
     if (world.deaths > deaths && mesh.nodes.has(agentOf(site.name))) mesh.restart(agentOf(site.name))
     deaths = world.deaths
     if (site.aheadMs !== 0 && mesh.nodes.get(agentOf(site.name))?.skewMs === 0)
       mesh.skew(agentOf(site.name), site.aheadMs)
-    for (const place of world.ledger.places.values()) {
-      if (place.peer !== undefined && !nodes.has(place.name)) start(place)
+    for (const record of world.state.records.values()) {
+      if (record.peer !== undefined && !nodes.has(record.name)) start(record)
     }
     for (const node of nodes.values()) follow(node)
   }
 }
 
 function followMachine(mesh: World, node: Node, { world }: Site, random: Random): void {
-  const { id, place } = node
-  const { gonesAt = 0, silentUntil = 0, state } = world.machineOf(place.name) ?? {}
-  const isFrozen = gonesAt > world.now && silentUntil > world.now
-  if (!isFrozen && !world.isMember(place)) {
+  const { id, record } = node
+  const { goneAt = 0, silentUntil = 0, state } = world.machineOf(record.name) ?? {}
+  const isFrozen = goneAt > world.now && silentUntil > world.now
+  if (!isFrozen && !world.isMember(record)) {
     // Some clouds shut a machine down, others pull its plug.
     if (state === 'ending' && random.fraction() < 0.5) mesh.leave(id)
     else mesh.kill(id, 'silent')
@@ -105,7 +105,7 @@ function followMachine(mesh: World, node: Node, { world }: Site, random: Random)
   }
   if (isFrozen !== node.isFrozen) mesh[isFrozen ? 'freeze' : 'thaw'](id)
   node.isFrozen = isFrozen
-  const isDraining = world.ledger.places.get(place.name)?.phase !== 'joined'
+  const isDraining = world.state.records.get(record.name)?.phase !== 'joined'
   if (!isFrozen && isDraining !== node.isDraining) stateDraining(mesh, node, isDraining)
 }
 
@@ -113,7 +113,7 @@ function stateDraining(mesh: World, node: Node, isDraining: boolean): void {
   const record = mesh.node(node.id).member.store.get(node.id, 'presence', '')?.record
   if (record === undefined || !isKind(record, 'presence')) return
   const payload = { ...record.payload, state: isDraining ? 'draining' : 'ready' } as const
-  mesh.tell(node.id, { type: 'state', statement: { kind: 'presence', subject: '', payload } })
+  mesh.dispatch(node.id, { type: 'state', statement: { kind: 'presence', subject: '', payload } })
   node.isDraining = isDraining
 }
 

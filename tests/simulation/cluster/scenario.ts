@@ -1,5 +1,5 @@
-import type { CloudLies } from '@muster/cloud-agent/simulator/simulated-cloud.ts'
-import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters.ts'
+import type { CloudFaults } from '@muster/cloud-agent/simulator/simulated-cloud.ts'
+import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { Travel } from './network.ts'
 import { type ClusterOptions, createSimulatedCluster, type SimulatedCluster } from './simulated-cluster.ts'
 
@@ -8,14 +8,14 @@ export const MINUTE = 60 * SECOND
 export const HOUR = 60 * MINUTE
 export const SLOTS = 4
 
-export const HONEST: CloudLies = { lostAnswers: 0, refusals: 0, listDelayMs: 0, omissions: 0, badBoots: 0 }
-export const LYING: CloudLies = {
-  ...{ lostAnswers: 0.3, refusals: 0.1, listDelayMs: 4 * MINUTE, omissions: 0.1, badBoots: 0, doubles: 0.1 },
+export const RELIABLE: CloudFaults = { lostResponses: 0, refusals: 0, listDelayMs: 0, omissions: 0, badBoots: 0 }
+export const FAULTY: CloudFaults = {
+  ...{ lostResponses: 0.3, refusals: 0.1, listDelayMs: 4 * MINUTE, omissions: 0.1, badBoots: 0, duplicates: 0.1 },
 }
 const GOOD_WAY: Travel = { lost: 0, repeated: 0, late: 0 }
 
 /** Two clouds that are always used. */
-export const FARM: ClusterDefinition = {
+export const TWO_CLOUDS: ClusterDefinition = {
   services: [
     { name: 'head', kind: 'singleton', demand: { source: 'slurm' } },
     { name: 'worker', kind: 'scalable', max: 100, slotsPerVm: SLOTS },
@@ -24,14 +24,17 @@ export const FARM: ClusterDefinition = {
 }
 
 /** The same with other workers. */
-export function farmWith(change: Partial<ClusterService>): ClusterDefinition {
-  return { ...FARM, services: FARM.services.map((one) => (one.name === 'worker' ? { ...one, ...change } : one)) }
+export function clusterWith(change: Partial<ClusterService>): ClusterDefinition {
+  return {
+    ...TWO_CLOUDS,
+    services: TWO_CLOUDS.services.map((one) => (one.name === 'worker' ? { ...one, ...change } : one)),
+  }
 }
 
 /** Workers need a proxy beside them. */
-export const FARM_WITH_PROXIES: ClusterDefinition = {
-  ...FARM,
-  services: [{ name: 'squid', kind: 'per-cloud' }, ...farmWith({ dependsOn: ['squid'] }).services],
+export const CLUSTER_WITH_PROXIES: ClusterDefinition = {
+  ...TWO_CLOUDS,
+  services: [{ name: 'squid', kind: 'per-cloud' }, ...clusterWith({ dependsOn: ['squid'] }).services],
 }
 
 /** Protections that are taken out of a run. */
@@ -48,7 +51,7 @@ export interface Scenario {
 }
 
 interface Play
-  extends Partial<Pick<ClusterOptions, 'definition' | 'lies' | 'travel' | 'surge' | 'agentAheadMs' | 'unownedMs'>> {
+  extends Partial<Pick<ClusterOptions, 'definition' | 'faults' | 'travel' | 'surge' | 'agentAheadMs' | 'unownedMs'>> {
   readonly name: string
   /** Begins with a head that runs and no jobs, and ends with the last fault. @returns what went wrong */
   readonly play: (cluster: SimulatedCluster) => Promise<readonly string[] | undefined>
@@ -65,7 +68,7 @@ export function scenario({ name, play, judge = () => [], ...options }: Play): Sc
       const headAheadMs = ((seed % 3) - 1) * 2 * MINUTE
       // JSON takes a quarter of the time.
       const isEncoded = seed % 20 === 1
-      const common = { seed, headAheadMs, isEncoded, definition: FARM, lies: HONEST, travel: GOOD_WAY }
+      const common = { seed, headAheadMs, isEncoded, definition: TWO_CLOUDS, faults: RELIABLE, travel: GOOD_WAY }
       const cluster = createSimulatedCluster({ ...common, ...options, ...variant })
       await runUntil(cluster, HOUR, () => cluster.sites.every(isComplete))
       const found = (await play(cluster)) ?? []
@@ -86,7 +89,7 @@ export async function runUntil(cluster: SimulatedCluster, longestMs: number, isT
 
 /** Whether all machines that a cloud has without jobs are there. */
 function isComplete({ world }: SimulatedCluster['sites'][number]): boolean {
-  return world.wishes.length > 0 && world.wishes.every(({ service, count }) => world.serving(service) === count)
+  return world.specs.length > 0 && world.specs.every(({ service, count }) => world.serving(service) === count)
 }
 
 function leftOver({ queue, sites }: SimulatedCluster): readonly string[] {
@@ -94,21 +97,21 @@ function leftOver({ queue, sites }: SimulatedCluster): readonly string[] {
   return [
     ...(jobs === 0 ? [] : [`${jobs} jobs are never done`]),
     ...sites.flatMap(({ name, world }) => {
-      const fixed = world.wishes.reduce((sum, { isFixed, count }) => sum + (isFixed ? count : 0), 0)
-      const [living, places] = [world.cloud.living(world.now).length, world.ledger.places.size]
-      return living === fixed && places === fixed
+      const fixed = world.specs.reduce((sum, { isFixed, count }) => sum + (isFixed ? count : 0), 0)
+      const [living, records] = [world.cloud.living(world.now).length, world.state.records.size]
+      return living === fixed && records === fixed
         ? []
-        : [`${name}: ${living} machines and ${places} places are left of ${fixed}`]
+        : [`${name}: ${living} machines and ${records} places are left of ${fixed}`]
     }),
   ]
 }
 
 /** Machines that agents have asked for since there were jobs, without those that never boot. */
 export function made({ sites }: SimulatedCluster): number {
-  const fixed = sites.flatMap(({ world }) => world.wishes).filter(({ isFixed }) => isFixed)
+  const fixed = sites.flatMap(({ world }) => world.specs).filter(({ isFixed }) => isFixed)
   const all = sites.flatMap(({ world }) => [...world.cloud.machines.values()])
   return (
-    all.filter(({ bootsAt, isDouble }) => Number.isFinite(bootsAt) && !isDouble).length -
+    all.filter(({ bootsAt, isDuplicate }) => Number.isFinite(bootsAt) && !isDuplicate).length -
     fixed.reduce((sum, { count }) => sum + count, 0)
   )
 }

@@ -1,13 +1,13 @@
 import type { ScalingTargets } from '@muster/cloud-agent/scaling/scaling-targets.ts'
 import type { MissingProtection } from '@muster/cloud-agent/simulator/missing-protection.ts'
-import type { CloudLies } from '@muster/cloud-agent/simulator/simulated-cloud.ts'
-import { queueOwner, scalableServices } from '@muster/clusters/autoscaler/scalable-services.ts'
+import type { CloudFaults } from '@muster/cloud-agent/simulator/simulated-cloud.ts'
+import { queueOwner, scalableServices } from '@muster/clusters/definition/scalable-services.ts'
 import type { MemberView } from '@muster/mesh/mesh.ts'
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { createVirtualClock, settlePromises, type VirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { createSeededRandom, type Random } from '@muster/runtime/time/random.ts'
-import type { AskAgent } from '@muster/vm-agent/demand/ask-program.ts'
+import type { SendScaleRequest } from '@muster/vm-agent/demand/peer-requests.ts'
 import type { ClusterMesh, ClusterMeshOptions } from './cluster-mesh.ts'
 import { encoded } from './encoded.ts'
 import { runHead } from './head.ts'
@@ -15,7 +15,7 @@ import { createInvariants } from './invariants.ts'
 import { createJobMachines } from './job-machines.ts'
 import { createJobQueue, type JobMachine, type JobQueue } from './jobs.ts'
 import { createModeledMesh } from './modeled-mesh.ts'
-import { type Answering, createNetwork, type Network, type Travel } from './network.ts'
+import { createNetwork, type Network, type ScaleHandler, type Travel } from './network.ts'
 import { createSameList } from './same-list.ts'
 import { createSite, type Site } from './site.ts'
 
@@ -28,7 +28,7 @@ const START = 1_800_000_000_000
 export interface ClusterOptions {
   readonly seed: number
   readonly definition: ClusterDefinition
-  readonly lies: CloudLies
+  readonly faults: CloudFaults
   readonly travel: Travel
   /** @default `createModeledMesh` */
   readonly createMesh?: (options: ClusterMeshOptions) => ClusterMesh
@@ -47,7 +47,7 @@ export interface ClusterOptions {
   /** The same for what agents remember of the head's word. */
   readonly changeTargets?: (targets: ScalingTargets) => ScalingTargets
   /** The same for what the head and an agent say to each other. */
-  readonly changeExchange?: (agent: string, answer: Answering) => Answering
+  readonly changeExchange?: (agent: string, handle: ScaleHandler) => ScaleHandler
 }
 
 /** The real head, the real agents and their real ledgers in virtual time. No coordinator tells them anything. */
@@ -73,7 +73,7 @@ export interface SimulatedCluster {
 }
 
 export function createSimulatedCluster(options: ClusterOptions): SimulatedCluster {
-  const { seed, definition, lies, travel, headAheadMs = 0, agentAheadMs = 0, unownedMs } = options
+  const { seed, definition, faults, travel, headAheadMs = 0, agentAheadMs = 0, unownedMs } = options
   const random = createSeededRandom(seed)
   const clock = createVirtualClock(START, settlePromises)
   const queue = createJobQueue()
@@ -82,9 +82,9 @@ export function createSimulatedCluster(options: ClusterOptions): SimulatedCluste
   const [worker] = scalableServices(definition.services)
   const sites: readonly Site[] = definition.clouds.map(({ name }, index) =>
     createSite({
-      ...{ name, clock, random, definition, home, seed: seed * 31 + index, lies, missing: options.missing },
+      ...{ name, clock, random, definition, home, seed: seed * 31 + index, faults, missing: options.missing },
       aheadMs: index === 1 ? agentAheadMs : 0,
-      ...{ heard: () => mesh.viewOfAgent(name), changeTargets: options.changeTargets ?? ((targets) => targets) },
+      ...{ visible: () => mesh.viewOfAgent(name), changeTargets: options.changeTargets ?? ((targets) => targets) },
     }),
   )
   for (const site of sites) site.world.isBusy = ({ address = '' }) => queue.isBusy(address)
@@ -104,17 +104,17 @@ export function createSimulatedCluster(options: ClusterOptions): SimulatedCluste
   const startHead = (peer: string) => {
     const stop = new AbortController()
     head = { peer, stop }
-    const answers = new Map(
-      sites.map(({ name, answer }) => {
-        const plain: Answering = (request) => answer(request, peer)
+    const handlers = new Map(
+      sites.map(({ name, handle }) => {
+        const plain: ScaleHandler = (request) => handle(request, peer)
         const changed = options.changeExchange?.(name, plain) ?? plain
         return [name, options.isEncoded === true ? encoded(changed) : changed]
       }),
     )
-    const askAgent: AskAgent = (_, agent, request, signal) => {
-      const answer = answers.get(agent)
-      if (answer === undefined) throw new RangeError(`no agent ${agent}`)
-      return network.ask(home, agent, answer, request, signal)
+    const askAgent: SendScaleRequest = (_, agent, request, signal) => {
+      const handle = handlers.get(agent)
+      if (handle === undefined) throw new RangeError(`no agent ${agent}`)
+      return network.send(home, agent, handle, request, signal)
     }
     void runHead(
       { clock: headClock, definition: withAgents(definition), queue, members: mesh.viewOfHead, askAgent },
@@ -143,7 +143,7 @@ export function createSimulatedCluster(options: ClusterOptions): SimulatedCluste
   )
   const allMachines = createSameList<JobMachine>()
 
-  const look = createInvariants({ sites, queue, unownedMs, max: (worker?.max ?? 0) + (options.surge ?? 0) })
+  const checkInvariants = createInvariants({ sites, queue, unownedMs, max: (worker?.max ?? 0) + (options.surge ?? 0) })
   const broken: string[] = []
   const cluster: SimulatedCluster = {
     ...{ clock, random, queue, network, mesh, sites, site, agentDeaths: 0, blackHoles, broken },
@@ -153,7 +153,7 @@ export function createSimulatedCluster(options: ClusterOptions): SimulatedCluste
         await clock.advance(STEP_MS)
         for (const one of sites) one.step(cluster.agentDeaths)
         queue.advance(clock.now(), allMachines(machinesOf.map((machines) => machines())))
-        broken.push(...look())
+        broken.push(...checkInvariants())
         mesh.step(STEP_MS)
         followHead()
       }

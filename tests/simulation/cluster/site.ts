@@ -1,37 +1,40 @@
-import type { CloudOffer } from '@muster/cloud-agent/cloud/cloud.ts'
-import { isServiceReady } from '@muster/cloud-agent/clusters/readiness.ts'
-import { clusterWishOf } from '@muster/cloud-agent/deployments/cluster-wish.ts'
+import type { CloudCatalog } from '@muster/cloud-agent/cloud/cloud.ts'
+import { desiredStateOf } from '@muster/cloud-agent/deployments/desired-state.ts'
 import type { Deployment } from '@muster/cloud-agent/deployments/open-deployment.ts'
-import type { ClusterWish, ServiceWish } from '@muster/cloud-agent/places/change-places.ts'
-import { placesOf } from '@muster/cloud-agent/places/ledger.ts'
-import { DEFAULT_LIMITS } from '@muster/cloud-agent/places/limits.ts'
-import type { Place } from '@muster/cloud-agent/places/place.ts'
-import { DEFAULT_SILENCE_LIMIT_MS, isLost } from '@muster/cloud-agent/places/silence.ts'
-import { type AnswerHead, createHeadAnswers } from '@muster/cloud-agent/scaling/answer-head.ts'
-import { withPlaceChange } from '@muster/cloud-agent/scaling/evicted-workers.ts'
+import { isServiceReady } from '@muster/cloud-agent/health/readiness.ts'
+import { recordsOf } from '@muster/cloud-agent/lifecycle/agent-state.ts'
+import type { DesiredState, ServiceSpec } from '@muster/cloud-agent/lifecycle/diff-desired-state.ts'
+import type { InstanceRecord } from '@muster/cloud-agent/lifecycle/instance-record.ts'
+import { DEFAULT_LIMITS } from '@muster/cloud-agent/lifecycle/limits.ts'
+import { DEFAULT_LIVENESS_TIMEOUT_MS, isLost } from '@muster/cloud-agent/lifecycle/liveness.ts'
+import { withRecordChange } from '@muster/cloud-agent/scaling/evicted-workers.ts'
+import { deploymentInPhase } from '@muster/cloud-agent/scaling/overflow-cloud.ts'
+import {
+  createScaleRequestHandler,
+  type ScaleRequestHandler,
+} from '@muster/cloud-agent/scaling/scale-request-handler.ts'
 import {
   isFresh,
   openScalingTargets,
   type ScalingTargets,
-  scaleWish,
+  scaleDesiredState,
 } from '@muster/cloud-agent/scaling/scaling-targets.ts'
-import { deploymentInPhase } from '@muster/cloud-agent/scaling/spare-cloud.ts'
 import type { MissingProtection } from '@muster/cloud-agent/simulator/missing-protection.ts'
-import type { CloudLies } from '@muster/cloud-agent/simulator/simulated-cloud.ts'
+import type { CloudFaults } from '@muster/cloud-agent/simulator/simulated-cloud.ts'
 import { CLUSTER, World } from '@muster/cloud-agent/simulator/world.ts'
 import type { MemberView, MeshNode } from '@muster/mesh/mesh.ts'
 import { isSameJson } from '@muster/protocol/encoding/json.ts'
-import type { MoveWish } from '@muster/protocol/wire/assignments.ts'
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
-import type { CloudPhase } from '@muster/protocol/wire/scaling.ts'
-import { createBell } from '@muster/runtime/async/bell.ts'
+import type { MoveRequest } from '@muster/protocol/wire/clusters/assignments.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { CloudPhase } from '@muster/protocol/wire/clusters/scaling.ts'
+import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { createSameItems } from './same-list.ts'
 
 const SIZE = { flavor: 'small', cpus: 4, memoryMiB: 4096 }
-const BOOT_LIMIT_MS = 900_000
+const BOOT_TIMEOUT_MS = 900_000
 
 /** What a site depends on. */
 export interface SiteOptions {
@@ -43,10 +46,10 @@ export interface SiteOptions {
   readonly definition: ClusterDefinition
   readonly home: string
   readonly seed: number
-  readonly lies: CloudLies
+  readonly faults: CloudFaults
   readonly missing: MissingProtection | undefined
   /** The members that its agent hears. */
-  readonly heard: () => readonly MemberView[]
+  readonly visible: () => readonly MemberView[]
   /** Takes a protection out of what the agent remembers of the head's word. */
   readonly changeTargets: (targets: ScalingTargets) => ScalingTargets
 }
@@ -56,11 +59,11 @@ export interface Site {
   readonly name: string
   readonly world: World
   readonly aheadMs: number
-  readonly answer: AnswerHead
+  readonly handle: ScaleRequestHandler
   /** When its agent has taken a word of the head last, by its own clock. */
-  headSpokeAt(): number | undefined
+  lastHeadRequestAt(): number | undefined
   /** A machine that has joined, as others see it who know all about it. */
-  memberOf(place: Place): MemberView
+  memberOf(record: InstanceRecord): MemberView
   /** Those that others can hear; the same array until one of them changes. */
   members(): readonly MemberView[]
   /** The same without workers. */
@@ -70,51 +73,55 @@ export interface Site {
   /** Its owner wants the workers to go to other clouds. */
   leave(): void
   /** A worker asks to be moved, or takes that back. */
-  hearWish(place: Place, wish: MoveWish | undefined): void
+  requestMove(record: InstanceRecord, moveRequest: MoveRequest | undefined): void
   /** @param amount - euros for an hour of one machine */
   setPrice(amount: number): void
 }
 
 export function createSite(options: SiteOptions): Site {
-  const { name, seed, lies, missing, definition, aheadMs } = options
-  const world = new World(seed, lies, missing)
+  const { name, seed, faults, missing, definition, aheadMs } = options
+  const world = new World(seed, faults, missing)
   world.name = name
   world.now += aheadMs
   const facts = createMemoryFacts()
   const leaving: string[] = []
   const deployment = { ...deploymentOf(options), leaving }
-  let offer: CloudOffer | undefined
+  let catalog: CloudCatalog | undefined
   const start = () =>
-    startAgent(options, { world, deployment, offer: () => offer }, options.changeTargets(openScalingTargets(facts)))
+    startAgent(options, { world, deployment, catalog: () => catalog }, options.changeTargets(openScalingTargets(facts)))
   let [agent, deaths] = [start(), world.deaths]
   world.isReady = (service) => agent.isReady(service)
-  const heard = createHeardMembers(world, (place) => memberOf(place, definition))
+  const visible = createVisibleMembers(world, (record) => memberOf(record, definition))
   world.onChange = (change) => {
     const { scaling } = agent
     const before = scaling.of(CLUSTER)
-    scaling.changeEvicted(CLUSTER, (evicted) => withPlaceChange(evicted, change, definition))
+    scaling.changeEvicted(CLUSTER, (evicted) => withRecordChange(evicted, change, definition))
     scaling.gone.learn(change, definition.services)
-    if (scaling.of(CLUSTER) !== before) world.wishes = agent.wishes()
+    if (scaling.of(CLUSTER) !== before) world.specs = agent.specs()
   }
   return {
     ...{ name, world, aheadMs },
-    answer: (request, peer) => agent.answer(request, peer),
-    headSpokeAt: () => agent.scaling.of(CLUSTER)?.at,
-    memberOf: (place) => memberOf(place, definition),
-    members: () => heard().all,
-    fixedMembers: () => heard().fixed,
+    handle: (request, peer) => agent.handle(request, peer),
+    lastHeadRequestAt: () => agent.scaling.of(CLUSTER)?.at,
+    memberOf: (record) => memberOf(record, definition),
+    members: () => visible().all,
+    fixedMembers: () => visible().fixed,
     leave: () => void leaving.push(name),
-    hearWish(place, wish) {
-      const service = () => definition.services.find((one) => one.name === place.slot.service)
-      agent.scaling.wishes.hear(place, wish, { service, places: () => placesOf(world.ledger, CLUSTER), now: world.now })
+    requestMove(record, moveRequest) {
+      const service = () => definition.services.find((one) => one.name === record.slot.service)
+      agent.scaling.moveRequests.process(record, moveRequest, {
+        service,
+        records: () => recordsOf(world.state, CLUSTER),
+        now: world.now,
+      })
     },
     setPrice(amount) {
       const flavor = { ...SIZE, id: SIZE.flavor, name: SIZE.flavor, diskGiB: undefined, tags: [] }
-      const room = { instances: undefined, cpus: undefined, memoryMiB: undefined }
-      offer = { flavors: [{ ...flavor, price: { amount, currency: 'EUR' } }], images: [], room }
+      const quota = { instances: undefined, cpus: undefined, memoryMiB: undefined }
+      catalog = { flavors: [{ ...flavor, price: { amount, currency: 'EUR' } }], images: [], quota }
     },
     step(part) {
-      world.wishes = agent.wishes()
+      world.specs = agent.specs()
       world.run(1, part)
       if (world.deaths > deaths) [agent, deaths] = [start(), world.deaths]
     },
@@ -122,25 +129,27 @@ export function createSite(options: SiteOptions): Site {
 }
 
 /** @returns the members of a cloud that others can hear; everybody asks in each step, and mostly nothing has changed */
-function createHeardMembers(world: World, viewOf: (place: Place) => MemberView) {
-  const views = new WeakMap<Place, MemberView>()
+function createVisibleMembers(world: World, viewOf: (record: InstanceRecord) => MemberView) {
+  const views = new WeakMap<InstanceRecord, MemberView>()
   const [sameAll, sameFixed] = [createSameItems<MemberView>(), createSameItems<MemberView>()]
-  let heard = { all: sameAll([]), fixed: sameFixed([]) }
-  let [ledger, heardAt] = [world.ledger, 0]
-  const knownViewOf = (place: Place) => {
-    const view = views.get(place) ?? viewOf(place)
-    views.set(place, view)
+  let visible = { all: sameAll([]), fixed: sameFixed([]) }
+  let [state, lastSeenAt] = [world.state, 0]
+  const knownViewOf = (record: InstanceRecord) => {
+    const view = views.get(record) ?? viewOf(record)
+    views.set(record, view)
     return view
   }
   return () => {
-    if (ledger !== world.ledger || heardAt < world.changedAt) {
-      ledger = world.ledger
-      const places = [...ledger.places.values()].filter((place) => place.phase !== 'deleting' && world.isMember(place))
-      const all = sameAll(places.map(knownViewOf))
-      if (all !== heard.all) heard = { all, fixed: sameFixed(all.filter(({ role }) => role !== 'worker')) }
+    if (state !== world.state || lastSeenAt < world.changedAt) {
+      state = world.state
+      const records = [...state.records.values()].filter(
+        (record) => record.phase !== 'deleting' && world.isMember(record),
+      )
+      const all = sameAll(records.map(knownViewOf))
+      if (all !== visible.all) visible = { all, fixed: sameFixed(all.filter(({ role }) => role !== 'worker')) }
     }
-    heardAt = world.now
-    return heard
+    lastSeenAt = world.now
+    return visible
   }
 }
 
@@ -148,17 +157,17 @@ function createHeardMembers(world: World, viewOf: (place: Place) => MemberView) 
 interface Surroundings {
   readonly world: World
   readonly deployment: Deployment
-  readonly offer: () => CloudOffer | undefined
+  readonly catalog: () => CloudCatalog | undefined
 }
 
 /** What an agent has in its memory; the rest is in its journal. */
 function startAgent(
-  { clock: trueClock, aheadMs, random, heard }: SiteOptions,
-  { world, deployment, offer }: Surroundings,
+  { clock: trueClock, aheadMs, random, visible }: SiteOptions,
+  { world, deployment, catalog }: Surroundings,
   scaling: ScalingTargets,
 ) {
   const clock: Clock = { ...trueClock, now: () => trueClock.now() + aheadMs }
-  const node = { mesh: { cluster: CLUSTER, members: heard, resolve: () => [] } } as unknown as MeshNode
+  const node = { mesh: { cluster: CLUSTER, members: visible, resolve: () => [] } } as unknown as MeshNode
   let inPhase: { readonly phase: CloudPhase | undefined; readonly deployment: Deployment } | undefined
   const present = () => {
     const known = scaling.of(CLUSTER)
@@ -167,57 +176,57 @@ function startAgent(
     }
     return inPhase.deployment
   }
-  let planned: { readonly deployment: Deployment; readonly wish: ClusterWish } | undefined
-  const wishOf = (current: Deployment) => {
+  let planned: { readonly deployment: Deployment; readonly desired: DesiredState } | undefined
+  const desiredOf = (current: Deployment) => {
     if (planned?.deployment !== current) {
-      planned = { deployment: current, wish: clusterWishOf(current, { flavors: [SIZE], hasSpot: true }, () => 0) }
+      planned = { deployment: current, desired: desiredStateOf(current, { flavors: [SIZE], hasSpot: true }, () => 0) }
     }
-    return planned.wish
+    return planned.desired
   }
   /** What the last wishes were made from. */
   let basis: readonly unknown[] = []
-  let wishes: ClusterWish['services'] = []
+  let specs: DesiredState['services'] = []
   return {
     scaling,
-    answer: createHeadAnswers(node, {
+    handle: createScaleRequestHandler(node, {
       ...{ clock, random, log: silentLog },
-      keeper: {
-        ledger: () => world.ledger,
-        isLost: (place) => isLost(world.ledger, place, { now: clock.now(), silenceLimitMs: DEFAULT_SILENCE_LIMIT_MS }),
-        bootLimitMs: () => BOOT_LIMIT_MS,
-        tell: () => undefined,
+      reconciler: {
+        state: () => world.state,
+        isLost: (record) =>
+          isLost(world.state, record, { now: clock.now(), livenessTimeoutMs: DEFAULT_LIVENESS_TIMEOUT_MS }),
+        bootTimeoutMs: () => BOOT_TIMEOUT_MS,
+        dispatch: () => undefined,
       },
       deployments: { all: () => new Map([[CLUSTER, deployment]]) },
       scaling,
-      offers: { current: offer },
-      assignments: { wordOf: () => undefined },
+      catalogPoller: { current: catalog },
+      assignments: { statusOf: () => undefined },
       power: { limits: () => DEFAULT_LIMITS },
       events: { add: () => undefined },
-      changed: createBell(),
+      changed: createNotifier(),
     }),
     isReady: (service: string) =>
-      isServiceReady(present(), service, { members: heard(), resolve: () => [], isUnfinished: () => false }),
+      isServiceReady(present(), service, { members: visible(), resolve: () => [], isUnfinished: () => false }),
     /** The same array as long as nothing else is wished. */
-    wishes() {
+    specs() {
       const known = scaling.of(CLUSTER)
       const now = clock.now()
-      const next = [known, world.ledger.places, isFresh(known?.at ?? 0, now)]
-      if (next.every((one, index) => one === basis[index])) return wishes
+      const next = [known, world.state.records, isFresh(known?.at ?? 0, now)]
+      if (next.every((one, index) => one === basis[index])) return specs
       basis = next
-      const { services } = scaleWish(wishOf(present()), known, placesOf(world.ledger, CLUSTER), now)
-      if (services.length !== wishes.length || !services.every((one, at) => isSameWish(one, wishes[at])))
-        wishes = services
-      return wishes
+      const { services } = scaleDesiredState(desiredOf(present()), known, recordsOf(world.state, CLUSTER), now)
+      if (services.length !== specs.length || !services.every((one, at) => isSameSpec(one, specs[at]))) specs = services
+      return specs
     },
   }
 }
 
-function isSameWish(one: ServiceWish, other: ServiceWish | undefined): boolean {
+function isSameSpec(one: ServiceSpec, other: ServiceSpec | undefined): boolean {
   // A set has no JSON.
   return one === other || (isSameJson(one, other) && isSameJson([...(one.idle ?? [])], [...(other?.idle ?? [])]))
 }
 
-function memberOf({ slot, phase, peer = '', address }: Place, { services }: ClusterDefinition): MemberView {
+function memberOf({ slot, phase, peer = '', address }: InstanceRecord, { services }: ClusterDefinition): MemberView {
   const service = services.find(({ name }) => name === slot.service)
   const fixedRole = service?.demand === undefined ? 'fixed' : 'demand-owner'
   return {
@@ -227,7 +236,7 @@ function memberOf({ slot, phase, peer = '', address }: Place, { services }: Clus
     slot,
     status: 'alive',
     isDraining: phase === 'draining',
-    heardAgoMs: 0,
+    lastSeenAgoMs: 0,
     connection: undefined,
     address,
     program: undefined,
@@ -246,7 +255,7 @@ function deploymentOf({ definition, name, home }: SiteOptions): Deployment {
     ...{ cluster: CLUSTER, name: 'farm', owner: 'acc_1', login: 'alice', keyring: undefined, signedAt: 0, revision: 1 },
     groups: [],
     ...{ isEnding: false, definition, definitionVersion: 1, signedDefinition: '', document: '', cloud: name, machines },
-    ...{ drained: [], isPaused: false, leaving: [], parcel: undefined, amendment: undefined, handOvers: [] },
+    ...{ drained: [], isPaused: false, leaving: [], bundle: undefined, amendment: undefined, failovers: [] },
   }
 }
 

@@ -1,27 +1,27 @@
 import { networkInterfaces } from 'node:os'
-import type { AgentSettings } from '../../agent/agent-settings.ts'
+import type { AgentSettings } from '../../config/agent-settings.ts'
 import type { CheckResult } from './check.ts'
 
 const ANY = /^\/ip[46]\/(0\.0\.0\.0|::)\//
 const LOOPBACK = /^\/ip4\/127\.|^\/ip6\/::1\//
 
-/** Whether machines can find the agent: they are told its addresses when they are made. */
+/** Checks that the agent has an address that machines can reach. They receive its addresses at launch. */
 export async function checkAddresses({ listen, announce, driver }: AgentSettings): Promise<CheckResult> {
   const name = 'addresses'
-  const told = announce.length > 0 ? announce : listen.flatMap(resolveAny)
-  const message = `machines connect to ${told.join(', ')}`
-  // Machines of this computer are reached there.
-  if (driver?.name === 'process' || told.some((address) => !LOOPBACK.test(address)))
+  const advertised = announce.length > 0 ? announce : listen.flatMap(resolveAny)
+  const message = `machines connect to ${advertised.join(', ')}`
+  // Machines of the `process` driver run on this host, so loopback is fine for them.
+  if (driver?.name === 'process' || advertised.some((address) => !LOOPBACK.test(address)))
     return { name, isOk: true, message }
-  const hint = 'Set listen to an address of the network, or announce to the one that leads here.'
-  return { name, isOk: false, message: 'only this computer can connect to the agent', hint }
+  const hint = 'Set listen to a network address, or set announce to an address that forwards to this host.'
+  return { name, isOk: false, message: 'the agent is reachable only from this host', hint }
 }
 
-/** An address that stands for all of this computer, as those that others can use. */
+/** Expands a wildcard address to this host's external IPv4 addresses. */
 function resolveAny(address: string): readonly string[] {
   if (!ANY.test(address)) return [address]
   const found = Object.values(networkInterfaces()).flatMap((list = []) => list)
   return found
     .filter(({ family, internal }) => family === 'IPv4' && !internal)
-    .map((one) => address.replace(ANY, `/ip4/${one.address}/`))
+    .map((item) => address.replace(ANY, `/ip4/${item.address}/`))
 }

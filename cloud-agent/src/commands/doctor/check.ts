@@ -1,15 +1,15 @@
-/** How one thing stands. */
+/** The result of one `doctor` check. */
 export interface CheckResult {
   readonly name: string
   readonly isOk: boolean
   readonly message: string
-  /** Next step. */
+  /** Suggested fix. */
   readonly hint?: string | undefined
-  /** The last lines of a console. */
+  /** The last lines of the machine's console. */
   readonly details?: string
 }
 
-/** The result of something that fails with an error in words. */
+/** Runs a check that returns a message on success and throws on failure. */
 export async function tryCheck(name: string, check: () => Promise<string>): Promise<CheckResult> {
   try {
     return { name, isOk: true, message: await check() }
@@ -18,7 +18,7 @@ export async function tryCheck(name: string, check: () => Promise<string>): Prom
   }
 }
 
-/** The result of something that has failed with an error in words. */
+/** Converts an error to a failed check. */
 export function failedCheck(name: string, error: unknown): CheckResult {
   const hint = error instanceof Error && 'hint' in error && typeof error.hint === 'string' ? error.hint : undefined
   return { name, isOk: false, message: error instanceof Error ? error.message : String(error), hint }

@@ -4,10 +4,10 @@ import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { type Command, InvalidArgumentError } from 'commander'
 import { Type } from 'typebox'
 import { Value } from 'typebox/value'
-import { type AgentFlags, type AgentSettings, loadAgentSettings, requireDriver } from '../../agent/agent-settings.ts'
+import { type AgentFlags, type AgentSettings, loadAgentSettings, requireDriver } from '../../config/agent-settings.ts'
 import type { AgentIo } from '../agent-io.ts'
 import { withAgentOptions } from '../agent-options.ts'
-import { askAgent } from '../ask-agent.ts'
+import { requestAgent } from '../request-agent.ts'
 import { runCommand } from '../run-command.ts'
 import { checkAddresses } from './addresses.ts'
 import { type CheckResult, failedCheck, tryCheck } from './check.ts'
@@ -23,15 +23,15 @@ interface DoctorFlags extends AgentFlags {
 const MAX_MINUTES = 120
 
 const HELP = `
-Without --machine it makes nothing, and changes nothing. When all is well, a running agent tries again at once what had failed.
-Exit codes: 0 all is well, 1 there is a problem.`
+Without --machine, nothing is created or changed. If all checks pass, a running agent retries failed launches immediately.
+Exit codes: 0 all checks passed, 1 a check failed.`
 
-/** Adds `doctor`: what could keep the agent from its work, and what to do about it. */
+/** Registers `doctor`, which diagnoses problems and suggests fixes. */
 export function registerDoctor(program: Command, io: AgentIo): void {
   withAgentOptions(program.command('doctor').description('check configuration, cloud, coordinator and addresses'))
     .option('--json', 'print JSON')
-    .option('--machine', 'make the smallest machine, let it join, and delete it; stop the agent first')
-    .option('--minutes <n>', 'longest time until that machine must have joined', minutesOf, 15)
+    .option('--machine', 'launch a small test machine, wait for it to join, then delete it (stop the agent first)')
+    .option('--minutes <n>', 'how long to wait for the test machine to join', minutesOf, 15)
     .addHelpText('after', HELP)
     .action((flags: DoctorFlags) => runCommand(io, flags.json === true, () => doctor(io, flags)))
 }
@@ -39,7 +39,7 @@ export function registerDoctor(program: Command, io: AgentIo): void {
 async function doctor(io: AgentIo, flags: DoctorFlags): Promise<ExitCode> {
   const settled = await examine(io, flags)
   const isWell = settled.every(({ isOk }) => isOk)
-  const checks = isWell ? [...settled, await (flags.machine === true ? tryMachine : tellAgent)(io, flags)] : settled
+  const checks = isWell ? [...settled, await (flags.machine === true ? tryMachine : triggerRetry)(io, flags)] : settled
   if (flags.json === true) printJson(io, { checks })
   else for (const check of checks) for (const line of linesOf(check)) print(io, line)
   return checks.every(({ isOk }) => isOk) ? EXIT.done : EXIT.failed
@@ -51,7 +51,7 @@ async function examine(io: AgentIo, flags: AgentFlags): Promise<readonly CheckRe
     settings = await loadAgentSettings(flags)
     return `the driver is ${requireDriver(settings, flags.config).name}`
   })
-  // Without settings nothing else can be looked at.
+  // All other checks need the settings.
   if (settings === undefined) return [configuration]
   return [
     configuration,
@@ -61,23 +61,28 @@ async function examine(io: AgentIo, flags: AgentFlags): Promise<readonly CheckRe
   ]
 }
 
-const Answer = Type.Object({ type: Type.Literal('trying') })
-const decodeAnswer = (message: object) => (Value.Check(Answer, message) ? message : undefined)
+const Response = Type.Object({ type: Type.Literal('trying') })
+const decodeResponse = (message: object) => (Value.Check(Response, message) ? message : undefined)
 
-/** When all is well, a running agent need not wait any longer before it tries again what had failed. */
-async function tellAgent(io: AgentIo, flags: DoctorFlags): Promise<CheckResult> {
+/** Clears a running agent's backoffs after all checks have passed, so that it retries immediately. */
+async function triggerRetry(io: AgentIo, flags: DoctorFlags): Promise<CheckResult> {
   const settings = await loadAgentSettings(flags)
   return tryCheck('agent', async () => {
-    const answer = await askAgent(settings, 'try-again', decodeAnswer, io.signal)
-    return answer === undefined ? 'is not running' : 'tries again now what had failed'
+    const response = await requestAgent(settings, 'try-again', decodeResponse, io.signal)
+    return response === undefined ? 'is not running' : 'is retrying failed launches now'
   })
 }
 
 async function tryMachine(io: AgentIo, flags: DoctorFlags): Promise<CheckResult> {
   const settings = await loadAgentSettings(flags)
-  if ((await askAgent(settings, 'try-again', decodeAnswer, io.signal)) !== undefined) {
-    const hint = 'Stop it for this check: systemctl stop muster-cloud-agent. Its machines run on.'
-    return { name: 'machine', isOk: false, message: 'the running agent has the port that machines connect to', hint }
+  if ((await requestAgent(settings, 'try-again', decodeResponse, io.signal)) !== undefined) {
+    const hint = 'Stop it for this check: systemctl stop muster-cloud-agent. Its machines keep running.'
+    return {
+      name: 'machine',
+      isOk: false,
+      message: 'the running agent is using the port that machines connect to',
+      hint,
+    }
   }
   const { checkMachine } = await import('./machine.ts')
   try {

@@ -1,16 +1,16 @@
-import { requireAgentKeys } from '../../agent/agent-keys.ts'
-import type { AgentSettings } from '../../agent/agent-settings.ts'
-import { type Enrollment, readEnrollment, requireEnrollment } from '../../agent/enrollment.ts'
+import type { AgentSettings } from '../../config/agent-settings.ts'
+import { requireAgentKeys } from '../../enrollment/agent-keys.ts'
+import { type Enrollment, readEnrollment, requireEnrollment } from '../../enrollment/enrollment.ts'
 import { openApi } from '../open-api.ts'
 import { type CheckResult, tryCheck } from './check.ts'
 
-/** Whether the state folder can be used, for which cloud the agent works, and whether the coordinator is the one it trusts. */
+/** Checks the state folder, the enrollment, and that the coordinator still has the trusted key. */
 export async function checkEnrollment(
   { stateFolder }: AgentSettings,
   signal: AbortSignal,
 ): Promise<readonly CheckResult[]> {
   const state = await tryCheck('state folder', async () => {
-    // Before the first enrollment there is nothing to be read.
+    // There are no keys to check before the first enrollment.
     const known = await readEnrollment(stateFolder)
     if (known !== undefined) await requireAgentKeys(stateFolder, known)
     return stateFolder
@@ -18,7 +18,7 @@ export async function checkEnrollment(
   let enrollment: Enrollment | undefined
   const enrolled = await tryCheck('enrollment', async () => {
     enrollment = await requireEnrollment(stateFolder)
-    return `the cloud ${enrollment.agent.name} of ${enrollment.coordinatorUrl}`
+    return `cloud ${enrollment.agent.name} at ${enrollment.coordinatorUrl}`
   })
   if (enrollment === undefined) return [state, enrolled]
   return [state, enrolled, await checkCoordinator(enrollment, signal)]
@@ -28,15 +28,15 @@ async function checkCoordinator({ coordinatorUrl, agent }: Enrollment, signal: A
   const result = await tryCheck('coordinator', async () => {
     const { version, mesh } = await openApi(coordinatorUrl).meta({ signal })
     if (mesh !== undefined && mesh.peer !== agent.coordinator) throw new OtherKeyError()
-    return `${coordinatorUrl} answers (${version})`
+    return `${coordinatorUrl} is reachable (${version})`
   })
   return result
 }
 
 class OtherKeyError extends Error {
-  readonly hint = 'Its operator has to restore that key. With another one, enroll again, and create the clusters again.'
+  readonly hint = 'Its operator must restore the original key. Otherwise, enroll again and recreate the clusters.'
 
   constructor() {
-    super('it signs with another key than the one that this agent trusts')
+    super('its signing key differs from the one that this agent trusts')
   }
 }

@@ -2,84 +2,85 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
-import { requireAgentKeys } from '../../agent/agent-keys.ts'
-import { type AgentSettings, cloudFolder, requireDriver } from '../../agent/agent-settings.ts'
-import { markOf, requireEnrollment } from '../../agent/enrollment.ts'
-import { openHost } from '../../agent/open-host.ts'
-import type { Cloud, CloudOffer, Flavor, Image, Instance, PlaceMark, Reservation } from '../../cloud/cloud.ts'
+import type { Cloud, CloudCatalog, Flavor, Image, Instance, InstanceTags, Reservation } from '../../cloud/cloud.ts'
+import { type AgentSettings, cloudFolder, requireDriver } from '../../config/agent-settings.ts'
+import { requireAgentKeys } from '../../enrollment/agent-keys.ts'
+import { agentTagOf, requireEnrollment } from '../../enrollment/enrollment.ts'
+import { openHost } from '../../mesh/open-host.ts'
 import type { AgentIo } from '../agent-io.ts'
 import type { CheckResult } from './check.ts'
 import { chooseImage } from './cloud.ts'
 import { openTrialCluster, type TrialCluster } from './trial-cluster.ts'
 
 const NAME = 'machine'
-const LOOK_EVERY_MS = 3_000
-/** Clouds delete within a minute or two. */
-const DELETE_LIMIT_MS = 300_000
+const POLL_INTERVAL_MS = 3_000
+/** Timeout for deleting the test machine. Clouds usually need a minute or two. */
+const DELETE_TIMEOUT_MS = 300_000
 
-/** What is known of the machine when its time is over, or earlier. */
+/** The state of the test machine when it joined, failed or timed out. */
 export interface TrialOutcome {
   readonly progress: ReturnType<TrialCluster['progress']>
-  /** As the cloud showed it last; undefined when it said that there is none. */
+  /** The instance as last seen, or undefined if the cloud reported that it does not exist. */
   readonly instance: Pick<Instance, 'state' | 'failure'> | undefined
   readonly seconds: number
-  /** Of the agent, as machines know them. */
+  /** The agent's addresses, as given to the machine. */
   readonly addresses: readonly string[]
   readonly console: string | undefined
 }
 
 /**
- * Makes the smallest machine, lets it join a cluster of its own, and deletes it. Costs what the cloud takes for some minutes.
+ * Launches the smallest possible machine, waits for it to join a temporary cluster, and deletes it. The cloud bills a
+ * few minutes of runtime.
  *
- * @param limitMs - longest time until it must have joined
+ * @param timeoutMs - how long to wait for the machine to join
  */
-export async function checkMachine(settings: AgentSettings, io: AgentIo, limitMs: number): Promise<CheckResult> {
+export async function checkMachine(settings: AgentSettings, io: AgentIo, timeoutMs: number): Promise<CheckResult> {
   const enrollment = await requireEnrollment(settings.stateFolder)
   const keys = await requireAgentKeys(settings.stateFolder, enrollment)
   const stateFolder = cloudFolder(settings, enrollment.agent.cloudId)
   const driver = requireDriver(settings)
   const cloud = await driver.open(driver.settings, { clock: systemClock, environment: io.environment, stateFolder })
-  // Not the mark of the agent, for which it would be a machine of a cluster that it does not know.
-  const agent = `doctor${markOf(enrollment.agent)}`
+  // Use a separate tag, so that the real agent does not treat the test machine as an orphan.
+  const agent = `doctor${agentTagOf(enrollment.agent)}`
   await deleteFormer(cloud, agent, io)
-  const { flavor, image } = chooseMachine(await cloud.offer(io.signal), settings.defaultImage)
+  const { flavor, image } = chooseMachine(await cloud.catalog(io.signal), settings.defaultImage)
   await using stack = new AsyncDisposableStack()
   const folder = await mkdtemp(join(settings.stateFolder, 'doctor-'))
   stack.defer(() => rm(folder, { recursive: true, force: true }))
   const host = stack.adopt(await openHost(settings, keys, silentLog), (open) => open.stop())
   const trial = stack.use(await openTrialCluster(host, keys, { flavor: flavor.id, image: image.id, folder }))
-  io.errors.write(`making a machine: flavor ${flavor.name}, image ${image.name}\n`)
-  const outcome = await tryMachine(cloud, trial, { name: trial.place.name, agent }, { io, limitMs })
+  io.errors.write(`launching a test machine: flavor ${flavor.name}, image ${image.name}\n`)
+  const outcome = await tryMachine(cloud, trial, { name: trial.record.name, agent }, { io, limitMs: timeoutMs })
   return verdictOf({ ...outcome, addresses: host.addresses() })
 }
 
-/** Those of a doctor that was killed. */
+/** Deletes test machines left behind by an interrupted `doctor`. */
 async function deleteFormer(cloud: Cloud, agent: string, { signal }: AgentIo): Promise<void> {
-  const former = (await cloud.list(signal)).flatMap(({ id, mark }) => (mark?.agent === agent ? [{ id, mark }] : []))
-  for (const { id, mark } of former) {
-    await cloud.remove(id, signal)
-    await cloud.release(mark, undefined, signal)
+  const former = (await cloud.list(signal)).flatMap(({ id, tags }) => (tags?.agent === agent ? [{ id, tags }] : []))
+  for (const { id, tags } of former) {
+    await cloud.delete(id, signal)
+    await cloud.release(tags, undefined, signal)
   }
 }
 
-/** @throws {Error} when no image is chosen, or nothing can be had */
-function chooseMachine({ flavors, images }: CloudOffer, wanted: string | undefined) {
-  const image = chooseImage(images, wanted) ?? (images.length === 1 ? images[0] : undefined)
+/** @throws {Error} if no image is selected, or no flavor fits it */
+function chooseMachine({ flavors, images }: CloudCatalog, requested: string | undefined) {
+  const image = chooseImage(images, requested) ?? (images.length === 1 ? images[0] : undefined)
   const isFitting = (flavor: Flavor, { minDiskGiB = 0, minMemoryMiB = 0 }: Image) =>
     flavor.memoryMiB >= minMemoryMiB && (flavor.diskGiB ?? Infinity) >= minDiskGiB
   const bySize = (left: Flavor, right: Flavor) => left.memoryMiB - right.memoryMiB || left.cpus - right.cpus
-  const flavor = image && flavors.filter((one) => isFitting(one, image)).toSorted(bySize)[0]
+  const flavor = image && flavors.filter((item) => isFitting(item, image)).toSorted(bySize)[0]
   if (image === undefined || flavor === undefined)
-    throw new Error('no image is chosen, or no flavor is large enough for it')
+    throw new Error('no image is selected, or no flavor is large enough for it')
   return { flavor, image }
 }
 
-/** Whatever happens, the machine is deleted in the end. */
+/** Launches the test machine and always deletes it afterwards. */
 async function tryMachine(
   cloud: Cloud,
   trial: TrialCluster,
-  mark: PlaceMark,
-  { io, limitMs }: { readonly io: AgentIo; readonly limitMs: number },
+  tags: InstanceTags,
+  { io, limitMs: timeoutMs }: { readonly io: AgentIo; readonly limitMs: number },
 ): Promise<Omit<TrialOutcome, 'addresses'>> {
   let reservation: Reservation | undefined
   const reserve = async (made: Reservation) => {
@@ -87,19 +88,19 @@ async function tryMachine(
   }
   const began = systemClock.monotonic()
   try {
-    const request = await trial.requestMachine(cloud.traits.maxUserDataBytes)
-    const id = await cloud.create({ ...request, mark, reservation, reserve }, io.signal)
-    io.errors.write(`waiting until ${id} has joined\n`)
-    let instance = await cloud.look(id, io.signal)
-    while (!isDecided(trial, instance) && systemClock.monotonic() - began < limitMs) {
-      await systemClock.sleep(LOOK_EVERY_MS, io.signal)
-      instance = await cloud.look(id, io.signal)
+    const request = await trial.buildLaunchSpec(cloud.traits.maxUserDataBytes)
+    const id = await cloud.create({ ...request, tags, reservation, reserve }, io.signal)
+    io.errors.write(`waiting for ${id} to join\n`)
+    let instance = await cloud.get(id, io.signal)
+    while (!isDecided(trial, instance) && systemClock.monotonic() - began < timeoutMs) {
+      await systemClock.sleep(POLL_INTERVAL_MS, io.signal)
+      instance = await cloud.get(id, io.signal)
     }
     const progress = trial.progress()
     const console = progress === 'joined' ? undefined : await cloud.console(id, io.signal).catch(() => undefined)
     return { progress, instance, seconds: Math.round((systemClock.monotonic() - began) / 1000), console }
   } finally {
-    await deleteMachine(cloud, mark, reservation)
+    await deleteMachine(cloud, tags, reservation)
   }
 }
 
@@ -107,19 +108,19 @@ function isDecided(trial: TrialCluster, instance: Instance | undefined): boolean
   return trial.progress() === 'joined' || instance?.state === 'failed'
 }
 
-/** Goes on when the person has lost patience: the machine costs money. @throws {CloudError} it may be left */
-async function deleteMachine(cloud: Cloud, mark: PlaceMark, reservation: Reservation | undefined): Promise<void> {
-  const signal = AbortSignal.timeout(DELETE_LIMIT_MS)
+/** Ignores Ctrl-C, because a leaked machine costs money. @throws {CloudError} the machine may still exist */
+async function deleteMachine(cloud: Cloud, tags: InstanceTags, reservation: Reservation | undefined): Promise<void> {
+  const signal = AbortSignal.timeout(DELETE_TIMEOUT_MS)
   for (;;) {
-    const left = await cloud.find(mark, reservation, signal)
+    const left = await cloud.find(tags, reservation, signal)
     if (left.length === 0) break
-    for (const { id, state } of left) if (state !== 'ending') await cloud.remove(id, signal)
-    await systemClock.sleep(LOOK_EVERY_MS, signal)
+    for (const { id, state } of left) if (state !== 'ending') await cloud.delete(id, signal)
+    await systemClock.sleep(POLL_INTERVAL_MS, signal)
   }
-  await cloud.release(mark, reservation, signal)
+  await cloud.release(tags, reservation, signal)
 }
 
-/** What the outcome means, and what to do about it. */
+/** Converts the outcome to a check result with a suggested fix. */
 export function verdictOf({ progress, instance, seconds, addresses, console }: TrialOutcome): CheckResult {
   const problem = (message: string, hint: string): CheckResult => ({
     name: NAME,
@@ -128,21 +129,24 @@ export function verdictOf({ progress, instance, seconds, addresses, console }: T
     hint,
     ...(console === undefined ? {} : { details: console }),
   })
-  if (progress === 'joined') return { name: NAME, isOk: true, message: `joined ${seconds} s after it was asked for` }
-  if (instance === undefined) return problem('disappeared before it joined', 'Look for it on the pages of the cloud.')
+  if (progress === 'joined') return { name: NAME, isOk: true, message: `joined ${seconds} s after launch` }
+  if (instance === undefined) return problem('disappeared before it joined', "Check the cloud's dashboard for it.")
   if (instance.state === 'failed') {
-    const words = instance.failure?.words ?? 'the cloud does not say why'
-    return problem(`could not start: ${words}`, 'Check the image, and that the flavor is large enough for it.')
+    const message = instance.failure?.message ?? 'no reason given'
+    return problem(
+      `could not start: ${message}`,
+      'Check that the image boots and that the flavor is large enough for it.',
+    )
   }
   if (instance.state !== 'running')
-    return problem(`is ${instance.state} after ${seconds} s`, 'Look at the pages of the cloud.')
+    return problem(`is ${instance.state} after ${seconds} s`, "Check the cloud's dashboard.")
   if (progress === 'connected') {
     return problem(
       `connected to this agent, but did not join within ${seconds} s`,
-      'Look at its console, and compare the clocks of both.',
+      "Check its console output, and that its clock matches this host's.",
     )
   }
   const hint =
-    'Open that port in the firewall here and in the rules of the cloud. Check that the image has muster-agent.'
-  return problem(`runs, and never connected to ${addresses.join(' or ')}`, hint)
+    "Open that port in this host's firewall and in the cloud's security rules. Check that the image includes muster-agent."
+  return problem(`is running but never connected to ${addresses.join(' or ')}`, hint)
 }

@@ -2,11 +2,11 @@ import { readFile } from 'node:fs/promises'
 import { Secret } from '@muster/protocol/secret.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { type Static, Type } from 'typebox'
-import type { Cloud, CreateOrder, Instance } from '../../cloud/cloud.ts'
+import type { Cloud, CreateRequest, Instance } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
 import { createCloudHttp } from '../../http/cloud-http.ts'
-import { decodeAnswer } from '../../http/decode-answer.ts'
-import { readKeys } from '../key-file.ts'
+import { decodeResponse } from '../../http/decode-response.ts'
+import { readKeys } from '../settings/credentials-file.ts'
 import { type CloudstackClient, createCloudstackClient, isNotFound, type Parameters } from './cloudstack-client.ts'
 import { failureOf } from './cloudstack-error.ts'
 import type { CloudstackSettings } from './cloudstack-settings.ts'
@@ -15,16 +15,16 @@ import {
   decodeFlavors,
   decodeImages,
   decodeInstance,
-  decodeRoom,
+  decodeQuota,
   displayName,
   ServiceOffering,
   Template,
   VirtualMachine,
 } from './decode.ts'
 
-/** CloudStack takes 32 KB of base64, unless its operators have changed that. */
+/** Maximum user-data size. By default CloudStack accepts 32 KB of base64. */
 const MAX_USER_DATA_BYTES = 24 * 1024
-/** Machines whose first job is remembered: it alone knows why one has failed. */
+/** Maximum number of deploy job IDs to remember. Only the job records why a machine failed. */
 const MAX_JOBS = 10_000
 
 const Deployed = Type.Object({ id: Type.String({ minLength: 1 }), jobid: Type.Optional(Type.String()) })
@@ -33,9 +33,9 @@ const Zone = Type.Object({ id: Type.String({ minLength: 1 }), name: Type.String(
 const JOB_FAILED = 2
 
 /**
- * The machines of an account or project in one zone of a CloudStack.
+ * Opens the driver for one account or project in one CloudStack zone.
  *
- * @throws {ConfigError} keys or certificates that cannot be read
+ * @throws {ConfigError} if the keys or certificates cannot be read
  */
 export async function openCloudstackCloud(settings: CloudstackSettings, clock: Clock): Promise<Cloud> {
   const { certificates, credentials, endpoint } = settings
@@ -49,7 +49,7 @@ export async function openCloudstackCloud(settings: CloudstackSettings, clock: C
   return createCloudstackCloud(client, settings)
 }
 
-/** The host name of a machine is unique in its network, so a second request for the same place is refused. */
+/** Creates the driver. Host names are unique per network, so CloudStack rejects a second create for the same record. */
 export function createCloudstackCloud(client: CloudstackClient, settings: CloudstackSettings): Cloud {
   const owner: Parameters = settings.project === undefined ? {} : { projectid: settings.project }
   const jobs = new Map<string, string>()
@@ -60,7 +60,7 @@ export function createCloudstackCloud(client: CloudstackClient, settings: Clouds
     return found.map(decodeInstance).filter((instance) => instance !== undefined)
   }
   const find = async (name: string, signal: AbortSignal) =>
-    (await listMachines({ name }, signal)).filter(({ mark }) => mark?.name === name)
+    (await listMachines({ name }, signal)).filter(({ tags }) => tags?.name === name)
   const withFailure = async (instance: Instance, signal: AbortSignal): Promise<Instance> =>
     instance.state === 'failed'
       ? { ...instance, failure: await readFailure(client, jobs.get(instance.id), signal) }
@@ -75,61 +75,61 @@ export function createCloudstackCloud(client: CloudstackClient, settings: Clouds
       ])
       return { id, region: zone.name }
     },
-    offer: (signal) => readOffer(client, settings, signal),
-    async create(order, signal) {
-      const request = {
+    catalog: (signal) => readCatalog(client, settings, signal),
+    async create(request, signal) {
+      const parameters = {
         ...owner,
-        ...deployRequest(order, settings),
+        ...deployRequest(request, settings),
         zoneid: (await findZone(client, settings, signal)).id,
       }
       try {
-        const answer = decodeDeployed(await client.ask('deployVirtualMachine', request, signal))
-        if (answer.jobid !== undefined) jobs.set(answer.id, answer.jobid)
+        const response = decodeDeployed(await client.call('deployVirtualMachine', parameters, signal))
+        if (response.jobid !== undefined) jobs.set(response.id, response.jobid)
         for (const oldest of jobs.keys()) if (jobs.size > MAX_JOBS) jobs.delete(oldest)
-        return answer.id
+        return response.id
       } catch (error) {
         if (!(error instanceof CloudError) || error.code !== 'conflict') throw error
-        const [former] = await find(order.mark.name, signal)
-        if (former === undefined) throw error
-        // Made by an earlier request that got no further.
-        if (former.state === 'stopped') await client.ask('startVirtualMachine', { id: former.id }, signal)
-        return former.id
+        const [previous] = await find(request.tags.name, signal)
+        if (previous === undefined) throw error
+        // An earlier request created the machine but did not start it.
+        if (previous.state === 'stopped') await client.call('startVirtualMachine', { id: previous.id }, signal)
+        return previous.id
       }
     },
     find: async ({ name }, _reservation, signal) =>
       Promise.all((await find(name, signal)).map((instance) => withFailure(instance, signal))),
-    async look(id, signal) {
+    async get(id, signal) {
       const found = await orGone(listMachines({ id }, signal))
-      const instance = found?.find((one) => one.id === id)
+      const instance = found?.find((item) => item.id === id)
       return instance === undefined ? undefined : withFailure(instance, signal)
     },
     list: async (signal) =>
-      (await listMachines({ keyword: 'muster-' }, signal)).filter(({ mark }) => mark !== undefined),
-    async remove(id, signal) {
+      (await listMachines({ keyword: 'muster-' }, signal)).filter(({ tags }) => tags !== undefined),
+    async delete(id, signal) {
       await orGone(
-        client.ask('destroyVirtualMachine', { id, expunge: 'true' }, signal).catch((error: unknown) => {
+        client.call('destroyVirtualMachine', { id, expunge: 'true' }, signal).catch((error: unknown) => {
           if (!(error instanceof CloudError) || error.code !== 'denied') throw error
-          // Without the right to wipe it, the machine counts against the account for another day.
-          return client.ask('destroyVirtualMachine', { id }, signal)
+          // Without permission to expunge, the machine counts against the quota for another day.
+          return client.call('destroyVirtualMachine', { id }, signal)
         }),
       )
     },
-    // The system's disk and the addresses end with the machine.
+    // The root disk and the addresses are deleted with the machine.
     release: async () => undefined,
-    // CloudStack shows consoles to people only.
+    // CloudStack has no API for console output.
     console: async () => undefined,
   }
 }
 
 function deployRequest(
-  { mark, flavor, image, userData, isPublic }: CreateOrder,
+  { tags, flavor, image, userData, isPublic }: CreateRequest,
   settings: CloudstackSettings,
 ): Parameters {
   const { networks, public_networks: outside, security_groups: groups, disk_gib: disk } = settings
   const chosen = isPublic && outside.length > 0 ? outside : networks
   return {
-    name: mark.name,
-    displayname: displayName(mark),
+    name: tags.name,
+    displayname: displayName(tags),
     serviceofferingid: flavor,
     templateid: image,
     userdata: Buffer.from(userData.reveal()).toString('base64'),
@@ -139,20 +139,20 @@ function deployRequest(
   }
 }
 
-function decodeDeployed(answer: unknown): Static<typeof Deployed> {
+function decodeDeployed(response: unknown): Static<typeof Deployed> {
   try {
-    return decodeAnswer(Deployed, answer, 'CloudStack')
+    return decodeResponse(Deployed, response, 'CloudStack')
   } catch (cause) {
-    throw new CloudError('ambiguous', 'CloudStack accepted the request, but did not return the id of the machine', {
+    throw new CloudError('ambiguous', 'CloudStack accepted the request but did not return a machine ID', {
       cause,
     })
   }
 }
 
-/** The answer, or undefined when CloudStack says that there is no such machine. */
-async function orGone<T>(answer: Promise<T>): Promise<T | undefined> {
+/** Returns the response, or undefined if CloudStack reports that the machine does not exist. */
+async function orGone<T>(response: Promise<T>): Promise<T | undefined> {
   try {
-    return await answer
+    return await response
   } catch (error) {
     if (isNotFound(error)) return undefined
     throw error
@@ -161,17 +161,17 @@ async function orGone<T>(answer: Promise<T>): Promise<T | undefined> {
 
 async function readFailure(client: CloudstackClient, jobid: string | undefined, signal: AbortSignal) {
   if (jobid === undefined) return failureOf(undefined)
-  const job = decodeAnswer(Job, await client.ask('queryAsyncJobResult', { jobid }, signal), 'CloudStack')
+  const job = decodeResponse(Job, await client.call('queryAsyncJobResult', { jobid }, signal), 'CloudStack')
   return failureOf(job.jobstatus === JOB_FAILED ? job.jobresult : undefined)
 }
 
-/** The account of the key, or the project of the settings. */
+/** Reads the configured project, or else the account that the key belongs to. */
 async function readAccount(client: CloudstackClient, { project }: CloudstackSettings, signal: AbortSignal) {
   const which = project === undefined ? {} : { id: project }
   const list = project === undefined ? ACCOUNTS : PROJECTS
   const [found] = await client.list(list, which, signal)
   if (found !== undefined) return found
-  throw new CloudError('invalid', `CloudStack shows no ${project === undefined ? 'account' : `project ${project}`}`)
+  throw new CloudError('invalid', `CloudStack returned no ${project === undefined ? 'account' : `project ${project}`}`)
 }
 
 const ACCOUNTS = { command: 'listAccounts', key: 'account', row: Account }
@@ -182,13 +182,13 @@ async function findZone(client: CloudstackClient, { zone }: CloudstackSettings, 
   const found = zones.filter(({ id, name }) => zone === undefined || id === zone || name === zone)
   const [first] = found
   if (first !== undefined && found.length === 1) return first
-  const wish = zone === undefined ? 'no single zone' : `no zone ${zone}`
-  throw new CloudError('invalid', `This CloudStack has ${wish} for the account`, {
+  const missing = zone === undefined ? 'no single zone' : `no zone ${zone}`
+  throw new CloudError('invalid', `CloudStack has ${missing} for this account`, {
     hint: `Set zone to one of: ${zones.map(({ name }) => name).join(', ')}.`,
   })
 }
 
-async function readOffer(client: CloudstackClient, settings: CloudstackSettings, signal: AbortSignal) {
+async function readCatalog(client: CloudstackClient, settings: CloudstackSettings, signal: AbortSignal) {
   const { id: zoneid } = await findZone(client, settings, signal)
   const owner: Parameters = settings.project === undefined ? {} : { projectid: settings.project }
   const offerings = { command: 'listServiceOfferings', key: 'serviceoffering', row: ServiceOffering }
@@ -198,5 +198,5 @@ async function readOffer(client: CloudstackClient, settings: CloudstackSettings,
     client.list(templates, { ...owner, zoneid, templatefilter: settings.templates }, signal),
     readAccount(client, settings, signal),
   ])
-  return { flavors: decodeFlavors(flavors, settings), images: decodeImages(images), room: decodeRoom(account) }
+  return { flavors: decodeFlavors(flavors, settings), images: decodeImages(images), quota: decodeQuota(account) }
 }

@@ -1,40 +1,40 @@
 import { parseJson } from '@muster/protocol/encoding/json.ts'
 import type { InstanceFailure } from '../../cloud/cloud.ts'
-import { CloudError, type CloudErrorCode, cloudWords } from '../../cloud/cloud-error.ts'
+import { CloudError, type CloudErrorCode, sanitizeCloudMessage } from '../../cloud/cloud-error.ts'
 import { clockSkew } from '../../http/clock-skew.ts'
-import type { CloudAnswer } from '../../http/cloud-http.ts'
+import type { CloudResponse } from '../../http/cloud-http.ts'
 
 const HINTS: Readonly<Partial<Record<CloudErrorCode, string>>> = {
-  auth: 'Check the two keys: a new pair invalidates the old one.',
-  denied: 'Compare the role of the account with docs/guides/clouds/cloudstack.md.',
-  quota: 'Ask the operators of the cloud for a higher limit, or allow this agent fewer machines.',
+  auth: 'Check the API key and secret key. Generating a new pair invalidates the old one.',
+  denied: "Check the account's role against docs/guides/clouds/cloudstack.md.",
+  quota: "Request a higher quota from the cloud's operators, or lower this agent's max_machines.",
 }
 
-/** The error for an answer that is no success. */
-export function refusalOf(answer: CloudAnswer, isRepeatable: boolean, now: number): CloudError {
-  const { errorcode = answer.status, errortext } = reasonIn(answer.text)
-  const words = wordsOf(errortext ?? answer.text.slice(0, 10_000).replaceAll(/<[^>]{0,200}>/g, ' '))
+/** Converts an unsuccessful response to a `CloudError`. */
+export function refusalOf(response: CloudResponse, isRepeatable: boolean, now: number): CloudError {
+  const { errorcode = response.status, errortext } = reasonIn(response.text)
+  const message = extractMessage(errortext ?? response.text.slice(0, 10_000).replaceAll(/<[^>]{0,200}>/g, ' '))
   const isFromCloud = errortext !== undefined
-  const code = isFromCloud ? codeOf(errorcode, words, isRepeatable) : codeOfProxy(answer.status, isRepeatable)
-  const skew = code === 'auth' ? clockSkew(answer, now) : undefined
+  const code = isFromCloud ? codeOf(errorcode, message, isRepeatable) : codeOfProxy(response.status, isRepeatable)
+  const skew = code === 'auth' ? clockSkew(response, now) : undefined
   if (skew !== undefined) {
-    return new CloudError('auth', `CloudStack refuses the signature because ${skew}`, {
-      hint: 'Let NTP set the clock, for example with: timedatectl set-ntp true',
+    return new CloudError('auth', `CloudStack rejected the signature because ${skew}`, {
+      hint: 'Enable NTP, for example with: timedatectl set-ntp true',
     })
   }
   const hint = HINTS[code]
-  return new CloudError(code, `CloudStack answered ${errorcode}: ${words}`, hint === undefined ? {} : { hint })
+  return new CloudError(code, `CloudStack returned ${errorcode}: ${message}`, hint === undefined ? {} : { hint })
 }
 
-/** Why a job has failed. */
+/** Extracts the failure from the result of an async job. */
 export function failureOf(result: unknown): InstanceFailure {
-  const { errorcode = 530, errortext = 'the cloud gives no reason' } = reasonOf(result)
-  const words = wordsOf(errortext)
-  return { code: codeOf(errorcode, words, true), words }
+  const { errorcode = 530, errortext = 'no reason given' } = reasonOf(result)
+  const message = extractMessage(errortext)
+  return { code: codeOf(errorcode, message, true), message }
 }
 
-function codeOf(errorcode: number, words: string, isRepeatable: boolean): CloudErrorCode {
-  if (/already exists in the network domain/i.test(words)) return 'conflict'
+function codeOf(errorcode: number, message: string, isRepeatable: boolean): CloudErrorCode {
+  if (/already exists in the network domain/i.test(message)) return 'conflict'
   switch (errorcode) {
     case 401:
     case 511:
@@ -54,12 +54,12 @@ function codeOf(errorcode: number, words: string, isRepeatable: boolean): CloudE
     case 537:
       return 'invalid'
   }
-  if (/insufficient\w* .{0,40}capacity|unable to create a deployment/i.test(words)) return 'capacity'
+  if (/insufficient\w* .{0,40}capacity|unable to create a deployment/i.test(message)) return 'capacity'
   if (errorcode >= 500) return isRepeatable ? 'unavailable' : 'ambiguous'
   return 'invalid'
 }
 
-/** A proxy that gives up may have passed the request on. */
+/** A proxy that reports an error may still have forwarded the request. */
 function codeOfProxy(status: number, isRepeatable: boolean): CloudErrorCode {
   return (status >= 500 || status === 408 || status < 300) && !isRepeatable ? 'ambiguous' : 'unavailable'
 }
@@ -69,10 +69,10 @@ interface Reason {
   readonly errortext?: string
 }
 
-/** `{"…response": {"errorcode": 431, "errortext": "…"}}` */
+/** Parses `{"…response": {"errorcode": 431, "errortext": "…"}}`. */
 function reasonIn(text: string): Reason {
-  const answer = parseJson(text)
-  return typeof answer === 'object' && answer !== null ? reasonOf(Object.values(answer)[0]) : {}
+  const response = parseJson(text)
+  return typeof response === 'object' && response !== null ? reasonOf(Object.values(response)[0]) : {}
 }
 
 function reasonOf(value: unknown): Reason {
@@ -84,7 +84,7 @@ function reasonOf(value: unknown): Reason {
   }
 }
 
-/** Refused user-data comes back in the message, encoded: nothing else there is as long without a space. */
-function wordsOf(text: string): string {
-  return cloudWords(text.slice(0, 1_000_000).replaceAll(/[\w+/=%]{40,}/g, '…'))
+/** Redacts long unbroken strings, because CloudStack echoes rejected user-data in encoded form. */
+function extractMessage(text: string): string {
+  return sanitizeCloudMessage(text.slice(0, 1_000_000).replaceAll(/[\w+/=%]{40,}/g, '…'))
 }

@@ -1,14 +1,14 @@
 import { type Static, Type } from 'typebox'
-import type { Flavor, Image, Instance, InstanceState, PlaceMark, Room } from '../../cloud/cloud.ts'
-import { isPlaceName } from '../../cloud/place-name.ts'
+import type { Flavor, Image, Instance, InstanceState, InstanceTags, Quota } from '../../cloud/cloud.ts'
+import { isInstanceName } from '../../cloud/instance-name.ts'
 import type { CloudstackSettings } from './cloudstack-settings.ts'
 
 const text = Type.Optional(Type.String())
 const number = Type.Optional(Type.Number())
-/** `Unlimited`, or a number, which older versions write as text. */
+/** `Unlimited` or a number. Older versions send the number as a string. */
 const amount = Type.Optional(Type.Union([Type.String(), Type.Number()]))
 
-/** An entry of `listVirtualMachines`. CloudStack leaves out what is empty. */
+/** An entry of `listVirtualMachines`. CloudStack omits empty fields. */
 export const VirtualMachine = Type.Object({
   id: Type.String({ minLength: 1 }),
   name: text,
@@ -19,7 +19,7 @@ export const VirtualMachine = Type.Object({
   nic: Type.Optional(Type.Array(Type.Object({ ipaddress: text, ip6address: text }))),
 })
 
-/** An entry of `listServiceOfferings`; those of a size that users choose have no numbers. */
+/** An entry of `listServiceOfferings`. Custom-sized offerings have no CPU or memory values. */
 export const ServiceOffering = Type.Object({
   id: Type.String({ minLength: 1 }),
   name: Type.String(),
@@ -28,7 +28,7 @@ export const ServiceOffering = Type.Object({
   rootdisksize: number,
 })
 
-/** An entry of `listTemplates`; its size is in bytes. */
+/** An entry of `listTemplates`. `size` is in bytes. */
 export const Template = Type.Object({
   id: Type.String({ minLength: 1 }),
   name: Type.String(),
@@ -44,12 +44,15 @@ export const Account = Type.Object({
   memoryavailable: amount,
 })
 
-/** The name that people see, and the one mark that can be set with the machine: a valid host name too. */
-export function displayName({ name, agent }: PlaceMark): string {
+/**
+ * Encodes the tags in the display name, the only label that can be set at creation. The result is also a valid host
+ * name.
+ */
+export function displayName({ name, agent }: InstanceTags): string {
   return `${name}-${agent}`
 }
 
-/** An instance; undefined when it was deleted and only waits to be wiped. */
+/** Converts a VM to an instance. Returns undefined if it is destroyed and only waiting to be expunged. */
 export function decodeInstance(machine: Static<typeof VirtualMachine>): Instance | undefined {
   const { id, state = '', created, publicip, nic = [] } = machine
   if (state === 'Destroyed') return undefined
@@ -57,7 +60,7 @@ export function decodeInstance(machine: Static<typeof VirtualMachine>): Instance
   const createdAt = Date.parse(created ?? '')
   return {
     id,
-    mark: markOf(machine),
+    tags: tagsOf(machine),
     state: STATES[state] ?? 'unknown',
     failure: undefined,
     addresses: [...inside, publicip].filter((address) => address !== undefined),
@@ -75,12 +78,12 @@ const STATES: Readonly<Record<string, InstanceState>> = {
   Expunging: 'ending',
 }
 
-function markOf({ name = '', displayname = '' }: Static<typeof VirtualMachine>): PlaceMark | undefined {
+function tagsOf({ name = '', displayname = '' }: Static<typeof VirtualMachine>): InstanceTags | undefined {
   const agent = displayname.startsWith(`${name}-`) ? displayname.slice(name.length + 1) : ''
-  return isPlaceName(name) && /^[A-Za-z0-9]{1,32}$/.test(agent) ? { name, agent } : undefined
+  return isInstanceName(name) && /^[A-Za-z0-9]{1,32}$/.test(agent) ? { name, agent } : undefined
 }
 
-/** Offerings of a fixed size that the settings allow. */
+/** Converts the fixed-size offerings that the settings allow to flavors. */
 export function decodeFlavors(
   offerings: readonly Static<typeof ServiceOffering>[],
   { flavors, currency, disk_gib: diskGiB }: Pick<CloudstackSettings, 'flavors' | 'currency' | 'disk_gib'>,
@@ -96,7 +99,7 @@ export function decodeFlavors(
 
 const GIB = 1024 ** 3
 
-/** Templates that machines can start from now. */
+/** Converts the templates that are ready to images. */
 export function decodeImages(templates: readonly Static<typeof Template>[]): readonly Image[] {
   const ready = templates.filter(({ isready }) => isready !== false)
   return ready.map(({ id, name, size }) => {
@@ -105,13 +108,13 @@ export function decodeImages(templates: readonly Static<typeof Template>[]): rea
   })
 }
 
-/** What the account or project may still take. */
-export function decodeRoom({ vmavailable, cpuavailable, memoryavailable }: Static<typeof Account>): Room {
+/** Returns the remaining quota of the account or project. */
+export function decodeQuota({ vmavailable, cpuavailable, memoryavailable }: Static<typeof Account>): Quota {
   return { instances: left(vmavailable), cpus: left(cpuavailable), memoryMiB: left(memoryavailable) }
 }
 
 function left(available: string | number | undefined): number | undefined {
   const count = Number(available ?? Number.NaN)
-  // Less than nothing is left when a limit was lowered; -1 stands for no limit in old versions.
+  // The value is negative after a limit was lowered. Old versions use -1 for unlimited.
   return Number.isNaN(count) || count === -1 ? undefined : Math.max(0, count)
 }

@@ -1,22 +1,22 @@
 import { createHmac } from 'node:crypto'
 import type { Secret } from '@muster/protocol/secret.ts'
 
-/** A key of an account, as its web page shows it. */
+/** An account's API key pair. */
 export interface CloudstackKey {
   readonly apiKey: string
   readonly secretKey: Secret
 }
 
-/** A request is worthless to whoever finds it in a log later. */
-const LIFE_MS = 5 * 60_000
+/** How long a signature is valid. It is short so that a logged request cannot be replayed later. */
+const TTL_MS = 5 * 60_000
 
-/** The query of a request with its signature (version 3, which ends). Names of parameters are in small letters. */
+/** Builds the query string with an expiring (version 3) signature. Parameter names must be lowercase. */
 export function signedQuery(
   parameters: Readonly<Record<string, string>>,
   { apiKey, secretKey }: CloudstackKey,
   now: number,
 ): string {
-  const expires = `${new Date(now + LIFE_MS).toISOString().slice(0, 19)}Z`
+  const expires = `${new Date(now + TTL_MS).toISOString().slice(0, 19)}Z`
   const all = { ...parameters, response: 'json', apikey: apiKey, signatureversion: '3', expires }
   const query = Object.entries(all)
     .toSorted(([left], [right]) => (left < right ? -1 : 1))
@@ -26,7 +26,7 @@ export function signedQuery(
   return `${query}&signature=${encode(signature)}`
 }
 
-/** As Java does it, since the server signs what it has encoded again. */
+/** URL-encodes like Java, because the server re-encodes the parameters to verify the signature. */
 function encode(text: string): string {
   return encodeURIComponent(text).replaceAll(/[!'()~]/g, (sign) => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`)
 }

@@ -5,27 +5,27 @@ import type {
   InstanceStateName,
   InstanceTypeInfo,
 } from '@aws-sdk/client-ec2'
-import type { Flavor, Image, Instance, InstanceFailure, InstanceState, PlaceMark } from '../../cloud/cloud.ts'
-import { cloudWords } from '../../cloud/cloud-error.ts'
-import { isPlaceName } from '../../cloud/place-name.ts'
+import type { Flavor, Image, Instance, InstanceFailure, InstanceState, InstanceTags } from '../../cloud/cloud.ts'
+import { sanitizeCloudMessage } from '../../cloud/cloud-error.ts'
+import { isInstanceName } from '../../cloud/instance-name.ts'
 import { endingCodeOf } from './ec2-error.ts'
 import type { Ec2Settings } from './ec2-settings.ts'
 
-/** The tag that names the agent of an instance; the place is in `Name`. */
+/** Tag key for the owning agent. The instance name is in the `Name` tag. */
 export const AGENT_TAG = 'muster-agent'
 
-/** AWS tells the prices of spot machines in this one only; sums of several currencies would say nothing. */
+/** The currency of AWS spot prices. They are ignored if another currency is configured, to avoid mixing the two. */
 const SPOT_CURRENCY = 'USD'
 
-/** An instance of EC2, where one that has ended stays in the lists for about an hour. */
+/** An EC2 instance. Terminated instances stay listed for about an hour. */
 export interface ListedInstance extends Instance {
-  /** Ended by its owner, from outside or inside: for Muster it is gone. */
+  /** Terminated by its owner, through the API or by shutting down. Muster treats it as gone. */
   readonly isGone: boolean
-  /** Ended, whatever the reason was. */
+  /** Terminated for any reason. */
   readonly isTerminated: boolean
 }
 
-/** Instances of a page; entries without an id are left out. */
+/** Decodes one page of instances, skipping entries without an ID. */
 export function decodeInstances(reservations: readonly Ec2Reservation[] = []): readonly ListedInstance[] {
   const all = reservations.flatMap(({ Instances = [] }) => Instances)
   return all.flatMap((instance) => (instance.InstanceId ? [decodeInstance(instance, instance.InstanceId)] : []))
@@ -37,7 +37,7 @@ function decodeInstance(instance: Ec2Instance, id: string): ListedInstance {
   const failure = name === 'shutting-down' || isTerminated ? failureOf(instance) : undefined
   return {
     id,
-    mark: markOf(instance),
+    tags: tagsOf(instance),
     state: isTerminated ? 'failed' : stateOf(name),
     failure,
     addresses: addressesOf(instance),
@@ -63,28 +63,32 @@ function stateOf(name: InstanceStateName | undefined): InstanceState {
   }
 }
 
-/** Why the cloud has ended an instance; undefined when its owner has. */
+/** Why EC2 terminated an instance, or undefined if its owner did. */
 function failureOf({ StateReason, StateTransitionReason }: Ec2Instance): InstanceFailure | undefined {
   const reason = StateReason?.Code ?? ''
   const code = reason === '' ? undefined : endingCodeOf(reason)
-  return code && { code, words: cloudWords(StateReason?.Message ?? StateTransitionReason ?? reason) }
+  return code && { code, message: sanitizeCloudMessage(StateReason?.Message ?? StateTransitionReason ?? reason) }
 }
 
-/** People rename machines: then the idempotency token still has the place. */
-function markOf({ Tags = [], ClientToken = '' }: Ec2Instance): PlaceMark | undefined {
+/** Falls back to the idempotency token if someone has renamed the instance. */
+function tagsOf({ Tags = [], ClientToken = '' }: Ec2Instance): InstanceTags | undefined {
   const tagged = (key: string) => Tags.find(({ Key }) => Key === key)?.Value ?? ''
-  const name = [tagged('Name'), ClientToken].find(isPlaceName)
+  const name = [tagged('Name'), ClientToken].find(isInstanceName)
   const agent = tagged(AGENT_TAG)
   return name === undefined || agent === '' ? undefined : { name, agent }
 }
 
 function addressesOf({ PrivateIpAddress, PublicIpAddress, NetworkInterfaces = [] }: Ec2Instance): readonly string[] {
-  const further = NetworkInterfaces.flatMap(({ Ipv6Addresses = [] }) => Ipv6Addresses.map((one) => one.Ipv6Address))
-  // An address that is not there comes as an empty text.
+  const further = NetworkInterfaces.flatMap(({ Ipv6Addresses = [] }) => Ipv6Addresses.map((item) => item.Ipv6Address))
+  // A missing address arrives as an empty string.
   return [PrivateIpAddress, PublicIpAddress, ...further].flatMap((address) => (address ? [address] : []))
 }
 
-/** The types that say how large they are. @param spotPrices - of one hour, by type */
+/**
+ * Converts instance types to flavors, skipping those without CPU or memory data.
+ *
+ * @param spotPrices - hourly prices by instance type
+ */
 export function decodeFlavors(
   types: readonly InstanceTypeInfo[] = [],
   { flavors, currency, disk_gib: diskGiB }: Pick<Ec2Settings, 'flavors' | 'currency' | 'disk_gib'>,
@@ -104,7 +108,7 @@ export function decodeFlavors(
   })
 }
 
-/** The images of a page. */
+/** Decodes one page of images. */
 export function decodeImages(images: readonly Ec2Image[] = []): readonly Image[] {
   return images.flatMap((image) => {
     const { ImageId: id, Name: name, Architecture, RootDeviceName, BlockDeviceMappings = [] } = image

@@ -1,10 +1,12 @@
 import { EC2, type EC2ClientConfig } from '@aws-sdk/client-ec2'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
-import { CloudError, cloudWords } from '../../cloud/cloud-error.ts'
-import type { CloudAnswer, CloudHttp } from '../../http/cloud-http.ts'
+import { CloudError, sanitizeCloudMessage } from '../../cloud/cloud-error.ts'
+import type { CloudHttp, CloudResponse } from '../../http/cloud-http.ts'
+import { readKeys } from '../settings/credentials-file.ts'
 import { refusalOf } from './ec2-error.ts'
 
-/** Where requests go, and who signs them; without credentials, the library looks for them in its own way. */
+/** Endpoint and credentials. Without `credentials`, the SDK uses its default provider chain. */
 export interface Ec2Access {
   readonly region: string
   readonly endpoint: string | undefined
@@ -12,15 +14,15 @@ export interface Ec2Access {
   readonly profile: string | undefined
 }
 
-/** Asks EC2 once: repeating is for others to decide. */
-export type AskEc2 = <T>(
+/** Sends one request to EC2, without retries. */
+export type SendEc2Request = <T>(
   request: (ec2: EC2, options: { readonly abortSignal: AbortSignal }) => Promise<T>,
   signal: AbortSignal,
 ) => Promise<T>
 
 type Handler = NonNullable<EC2ClientConfig['requestHandler']>
 
-/** A signed request, as the library hands it over. */
+/** A signed request as the SDK passes it to the request handler. */
 interface SignedRequest {
   readonly protocol: string
   readonly hostname: string
@@ -31,21 +33,20 @@ interface SignedRequest {
 }
 
 /**
- * The library of AWS writes, signs and reads the messages; they travel by the agent's own client, which bounds answers and
- * knows whether a request was sent. The library takes 90 MB of memory: this file is loaded with its driver only.
+ * Creates an EC2 client. The AWS SDK serializes, signs and parses messages, but they are sent with the agent's own HTTP
+ * client, which limits response sizes and tracks whether a request was sent. The SDK needs 90 MB of memory, so only the
+ * EC2 driver imports this file.
  */
 export async function createEc2Client(
   { region, credentials, profile, endpoint }: Ec2Access,
   http: CloudHttp,
   clock: Clock,
-): Promise<AskEc2> {
+): Promise<SendEc2Request> {
   const client = new EC2({
     region,
-    ...(profile === undefined ? {} : { profile }),
-    ...(credentials === undefined ? {} : { credentials }),
-    ...(endpoint === undefined ? {} : { endpoint }),
+    ...withoutUndefined({ profile, credentials, endpoint }),
     maxAttempts: 1,
-    // A wrong clock also spoils certificates and tokens of the cluster: its owner has to know.
+    // Surface clock skew instead of hiding it, because it also breaks the cluster's certificates and tokens.
     disableClockSkewCorrection: true,
     requestHandler: createHandler(http, clock),
   })
@@ -59,14 +60,16 @@ export async function createEc2Client(
   }
 }
 
-/** Errors of the library itself: it found no credentials, or no sense in an answer, which leaves open what was done. */
+/**
+ * Converts an SDK error: either no credentials were found, or the response was unparsable and the outcome is unknown.
+ */
 function libraryError(error: unknown): CloudError {
   const { name, message } = error instanceof Error ? error : { name: '', message: String(error) }
   if (!/Credential|Token|Profile/i.test(name)) {
-    return new CloudError('ambiguous', `EC2 answered in an unknown format: ${cloudWords(message)}`)
+    return new CloudError('ambiguous', `EC2 returned a malformed response: ${sanitizeCloudMessage(message)}`)
   }
   return new CloudError('auth', `No credentials for EC2: ${message}`, {
-    hint: 'Set credentials or profile in the settings of this cloud, or give this machine a role.',
+    hint: 'Set credentials or profile in the [ec2] settings, or attach an IAM role to this machine.',
   })
 }
 
@@ -76,29 +79,55 @@ function createHandler(http: CloudHttp, clock: Clock): Handler {
       const { protocol, hostname, port, path, headers, body = '' } = request
       const action = new URLSearchParams(body).get('Action') ?? ''
       const isRepeatable = action !== 'RunInstances'
-      const place = `${hostname}${port === undefined ? '' : `:${port}`}`
-      const answer = await http({
+      const location = `${hostname}${port === undefined ? '' : `:${port}`}`
+      const response = await http({
         method: 'POST',
-        url: `${protocol}//${place}${path}`,
+        url: `${protocol}//${location}${path}`,
         headers,
         body,
         isRepeatable,
         signal,
       })
-      if (answer.status !== 200) throw refusalOf(answer, isRepeatable, clock.now())
-      checkForm(answer, action, isRepeatable)
-      return { response: { statusCode: 200, headers: {}, body: Buffer.from(answer.text) } }
+      if (response.status !== 200) throw refusalOf(response, isRepeatable, clock.now())
+      checkForm(response, action, isRepeatable)
+      return { response: { statusCode: 200, headers: {}, body: Buffer.from(response.text) } }
     },
     updateHttpClientConfig: () => undefined,
     httpHandlerConfigs: () => ({}),
   }
 }
 
-/** The library reads the page of a proxy as a list without entries, and half an answer as a short one. */
-function checkForm({ text }: CloudAnswer, action: string, isRepeatable: boolean): void {
+/**
+ * Rejects incomplete responses. The SDK would parse a proxy's error page as an empty list, and a truncated response as
+ * a shorter one.
+ */
+function checkForm({ text }: CloudResponse, action: string, isRepeatable: boolean): void {
   const start = text.slice(0, 500).replace(/^\s*<\?xml[^>]*>\s*/, '')
   if (start.startsWith(`<${action}Response`) && /(\/|Response)>\s*$/.test(text.slice(-200))) return
-  throw new CloudError(isRepeatable ? 'unavailable' : 'ambiguous', `EC2 sent no complete answer to ${action}`, {
-    hint: 'Check that the endpoint is that of EC2, and not of a web page or proxy.',
+  throw new CloudError(isRepeatable ? 'unavailable' : 'ambiguous', `EC2 returned an incomplete response to ${action}`, {
+    hint: 'Check that endpoint points to the EC2 API, not to a web page or proxy.',
   })
+}
+
+/** Lifetime reported to the SDK. It is short so that the SDK rereads the file and picks up rotated keys. */
+const TTL_MS = 1000
+
+/**
+ * Creates a credential provider for a file in the format of `~/.aws/credentials`.
+ *
+ * @throws {ConfigError} if the file is unreadable, lacks a key, or is readable by other users
+ */
+export async function openKeyFile(path: string, clock: Clock): Promise<NonNullable<EC2ClientConfig['credentials']>> {
+  const read = async () => {
+    const keys = await readKeys(path, ['aws_access_key_id', 'aws_secret_access_key'])
+    const { aws_session_token: sessionToken } = keys
+    return {
+      accessKeyId: keys.aws_access_key_id,
+      secretAccessKey: keys.aws_secret_access_key,
+      ...(sessionToken === undefined ? {} : { sessionToken }),
+      expiration: new Date(clock.now() + TTL_MS),
+    }
+  }
+  await read()
+  return read
 }

@@ -1,9 +1,9 @@
-import { CloudError, type CloudErrorCode, cloudWords } from '../../cloud/cloud-error.ts'
+import { CloudError, type CloudErrorCode, sanitizeCloudMessage } from '../../cloud/cloud-error.ts'
 import { clockSkew } from '../../http/clock-skew.ts'
-import type { CloudAnswer } from '../../http/cloud-http.ts'
+import type { CloudResponse } from '../../http/cloud-http.ts'
 
-/** Words of EC2 for each class; those that are not here are judged by the status of the answer. */
-const CODES: readonly (readonly [code: CloudErrorCode, words: RegExp])[] = [
+/** Maps EC2 error codes to `CloudErrorCode`. Other errors are classified by HTTP status. */
+const CODES: readonly (readonly [code: CloudErrorCode, pattern: RegExp])[] = [
   ['throttled', /^(RequestLimitExceeded|Throttling|ThrottlingException|RequestThrottled|EC2ThrottledException)$/],
   ['quota', /(LimitExceeded|CountExceeded)$/],
   ['capacity', /^(Insufficient\w*(Capacity|Subnet)|UnfulfillableCapacity|SpotMaxPriceTooLow)$/],
@@ -21,48 +21,52 @@ const CODES: readonly (readonly [code: CloudErrorCode, words: RegExp])[] = [
 
 const HINTS: Readonly<Partial<Record<CloudErrorCode, string>>> = {
   auth: 'Check the access key: it may be wrong, deactivated or expired.',
-  denied: 'Compare the rights of the key with those in docs/guides/clouds/ec2.md.',
-  quota: 'Ask AWS for a higher limit (Service Quotas, EC2), or allow this agent fewer machines.',
+  denied: "Check the key's permissions against docs/guides/clouds/ec2.md.",
+  quota: "Request a higher quota from AWS (Service Quotas, EC2), or lower this agent's max_machines.",
 }
 
-/** The error for an answer that is no success. */
-export function refusalOf(answer: CloudAnswer, isRepeatable: boolean, now: number): CloudError {
-  const name = /<Code>([\w.]{1,100})<\/Code>/.exec(answer.text)?.[1]
-  const code = codeOf(name, answer.status, isRepeatable)
-  const skew = code === 'auth' ? clockSkew(answer, now) : undefined
+/** Converts an unsuccessful response to a `CloudError`. */
+export function refusalOf(response: CloudResponse, isRepeatable: boolean, now: number): CloudError {
+  const name = /<Code>([\w.]{1,100})<\/Code>/.exec(response.text)?.[1]
+  const code = codeOf(name, response.status, isRepeatable)
+  const skew = code === 'auth' ? clockSkew(response, now) : undefined
   if (skew !== undefined) {
-    return new CloudError('auth', `EC2 refuses the signature because ${skew} (${name})`, {
-      hint: 'Let NTP set the clock, for example with: timedatectl set-ntp true',
+    return new CloudError('auth', `EC2 rejected the signature because ${skew} (${name})`, {
+      hint: 'Enable NTP, for example with: timedatectl set-ntp true',
     })
   }
   const hint = HINTS[code]
-  const message = `EC2 answered ${name ?? answer.status}: ${wordsOf(answer.text)}`
+  const message = `EC2 returned ${name ?? response.status}: ${extractMessage(response.text)}`
   return new CloudError(code, message, hint === undefined ? {} : { hint })
 }
 
 function codeOf(name: string | undefined, status: number, isRepeatable: boolean): CloudErrorCode {
-  const known = name === undefined ? undefined : CODES.find(([, words]) => words.test(name))
+  const known = name === undefined ? undefined : CODES.find(([, pattern]) => pattern.test(name))
   if (known !== undefined) return known[0]
   if (status === 429) return 'throttled'
-  // A server that fails, or a proxy before it, may have passed the request on.
+  // After a server or proxy error, the request may still have been executed.
   if (status >= 500 || status === 408) return isRepeatable ? 'unavailable' : 'ambiguous'
   return name === undefined ? 'unavailable' : 'invalid'
 }
 
 const ENTITIES: Readonly<Record<string, string>> = { lt: '<', gt: '>', quot: '"', apos: "'", amp: '&' }
 
-/** The message of the error, or the text of a proxy's page. Long runs of base64 may be user-data, and help nobody. */
-function wordsOf(text: string): string {
-  const said = /<Message>([^<]*)<\/Message>/.exec(text)?.[1] ?? text.slice(0, 10_000).replaceAll(/<[^>]{0,200}>/g, ' ')
-  const plain = said.replaceAll(/&(lt|gt|quot|apos|amp);/g, (_, entity: string) => ENTITIES[entity] ?? '')
-  return cloudWords(plain.replaceAll(/[\w+/=-]{40,}/g, '…'))
+/**
+ * Extracts the error message, or the text of a proxy's error page. Long base64 runs are redacted because they may be
+ * user-data.
+ */
+function extractMessage(text: string): string {
+  const rawMessage =
+    /<Message>([^<]*)<\/Message>/.exec(text)?.[1] ?? text.slice(0, 10_000).replaceAll(/<[^>]{0,200}>/g, ' ')
+  const plain = rawMessage.replaceAll(/&(lt|gt|quot|apos|amp);/g, (_, entity: string) => ENTITIES[entity] ?? '')
+  return sanitizeCloudMessage(plain.replaceAll(/[\w+/=-]{40,}/g, '…'))
 }
 
-/** Classes of `StateReason.Code`, which tells why an instance has ended; undefined where its owner has ended it. */
+/** Classifies the `StateReason.Code` of a terminated instance. Returns undefined if its owner terminated it. */
 export function endingCodeOf(reason: string): CloudErrorCode | undefined {
   if (/UserInitiated|InstanceInitiatedShutdown|^Client\.InstanceTerminated/.test(reason)) return undefined
   const name = reason.slice(reason.indexOf('.') + 1)
   if (name.startsWith('SpotInstance')) return 'capacity'
-  if (reason.startsWith('Server.')) return CODES.find(([, words]) => words.test(name))?.[0] ?? 'unavailable'
-  return CODES.find(([, words]) => words.test(name))?.[0] ?? 'invalid'
+  if (reason.startsWith('Server.')) return CODES.find(([, pattern]) => pattern.test(name))?.[0] ?? 'unavailable'
+  return CODES.find(([, pattern]) => pattern.test(name))?.[0] ?? 'invalid'
 }

@@ -1,42 +1,42 @@
 import { type ConfigOf, type Field, type FieldDecoder, integer, oneOf } from '@muster/runtime/config/config.ts'
-import { currency, flavorPrices, interfaceAddress, money, names, optionalText } from '../setting-decoders.ts'
+import { apiUrl, currency, flavorPrices, money, names, optionalText } from '../settings/setting-decoders.ts'
 
 const region: FieldDecoder<string> = (value) =>
   /^[a-z0-9-]{2,40}$/i.test(value) ? { value } : { problem: 'must be a region such as eu-west-1' }
 
-/** Settings of the driver `ec2`. */
+/** Settings of the `ec2` driver. */
 export const EC2_FIELDS = {
   region: { decode: region } as Field<string>,
-  /** Of another server of the same interface; without it, AWS itself. */
-  endpoint: { decode: interfaceAddress, default: undefined } as Field<string | undefined>,
-  /** A file with the certificates (PEM) that sign that of the endpoint. */
+  /** URL of an EC2-compatible API. Defaults to AWS. */
+  endpoint: { decode: apiUrl, default: undefined } as Field<string | undefined>,
+  /** Path of a CA bundle (PEM) for the endpoint. */
   certificates: optionalText,
-  /** A file in the form of `~/.aws/credentials`, mode 0600; its first keys count. */
+  /** Path of a file in the format of `~/.aws/credentials` (mode 0600). The first keys in it are used. */
   credentials: optionalText,
   /**
-   * Of `~/.aws/config`. Without it and without `credentials`: the variables of the environment, the profile `default`, the
-   * role of this machine.
+   * Profile in `~/.aws/config`. If neither this nor `credentials` is set, the SDK tries environment variables, the
+   * `default` profile and the instance role.
    */
   profile: optionalText,
-  /** Instance types to offer, with their prices for one hour. */
+  /** Instance types to use, with optional hourly prices. */
   flavors: { decode: flavorPrices } as Field<ReadonlyMap<string, number | undefined>>,
   currency: { decode: currency, default: 'USD' } as Field<string>,
-  /** Accounts whose images are offered. */
+  /** Accounts whose images appear in the catalog. */
   image_owners: { decode: names, default: ['self'] } as Field<readonly string[]>,
-  /** Names of the images that are offered; `*` stands for any text. */
+  /** Name patterns of the images in the catalog. `*` is a wildcard. */
   images: { decode: names, default: ['*'] } as Field<readonly string[]>,
-  /** Without it, the default subnet of the account. */
+  /** Subnet ID. Defaults to the account's default subnet. */
   subnet: optionalText,
-  /** Ids; without any, the default group of the network. */
+  /** Security group IDs. Defaults to the VPC's default group. */
   security_groups: { decode: names, default: [] } as Field<readonly string[]>,
-  /** Size of the system's disk; without it, the size that the image has. */
+  /** Root volume size. Defaults to the size of the image. */
   disk_gib: { decode: integer(1, 16_384), default: undefined } as Field<number | undefined>,
   disk_type: { decode: oneOf('gp2', 'gp3', 'standard'), default: undefined } as Field<
     'gp2' | 'gp3' | 'standard' | undefined
   >,
-  /** The most that one hour of a spot machine may cost; without it, the price of an ordinary one. */
+  /** Maximum hourly spot price. Defaults to the on-demand price. */
   spot_price: { decode: money, default: undefined } as Field<number | undefined>,
 } as const
 
-/** The settings in their types. */
+/** The decoded settings. */
 export type Ec2Settings = ConfigOf<typeof EC2_FIELDS>

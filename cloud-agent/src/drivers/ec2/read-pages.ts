@@ -1,20 +1,16 @@
 import { CloudError } from '../../cloud/cloud-error.ts'
-import { readAllPages } from '../../http/pages.ts'
+import { readAllPages } from '../../http/pagination.ts'
 
-/** A page of EC2, which may be empty though others follow. */
+/** One page of an EC2 list. A page may be empty even if more follow. */
 export interface TokenPage<T> {
   readonly rows: readonly T[]
   readonly next: string | undefined
 }
 
-/** More empty pages than that in a row lead nowhere. */
+/** Maximum number of consecutive empty pages before the list is considered broken. */
 const MAX_EMPTY_PAGES = 100
 
-/**
- * Reads a list that goes on with tokens to its end.
- *
- * @throws {CloudError} unavailable - the list repeats itself or does not end
- */
+/** Reads all pages of a token-paginated list. @throws {CloudError} unavailable - the list loops or never ends */
 export function readTokenPages<T extends { readonly id: string }>(
   read: (token: string | undefined) => Promise<TokenPage<T>>,
 ): Promise<readonly T[]> {
@@ -26,6 +22,6 @@ export function readTokenPages<T extends { readonly id: string }>(
       token = next
       if (rows.length > 0 || next === undefined) return { rows, isLast: next === undefined }
     }
-    throw new CloudError('unavailable', 'A list of EC2 has no last page')
+    throw new CloudError('unavailable', 'EC2 returned a list with no last page')
   })
 }

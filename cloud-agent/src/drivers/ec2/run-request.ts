@@ -1,33 +1,34 @@
 import type { Image as Ec2Image, RunInstancesCommandInput, TagSpecification } from '@aws-sdk/client-ec2'
-import type { CreateOrder } from '../../cloud/cloud.ts'
+import type { CreateRequest } from '../../cloud/cloud.ts'
 import { AGENT_TAG } from './decode.ts'
 import type { Ec2Settings } from './ec2-settings.ts'
 
 /**
- * The request for one instance. It depends on nothing but its arguments: the place's name is the idempotency token, and
- * EC2 refuses the same token with another request.
+ * Builds the `RunInstances` request. It must be deterministic: the instance name is the idempotency token, and EC2
+ * rejects a reused token with different parameters.
  */
-export function runRequest(order: CreateOrder, image: Ec2Image, settings: Ec2Settings): RunInstancesCommandInput {
-  const { mark, flavor, userData, isSpot } = order
+export function runRequest(request: CreateRequest, image: Ec2Image, settings: Ec2Settings): RunInstancesCommandInput {
+  const { tags, flavor, userData, isSpot } = request
   return {
-    ImageId: order.image,
+    ImageId: request.image,
     InstanceType: flavor as NonNullable<RunInstancesCommandInput['InstanceType']>,
     MinCount: 1,
     MaxCount: 1,
-    ClientToken: mark.name,
+    ClientToken: tags.name,
     UserData: Buffer.from(userData.reveal()).toString('base64'),
-    // The default is to stop: a machine that switches itself off would go on costing.
+    // The default is `stop`, which would keep incurring costs after a machine shuts itself down.
     InstanceInitiatedShutdownBehavior: 'terminate',
-    // User-data holds a join token: with plain requests, a careless proxy in the machine would hand it out.
+    // Require IMDSv2: the user-data contains a join token, which a misconfigured proxy on the machine could otherwise
+    // leak.
     MetadataOptions: { HttpTokens: 'required' },
     BlockDeviceMappings: disksOf(image, settings),
-    NetworkInterfaces: [networkOf(order, settings)],
-    TagSpecifications: tagsOf(order),
+    NetworkInterfaces: [networkOf(request, settings)],
+    TagSpecifications: tagSpecificationsOf(request),
     ...(isSpot ? { InstanceMarketOptions: spotOptions(settings) } : {}),
   }
 }
 
-/** Some images leave their disks behind when the machine ends, and disks cost. */
+/** Sets `DeleteOnTermination` on all volumes, because some images would leave billable volumes behind. */
 function disksOf(image: Ec2Image, { disk_gib: size, disk_type: type }: Ec2Settings) {
   return (image.BlockDeviceMappings ?? []).flatMap(({ DeviceName, Ebs }) => {
     if (DeviceName === undefined || Ebs === undefined) return []
@@ -40,8 +41,11 @@ function disksOf(image: Ec2Image, { disk_gib: size, disk_type: type }: Ec2Settin
   })
 }
 
-/** Whether others get an address for the outside is a matter of the subnet: without one, many could not reach anything. */
-function networkOf({ isPublic }: CreateOrder, { subnet, security_groups: groups }: Ec2Settings) {
+/**
+ * For private machines the subnet decides whether to assign a public IP, since many subnets have no other route to the
+ * internet.
+ */
+function networkOf({ isPublic }: CreateRequest, { subnet, security_groups: groups }: Ec2Settings) {
   return {
     DeviceIndex: 0,
     DeleteOnTermination: true,
@@ -51,10 +55,10 @@ function networkOf({ isPublic }: CreateOrder, { subnet, security_groups: groups 
   }
 }
 
-function tagsOf({ mark }: CreateOrder): TagSpecification[] {
+function tagSpecificationsOf({ tags: { name, agent } }: CreateRequest): TagSpecification[] {
   const tags = [
-    { Key: 'Name', Value: mark.name },
-    { Key: AGENT_TAG, Value: mark.agent },
+    { Key: 'Name', Value: name },
+    { Key: AGENT_TAG, Value: agent },
   ]
   return [
     { ResourceType: 'instance', Tags: tags },

@@ -1,34 +1,37 @@
 import type { SpotPrice } from '@aws-sdk/client-ec2'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { CloudError, type CloudErrorCode } from '../../cloud/cloud-error.ts'
-import type { AskEc2 } from './ec2-client.ts'
+import type { SendEc2Request } from './ec2-client.ts'
 import type { Ec2Settings } from './ec2-settings.ts'
 import { readTokenPages } from './read-pages.ts'
 
 const PAGE_ROWS = 1000
-/** Rights that only prices need, and servers of the interface that know none: machines can be had all the same. */
+/**
+ * Errors that only mean that prices are unavailable: a missing permission, or an API without spot prices. Launches
+ * still work.
+ */
 const NO_PRICES: ReadonlySet<CloudErrorCode> = new Set(['denied', 'invalid'])
 
-/** What an hour of a spot machine costs now, by flavor; without those that EC2 does not tell. */
+/** Fetches the current hourly spot prices by flavor. Flavors without a price are omitted. */
 export async function readSpotPrices(
-  ask: AskEc2,
+  call: SendEc2Request,
   { flavors }: Pick<Ec2Settings, 'flavors'>,
   clock: Pick<Clock, 'now'>,
   signal: AbortSignal,
 ): Promise<ReadonlyMap<string, number>> {
   const now = new Date(clock.now())
-  const question = {
+  const query = {
     InstanceTypes: [...flavors.keys()] as NonNullable<SpotPrice['InstanceType']>[],
     ProductDescriptions: ['Linux/UNIX'],
-    // From now to now: what holds at this moment, without the history.
+    // An empty time range returns the current prices without history.
     StartTime: now,
     EndTime: now,
     MaxResults: PAGE_ROWS,
   }
   try {
     const rows = await readTokenPages(async (NextToken) => {
-      const request = { ...question, ...(NextToken === undefined ? {} : { NextToken }) }
-      const page = await ask((ec2, options) => ec2.describeSpotPriceHistory(request, options), signal)
+      const request = { ...query, ...(NextToken === undefined ? {} : { NextToken }) }
+      const page = await call((ec2, options) => ec2.describeSpotPriceHistory(request, options), signal)
       return { rows: decodeSpotPrices(page.SpotPriceHistory), next: page.NextToken || undefined }
     })
     return highestPrices(rows)
@@ -39,7 +42,7 @@ export async function readSpotPrices(
 }
 
 interface ZonePrice {
-  /** Flavor, zone and time: a price may have changed just now. */
+  /** Flavor, zone and timestamp. The timestamp is included because a price may have just changed. */
   readonly id: string
   readonly flavor: string
   readonly amount: number
@@ -53,7 +56,7 @@ function decodeSpotPrices(prices: readonly SpotPrice[] = []): readonly ZonePrice
   })
 }
 
-/** EC2 chooses the zone, so the dearest one says what a machine costs at most. */
+/** Takes the highest price across zones as an upper bound, because EC2 chooses the zone. */
 function highestPrices(rows: readonly ZonePrice[]): ReadonlyMap<string, number> {
   const highest = new Map<string, number>()
   for (const { flavor, amount } of rows) highest.set(flavor, Math.max(amount, highest.get(flavor) ?? 0))

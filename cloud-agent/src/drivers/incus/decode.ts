@@ -1,15 +1,15 @@
 import { type Static, Type } from 'typebox'
-import type { Image, Instance, InstanceState, PlaceMark, Room } from '../../cloud/cloud.ts'
-import { isPlaceName } from '../../cloud/place-name.ts'
+import type { Image, Instance, InstanceState, InstanceTags, Quota } from '../../cloud/cloud.ts'
+import { isInstanceName } from '../../cloud/instance-name.ts'
 
-/** The key on an instance that names the agent which owns it. */
+/** Instance configuration key for the owning agent. */
 export const AGENT_KEY = 'user.muster-agent'
 
 const text = Type.Optional(Type.String())
 const Texts = Type.Record(Type.String(), Type.String())
 const Devices = Type.Record(Type.String(), Texts)
 
-/** An instance with its state; without one when its server cannot be reached. */
+/** An instance. `state` is missing if its server is unreachable. */
 export const InstanceRow = Type.Object({
   name: Type.String({ minLength: 1 }),
   status: Type.String(),
@@ -33,7 +33,7 @@ export const InstanceRow = Type.Object({
   ),
 })
 
-/** An image; its type is `container` or `virtual-machine`. */
+/** An image. `type` is `container` or `virtual-machine`. */
 export const ImageRow = Type.Object({
   fingerprint: Type.String({ minLength: 1 }),
   type: text,
@@ -41,10 +41,10 @@ export const ImageRow = Type.Object({
   properties: Type.Optional(Type.Union([Type.Null(), Texts])),
 })
 
-/** A profile; only its devices matter. */
+/** A profile. Only its devices are used. */
 export const ProfileRow = Type.Object({ devices: Devices })
 
-/** What a project may have, and has. */
+/** A project's limits and usage. */
 export const ProjectState = Type.Object({
   resources: Type.Record(Type.String(), Type.Object({ Limit: Type.Number(), Usage: Type.Number() })),
 })
@@ -61,27 +61,27 @@ const STATES: Readonly<Record<string, InstanceState>> = {
   Frozen: 'stopped',
 }
 
-/** An instance; its name is its id. Every other status (`Error`, `Aborting`) says that the server cannot tell. */
+/** Decodes an instance, using its name as the ID. Statuses such as `Error` and `Aborting` map to `unknown`. */
 export function decodeInstance({ name, status, created_at, config, state }: Static<typeof InstanceRow>): Instance {
   const createdAt = Date.parse(created_at ?? '')
   const cards = Object.values(state?.network ?? {})
   return {
     id: name,
-    mark: markOf(name, config?.[AGENT_KEY]),
+    tags: tagsOf(name, config?.[AGENT_KEY]),
     state: STATES[status] ?? 'unknown',
     failure: undefined,
     addresses: cards.flatMap(({ addresses }) =>
-      addresses.flatMap((one) => (one.scope === 'global' ? one.address : [])),
+      addresses.flatMap((item) => (item.scope === 'global' ? item.address : [])),
     ),
     createdAt: Number.isNaN(createdAt) ? undefined : createdAt,
   }
 }
 
-function markOf(name: string, agent: string | undefined): PlaceMark | undefined {
-  return isPlaceName(name) && agent !== undefined ? { name, agent } : undefined
+function tagsOf(name: string, agent: string | undefined): InstanceTags | undefined {
+  return isInstanceName(name) && agent !== undefined ? { name, agent } : undefined
 }
 
-/** An image by the names that people have given it; the others follow as tags, with the type. */
+/** Decodes an image. Its first alias becomes the name; the other aliases and the type become tags. */
 export function decodeImage({ fingerprint, type, aliases, properties }: Static<typeof ImageRow>): Image {
   const given = (aliases ?? []).map(({ name }) => name).filter((name) => name !== '')
   const name = given[0] ?? properties?.['description'] ?? fingerprint.slice(0, 12)
@@ -91,11 +91,11 @@ export function decodeImage({ fingerprint, type, aliases, properties }: Static<t
 
 const MIB = 1024 ** 2
 
-/** What is left of the limits of a project; -1 means without limit. */
-export function decodeRoom({ resources }: Static<typeof ProjectState>): Room {
+/** Returns a project's remaining quota. A limit of -1 means unlimited. */
+export function decodeQuota({ resources }: Static<typeof ProjectState>): Quota {
   const left = (name: string, unit = 1) => {
-    const { Limit: most = -1, Usage: used = 0 } = resources[name] ?? {}
-    return most < 0 ? undefined : Math.max(0, Math.floor((most - used) / unit))
+    const { Limit: limit = -1, Usage: used = 0 } = resources[name] ?? {}
+    return limit < 0 ? undefined : Math.max(0, Math.floor((limit - used) / unit))
   }
   return { instances: left('instances'), cpus: left('cpu'), memoryMiB: left('memory', MIB) }
 }

@@ -1,36 +1,36 @@
 import { parseJson } from '@muster/protocol/encoding/json.ts'
 import { type Static, Type } from 'typebox'
 import { CloudError } from '../../cloud/cloud-error.ts'
-import type { CloudAnswer, CloudHttp, CloudRequest } from '../../http/cloud-http.ts'
-import { decodeAnswer } from '../../http/decode-answer.ts'
+import type { CloudHttp, CloudRequest, CloudResponse } from '../../http/cloud-http.ts'
+import { decodeResponse } from '../../http/decode-response.ts'
 import { failureOf, isNotFound, refusalOf, untrusted } from './incus-error.ts'
 
 /** One request to the server. */
 export interface IncusRequest {
   readonly method?: CloudRequest['method']
-  /** Below `/1.0`, with its leading slash; parts are already encoded. */
+  /** URL-encoded path below `/1.0`, with a leading slash. */
   readonly path: string
   readonly query?: Readonly<Record<string, string>>
   readonly body?: unknown
-  /** Whether sending it twice does no harm. @default true */
+  /** Whether the request is safe to retry. @default true */
   readonly isRepeatable?: boolean
-  /** Texts of the body that no message may hold. */
+  /** Strings in the body that must be redacted from error messages. */
   readonly secrets?: readonly string[]
 }
 
-/** The interface of an Incus or LXD server, for one project. */
+/** A client for one project on an Incus or LXD server. */
 export interface IncusClient {
-  /** The server itself. @throws {CloudError} auth - it does not know this client */
+  /** Returns information about the server. @throws {CloudError} auth - the server does not trust this client */
   server(signal: AbortSignal): Promise<IncusServer>
-  /** What the answer holds; undefined when the server says that there is no such thing. */
-  ask(request: IncusRequest, signal: AbortSignal): Promise<unknown>
-  /** An answer that is plain text; undefined when the server has none. */
+  /** Sends a request and returns the response's metadata, or undefined if the resource does not exist. */
+  call(request: IncusRequest, signal: AbortSignal): Promise<unknown>
+  /** Fetches a plain-text resource, or returns undefined if it is unavailable. */
   text(path: string, signal: AbortSignal): Promise<string | undefined>
   /**
-   * Lets the server do something, and waits until it is done.
+   * Starts an asynchronous operation and waits for it to finish.
    *
-   * @returns false when there is no such thing
-   * @throws {CloudError} ambiguous - the server has begun with what must not be repeated, and does not tell how it ended
+   * @returns false if the resource does not exist
+   * @throws {CloudError} ambiguous - an operation that is unsafe to retry has started, but its outcome is unknown
    */
   run(request: IncusRequest, signal: AbortSignal): Promise<boolean>
 }
@@ -41,17 +41,17 @@ const Server = Type.Object({
     Type.Object({ server_name: Type.Optional(Type.String()), server_clustered: Type.Optional(Type.Boolean()) }),
   ),
 })
-/** Who a server is, as far as it tells this client. */
+/** Server information visible to this client. */
 export type IncusServer = Static<typeof Server>
 
 const Operation = Type.Object({ id: Type.String(), status_code: Type.Number(), err: Type.Optional(Type.String()) })
-/** Status codes below are of work that goes on, those above of work that has failed. */
+/** Status code of a successful operation. Lower codes mean in progress, higher codes mean failed. */
 const SUCCESS = 200
-/** Less than what any answer may take. */
+/** Duration of one wait request. It must be shorter than the HTTP response timeout. */
 const WAIT_SECONDS = 30
 const FROM = 'the server'
 
-/** @param endpoint - address of the server, without the version */
+/** Creates the client. @param endpoint - server URL without the API version */
 export function createIncusClient(endpoint: string, project: string, http: CloudHttp): IncusClient {
   const send = ({ method = 'GET', path, query = {}, body, isRepeatable = true }: IncusRequest, signal: AbortSignal) =>
     http({
@@ -63,39 +63,42 @@ export function createIncusClient(endpoint: string, project: string, http: Cloud
     })
 
   const server = async (signal: AbortSignal): Promise<IncusServer> => {
-    const answer = await send({ path: '' }, signal)
-    const found = decodeAnswer(Server, bodyOf(answer, {}).metadata, FROM)
+    const response = await send({ path: '' }, signal)
+    const found = decodeResponse(Server, bodyOf(response, {}).metadata, FROM)
     if (found.auth !== 'trusted') throw untrusted()
     return found
   }
 
-  /** The body; undefined for what does not exist. Strangers and those without a right get the same answer. */
+  /**
+   * Returns the body, or undefined for a missing resource. Untrusted and unauthorized clients get the same status, so
+   * `server` tells them apart.
+   */
   const exchange = async (request: IncusRequest, signal: AbortSignal) => {
-    const answer = await send(request, signal)
-    if (isNotFound(answer)) return undefined
-    if (answer.status === 401 || answer.status === 403) await server(signal)
-    return bodyOf(answer, request)
+    const response = await send(request, signal)
+    if (isNotFound(response)) return undefined
+    if (response.status === 401 || response.status === 403) await server(signal)
+    return bodyOf(response, request)
   }
 
-  /** Waits for the end of an operation. @returns why it has failed; undefined after success */
+  /** Waits for an operation to finish. @returns the error, or undefined on success */
   const finished = async (started: unknown, { secrets = [] }: IncusRequest, signal: AbortSignal) => {
-    let operation = decodeAnswer(Operation, started, FROM)
+    let operation = decodeResponse(Operation, started, FROM)
     while (operation.status_code < SUCCESS) {
       const path = `/operations/${encodeURIComponent(operation.id)}/wait`
-      const answer = await exchange({ path, query: { timeout: String(WAIT_SECONDS) } }, signal)
-      // A server that was restarted has forgotten what it was doing.
-      if (answer === undefined) throw new CloudError('unavailable', 'The server no longer knows this operation')
-      operation = decodeAnswer(Operation, answer.metadata, FROM)
+      const response = await exchange({ path, query: { timeout: String(WAIT_SECONDS) } }, signal)
+      // The server loses its operations when it restarts.
+      if (response === undefined) throw new CloudError('unavailable', 'The server has lost track of this operation')
+      operation = decodeResponse(Operation, response.metadata, FROM)
     }
     return operation.status_code === SUCCESS ? undefined : failureOf(operation.err ?? '', secrets)
   }
 
   return {
     server,
-    ask: async (request, signal) => (await exchange(request, signal))?.metadata,
+    call: async (request, signal) => (await exchange(request, signal))?.metadata,
     async text(path, signal) {
-      const answer = await send({ path }, signal)
-      return answer.status === 200 ? answer.text : undefined
+      const response = await send({ path }, signal)
+      return response.status === 200 ? response.text : undefined
     },
     async run(request, signal) {
       const started = await exchange(request, signal)
@@ -103,7 +106,7 @@ export function createIncusClient(endpoint: string, project: string, http: Cloud
       const failure = await finished(started.metadata, request, signal).catch((cause: unknown) => {
         signal.throwIfAborted()
         if (request.isRepeatable !== false) throw cause
-        throw new CloudError('ambiguous', 'The server started the operation, but does not say how it ended', { cause })
+        throw new CloudError('ambiguous', 'The server started the operation, but its outcome is unknown', { cause })
       })
       if (failure !== undefined) throw failure
       return true
@@ -113,18 +116,18 @@ export function createIncusClient(endpoint: string, project: string, http: Cloud
 
 const JSON_BODY = { 'content-type': 'application/json' }
 
-/** An answer that went well. */
+/** The body of a successful response. */
 interface Body {
   readonly metadata: unknown
 }
 
 function bodyOf(
-  answer: CloudAnswer,
+  response: CloudResponse,
   { isRepeatable = true, secrets = [] }: Pick<IncusRequest, 'isRepeatable' | 'secrets'>,
 ): Body {
-  const isSuccess = answer.status >= 200 && answer.status < 300
-  const body = isSuccess ? parseJson(answer.text) : undefined
+  const isSuccess = response.status >= 200 && response.status < 300
+  const body = isSuccess ? parseJson(response.text) : undefined
   if (typeof body === 'object' && body !== null && 'metadata' in body) return { metadata: body.metadata }
-  // The page of a proxy has the status of a success, too.
-  throw refusalOf(answer, { isRepeatable, secrets })
+  // A proxy's page can have a success status too.
+  throw refusalOf(response, { isRepeatable, secrets })
 }

@@ -1,26 +1,27 @@
 import { readFile } from 'node:fs/promises'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { Type } from 'typebox'
-import type { Cloud, CloudOffer, Instance } from '../../cloud/cloud.ts'
+import type { Cloud, CloudCatalog, Instance } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
 import { createCloudHttp } from '../../http/cloud-http.ts'
-import { decodeAnswer } from '../../http/decode-answer.ts'
-import { readCredentialsFile } from '../credentials-file.ts'
-import { decodeImage, decodeInstance, decodeRoom, ImageRow, InstanceRow, ProjectState } from './decode.ts'
+import { decodeResponse } from '../../http/decode-response.ts'
+import { readCredentialsFile } from '../settings/credentials-file.ts'
+import { decodeImage, decodeInstance, decodeQuota, ImageRow, InstanceRow, ProjectState } from './decode.ts'
 import { createIncusClient, type IncusClient } from './incus-client.ts'
 import { flavorsOf, type IncusSettings } from './incus-settings.ts'
 import { instanceRequest } from './instance-request.ts'
 
-/** There is no limit of its own; this is more than any context needs. */
+/** Maximum user-data size. Incus has no limit, and this is more than any context needs. */
 const MAX_USER_DATA_BYTES = 1024 * 1024
 const CONSOLE_LINES = 40
 const FROM = 'the server'
 
 /**
- * A project of an Incus or LXD server.
+ * Opens the driver for one project on an Incus or LXD server.
  *
- * @throws {ConfigError} credentials or certificates that cannot be read or lack something
+ * @throws {ConfigError} if the credentials or certificates are unreadable or incomplete
  */
 export async function openIncusCloud(settings: IncusSettings, clock: Clock): Promise<Cloud> {
   const { endpoint, credentials, certificates, fingerprint, project } = settings
@@ -28,13 +29,12 @@ export async function openIncusCloud(settings: IncusSettings, clock: Clock): Pro
     clock,
     ...(credentials === undefined ? {} : { clientCertificate: await readClientCertificate(credentials) }),
     ...(certificates === undefined ? {} : { ca: await readFile(certificates, 'utf8') }),
-    ...(fingerprint === undefined ? {} : { fingerprint }),
-    ...(endpoint.socketPath === undefined ? {} : { socketPath: endpoint.socketPath }),
+    ...withoutUndefined({ fingerprint, socketPath: endpoint.socketPath }),
   })
   return createIncusCloud(createIncusClient(endpoint.url, project, http), settings)
 }
 
-/** TLS takes from a file what it needs: the certificate here, the key there. */
+/** Reads one PEM file that contains both certificate and key. TLS picks the block it needs from each option. */
 async function readClientCertificate(path: string) {
   const pem = await readCredentialsFile(path)
   const missing = ['CERTIFICATE', 'PRIVATE KEY'].filter(
@@ -42,30 +42,30 @@ async function readClientCertificate(path: string) {
   )
   if (missing.length === 0) return { certificate: pem, key: pem }
   throw new ConfigError('missing', `${path} has no ${missing.join(' and no ')}`, {
-    hint: `Put certificate and key into it: cat client.crt client.key > ${path}`,
+    hint: `Put both the certificate and the key in it: cat client.crt client.key > ${path}`,
   })
 }
 
 /**
- * The name of an instance is that of its place, and unique in a project: a second one cannot be made. An instance is made
- * first and then started, so a repeated order may find one that only has to be started.
+ * Creates the driver. Instance names are unique per project, so creates are idempotent. An instance is created and then
+ * started, so a retry may only have to start it.
  */
 export function createIncusCloud(
   client: IncusClient,
   settings: Pick<IncusSettings, 'project' | 'profiles' | 'network' | 'public_network' | 'flavors' | 'currency'>,
 ): Cloud {
-  /** Instances that an order is being carried out for: until they are started, the server calls them stopped. */
+  /** Instances that are being created. The server reports them as stopped until they are started. */
   const making = new Set<string>()
   const instanceOf = (row: unknown): Instance => {
-    const instance = decodeInstance(decodeAnswer(InstanceRow, row, FROM))
+    const instance = decodeInstance(decodeResponse(InstanceRow, row, FROM))
     return instance.state === 'stopped' && making.has(instance.id) ? { ...instance, state: 'starting' } : instance
   }
-  const look = async (id: string, signal: AbortSignal) => {
-    const row = await client.ask({ path: pathOf(id), query: { recursion: '1' } }, signal)
+  const get = async (id: string, signal: AbortSignal) => {
+    const row = await client.call({ path: pathOf(id), query: { recursion: '1' } }, signal)
     return row === undefined ? undefined : instanceOf(row)
   }
   const remove = async (id: string, signal: AbortSignal) => {
-    // One that runs cannot be deleted, nor one that is frozen.
+    // A running or frozen instance cannot be deleted.
     await changeState(client, id, 'stop', signal)
     await client.run({ method: 'DELETE', path: pathOf(id) }, signal)
   }
@@ -75,42 +75,42 @@ export function createIncusCloud(
     async account(signal) {
       const { environment: { server_name: name, server_clustered: isCluster = false } = {} } =
         await client.server(signal)
-      // Each member of a cluster tells its own name.
+      // In an Incus cluster each member reports its own name, so the name cannot identify the region.
       return { id: settings.project, region: isCluster ? undefined : name }
     },
-    offer: (signal) => readOffer(client, settings, signal),
-    async create(order, signal) {
-      const { name, agent } = order.mark
+    catalog: (signal) => readCatalog(client, settings, signal),
+    async create(request, signal) {
+      const { name, agent } = request.tags
       making.add(name)
       try {
-        // A full project refuses a name that is taken because it is full, so the name comes first.
-        const former = await look(name, signal)
-        if (former === undefined) {
-          const body = await instanceRequest(client, order, settings, signal)
-          const secrets = [order.userData.reveal()]
+        // Check the name first: a full project reports a quota error even if the instance already exists.
+        const previous = await get(name, signal)
+        if (previous === undefined) {
+          const body = await instanceRequest(client, request, settings, signal)
+          const secrets = [request.userData.reveal()]
           await client.run({ method: 'POST', path: '/instances', body, isRepeatable: false, secrets }, signal)
-        } else if (former.mark?.agent !== agent) {
+        } else if (previous.tags?.agent !== agent) {
           throw new CloudError('conflict', `The instance ${name} belongs to another agent`)
         }
-        if (former?.state !== 'running') await changeState(client, name, 'start', signal)
+        if (previous?.state !== 'running') await changeState(client, name, 'start', signal)
         return name
       } finally {
         making.delete(name)
       }
     },
     find: async ({ name }, _reservation, signal) => {
-      const found = await look(name, signal)
+      const found = await get(name, signal)
       return found === undefined ? [] : [found]
     },
-    look,
+    get,
     async list(signal) {
-      const rows = await client.ask({ path: '/instances', query: { recursion: '2' } }, signal)
-      return decodeAnswer(Type.Array(Type.Unknown()), rows, FROM)
+      const rows = await client.call({ path: '/instances', query: { recursion: '2' } }, signal)
+      return decodeResponse(Type.Array(Type.Unknown()), rows, FROM)
         .map(instanceOf)
-        .filter(({ mark }) => mark !== undefined)
+        .filter(({ tags }) => tags !== undefined)
     },
-    remove,
-    // One that was made but could not be started is in the way of nobody else, and still takes room.
+    delete: remove,
+    // An instance that was created but failed to start still consumes quota.
     release: ({ name }, _reservation, signal) => remove(name, signal),
     async console(id, signal) {
       const text = await client.text(`${pathOf(id)}/console`, signal)
@@ -123,7 +123,7 @@ function pathOf(id: string): string {
   return `/instances/${encodeURIComponent(id)}`
 }
 
-/** Starts or switches off an instance; one that is so already is fine, as is none. */
+/** Starts or stops an instance. Succeeds if it is already in that state or does not exist. */
 async function changeState(client: IncusClient, id: string, action: 'start' | 'stop', signal: AbortSignal) {
   const body = { action, force: action === 'stop', timeout: -1 }
   const request = { method: 'PUT', path: `${pathOf(id)}/state`, body, isRepeatable: action === 'stop' } as const
@@ -133,18 +133,18 @@ async function changeState(client: IncusClient, id: string, action: 'start' | 's
   })
 }
 
-async function readOffer(
+async function readCatalog(
   client: IncusClient,
   settings: Pick<IncusSettings, 'project' | 'flavors' | 'currency'>,
   signal: AbortSignal,
-): Promise<CloudOffer> {
+): Promise<CloudCatalog> {
   const [images, state] = await Promise.all([
-    client.ask({ path: '/images', query: { recursion: '1' } }, signal),
-    client.ask({ path: `/projects/${encodeURIComponent(settings.project)}/state` }, signal),
+    client.call({ path: '/images', query: { recursion: '1' } }, signal),
+    client.call({ path: `/projects/${encodeURIComponent(settings.project)}/state` }, signal),
   ])
   return {
     flavors: flavorsOf(settings),
-    images: decodeAnswer(Type.Array(ImageRow), images, FROM).map(decodeImage),
-    room: decodeRoom(decodeAnswer(ProjectState, state, FROM)),
+    images: decodeResponse(Type.Array(ImageRow), images, FROM).map(decodeImage),
+    quota: decodeQuota(decodeResponse(ProjectState, state, FROM)),
   }
 }

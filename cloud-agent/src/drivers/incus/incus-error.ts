@@ -1,48 +1,48 @@
 import { parseJson } from '@muster/protocol/encoding/json.ts'
-import { CloudError, type CloudErrorCode, cloudWords } from '../../cloud/cloud-error.ts'
-import type { CloudAnswer } from '../../http/cloud-http.ts'
+import { CloudError, type CloudErrorCode, sanitizeCloudMessage } from '../../cloud/cloud-error.ts'
+import type { CloudResponse } from '../../http/cloud-http.ts'
 
-/** What is known of a refused request. */
+/** Context needed to classify a failed request. */
 export interface RefusedRequest {
-  /** Whether an instance may have been made in spite of the answer. */
+  /** Whether the request is safe to retry. If not, it may have created an instance despite the error. */
   readonly isRepeatable: boolean
-  /** What the request held and no message may hold. */
+  /** Strings in the request that must be redacted from error messages. */
   readonly secrets: readonly string[]
 }
 
 const HINTS: Readonly<Partial<Record<CloudErrorCode, string>>> = {
-  auth: 'Let the server trust the certificate in the file of `credentials`: incus config trust add-certificate FILE',
-  denied: 'Check that the certificate is allowed to use the project of the settings.',
-  quota: 'Raise the limits of the project, or allow this agent fewer machines.',
+  auth: "Add the certificate in the `credentials` file to the server's trust store: incus config trust add-certificate FILE",
+  denied: 'Check that the certificate has access to the configured project.',
+  quota: "Raise the project's limits, or lower this agent's max_machines.",
 }
 
-/** The error for an answer that is no success. */
-export function refusalOf(answer: CloudAnswer, { isRepeatable, secrets }: RefusedRequest): CloudError {
-  const said = errorIn(answer)
-  // Whatever stands before the server may have passed the request on.
-  if (said === undefined) {
-    const words = cloudWords(answer.text.slice(0, 10_000).replaceAll(/<[^>]{0,200}>/g, ' '), secrets)
-    return refusal(isRepeatable ? 'unavailable' : 'ambiguous', `The server answered ${answer.status}: ${words}`)
+/** Converts an unsuccessful response to a `CloudError`. */
+export function refusalOf(response: CloudResponse, { isRepeatable, secrets }: RefusedRequest): CloudError {
+  const text = errorIn(response)
+  // The response came from a proxy, which may have forwarded the request.
+  if (text === undefined) {
+    const message = sanitizeCloudMessage(response.text.slice(0, 10_000).replaceAll(/<[^>]{0,200}>/g, ' '), secrets)
+    return refusal(isRepeatable ? 'unavailable' : 'ambiguous', `The server returned ${response.status}: ${message}`)
   }
-  const words = cloudWords(said, secrets)
-  return refusal(codeOf(answer.status, words), `The server answered ${answer.status}: ${words}`)
+  const message = sanitizeCloudMessage(text, secrets)
+  return refusal(codeOf(response.status, message), `The server returned ${response.status}: ${message}`)
 }
 
-/** The error for work that the server has begun and given up: it then removes what there was of it. */
+/** Converts a failed operation to a `CloudError`. The server cleans up after such failures itself. */
 export function failureOf(error: string, secrets: readonly string[]): CloudError {
-  const words = cloudWords(error, secrets)
-  return refusal(codeOf(undefined, words), `The server has given up: ${words}`)
+  const message = sanitizeCloudMessage(error, secrets)
+  return refusal(codeOf(undefined, message), `The operation failed: ${message}`)
 }
 
-/** The error for a client whose certificate the server does not know. */
+/** The error for a client certificate that the server does not trust. */
 export function untrusted(): CloudError {
-  return refusal('auth', 'The server does not trust the certificate of this agent')
+  return refusal('auth', "The server does not trust this agent's certificate")
 }
 
-/** Whether the server itself says that there is no such thing in the project; a missing project is a wrong setting. */
-export function isNotFound(answer: CloudAnswer): boolean {
-  const said = answer.status === 404 ? errorIn(answer) : undefined
-  return said !== undefined && !/project/i.test(said)
+/** Whether the server reports that a resource does not exist. A missing project is a configuration error instead. */
+export function isNotFound(response: CloudResponse): boolean {
+  const text = response.status === 404 ? errorIn(response) : undefined
+  return text !== undefined && !/project/i.test(text)
 }
 
 function refusal(code: CloudErrorCode, message: string): CloudError {
@@ -50,23 +50,25 @@ function refusal(code: CloudErrorCode, message: string): CloudError {
   return new CloudError(code, message, hint === undefined ? {} : { hint })
 }
 
-/** Statuses tell little: a full project is 500, and whatever goes wrong later 400. */
-function codeOf(status: number | undefined, words: string): CloudErrorCode {
-  if (/reached maximum/i.test(words)) return 'quota'
-  if (/already exists|is busy running/i.test(words)) return 'conflict'
-  if (/no space left|cannot allocate memory|no (suitable|available) cluster member/i.test(words)) return 'capacity'
+/**
+ * Classifies mostly by message, because statuses are vague: a full project yields 500, and later failures yield 400.
+ */
+function codeOf(status: number | undefined, message: string): CloudErrorCode {
+  if (/reached maximum/i.test(message)) return 'quota'
+  if (/already exists|is busy running/i.test(message)) return 'conflict'
+  if (/no space left|cannot allocate memory|no (suitable|available) cluster member/i.test(message)) return 'capacity'
   if (status === 401 || status === 403) return 'denied'
   if (status === 429) return 'throttled'
   if (status !== undefined && status < 500) return 'invalid'
-  return NEVER.test(words) ? 'invalid' : 'unavailable'
+  return NEVER.test(message) ? 'invalid' : 'unavailable'
 }
 
-/** What no second try will change: profiles, networks, pools and images that are wrong or missing. */
+/** Matches errors that a retry cannot fix: wrong or missing profiles, networks, pools and images. */
 const NEVER =
   /not found|not provided|doesn't (exist|match)|unknown|invalid|forbidden|not (allowed|supported)|failed parsing/i
 
-/** `{"type": "error", "error_code": 404, "error": "Instance not found"}` */
-function errorIn({ text }: CloudAnswer): string | undefined {
+/** Parses `{"type": "error", "error_code": 404, "error": "Instance not found"}`. */
+function errorIn({ text }: CloudResponse): string | undefined {
   const body = parseJson(text)
   if (typeof body !== 'object' || body === null || !('error' in body)) return undefined
   return typeof body.error === 'string' && body.error !== '' ? body.error : undefined

@@ -1,6 +1,6 @@
-import type { CreateOrder } from '../../cloud/cloud.ts'
+import type { CreateRequest } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
-import { decodeAnswer } from '../../http/decode-answer.ts'
+import { decodeResponse } from '../../http/decode-response.ts'
 import { AGENT_KEY, ImageRow, ProfileRow } from './decode.ts'
 import type { IncusClient } from './incus-client.ts'
 import type { IncusSettings } from './incus-settings.ts'
@@ -8,23 +8,25 @@ import type { IncusSettings } from './incus-settings.ts'
 type Devices = Readonly<Record<string, Readonly<Record<string, string>>>>
 
 /**
- * The body of `POST /1.0/instances` for an order. Whether it is a container or a virtual machine, the image decides.
+ * Builds the body of `POST /1.0/instances`. The image determines whether the instance is a container or a virtual
+ * machine.
  *
- * @throws {CloudError} invalid - no such image or flavor, or a disk without a pool
+ * @throws {CloudError} invalid - unknown image or flavor, or no root disk in the profiles
  */
 export async function instanceRequest(
   client: IncusClient,
-  { mark, flavor: wanted, image, userData, isPublic }: CreateOrder,
+  { tags, flavor: requested, image, userData, isPublic }: CreateRequest,
   settings: Pick<IncusSettings, 'profiles' | 'network' | 'public_network' | 'flavors'>,
   signal: AbortSignal,
 ): Promise<object> {
-  const flavor = settings.flavors.find(({ id }) => id === wanted)
-  if (flavor === undefined) throw new CloudError('invalid', `There is no flavor ${wanted} in the settings of the agent`)
+  const flavor = settings.flavors.find(({ id }) => id === requested)
+  if (flavor === undefined)
+    throw new CloudError('invalid', `Flavor ${requested} is not defined in the agent's settings`)
   const { fingerprint, type = 'container' } = await findImage(client, image, signal)
   const network = isPublic ? (settings.public_network ?? settings.network) : settings.network
   const disk = flavor.diskGiB === undefined ? {} : await diskOf(client, settings.profiles, flavor.diskGiB, signal)
   return {
-    name: mark.name,
+    name: tags.name,
     type,
     source: { type: 'image', fingerprint },
     profiles: settings.profiles,
@@ -32,19 +34,19 @@ export async function instanceRequest(
       'limits.cpu': String(flavor.cpus),
       'limits.memory': `${flavor.memoryMiB}MiB`,
       'cloud-init.user-data': userData.reveal(),
-      [AGENT_KEY]: mark.agent,
+      [AGENT_KEY]: tags.agent,
     },
     devices: { ...disk, ...(network === undefined ? {} : { eth0: { type: 'nic', name: 'eth0', network } }) },
   }
 }
 
 async function findImage(client: IncusClient, image: string, signal: AbortSignal) {
-  const found = await client.ask({ path: `/images/${encodeURIComponent(image)}` }, signal)
-  if (found !== undefined) return decodeAnswer(ImageRow, found, 'the server')
+  const found = await client.call({ path: `/images/${encodeURIComponent(image)}` }, signal)
+  if (found !== undefined) return decodeResponse(ImageRow, found, 'the server')
   throw new CloudError('invalid', `The server has no image ${image}`)
 }
 
-/** The disk of the profiles with another size: a device of the instance replaces theirs as a whole. */
+/** Copies the profiles' root disk with a new size. An instance device replaces the profile's device entirely. */
 async function diskOf(
   client: IncusClient,
   profiles: readonly string[],
@@ -53,12 +55,12 @@ async function diskOf(
 ): Promise<Devices> {
   const found: Record<string, Readonly<Record<string, string>>> = {}
   for (const profile of profiles) {
-    const answer = await client.ask({ path: `/profiles/${encodeURIComponent(profile)}` }, signal)
-    if (answer !== undefined) Object.assign(found, decodeAnswer(ProfileRow, answer, 'the server').devices)
+    const response = await client.call({ path: `/profiles/${encodeURIComponent(profile)}` }, signal)
+    if (response !== undefined) Object.assign(found, decodeResponse(ProfileRow, response, 'the server').devices)
   }
   const disk = Object.entries(found).find(([, { type, path }]) => type === 'disk' && path === '/')
   if (disk !== undefined) return { [disk[0]]: { ...disk[1], size: `${sizeGiB}GiB` } }
-  throw new CloudError('invalid', `None of the profiles has a disk for the system: ${profiles.join(', ')}`, {
+  throw new CloudError('invalid', `None of the profiles has a root disk: ${profiles.join(', ')}`, {
     hint: 'Add one: incus profile device add PROFILE root disk pool=POOL path=/',
   })
 }

@@ -1,20 +1,20 @@
 import type { Secret } from '@muster/protocol/secret.ts'
-import { CloudError, cloudWords } from '../../cloud/cloud-error.ts'
-import type { CloudAnswer, CloudHttp } from '../../http/cloud-http.ts'
-import { type Page, readAllPages } from '../../http/pages.ts'
+import { CloudError, sanitizeCloudMessage } from '../../cloud/cloud-error.ts'
+import type { CloudHttp, CloudResponse } from '../../http/cloud-http.ts'
+import { type Page, readAllPages } from '../../http/pagination.ts'
 import { refusalOf, UNKNOWN_METHOD } from './opennebula-error.ts'
 import { parseXml, textAt, type XmlElement } from './xml.ts'
 import { decodeReply, encodeCall, type RpcValue } from './xml-rpc.ts'
 
-/** One call; its first parameter, the session, is added. */
+/** One XML-RPC call. The client prepends the session parameter. */
 export interface OpennebulaCall {
   readonly method: string
   readonly parameters: readonly RpcValue[]
-  /** False for the one call that must never be sent twice. @default true */
+  /** Whether the call is safe to retry. @default true */
   readonly isRepeatable?: boolean
-  /** Texts of the call that no message may hold. */
+  /** Strings in the call that must be redacted from error messages. */
   readonly secrets?: readonly string[]
-  /** Codes that are no failure here. */
+  /** Error codes to tolerate. */
   readonly allows?: readonly number[]
 }
 
@@ -24,14 +24,14 @@ export interface PoolEntry {
   readonly element: XmlElement
 }
 
-/** The XML-RPC interface with one user's credentials. */
+/** An XML-RPC client authenticated as one user. */
 export interface OpennebulaClient {
-  /** The returned value; undefined for a code in `allows`. */
+  /** Returns the call's result, or undefined for an error code in `allows`. */
   call(call: OpennebulaCall, signal: AbortSignal): Promise<RpcValue | undefined>
   /**
-   * All entries of a pool, page by page; undefined when the server does not know the method.
+   * Reads all pages of a pool. Returns undefined if the server does not support the method.
    *
-   * @param parameters - those behind the two that choose the page
+   * @param parameters - those that follow the two pagination parameters
    */
   pool(
     method: string,
@@ -41,13 +41,13 @@ export interface OpennebulaClient {
   ): Promise<readonly PoolEntry[] | undefined>
 }
 
-/** A machine with its history takes some 15 KB. */
+/** Entries per page. A VM with its history takes about 15 KB. */
 const PAGE_SIZE = 200
 
 export function createOpennebulaClient(endpoint: string, session: Secret, http: CloudHttp): OpennebulaClient {
   const call = async (request: OpennebulaCall, signal: AbortSignal): Promise<RpcValue | undefined> => {
     const { method, parameters, isRepeatable = true, secrets = [], allows = [] } = request
-    const answer = await http({
+    const response = await http({
       method: 'POST',
       url: endpoint,
       headers: { 'content-type': 'text/xml' },
@@ -55,7 +55,7 @@ export function createOpennebulaClient(endpoint: string, session: Secret, http: 
       isRepeatable,
       signal,
     })
-    const [isDone, value, code] = readValues(answer, isRepeatable)
+    const [isDone, value, code] = readValues(response, isRepeatable)
     if (isDone === true) return value
     if (allows.includes(Number(code))) return undefined
     throw refusalOf(Number(code), String(value), isRepeatable, [session.reveal(), ...secrets])
@@ -65,11 +65,11 @@ export function createOpennebulaClient(endpoint: string, session: Secret, http: 
     async pool(method, filter, parameters, signal) {
       let isUnknown = false
       const entries = await readAllPages<PoolEntry>(async ({ offset }): Promise<Page<PoolEntry>> => {
-        // A negative end is the size of the page.
+        // A negative end ID selects pagination and gives the page size.
         const page = [filter, offset, -PAGE_SIZE, ...parameters]
-        const answer = await call({ method, parameters: page, allows: [UNKNOWN_METHOD] }, signal)
-        isUnknown = answer === undefined
-        const rows = isUnknown ? [] : parseXml(String(answer)).children.map(entryOf)
+        const response = await call({ method, parameters: page, allows: [UNKNOWN_METHOD] }, signal)
+        isUnknown = response === undefined
+        const rows = isUnknown ? [] : parseXml(String(response)).children.map(entryOf)
         return { rows, isLast: rows.length === 0 }
       })
       return isUnknown ? undefined : entries
@@ -77,16 +77,19 @@ export function createOpennebulaClient(endpoint: string, session: Secret, http: 
   }
 }
 
-/** Success, value and code; a fault of XML-RPC in the same form. */
-function readValues(answer: CloudAnswer, isRepeatable: boolean): readonly RpcValue[] {
+/** Returns `[success, value, code]`. An XML-RPC fault is mapped to the same shape. */
+function readValues(response: CloudResponse, isRepeatable: boolean): readonly RpcValue[] {
   try {
-    if (answer.status !== 200) {
-      throw new CloudError('unavailable', `The cloud answered ${answer.status}: ${cloudWords(answer.text)}`)
+    if (response.status !== 200) {
+      throw new CloudError(
+        'unavailable',
+        `The cloud returned ${response.status}: ${sanitizeCloudMessage(response.text)}`,
+      )
     }
-    const reply = decodeReply(answer.text)
-    return reply.type === 'fault' ? [false, reply.words, reply.code] : reply.values
+    const reply = decodeReply(response.text)
+    return reply.type === 'fault' ? [false, reply.message, reply.code] : reply.values
   } catch (cause) {
-    // A proxy in between does not know what the cloud has done.
+    // The response may come from a proxy, so the outcome of the call is unknown.
     if (isRepeatable || !(cause instanceof CloudError)) throw cause
     throw new CloudError('ambiguous', cause.message)
   }
@@ -95,5 +98,5 @@ function readValues(answer: CloudAnswer, isRepeatable: boolean): readonly RpcVal
 function entryOf(element: XmlElement): PoolEntry {
   const id = textAt(element, 'ID')
   if (id !== undefined) return { id, element }
-  throw new CloudError('unavailable', `The cloud listed a <${element.name}> without an id`)
+  throw new CloudError('unavailable', `The cloud listed a <${element.name}> without an ID`)
 }

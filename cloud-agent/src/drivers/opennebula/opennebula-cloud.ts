@@ -2,45 +2,49 @@ import { readFile } from 'node:fs/promises'
 import { Secret } from '@muster/protocol/secret.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
-import type { Cloud, Image, Instance, Room } from '../../cloud/cloud.ts'
+import type { Cloud, Image, Instance, Quota } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
 import { type CloudHttp, createCloudHttp } from '../../http/cloud-http.ts'
-import { readCredentialsFile } from '../credentials-file.ts'
+import { readCredentialsFile } from '../settings/credentials-file.ts'
 import { createOpennebulaClient, type OpennebulaClient, type PoolEntry } from './opennebula-client.ts'
-import { NO_SUCH_THING, WRONG_STATE } from './opennebula-error.ts'
+import { NOT_FOUND, WRONG_STATE } from './opennebula-error.ts'
 import type { OpennebulaSettings } from './opennebula-settings.ts'
 import { extraTemplate, instanceOf } from './virtual-machines.ts'
 import { numberAt, parseXml, textAt, type XmlElement } from './xml.ts'
 
-/** Of the database field that holds all of a machine, with room for the rest. */
+/** Maximum user-data size. One database field stores the whole VM, and this leaves space for its other attributes. */
 const MAX_USER_DATA_BYTES = 48 * 1024
-/** Whose entries a pool shows. */
+/** Ownership filters for pool queries. */
 const OWN = -3
 const ALL_READABLE = -2
 const NOT_DONE = -1
 const SELF = -1
 
-/** @throws {ConfigError} credentials that cannot be read, or networks that do not go together */
+/**
+ * Opens the driver for one OpenNebula user.
+ *
+ * @throws {ConfigError} if the credentials cannot be read, or `public_network` is set without `network`
+ */
 export async function openOpennebulaCloud(
   settings: OpennebulaSettings,
   { clock }: { readonly clock: Clock },
 ): Promise<Cloud> {
   if (settings.public_network !== undefined && settings.network === undefined) {
     throw new ConfigError('missing', 'network is missing', {
-      hint: 'With public_network, set network too: both replace the networks of the template.',
+      hint: "If you set public_network, set network too. Together they replace the template's networks.",
     })
   }
   const text = (await readCredentialsFile(settings.credentials)).trim()
   if (!/^[^:\s]+:\S+$/.test(text)) {
-    throw new ConfigError('invalid', `${settings.credentials} must hold one line: user:password`)
+    throw new ConfigError('invalid', `${settings.credentials} must contain one line: user:password`)
   }
   const ca = settings.certificates === undefined ? {} : { ca: await readFile(settings.certificates, 'utf8') }
   return createOpennebulaCloud(settings, new Secret(text), createCloudHttp({ clock, ...ca }))
 }
 
 /**
- * The machines of one user of OpenNebula. An image is a template of the cloud. Names are not unique there and no request
- * has a token, so one without an answer is never repeated.
+ * Creates the driver. Images are OpenNebula VM templates. Names are not unique and there is no idempotency token, so a
+ * create is never retried after a lost response.
  *
  * @param session - `user:password`
  */
@@ -50,14 +54,14 @@ export function createOpennebulaCloud(
   http: CloudHttp,
 ): Cloud {
   const client = createOpennebulaClient(settings.endpoint, session, http)
-  const look = async (id: string, signal: AbortSignal): Promise<Instance | undefined> => {
-    const call = { method: 'one.vm.info', parameters: [Number(id)], allows: [NO_SUCH_THING] }
-    const answer = await client.call(call, signal)
-    return answer === undefined ? undefined : instanceOf(parseXml(String(answer)))
+  const get = async (id: string, signal: AbortSignal): Promise<Instance | undefined> => {
+    const call = { method: 'one.vm.info', parameters: [Number(id)], allows: [NOT_FOUND] }
+    const response = await client.call(call, signal)
+    return response === undefined ? undefined : instanceOf(parseXml(String(response)))
   }
   const list = async (signal: AbortSignal) => {
     const found = (await listMachines(client, signal)).map(instanceOf)
-    return found.filter((instance) => instance?.mark !== undefined).filter((instance) => instance !== undefined)
+    return found.filter((instance) => instance?.tags !== undefined).filter((instance) => instance !== undefined)
   }
   return {
     traits: { maxUserDataBytes: MAX_USER_DATA_BYTES, isCreateRepeatable: false, hasConsoles: false, hasSpot: false },
@@ -65,51 +69,51 @@ export function createOpennebulaCloud(
       const user = await readUser(client, signal)
       return { id: `${textAt(user, 'NAME')} (${textAt(user, 'ID')})`, region: new URL(settings.endpoint).host }
     },
-    async offer(signal) {
+    async catalog(signal) {
       const templates = await client.pool('one.templatepool.info', ALL_READABLE, [], signal)
       return {
         flavors: settings.sizes,
         images: (templates ?? []).map(imageOf),
-        room: roomOf(await readUser(client, signal)),
+        quota: quotaOf(await readUser(client, signal)),
       }
     },
-    async create(order, signal) {
-      const template = /^\d{1,9}$/.test(order.image) ? Number(order.image) : undefined
-      if (template === undefined) throw new CloudError('invalid', `${order.image} is not the id of a template`)
-      const extra = extraTemplate(order, settings)
-      const secrets = [extra, order.userData.reveal(), Buffer.from(order.userData.reveal()).toString('base64')]
-      // Not on hold, and no persistent copy of the template.
-      const parameters = [template, order.mark.name, false, extra, false]
+    async create(request, signal) {
+      const template = /^\d{1,9}$/.test(request.image) ? Number(request.image) : undefined
+      if (template === undefined) throw new CloudError('invalid', `${request.image} is not a template ID`)
+      const extra = extraTemplate(request, settings)
+      const secrets = [extra, request.userData.reveal(), Buffer.from(request.userData.reveal()).toString('base64')]
+      // The two flags: do not put the VM on hold, and do not make a persistent copy of the template.
+      const parameters = [template, request.tags.name, false, extra, false]
       const call = { method: 'one.template.instantiate', parameters, isRepeatable: false, secrets }
       return String(await client.call(call, signal))
     },
-    find: async ({ name }, _, signal) => (await list(signal)).filter(({ mark }) => mark?.name === name),
-    look,
+    find: async ({ name }, _, signal) => (await list(signal)).filter(({ tags }) => tags?.name === name),
+    get,
     list,
-    async remove(id, signal) {
+    async delete(id, signal) {
       const call = { method: 'one.vm.action', parameters: ['terminate-hard', Number(id)] }
-      const answer = await client.call({ ...call, allows: [NO_SUCH_THING, WRONG_STATE] }, signal)
-      if (answer !== undefined) return
-      // Gone, on its way, or in a state that passes.
-      const instance = await look(id, signal)
+      const response = await client.call({ ...call, allows: [NOT_FOUND, WRONG_STATE] }, signal)
+      if (response !== undefined) return
+      // The VM is gone, already terminating, or in a transient state.
+      const instance = await get(id, signal)
       if (instance === undefined || instance.state === 'ending') return
-      throw new CloudError('unavailable', `Machine ${id} cannot be deleted in its present state`)
+      throw new CloudError('unavailable', `Machine ${id} cannot be deleted in its current state`)
     },
-    // Disks and addresses go with their machine.
+    // Disks and addresses are released with the VM.
     release: async () => undefined,
     console: async () => undefined,
   }
 }
 
-/** Very old servers leave the marks out of their list: each machine is asked for then. */
+/** Lists all VMs. Very old servers omit the tags from the list, so each VM is then fetched individually. */
 async function listMachines(client: OpennebulaClient, signal: AbortSignal): Promise<readonly XmlElement[]> {
   const extended = await client.pool('one.vmpool.infoextended', OWN, [NOT_DONE], signal)
   if (extended !== undefined) return extended.map(({ element }) => element)
   const found: XmlElement[] = []
   for (const { id } of (await client.pool('one.vmpool.info', OWN, [NOT_DONE], signal)) ?? []) {
-    const call = { method: 'one.vm.info', parameters: [Number(id)], allows: [NO_SUCH_THING] }
-    const answer = await client.call(call, signal)
-    if (answer !== undefined) found.push(parseXml(String(answer)))
+    const call = { method: 'one.vm.info', parameters: [Number(id)], allows: [NOT_FOUND] }
+    const response = await client.call(call, signal)
+    if (response !== undefined) found.push(parseXml(String(response)))
   }
   return found
 }
@@ -122,8 +126,8 @@ function imageOf({ id, element }: PoolEntry): Image {
   return { id, name: textAt(element, 'NAME') ?? id, tags: [], minDiskGiB: undefined, minMemoryMiB: undefined }
 }
 
-/** The limit of the account itself is -1; then the cloud's default counts. Below that there is none. */
-export function roomOf(user: XmlElement): Room {
+/** Returns the user's remaining quota. A limit of -1 means that the cloud's default applies, and -2 means unlimited. */
+export function quotaOf(user: XmlElement): Quota {
   const left = (name: string) => {
     const own = numberAt(user, 'VM_QUOTA', 'VM', name) ?? -1
     const limit = own === -1 ? (numberAt(user, 'DEFAULT_USER_QUOTA', 'VM_QUOTA', 'VM', name) ?? -2) : own

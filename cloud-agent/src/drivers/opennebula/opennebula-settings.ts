@@ -1,26 +1,24 @@
 import { type ConfigOf, type Field, type FieldDecoder, integer, text } from '@muster/runtime/config/config.ts'
 import type { Flavor } from '../../cloud/cloud.ts'
-import { interfaceAddress, optionalText } from '../setting-decoders.ts'
+import { apiUrl, optionalText } from '../settings/setting-decoders.ts'
 
-/** Decodes `2x4096, 4x8192`: processors and MiB of memory. */
+/** Decodes `2x4096, 4x8192`: CPUs and MiB of memory. */
 const sizes: FieldDecoder<readonly Flavor[]> = (value) => {
   const found = value.split(',').map((size) => /^\s*(\d{1,4})x(\d{2,8})\s*$/.exec(size))
   const flavors = found.flatMap((size) => (size === null ? [] : [flavorOf(Number(size[1]), Number(size[2]))]))
-  const isRight = flavors.length === found.length && flavors.every(({ cpus }) => cpus > 0)
-  return isRight
-    ? { value: flavors }
-    : { problem: 'must be sizes such as 2x4096 (processors x MiB), with commas between' }
+  const isValid = flavors.length === found.length && flavors.every(({ cpus }) => cpus > 0)
+  return isValid ? { value: flavors } : { problem: 'must be comma-separated sizes such as 2x4096 (CPUs x MiB)' }
 }
 
 const network: Field<number | undefined> = { decode: integer(0, 2 ** 31 - 1), default: undefined }
 
-/** Settings of the driver `opennebula`. */
+/** Settings of the `opennebula` driver. */
 export const OPENNEBULA_FIELDS = {
-  /** The XML-RPC interface. */
-  endpoint: { decode: interfaceAddress },
-  /** A file with `user:password` or `user:token`, mode 0600; `~/.one/one_auth` has this form. */
+  /** URL of the XML-RPC API. */
+  endpoint: { decode: apiUrl },
+  /** Path of a file with `user:password` or `user:token` (mode 0600), such as `~/.one/one_auth`. */
   credentials: { decode: text },
-  /** OpenNebula has no flavors: these are offered instead. */
+  /** Flavors for the catalog. OpenNebula has none of its own. */
   sizes: {
     decode: sizes,
     default: [
@@ -30,15 +28,15 @@ export const OPENNEBULA_FIELDS = {
       [8, 16_384],
     ].map(([c = 0, m = 0]) => flavorOf(c, m)),
   },
-  /** Id of the network of all machines; without it, that of the template counts. */
+  /** ID of the network for all machines. Defaults to that of the template. */
   network,
-  /** Id of the network that machines get besides when people reach them from outside. */
+  /** ID of an additional network for public machines. */
   public_network: network,
-  /** A file with the certificates (PEM) that sign that of the cloud. */
+  /** Path of a CA bundle (PEM) for the endpoint. */
   certificates: optionalText,
 } as const
 
-/** The settings in their types. */
+/** The decoded settings. */
 export type OpennebulaSettings = ConfigOf<typeof OPENNEBULA_FIELDS>
 
 function flavorOf(cpus: number, memoryMiB: number): Flavor {

@@ -1,6 +1,6 @@
-import type { CreateOrder, Instance, InstanceFailure, InstanceState, PlaceMark } from '../../cloud/cloud.ts'
-import { CloudError, cloudWords } from '../../cloud/cloud-error.ts'
-import { isPlaceName } from '../../cloud/place-name.ts'
+import type { CreateRequest, Instance, InstanceFailure, InstanceState, InstanceTags } from '../../cloud/cloud.ts'
+import { CloudError, sanitizeCloudMessage } from '../../cloud/cloud-error.ts'
+import { isInstanceName } from '../../cloud/instance-name.ts'
 import { failureOf } from './opennebula-error.ts'
 import type { OpennebulaSettings } from './opennebula-settings.ts'
 import { childAt, numberAt, textAt, type XmlElement } from './xml.ts'
@@ -9,7 +9,7 @@ const PENDING = 1
 const ACTIVE = 3
 const DONE = 6
 
-/** States but ACTIVE, PENDING and DONE. Hold and cloning come before the first start. */
+/** Maps VM states other than ACTIVE, PENDING and DONE. HOLD and CLONING precede the first boot. */
 const STATES: Readonly<Record<number, InstanceState>> = {
   0: 'starting',
   2: 'starting',
@@ -22,7 +22,7 @@ const STATES: Readonly<Record<number, InstanceState>> = {
   11: 'failed',
 }
 
-/** States of an active machine that does not simply run; all others are passing ones of a machine that works. */
+/** Maps the LCM states of an ACTIVE VM. All unlisted ones are transient states of a running VM. */
 const ACTIVE_STATES: Readonly<Record<number, InstanceState>> = {
   0: 'starting',
   1: 'starting',
@@ -37,35 +37,35 @@ const ACTIVE_STATES: Readonly<Record<number, InstanceState>> = {
   40: 'failed',
 }
 
-/** A machine of OpenNebula as the agent sees it; undefined when it is gone. @throws {CloudError} unavailable */
+/** Converts a VM to an instance, or returns undefined if it is gone. @throws {CloudError} unavailable */
 export function instanceOf(vm: XmlElement): Instance | undefined {
   const id = textAt(vm, 'ID')
   const state = numberAt(vm, 'STATE')
   if (id === undefined || state === undefined) {
-    throw new CloudError('unavailable', `The cloud showed a <${vm.name}> without id or state`)
+    throw new CloudError('unavailable', `The cloud returned a <${vm.name}> without an ID or state`)
   }
   if (state === DONE) return undefined
   const seconds = numberAt(vm, 'STIME')
   return {
     id,
-    mark: markOf(vm),
+    tags: tagsOf(vm),
     ...stateOf(vm, state),
     addresses: addressesOf(vm),
     createdAt: seconds === undefined ? undefined : seconds * 1000,
   }
 }
 
-function markOf(vm: XmlElement): PlaceMark | undefined {
+function tagsOf(vm: XmlElement): InstanceTags | undefined {
   const name = textAt(vm, 'USER_TEMPLATE', 'MUSTER_NAME')
   const agent = textAt(vm, 'USER_TEMPLATE', 'MUSTER_AGENT')
-  return name === undefined || agent === undefined || !isPlaceName(name) ? undefined : { name, agent }
+  return name === undefined || agent === undefined || !isInstanceName(name) ? undefined : { name, agent }
 }
 
 function stateOf(vm: XmlElement, state: number): Pick<Instance, 'state' | 'failure'> {
   const noHost = textAt(vm, 'USER_TEMPLATE', 'SCHED_MESSAGE')
   if (state === PENDING) {
-    // The scheduler has looked, and no host has room: it would wait for as long as that lasts.
-    const failure: InstanceFailure = { code: 'capacity', words: cloudWords(noHost ?? '') }
+    // A scheduler message means that no host has capacity. The VM would stay pending indefinitely.
+    const failure: InstanceFailure = { code: 'capacity', message: sanitizeCloudMessage(noHost ?? '') }
     return noHost === undefined ? { state: 'starting', failure: undefined } : { state: 'failed', failure }
   }
   const now = state === ACTIVE ? (ACTIVE_STATES[numberAt(vm, 'LCM_STATE') ?? 0] ?? 'running') : STATES[state]
@@ -79,11 +79,11 @@ function addressesOf(vm: XmlElement): readonly string[] {
 }
 
 /**
- * What a machine has besides its template, in OpenNebula's own form. Each attribute replaces all of that name in the
- * template: its CONTEXT and, where networks are set, its network cards.
+ * Builds the attributes to merge into the VM template, in OpenNebula's syntax. Each replaces all template attributes
+ * with the same name, including CONTEXT and, if networks are configured, the NICs.
  */
 export function extraTemplate(
-  { mark, flavor, userData, isPublic }: Pick<CreateOrder, 'mark' | 'flavor' | 'userData' | 'isPublic'>,
+  { tags, flavor, userData, isPublic }: Pick<CreateRequest, 'tags' | 'flavor' | 'userData' | 'isPublic'>,
   { sizes, network, public_network }: Pick<OpennebulaSettings, 'sizes' | 'network' | 'public_network'>,
 ): string {
   const size = sizes.find(({ id }) => id === flavor)
@@ -92,7 +92,7 @@ export function extraTemplate(
   }
   const context = {
     NETWORK: 'YES',
-    SET_HOSTNAME: mark.name,
+    SET_HOSTNAME: tags.name,
     USER_DATA: Buffer.from(userData.reveal()).toString('base64'),
     USERDATA_ENCODING: 'base64',
   }
@@ -101,8 +101,8 @@ export function extraTemplate(
     attribute('CPU', String(size.cpus)),
     attribute('VCPU', String(size.cpus)),
     attribute('MEMORY', String(size.memoryMiB)),
-    attribute('MUSTER_NAME', mark.name),
-    attribute('MUSTER_AGENT', mark.agent),
+    attribute('MUSTER_NAME', tags.name),
+    attribute('MUSTER_AGENT', tags.agent),
     vector('CONTEXT', context),
     ...networks.map((id) => vector('NIC', { NETWORK_ID: String(id) })),
   ].join('\n')
@@ -113,7 +113,7 @@ function vector(name: string, values: Readonly<Record<string, string>>): string 
   return `${name}=[${pairs.join(',')}]`
 }
 
-/** None of the values has a quote, a backslash or a dollar sign. */
+/** No escaping is needed: the values never contain quotes, backslashes or dollar signs. */
 function attribute(name: string, value: string): string {
   return `${name}="${value}"`
 }

@@ -1,21 +1,21 @@
 import { CloudError } from '../../cloud/cloud-error.ts'
 import { childAt, escapeXml, parseXml, type XmlElement } from './xml.ts'
 
-/** A parameter or a returned value. */
+/** An XML-RPC parameter or return value. */
 export type RpcValue = string | number | boolean
 
-/** What the server returned: its values, or why it did not understand the call. */
+/** An XML-RPC response: either return values or a fault. */
 export type RpcReply =
   | { readonly type: 'values'; readonly values: readonly RpcValue[] }
-  | { readonly type: 'fault'; readonly code: number; readonly words: string }
+  | { readonly type: 'fault'; readonly code: number; readonly message: string }
 
-/** The body of a call; numbers are whole. */
+/** Encodes a method call. Numbers must be integers. */
 export function encodeCall(method: string, parameters: readonly RpcValue[]): string {
   const params = parameters.map((value) => `<param><value>${encodeValue(value)}</value></param>`).join('')
   return `<?xml version="1.0"?><methodCall><methodName>${method}</methodName><params>${params}</params></methodCall>`
 }
 
-/** @throws {CloudError} unavailable - it is no answer of XML-RPC */
+/** Decodes a method response. @throws {CloudError} unavailable - the text is not an XML-RPC response */
 export function decodeReply(text: string): RpcReply {
   const reply = parseXml(text)
   const fault = childAt(reply, 'fault', 'value', 'struct')
@@ -24,7 +24,7 @@ export function decodeReply(text: string): RpcReply {
   if (reply.name === 'methodResponse' && values !== undefined) {
     return { type: 'values', values: values.children.map(decodeValue) }
   }
-  throw new CloudError('unavailable', `The cloud answered with <${reply.name}> instead of the result of a call`)
+  throw new CloudError('unavailable', `The cloud returned <${reply.name}> instead of an XML-RPC response`)
 }
 
 function encodeValue(value: RpcValue): string {
@@ -46,17 +46,17 @@ function decodeValue(value: XmlElement): RpcValue {
     case 'double':
       return Number(typed.text)
     default:
-      throw new CloudError('unavailable', `The cloud answered with a value of the unknown type ${typed.name}`)
+      throw new CloudError('unavailable', `The cloud returned a value of unknown type ${typed.name}`)
   }
 }
 
 function decodeFault({ children }: XmlElement): RpcReply {
   const member = (name: string) => {
     const value = childAt(
-      children.find((one) => childAt(one, 'name')?.text === name),
+      children.find((item) => childAt(item, 'name')?.text === name),
       'value',
     )
     return value === undefined ? '' : decodeValue(value)
   }
-  return { type: 'fault', code: Number(member('faultCode')), words: String(member('faultString')) }
+  return { type: 'fault', code: Number(member('faultCode')), message: String(member('faultString')) }
 }

@@ -1,10 +1,10 @@
 import { SaxesParser } from 'saxes'
 import { CloudError } from '../../cloud/cloud-error.ts'
 
-/** An element; attributes are dropped, as OpenNebula uses none. */
+/** An XML element. Attributes are dropped, because OpenNebula uses none. */
 export interface XmlElement {
   readonly name: string
-  /** Its own text, without that of its children. */
+  /** The element's own text, excluding that of its children. */
   readonly text: string
   readonly children: readonly XmlElement[]
 }
@@ -14,18 +14,18 @@ interface OpenElement extends XmlElement {
   readonly children: OpenElement[]
 }
 
-/** Far more than OpenNebula nests. */
+/** Maximum nesting depth, far beyond what OpenNebula produces. */
 const MAX_DEPTH = 32
-/** A page of machines has some 20,000. */
+/** Maximum number of elements. A page of VMs has about 20,000. */
 const MAX_ELEMENTS = 1_000_000
-/** XML has no way to write these, and OpenNebula copies them from what users have typed. */
+/** Characters that are illegal in XML, but that OpenNebula copies from user input anyway. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for
 const UNWRITABLE = /[\u0000-\u0008\u000b\u000c\u000e-\u001f\ufffe\uffff]/g
 
 /**
- * Reads one XML document. Document types are refused, so there is nothing to expand and nothing to fetch.
+ * Parses an XML document. DOCTYPEs are rejected, which rules out entity expansion and external fetches.
  *
- * @throws {CloudError} unavailable - it is no XML, or nested or divided beyond measure
+ * @throws {CloudError} unavailable - the text is not XML, or exceeds the depth or element limit
  */
 export function parseXml(text: string): XmlElement {
   const top: OpenElement = { name: '', text: '', children: [] }
@@ -53,29 +53,29 @@ export function parseXml(text: string): XmlElement {
   return root ?? refuse(new Error('it is empty'))
 }
 
-/** The element at a path of names below another one. */
+/** Returns the descendant at a path of element names. */
 export function childAt(element: XmlElement | undefined, ...path: readonly string[]): XmlElement | undefined {
   return path.reduce((at, name) => at?.children.find((child) => child.name === name), element)
 }
 
-/** The text at a path; undefined when there is none, or an empty one. */
+/** Returns the text at a path, or undefined if it is missing or empty. */
 export function textAt(element: XmlElement | undefined, ...path: readonly string[]): string | undefined {
   return childAt(element, ...path)?.text.trim() || undefined
 }
 
-/** The number at a path; undefined when there is none. */
+/** Returns the number at a path, or undefined if there is none. */
 export function numberAt(element: XmlElement | undefined, ...path: readonly string[]): number | undefined {
   const text = textAt(element, ...path)
   return text === undefined || Number.isNaN(Number(text)) ? undefined : Number(text)
 }
 
-/** Text as the content of an element. */
+/** Escapes text for use as element content. */
 export function escapeXml(text: string): string {
   return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;')
 }
 
 function refuse({ message }: Error): never {
-  throw new CloudError('unavailable', `The answer of the cloud is not XML: ${message}`, {
-    hint: 'Check that endpoint is the address of the XML-RPC interface, not of a web page or proxy.',
+  throw new CloudError('unavailable', `The cloud's response is not valid XML: ${message}`, {
+    hint: 'Check that endpoint points to the XML-RPC API, not to a web page or proxy.',
   })
 }

@@ -4,12 +4,12 @@ import { createMutex } from '@muster/runtime/async/mutex.ts'
 import { type Static, Type } from 'typebox'
 import { CloudError } from '../../cloud/cloud-error.ts'
 import type { CloudHttp } from '../../http/cloud-http.ts'
-import { decodeAnswer } from '../../http/decode-answer.ts'
+import { decodeResponse } from '../../http/decode-response.ts'
 import type { Named, OpenstackCredentials, PasswordLogin } from './openstack-credentials.ts'
 import { refusalOf } from './openstack-error.ts'
 import { explainProject } from './usable-projects.ts'
 
-/** The services that are used, by their types in the catalog. */
+/** The OpenStack services that the driver uses, by their type in the Keystone catalog. */
 export type ServiceType = 'compute' | 'network' | 'image'
 
 const Token = Type.Object({
@@ -35,36 +35,36 @@ const Token = Type.Object({
 
 type Catalog = NonNullable<Static<typeof Token>['token']['catalog']>
 
-/** The result of signing in. */
+/** An authenticated Keystone session. */
 export interface Session {
   readonly token: Secret
   readonly project: { readonly id: string; readonly name: string }
-  /** Names of what the user is in the project; empty when keystone does not tell. */
+  /** The user's roles in the project. Empty if Keystone does not report them. */
   readonly roles: readonly string[]
   readonly region: string
-  /** Where each service is, with its version. */
+  /** The versioned base URL of each service. */
   readonly services: Readonly<Record<ServiceType, string>>
 }
 
-/** Which of the addresses in the catalog are used. */
+/** Selects which endpoints in the Keystone catalog to use. */
 export interface CatalogChoice {
   readonly region: string | undefined
   readonly interface: 'public' | 'internal' | 'admin'
 }
 
-/** Keeps one session for all requests. */
+/** Shares one session among all requests. */
 export interface Keystone {
-  /** The session; signs in when there is none yet, or when the one there is was `refused`. */
+  /** Returns the session. Authenticates first if there is none, or if the current one was passed as `refused`. */
   session(refused: Session | undefined, signal: AbortSignal): Promise<Session>
 }
 
-/** @throws {CloudError} auth, denied - no project; invalid - the catalog lacks a service */
+/** Creates the session cache. @throws {CloudError} auth; denied - no project; invalid - the catalog lacks a service */
 export function createKeystone(credentials: OpenstackCredentials, choice: CatalogChoice, http: CloudHttp): Keystone {
-  const inTurn = createMutex()
+  const mutex = createMutex()
   let current: Session | undefined
   return {
     session: (refused, signal) =>
-      inTurn(async () => {
+      mutex(async () => {
         if (current === undefined || current === refused) current = await signIn(credentials, choice, http, signal)
         return current
       }),
@@ -86,22 +86,22 @@ async function signIn(
       isRepeatable: true,
       signal,
     })
-  const answer = await requestToken(signInBody(credentials))
+  const response = await requestToken(signInBody(credentials))
   const { login } = credentials
   const secret = login.type === 'password' ? login.password : login.secret
-  if (answer.status !== 201) {
-    if (answer.status === 401 && login.type === 'password') {
+  if (response.status !== 201) {
+    if (response.status === 401 && login.type === 'password') {
       const signInWithout = () => requestToken({ auth: { identity: passwordOf(login), scope: 'unscoped' } })
       const reason = await explainProject(credentials, login, signInWithout, http, signal)
       if (reason !== undefined) throw reason
     }
-    throw refusalOf(answer, { service: 'keystone', isRepeatable: true, secrets: [secret.reveal()] })
+    throw refusalOf(response, { service: 'keystone', isRepeatable: true, secrets: [secret.reveal()] })
   }
-  const { token } = decodeAnswer(Token, parseJson(answer.text), 'keystone')
-  const text = answer.headers['x-subject-token']
-  if (typeof text !== 'string') throw new CloudError('unavailable', 'keystone gave no token')
+  const { token } = decodeResponse(Token, parseJson(response.text), 'keystone')
+  const text = response.headers['x-subject-token']
+  if (typeof text !== 'string') throw new CloudError('unavailable', 'keystone returned no token')
   if (token.project === undefined) {
-    throw new CloudError('denied', 'These credentials belong to no project', {
+    throw new CloudError('denied', 'These credentials are not scoped to a project', {
       hint: 'Set OS_PROJECT_NAME or OS_PROJECT_ID.',
     })
   }
@@ -109,7 +109,7 @@ async function signIn(
   return { token: new Secret(text), project: token.project, roles, ...chooseServices(token.catalog ?? [], choice) }
 }
 
-/** The body of `POST /v3/auth/tokens`. */
+/** Builds the body of `POST /v3/auth/tokens`. */
 export function signInBody({ login }: OpenstackCredentials): unknown {
   if (login.type === 'application-credential') {
     const credential = { id: login.id, secret: login.secret.reveal() }
@@ -122,27 +122,31 @@ function passwordOf({ user, password }: PasswordLogin): object {
   return { methods: ['password'], password: { user: { ...named(user), password: password.reveal() } } }
 }
 
-function named(one: Named): object {
-  return 'id' in one ? { id: one.id } : { name: one.name, domain: one.domain }
+function named(item: Named): object {
+  return 'id' in item ? { id: item.id } : { name: item.name, domain: item.domain }
 }
 
-/** @throws {CloudError} invalid - a service is missing, or no region is chosen where there are several */
+/**
+ * Picks the region and service endpoints from the catalog.
+ *
+ * @throws {CloudError} invalid - a service is missing, or there are several regions and none is configured
+ */
 export function chooseServices(catalog: Catalog, choice: CatalogChoice): Pick<Session, 'region' | 'services'> {
-  const endpoints = catalog.flatMap(({ type, endpoints: all }) => all.map((one) => ({ type, ...one })))
+  const endpoints = catalog.flatMap(({ type, endpoints: all }) => all.map((item) => ({ type, ...item })))
   const regions = new Set(endpoints.filter(({ type }) => type === 'compute').map(({ region }) => region ?? ''))
   const region = choice.region ?? (regions.size === 1 ? [...regions][0] : undefined)
   if (region === undefined || !regions.has(region)) {
-    throw new CloudError('invalid', `The account has ${regions.size} regions with machines`, {
+    throw new CloudError('invalid', `The account has ${regions.size} compute regions`, {
       hint: `Set region to one of: ${[...regions].join(', ') || '(none)'}.`,
     })
   }
-  const find = (wanted: ServiceType) => {
+  const find = (requested: ServiceType) => {
     const found = endpoints.find(
-      (one) => one.type === wanted && (one.region ?? '') === region && one.interface === choice.interface,
+      (item) => item.type === requested && (item.region ?? '') === region && item.interface === choice.interface,
     )
-    if (found !== undefined) return serviceRoot(wanted, found.url)
-    throw new CloudError('invalid', `Region ${region} has no ${choice.interface} address for ${wanted}`, {
-      hint: 'Set interface to another one.',
+    if (found !== undefined) return serviceRoot(requested, found.url)
+    throw new CloudError('invalid', `Region ${region} has no ${choice.interface} endpoint for ${requested}`, {
+      hint: 'Set interface to a different value.',
     })
   }
   return { region, services: { compute: find('compute'), network: find('network'), image: find('image') } }
@@ -150,7 +154,7 @@ export function chooseServices(catalog: Catalog, choice: CatalogChoice): Pick<Se
 
 const VERSIONS: Readonly<Record<ServiceType, string>> = { compute: 'v2.1', network: 'v2.0', image: 'v2' }
 
-/** Catalogs give addresses with or without the version, those of nova sometimes with the project behind it. */
+/** Normalizes an endpoint URL. Catalogs list them with or without a version, and Nova's may end in a project ID. */
 export function serviceRoot(type: ServiceType, address: string): string {
   return `${address.replace(/\/+$/, '').replace(/\/v\d[\d.]*(\/[^/]+)?$/, '')}/${VERSIONS[type]}`
 }

@@ -1,9 +1,9 @@
 import { parseJson } from '@muster/protocol/encoding/json.ts'
 import { Type } from 'typebox'
 import { CloudError } from '../../cloud/cloud-error.ts'
-import type { CloudAnswer, CloudHttp, CloudRequest } from '../../http/cloud-http.ts'
-import { decodeAnswer } from '../../http/decode-answer.ts'
-import { readAllPages } from '../../http/pages.ts'
+import type { CloudHttp, CloudRequest, CloudResponse } from '../../http/cloud-http.ts'
+import { decodeResponse } from '../../http/decode-response.ts'
+import { readAllPages } from '../../http/pagination.ts'
 import type { Keystone, ServiceType, Session } from './keystone.ts'
 import { refusalOf } from './openstack-error.ts'
 
@@ -11,27 +11,27 @@ import { refusalOf } from './openstack-error.ts'
 export interface OpenstackRequest {
   readonly service: ServiceType
   readonly method?: CloudRequest['method']
-  /** Below the version, with its leading slash; parts are already encoded. */
+  /** URL-encoded path below the versioned base URL, with a leading slash. */
   readonly path: string
   readonly body?: unknown
-  /** False for the one request that must never be sent twice. @default true */
+  /** Whether the request is safe to retry. @default true */
   readonly isRepeatable?: boolean
-  /** Texts of the body that no message may hold. */
+  /** Strings in the body that must be redacted from error messages. */
   readonly secrets?: readonly string[]
-  /** Answers that are no failure here. */
+  /** HTTP error statuses to tolerate. */
   readonly allows?: readonly number[]
 }
 
-/** The services of one project. */
+/** A client for the services of one project. */
 export interface OpenstackClient {
-  /** Signs in anew. */
+  /** Authenticates again and returns the new session. */
   signIn(signal: AbortSignal): Promise<Session>
-  /** The parsed body, null for an empty one; undefined only for a status in `allows`. */
-  ask(request: OpenstackRequest, signal: AbortSignal): Promise<unknown>
+  /** Sends a request and returns the parsed body: null if it is empty, undefined for a status in `allows`. */
+  call(request: OpenstackRequest, signal: AbortSignal): Promise<unknown>
   /**
-   * All entries of a collection; none for a status in `allows`.
+   * Reads all pages of a collection. Returns an empty list for a status in `allows`.
    *
-   * @param key - where the answer has them: `servers`
+   * @param key - the response field that has the entries, such as `servers`
    */
   list(
     request: Pick<OpenstackRequest, 'service' | 'path' | 'allows'> & { readonly key: string },
@@ -40,12 +40,12 @@ export interface OpenstackClient {
 }
 
 const Row = Type.Object({ id: Type.String() })
-/** An entry of a collection, before its other fields are looked at. */
+/** An entry of a collection, before its other fields are validated. */
 export interface Row {
   readonly id: string
 }
 
-/** The newest microversion of nova that this driver was tried with, and the first with tags at creation. */
+/** The supported range of Nova microversions: the newest one tested, and the first that accepts tags at creation. */
 const NEWEST = 90
 const OLDEST = 52
 const PAGE_SIZE = 1000
@@ -54,10 +54,10 @@ const Version = Type.Object({ version: Type.Object({ version: Type.String({ patt
 
 export function createOpenstackClient(keystone: Keystone, http: CloudHttp): OpenstackClient {
   let last: Session | undefined
-  /** Of nova, once it was asked. */
+  /** Nova's microversion, once negotiated. */
   let microversion: string | undefined
 
-  const send = async (session: Session, request: OpenstackRequest, signal: AbortSignal): Promise<CloudAnswer> => {
+  const send = async (session: Session, request: OpenstackRequest, signal: AbortSignal): Promise<CloudResponse> => {
     const { service, method = 'GET', path, body, isRepeatable = true } = request
     return http({
       method,
@@ -76,50 +76,51 @@ export function createOpenstackClient(keystone: Keystone, http: CloudHttp): Open
     })
   }
 
-  const ask = async (request: OpenstackRequest, signal: AbortSignal): Promise<unknown> => {
+  const call = async (request: OpenstackRequest, signal: AbortSignal): Promise<unknown> => {
     last = await keystone.session(undefined, signal)
-    let answer = await send(last, request, signal)
-    if (answer.status === 401) {
-      // Tokens end, and a cloud may forget them: nothing was carried out.
+    let response = await send(last, request, signal)
+    if (response.status === 401) {
+      // The token has expired or was revoked. The request had no effect, so it is safe to resend.
       last = await keystone.session(last, signal)
-      answer = await send(last, request, signal)
+      response = await send(last, request, signal)
     }
     const { service, isRepeatable = true, secrets = [], allows = [] } = request
-    if (allows.includes(answer.status)) return undefined
-    if (answer.status < 200 || answer.status >= 300) throw refusalOf(answer, { service, isRepeatable, secrets })
-    const body = answer.text === '' ? null : parseJson(answer.text)
-    // The page of a proxy is neither a success nor a "not found".
+    if (allows.includes(response.status)) return undefined
+    if (response.status < 200 || response.status >= 300) throw refusalOf(response, { service, isRepeatable, secrets })
+    const body = response.text === '' ? null : parseJson(response.text)
+    // A body that is not JSON comes from a proxy, and means neither success nor "not found".
     if (body !== undefined) return body
-    throw new CloudError(isRepeatable ? 'unavailable' : 'ambiguous', `The answer of ${service} is not JSON`)
+    throw new CloudError(isRepeatable ? 'unavailable' : 'ambiguous', `The response from ${service} is not JSON`)
   }
 
-  const askWithVersion = async (request: OpenstackRequest, signal: AbortSignal): Promise<unknown> => {
+  const sendWithVersion = async (request: OpenstackRequest, signal: AbortSignal): Promise<unknown> => {
     if (request.service === 'compute') {
-      microversion ??= chooseMicroversion(await ask({ service: 'compute', path: '/' }, signal))
+      microversion ??= chooseMicroversion(await call({ service: 'compute', path: '/' }, signal))
     }
-    return ask(request, signal)
+    return call(request, signal)
   }
 
   return {
     signIn: (signal) => keystone.session(last, signal),
-    ask: askWithVersion,
+    call: sendWithVersion,
     list: ({ service, path, key, allows = [] }, signal) =>
       readAllPages(async ({ after }) => {
-        // The links to further pages lead to hosts that may not be reachable from here; their marker is the last id.
+        // Build the marker from the last ID, because the next-page links may point to hosts that are unreachable from
+        // here.
         const marker = after === undefined ? '' : `&marker=${encodeURIComponent(after.id)}`
         const start = `${path}${path.includes('?') ? '&' : '?'}limit=${PAGE_SIZE}${marker}`
-        const answer = await askWithVersion({ service, path: start, allows }, signal)
-        if (answer === undefined) return { rows: [], isLast: true }
+        const response = await sendWithVersion({ service, path: start, allows }, signal)
+        if (response === undefined) return { rows: [], isLast: true }
         const Rows = Type.Object({ [key]: Type.Array(Row) })
-        const rows = decodeAnswer(Rows, answer, service)[key] ?? []
-        return { rows, isLast: rows.length === 0 || !hasNextPage(answer, key) }
+        const rows = decodeResponse(Rows, response, service)[key] ?? []
+        return { rows, isLast: rows.length === 0 || !hasNextPage(response, key) }
       }),
   }
 }
 
-/** `servers_links: [{"rel": "next", …}]`, or `next` in glance. */
-function hasNextPage(answer: unknown, key: string): boolean {
-  const { next, [`${key}_links`]: links } = answer as Readonly<Record<string, unknown>>
+/** Checks for `servers_links: [{"rel": "next", …}]`, or for Glance's `next`. */
+function hasNextPage(response: unknown, key: string): boolean {
+  const { next, [`${key}_links`]: links } = response as Readonly<Record<string, unknown>>
   return typeof next === 'string' || (Array.isArray(links) && links.some((link: unknown) => isNext(link)))
 }
 
@@ -127,12 +128,16 @@ function isNext(link: unknown): boolean {
   return typeof link === 'object' && link !== null && 'rel' in link && link.rel === 'next'
 }
 
-/** @throws {CloudError} invalid - nova is older than that of 2017 */
-export function chooseMicroversion(answer: unknown): string {
-  const { version } = decodeAnswer(Version, answer, 'compute').version
+/**
+ * Picks the newest microversion that both sides support.
+ *
+ * @throws {CloudError} invalid - Nova is older than Pike (2017)
+ */
+export function chooseMicroversion(response: unknown): string {
+  const { version } = decodeResponse(Version, response, 'compute').version
   const newest = Number(version.split('.')[1] ?? 0)
   if (newest >= OLDEST) return `2.${Math.min(newest, NEWEST)}`
-  throw new CloudError('invalid', `The compute service of this cloud knows version ${version || '2.0'} only`, {
+  throw new CloudError('invalid', `This cloud's compute service only supports version ${version || '2.0'}`, {
     hint: `Muster needs 2.${OLDEST} (OpenStack Pike, 2017) or newer.`,
   })
 }

@@ -1,13 +1,13 @@
 import { readFile } from 'node:fs/promises'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { Type } from 'typebox'
-import type { Cloud, CreateOrder } from '../../cloud/cloud.ts'
+import type { Cloud, CreateRequest } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
 import { type CloudHttp, createCloudHttp } from '../../http/cloud-http.ts'
-import { decodeAnswer } from '../../http/decode-answer.ts'
-import { readCredentialsFile } from '../credentials-file.ts'
+import { decodeResponse } from '../../http/decode-response.ts'
+import { readCredentialsFile } from '../settings/credentials-file.ts'
+import { readCatalog } from './catalog.ts'
 import { createKeystone } from './keystone.ts'
-import { readOffer } from './offer.ts'
 import { createOpenstackClient, type OpenstackClient } from './openstack-client.ts'
 import {
   credentialsFrom,
@@ -17,9 +17,9 @@ import {
 } from './openstack-credentials.ts'
 import type { OpenstackSettings } from './openstack-settings.ts'
 import { createPorts } from './ports.ts'
-import { instanceOf, isSoftDeleted, MUSTER_TAG, tagsOf } from './servers.ts'
+import { instanceOf, isSoftDeleted, MUSTER_TAG, novaTagsOf } from './servers.ts'
 
-/** Nova takes 65535 characters of base64. */
+/** Maximum user-data size. Nova accepts 65535 characters of base64. */
 const MAX_USER_DATA_BYTES = 49_149
 const CONSOLE_LINES = 40
 
@@ -28,10 +28,10 @@ const Created = Type.Object({ server: Type.Object({ id: Type.String() }) })
 const Console = Type.Object({ output: Type.String() })
 
 /**
- * A project of an OpenStack cloud.
+ * Opens the driver for one OpenStack project.
  *
- * @param environment - its `OS_*` variables count where the settings name no file
- * @throws {ConfigError} credentials that cannot be read or lack something
+ * @param environment - its `OS_*` variables are used if no credentials file is configured
+ * @throws {ConfigError} if the credentials are unreadable or incomplete
  */
 export async function openOpenstackCloud(
   settings: OpenstackSettings,
@@ -47,8 +47,8 @@ export async function openOpenstackCloud(
 }
 
 /**
- * Each server gets a port that was made and journalled before. Nova would make a second server for the same port, and
- * ruin both: a request without an answer is never repeated.
+ * Creates the driver. Each server gets a port that is created and journaled first. Nova would accept a second server on
+ * the same port and break both, so a create is never retried after a lost response.
  */
 export function createOpenstackCloud(
   credentials: OpenstackCredentials,
@@ -61,17 +61,17 @@ export function createOpenstackCloud(
 
   const show = async (id: string, signal: AbortSignal): Promise<unknown> => {
     const path = `/servers/${encodeURIComponent(id)}`
-    const answer = await client.ask({ service: 'compute', path, allows: [404] }, signal)
-    return answer === undefined ? undefined : decodeAnswer(One, answer, 'compute').server
+    const response = await client.call({ service: 'compute', path, allows: [404] }, signal)
+    return response === undefined ? undefined : decodeResponse(One, response, 'compute').server
   }
-  const look = async (id: string, signal: AbortSignal) => {
+  const get = async (id: string, signal: AbortSignal) => {
     const server = await show(id, signal)
     return server === undefined ? undefined : instanceOf(server)
   }
   const listTagged = async (tag: string, signal: AbortSignal) => {
     const path = `/servers/detail?tags=${tag}`
     const servers = await client.list({ service: 'compute', path, key: 'servers' }, signal)
-    return servers.map(instanceOf).filter(({ mark }) => mark !== undefined)
+    return servers.map(instanceOf).filter(({ tags }) => tags !== undefined)
   }
 
   return {
@@ -79,40 +79,40 @@ export function createOpenstackCloud(
     async account(signal) {
       const { project, region, roles } = await client.signIn(signal)
       if (roles.length > 0 && roles.every((role) => role === 'reader')) {
-        throw new CloudError('denied', `These credentials may only look at the project ${project.name}`, {
-          hint: 'Machines are made and deleted with the role `member`: make new credentials with it.',
+        throw new CloudError('denied', `These credentials have read-only access to project ${project.name}`, {
+          hint: 'Creating and deleting machines requires the `member` role. Create new credentials with that role.',
         })
       }
       return { id: project.id, region }
     },
-    offer: (signal) => readOffer(client, signal),
-    async create(order, signal) {
-      if (order.reservation !== undefined) {
-        throw new CloudError('ambiguous', 'An earlier request for this machine may still be carried out')
+    catalog: (signal) => readCatalog(client, signal),
+    async create(request, signal) {
+      if (request.reservation !== undefined) {
+        throw new CloudError('ambiguous', 'An earlier request for this machine may still be in progress')
       }
-      const port = await ports.create(order.mark, signal)
-      await order.reserve({ port })
-      if (order.isPublic) await ports.publish(order, port, signal)
-      return createServer(client, order, port, signal)
+      const port = await ports.create(request.tags, signal)
+      await request.reserve({ port })
+      if (request.isPublic) await ports.publish(request, port, signal)
+      return createServer(client, request, port, signal)
     },
     async find({ name }, reservation, signal) {
-      const tagged = (await listTagged(name, signal)).filter(({ mark }) => mark?.name === name)
+      const tagged = (await listTagged(name, signal)).filter(({ tags }) => tags?.name === name)
       const port = reservation?.['port']
       if (tagged.length > 0 || port === undefined) return tagged
       const user = await ports.userOf(port, signal)
-      const found = user === undefined ? undefined : await look(user, signal)
+      const found = user === undefined ? undefined : await get(user, signal)
       return found === undefined ? [] : [found]
     },
-    look,
+    get,
     list: (signal) => listTagged(MUSTER_TAG, signal),
-    async remove(id, signal) {
+    async delete(id, signal) {
       const server = await show(id, signal)
       if (server === undefined) return
       const path = `/servers/${encodeURIComponent(id)}`
       const request = isSoftDeleted(server)
         ? ({ method: 'POST', path: `${path}/action`, body: { forceDelete: null } } as const)
         : ({ method: 'DELETE', path } as const)
-      await client.ask({ service: 'compute', ...request, allows: [404] }, signal)
+      await client.call({ service: 'compute', ...request, allows: [404] }, signal)
     },
     release: ({ name }, reservation, signal) => ports.release(name, reservation?.['port'], signal),
     console: (id, signal) => readConsole(client, id, signal),
@@ -121,20 +121,20 @@ export function createOpenstackCloud(
 
 async function createServer(
   client: OpenstackClient,
-  { mark, flavor, image, userData }: CreateOrder,
+  { tags, flavor, image, userData }: CreateRequest,
   port: string,
   signal: AbortSignal,
 ): Promise<string> {
   const encoded = Buffer.from(userData.reveal()).toString('base64')
   const server = {
-    name: mark.name,
+    name: tags.name,
     flavorRef: flavor,
     imageRef: image,
     networks: [{ port }],
     user_data: encoded,
-    tags: tagsOf(mark),
+    tags: novaTagsOf(tags),
   }
-  const answer = await client.ask(
+  const response = await client.call(
     {
       service: 'compute',
       method: 'POST',
@@ -146,20 +146,20 @@ async function createServer(
     signal,
   )
   try {
-    return decodeAnswer(Created, answer, 'compute').server.id
+    return decodeResponse(Created, response, 'compute').server.id
   } catch (cause) {
-    throw new CloudError('ambiguous', 'The cloud accepted the request, but did not return the id of the server', {
+    throw new CloudError('ambiguous', 'The cloud accepted the request but did not return a server ID', {
       cause,
     })
   }
 }
 
-/** Hypervisors without a console, and servers that are still being made, answer with one of these. */
+/** Statuses returned by hypervisors without a console and for servers that are still building. */
 const NO_CONSOLE = [400, 404, 409, 501]
 
 async function readConsole(client: OpenstackClient, id: string, signal: AbortSignal): Promise<string | undefined> {
   const path = `/servers/${encodeURIComponent(id)}/action`
   const body = { 'os-getConsoleOutput': { length: CONSOLE_LINES } }
-  const answer = await client.ask({ service: 'compute', method: 'POST', path, body, allows: NO_CONSOLE }, signal)
-  return answer === undefined ? undefined : decodeAnswer(Console, answer, 'compute').output || undefined
+  const response = await client.call({ service: 'compute', method: 'POST', path, body, allows: NO_CONSOLE }, signal)
+  return response === undefined ? undefined : decodeResponse(Console, response, 'compute').output || undefined
 }

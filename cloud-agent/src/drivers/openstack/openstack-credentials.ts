@@ -2,22 +2,22 @@ import { Secret } from '@muster/protocol/secret.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import { parse } from 'yaml'
 
-/** Who signs in to keystone. */
+/** Credentials for Keystone. */
 export interface OpenstackCredentials {
-  /** With its version: `https://HOST:5000/v3`. */
+  /** Versioned Keystone URL, such as `https://HOST:5000/v3`. */
   readonly authUrl: string
   readonly region: string | undefined
   readonly login: ApplicationCredential | PasswordLogin
 }
 
-/** It belongs to one project, so none is named. */
+/** An application credential. It is bound to one project, so no project is specified. */
 export interface ApplicationCredential {
   readonly type: 'application-credential'
   readonly id: string
   readonly secret: Secret
 }
 
-/** A user and the project that pays. */
+/** A user's password and the project to scope the token to. */
 export interface PasswordLogin {
   readonly type: 'password'
   readonly user: Named
@@ -25,20 +25,20 @@ export interface PasswordLogin {
   readonly project: Named
 }
 
-/** By id, or by a name that is unique in its domain. */
+/** A user or project, identified by ID or by name and domain. */
 export type Named = { readonly id: string } | { readonly name: string; readonly domain: Domain }
 
-/** A domain of users and projects. */
+/** A Keystone domain, identified by ID or name. */
 export type Domain = { readonly id: string } | { readonly name: string }
 
-/** `OS_*` variables, as openrc files set them. */
+/** `OS_*` variables, as set by openrc files. */
 export type OpenstackVariables = Readonly<Record<string, string | undefined>>
 
 /**
- * Reads what a cloud offers for download: `clouds.yaml`, or an openrc file.
+ * Parses a `clouds.yaml` or openrc file.
  *
- * @param cloud - which of the clouds in the file; not needed when there is one
- * @param path - for messages
+ * @param cloud - the entry to use; optional if the file has only one
+ * @param path - used in error messages
  * @throws {ConfigError} invalid, missing
  */
 export function decodeCredentials(text: string, cloud: string | undefined, path: string): OpenstackCredentials {
@@ -46,13 +46,13 @@ export function decodeCredentials(text: string, cloud: string | undefined, path:
   return credentialsFrom(variables, path)
 }
 
-/** @param source - for messages: the file, or the environment */
+/** Builds credentials from `OS_*` variables. @param source - where they came from, for error messages */
 export function credentialsFrom(variables: OpenstackVariables, source: string): OpenstackCredentials {
   const need = (...keys: readonly string[]) => {
     const value = keys.map((key) => variables[key]).find((found) => found !== undefined && found !== '')
     if (value !== undefined) return value
     throw new ConfigError('missing', `${source}: ${keys.join(' or ')} is missing`, {
-      hint: 'Download the file of an application credential from the web pages of the cloud: it has all that is needed.',
+      hint: "Download an application credential file from the cloud's dashboard. It contains all required values.",
     })
   }
   const named = (what: 'USER' | 'PROJECT'): Named => {
@@ -81,29 +81,32 @@ function domainOf(variables: OpenstackVariables, what: 'USER' | 'PROJECT'): Doma
 
 function withVersion(address: string, source: string): string {
   if (!URL.canParse(address) || !/^https?:$/.test(new URL(address).protocol)) {
-    throw new ConfigError('invalid', `${source}: OS_AUTH_URL must be an http or https address`)
+    throw new ConfigError('invalid', `${source}: OS_AUTH_URL must be an http or https URL`)
   }
   const bare = address.replace(/\/+$/, '').replace(/\/v2\.0$/, '')
   return bare.endsWith('/v3') ? bare : `${bare}/v3`
 }
 
-/** Nothing is expanded: a value that asks for another variable (openrc files ask for the password) counts as missing. */
+/**
+ * Variables are not expanded. A value that refers to another variable, like openrc's password prompt, counts as
+ * missing.
+ */
 function readOpenrc(text: string): OpenstackVariables {
   const lines = text.matchAll(/^\s*(?:export\s+)?(OS_\w+)=(?:"([^"\n]*)"|'([^'\n]*)'|([^\s"'#]*))/gm)
   return Object.fromEntries(
     [...lines]
-      .map(([, name = '', double, single, plain]) => [name, double ?? single ?? plain ?? ''] as const)
+      .map(([, name = '', quoted, single, plain]) => [name, quoted ?? single ?? plain ?? ''] as const)
       .filter(([, value]) => !value.startsWith('$')),
   )
 }
 
-function readCloudsYaml(text: string, wanted: string | undefined, path: string): OpenstackVariables {
+function readCloudsYaml(text: string, requested: string | undefined, path: string): OpenstackVariables {
   const clouds = recordOf(recordOf(parseYaml(text, path))?.['clouds'])
   const known = Object.keys(clouds ?? {})
-  const name = wanted ?? (known.length === 1 ? known[0] : undefined)
+  const name = requested ?? (known.length === 1 ? known[0] : undefined)
   const cloud = name === undefined ? undefined : recordOf(clouds?.[name])
   if (cloud === undefined) {
-    throw new ConfigError('invalid', `${path} has no cloud ${name ?? 'that is the only one'}`, {
+    throw new ConfigError('invalid', `${path} has no cloud ${name ?? 'to use by default'}`, {
       hint:
         known.length === 0 ? 'It must be a clouds.yaml or openrc file.' : `Set cloud to one of: ${known.join(', ')}.`,
     })
@@ -120,7 +123,7 @@ function parseYaml(text: string, path: string): unknown {
   try {
     return parse(text, { maxAliasCount: 10 })
   } catch {
-    // The library's message quotes the line, which may hold the password.
+    // Drop the parser's message: it quotes the line, which may contain the password.
     throw new ConfigError('invalid', `${path} is neither YAML nor an openrc file`)
   }
 }

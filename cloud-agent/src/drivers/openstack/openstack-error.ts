@@ -1,42 +1,45 @@
 import { parseJson } from '@muster/protocol/encoding/json.ts'
 import type { InstanceFailure } from '../../cloud/cloud.ts'
-import { CloudError, type CloudErrorCode, cloudWords } from '../../cloud/cloud-error.ts'
-import type { CloudAnswer } from '../../http/cloud-http.ts'
+import { CloudError, type CloudErrorCode, sanitizeCloudMessage } from '../../cloud/cloud-error.ts'
+import type { CloudResponse } from '../../http/cloud-http.ts'
 
-/** What is known of a refused request. */
+/** Context needed to classify a failed request. */
 export interface RefusedRequest {
-  /** Names the service in the message. */
+  /** Service name for the error message. */
   readonly service: string
-  /** Whether an instance may have been made in spite of the answer. */
+  /** Whether the request is safe to retry. If not, it may have created an instance despite the error. */
   readonly isRepeatable: boolean
-  /** What the request held and no message may hold. */
+  /** Strings in the request that must be redacted from error messages. */
   readonly secrets: readonly string[]
 }
 
-/** The error for an answer that is no success. */
-export function refusalOf(answer: CloudAnswer, { service, isRepeatable, secrets }: RefusedRequest): CloudError {
-  const words = wordsOf(answer, secrets)
-  // A proxy answers 502, 503 and 504 while the service behind it goes on with the request.
-  const code = answer.status >= 500 && !isRepeatable ? 'ambiguous' : codeOf(answer, words, isRepeatable)
+/** Converts an unsuccessful response to a `CloudError`. */
+export function refusalOf(response: CloudResponse, { service, isRepeatable, secrets }: RefusedRequest): CloudError {
+  const message = extractMessage(response, secrets)
+  // A proxy may return 502, 503 or 504 while the service behind it keeps processing the request.
+  const code = response.status >= 500 && !isRepeatable ? 'ambiguous' : codeOf(response, message, isRepeatable)
   const hint = HINTS[code]
-  return new CloudError(code, `${service} answered ${answer.status}: ${words}`, hint === undefined ? {} : { hint })
+  return new CloudError(code, `${service} returned ${response.status}: ${message}`, hint === undefined ? {} : { hint })
 }
 
 const HINTS: Readonly<Partial<Record<CloudErrorCode, string>>> = {
-  auth: 'The user, password or credential is wrong or has expired: make a new credential in the web pages of the cloud.',
-  denied: 'The account needs the role `member` in its project.',
+  auth: "The user, password or credential is wrong or has expired. Create a new credential in the cloud's dashboard.",
+  denied: 'The account needs the `member` role in its project.',
 }
 
-/** Nova says 403 for full accounts, for missing rights, and for flavors that need a volume. */
-function codeOf({ status, headers }: CloudAnswer, words: string, isRepeatable: boolean): CloudErrorCode {
-  if (/quota|OverLimit/i.test(words) && status >= 400 && status < 500) return 'quota'
+/**
+ * Also inspects the message, because Nova returns 403 for exceeded quotas, missing permissions and flavors that need a
+ * volume.
+ */
+function codeOf({ status, headers }: CloudResponse, message: string, isRepeatable: boolean): CloudErrorCode {
+  if (/quota|OverLimit/i.test(message) && status >= 400 && status < 500) return 'quota'
   switch (status) {
     case 401:
       return 'auth'
     case 403:
-      return /flavor|disk|image/i.test(words) && !/policy/i.test(words) ? 'invalid' : 'denied'
+      return /flavor|disk|image/i.test(message) && !/policy/i.test(message) ? 'invalid' : 'denied'
     case 409:
-      if (/no more ip addresses|IpAddressGenerationFailure/i.test(words)) return 'capacity'
+      if (/no more ip addresses|IpAddressGenerationFailure/i.test(message)) return 'capacity'
       return isRepeatable ? 'unavailable' : 'conflict'
     case 413:
       return headers['retry-after'] === undefined ? 'quota' : 'throttled'
@@ -47,25 +50,31 @@ function codeOf({ status, headers }: CloudAnswer, words: string, isRepeatable: b
   }
 }
 
-/** Why a server is in the status ERROR. */
+/** Classifies the fault of a server in status ERROR. */
 export function failureOf(fault: { readonly code?: number; readonly message?: string } | undefined): InstanceFailure {
-  const words = cloudWords(withoutEncoded(fault?.message ?? 'the cloud gives no reason'))
-  if (fault?.code === 413 || /quota/i.test(words)) return { code: 'quota', words }
-  if (/no valid host|exhausted all hosts|insufficient|no more ip addresses/i.test(words)) {
-    return { code: 'capacity', words }
+  const message = sanitizeCloudMessage(withoutEncoded(fault?.message ?? 'no reason given'))
+  if (fault?.code === 413 || /quota/i.test(message)) return { code: 'quota', message }
+  if (/no valid host|exhausted all hosts|insufficient|no more ip addresses/i.test(message)) {
+    return { code: 'capacity', message }
   }
-  return { code: fault?.code === 400 ? 'invalid' : 'unavailable', words }
+  return { code: fault?.code === 400 ? 'invalid' : 'unavailable', message }
 }
 
-/** `{"badRequest": {"message": …}}`, `{"NeutronError": {"type": …, "message": …}}`, or the page of glance or a proxy. */
-function wordsOf({ text }: CloudAnswer, secrets: readonly string[]): string {
+/**
+ * Extracts the message from `{"badRequest": {"message": …}}`, `{"NeutronError": {"type": …, "message": …}}`, or an HTML
+ * page from Glance or a proxy.
+ */
+function extractMessage({ text }: CloudResponse, secrets: readonly string[]): string {
   const [body] = Object.values(recordOf(parseJson(text)))
   const { type, message } = recordOf(body)
-  const said = [type, message].filter((part) => typeof part === 'string').join(': ')
-  return cloudWords(withoutEncoded(said === '' ? text.replaceAll(/<[^>]{0,200}>/g, ' ') : said), secrets)
+  const rawMessage = [type, message].filter((part) => typeof part === 'string').join(': ')
+  return sanitizeCloudMessage(
+    withoutEncoded(rawMessage === '' ? text.replaceAll(/<[^>]{0,200}>/g, ' ') : rawMessage),
+    secrets,
+  )
 }
 
-/** Nova repeats user-data that it refuses, whole or cut: nothing else in its messages is as long without a space. */
+/** Redacts long base64 runs, because Nova echoes rejected user-data in whole or in part. */
 function withoutEncoded(text: string): string {
   return text.slice(0, 1_000_000).replaceAll(/[A-Za-z0-9+/=]{40,}/g, '…')
 }

@@ -1,27 +1,27 @@
 import { type ConfigOf, type Field, oneOf } from '@muster/runtime/config/config.ts'
-import { names, optionalText } from '../setting-decoders.ts'
+import { names, optionalText } from '../settings/setting-decoders.ts'
 
-/** Settings of the driver `openstack`; networks and groups are given by name or id. */
+/** Settings of the `openstack` driver. Networks and security groups are given by name or ID. */
 export const OPENSTACK_FIELDS = {
-  /** A `clouds.yaml` or an openrc file, mode 0600; without it, the OS_* variables of the environment count. */
+  /** Path of a `clouds.yaml` or openrc file (mode 0600). Defaults to the `OS_*` environment variables. */
   credentials: optionalText,
-  /** Which of several clouds in `clouds.yaml`. */
+  /** The entry to use if `clouds.yaml` has several. */
   cloud: optionalText,
-  /** Needed where the account has several. */
+  /** Required if the account has several regions. */
   region: optionalText,
-  /** Which of the cloud's addresses this computer can reach. */
+  /** The endpoint interface that is reachable from this host. */
   interface: { decode: oneOf('public', 'internal', 'admin'), default: 'public' } as Field<
     'public' | 'internal' | 'admin'
   >,
-  /** Where machines are connected; needed where the project has several. */
+  /** Network to attach machines to. Required if the project has several. */
   network: optionalText,
-  /** Where addresses for machines that people reach from outside come from; needed where there are several. */
+  /** External network for floating IPs. Required if there are several. */
   public_network: optionalText,
-  /** Without it, the project's group `default` counts. */
+  /** Defaults to the project's `default` group. */
   security_groups: { decode: names, default: [] } as Field<readonly string[]>,
-  /** A file with the certificates (PEM) that sign those of the cloud. */
+  /** Path of a CA bundle (PEM) for the cloud's endpoints. */
   certificates: optionalText,
 } as const
 
-/** The settings in their types. */
+/** The decoded settings. */
 export type OpenstackSettings = ConfigOf<typeof OPENSTACK_FIELDS>

@@ -1,14 +1,14 @@
 import { type Static, Type } from 'typebox'
-import type { Instance, InstanceState, PlaceMark } from '../../cloud/cloud.ts'
-import { isPlaceName } from '../../cloud/place-name.ts'
-import { decodeAnswer } from '../../http/decode-answer.ts'
+import type { Instance, InstanceState, InstanceTags } from '../../cloud/cloud.ts'
+import { isInstanceName } from '../../cloud/instance-name.ts'
+import { decodeResponse } from '../../http/decode-response.ts'
 import { failureOf } from './openstack-error.ts'
 
-/** On each server that Muster has made, so that a list can ask for them. */
+/** Tag on every server that Muster creates, so that lists can filter by it. */
 export const MUSTER_TAG = 'muster'
 const AGENT_TAG = 'muster-agent='
 
-/** A server in a part of the cloud that does not answer has little more than its id. */
+/** A Nova server. Most fields are optional, because a server in an unreachable cell has little more than its ID. */
 const Server = Type.Object({
   id: Type.String(),
   status: Type.String(),
@@ -24,19 +24,19 @@ const Server = Type.Object({
   'OS-EXT-STS:task_state': Type.Optional(Type.Union([Type.String(), Type.Null()])),
 })
 
-/** Tags by which a server is found again. */
-export function tagsOf({ name, agent }: PlaceMark): readonly string[] {
+/** Encodes instance tags as Nova server tags. */
+export function novaTagsOf({ name, agent }: InstanceTags): readonly string[] {
   return [MUSTER_TAG, name, AGENT_TAG + agent]
 }
 
-/** A server of nova as the agent sees it. @throws {CloudError} unavailable */
+/** Converts a Nova server to an instance. @throws {CloudError} unavailable */
 export function instanceOf(value: unknown): Instance {
-  const server = decodeAnswer(Server, value, 'compute')
+  const server = decodeResponse(Server, value, 'compute')
   const createdAt = Date.parse(server.created ?? '')
   const state = stateOf(server)
   return {
     id: server.id,
-    mark: markOf(server.tags ?? []),
+    tags: tagsOf(server.tags ?? []),
     state,
     failure: state === 'failed' ? failureOf(server.fault) : undefined,
     addresses: addressesOf(server),
@@ -44,13 +44,13 @@ export function instanceOf(value: unknown): Instance {
   }
 }
 
-/** Whether a deletion was only noted: the server then counts until a cleaning job comes, unless it is forced. */
+/** Whether a server is only soft-deleted. It then consumes quota until it is reclaimed or force-deleted. */
 export function isSoftDeleted(value: unknown): boolean {
-  return decodeAnswer(Server, value, 'compute').status === 'SOFT_DELETED'
+  return decodeResponse(Server, value, 'compute').status === 'SOFT_DELETED'
 }
 
-function markOf(tags: readonly string[]): PlaceMark | undefined {
-  const name = tags.find(isPlaceName)
+function tagsOf(tags: readonly string[]): InstanceTags | undefined {
+  const name = tags.find(isInstanceName)
   const agent = tags.find((tag) => tag.startsWith(AGENT_TAG))?.slice(AGENT_TAG.length)
   return name === undefined || agent === undefined ? undefined : { name, agent }
 }
@@ -58,7 +58,7 @@ function markOf(tags: readonly string[]): PlaceMark | undefined {
 const STATES: Readonly<Record<string, InstanceState>> = {
   BUILD: 'starting',
   ERROR: 'failed',
-  DELETED: 'ending',
+  DELETE_AFTER_FACTOR: 'ending',
   SOFT_DELETED: 'ending',
   SHUTOFF: 'stopped',
   STOPPED: 'stopped',
@@ -69,13 +69,13 @@ const STATES: Readonly<Record<string, InstanceState>> = {
   UNKNOWN: 'unknown',
 }
 
-/** Every other status (REBOOT, MIGRATING, RESIZE …) is one of a machine that works. */
+/** Unlisted statuses (REBOOT, MIGRATING, RESIZE, …) count as running. */
 function stateOf({ status, 'OS-EXT-STS:task_state': task }: Static<typeof Server>): InstanceState {
   return task === 'deleting' || task === 'soft-deleting' ? 'ending' : (STATES[status] ?? 'running')
 }
 
 function addressesOf({ addresses = {} }: Static<typeof Server>): readonly string[] {
   const all = Object.values(addresses).flat()
-  const isOutside = (one: (typeof all)[number]) => one['OS-EXT-IPS:type'] === 'floating'
-  return [...all.filter((one) => !isOutside(one)), ...all.filter(isOutside)].map(({ addr }) => addr)
+  const isOutside = (item: (typeof all)[number]) => item['OS-EXT-IPS:type'] === 'floating'
+  return [...all.filter((item) => !isOutside(item)), ...all.filter(isOutside)].map(({ addr }) => addr)
 }

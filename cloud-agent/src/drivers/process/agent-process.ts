@@ -6,22 +6,28 @@ import { identifyProcess, isRunning, type ProcessIdentity } from '@muster/runtim
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
 
-const KILL_LOOK_MS = 20
-const KILL_LIMIT_MS = 10_000
+const KILL_POLL_INTERVAL_MS = 20
+const KILL_TIMEOUT_MS = 10_000
 
-/** Says that the program is there, and becomes it when it is told to; ends when nobody is left to tell it. */
-const BEGIN_WHEN_TOLD = 'command -v "$1" && read -r word && exec "$@" </dev/null >>agent.log 2>&1'
+/**
+ * Shell wrapper that confirms the program exists, waits for a line on stdin, and then execs it. It exits if stdin
+ * closes first.
+ */
+const START_ON_SIGNAL = 'command -v "$1" && read -r word && exec "$@" </dev/null >>agent.log 2>&1'
 
-/** How the agent of a machine is started. */
+/** Options for `startAgent`. */
 export interface AgentStart {
-  /** Of the machine. */
+  /** The machine's folder. */
   readonly folder: string
   readonly address: string
-  /** Writes down which process the machine is. It begins only then, so that a killed cloud agent never loses one. */
+  /**
+   * Persists the process identity. The program starts only afterwards, so a crash of the cloud agent never leaks a
+   * process.
+   */
   readonly keep: (process: ProcessIdentity) => Promise<void>
 }
 
-/** Whether the program that plays machines is there. @throws {CloudError} invalid - it is not */
+/** Checks that the VM agent's executable exists. @throws {CloudError} invalid - it does not */
 export async function requireProgram(program: string): Promise<void> {
   try {
     await promisify(execFile)('/bin/sh', ['-c', 'command -v "$1"', 'sh', program])
@@ -31,22 +37,22 @@ export async function requireProgram(program: string): Promise<void> {
 }
 
 function missing(program: string, cause?: unknown): CloudError {
-  return new CloudError('invalid', `${program}, which plays the machines, is not there or cannot be started`, {
+  return new CloudError('invalid', `${program}, which simulates the machines, was not found or cannot be started`, {
     ...(cause === undefined ? {} : { cause }),
     hint: 'Set agent_program in [process] to the path of muster-agent.',
   })
 }
 
-/** Starts the agent of a machine, which goes on when this process ends. Its output is the machine's console. */
+/** Starts a machine's VM agent as a detached process. Its output serves as the machine's console. */
 export async function startAgent(program: string, { folder, address, keep }: AgentStart): Promise<void> {
-  const place = ['--root', join(folder, 'root'), '--address', address, '--dns-listen', `${address}:5300`]
-  const args = ['run', ...place, '--user-data', 'on', '--console', 'none', '--log-format', 'human']
-  const child = spawn('/bin/sh', ['-c', BEGIN_WHEN_TOLD, 'sh', program, ...args], {
+  const location = ['--root', join(folder, 'root'), '--address', address, '--dns-listen', `${address}:5300`]
+  const args = ['run', ...location, '--user-data', 'on', '--console', 'none', '--log-format', 'human']
+  const child = spawn('/bin/sh', ['-c', START_ON_SIGNAL, 'sh', program, ...args], {
     cwd: folder,
     detached: true,
     stdio: ['pipe', 'pipe', 'ignore'],
   })
-  // It may end at any moment; then there is nobody to tell.
+  // The child may exit at any time, so ignore write errors.
   child.stdin.on('error', () => undefined)
   try {
     const ended = once(child, 'close').then(() => [])
@@ -62,16 +68,16 @@ export async function startAgent(program: string, { folder, address, keep }: Age
   }
 }
 
-/** Ends a process with all that it has started, as switching a machine off does. */
+/** Kills a process and its process group, like powering off a machine. */
 export async function killProcess(identity: ProcessIdentity, clock: Clock): Promise<void> {
-  const deadline = clock.monotonic() + KILL_LIMIT_MS
+  const deadline = clock.monotonic() + KILL_TIMEOUT_MS
   while (await isRunning(identity)) {
-    if (clock.monotonic() > deadline) throw new CloudError('unavailable', `Process ${identity.pid} does not end`)
+    if (clock.monotonic() > deadline) throw new CloudError('unavailable', `Process ${identity.pid} did not exit`)
     try {
       process.kill(-identity.pid, 'SIGKILL')
     } catch {
-      // It has just ended.
+      // The process has just exited.
     }
-    await clock.sleep(KILL_LOOK_MS)
+    await clock.sleep(KILL_POLL_INTERVAL_MS)
   }
 }

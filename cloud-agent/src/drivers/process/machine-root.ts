@@ -2,15 +2,15 @@ import { mkdir, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { Secret } from '@muster/protocol/secret.ts'
 
-/** What makes one machine differ from another. */
+/** The per-machine inputs of `writeMachineRoot`. */
 export interface MachineRootOptions {
   readonly name: string
   readonly userData: Secret
 }
 
 /**
- * Writes the root directory of a machine: little more than what cloud-init would leave there, so that the agent finds
- * name, id and user-data in the places of a real one.
+ * Writes a minimal root directory with the files that cloud-init would create. The VM agent then finds its name, ID and
+ * user-data at the same paths as on a real machine.
  */
 export async function writeMachineRoot(root: string, { name, userData }: MachineRootOptions): Promise<void> {
   const instanceData = { v1: { instance_id: name, local_hostname: name, public_ssh_keys: [] } }

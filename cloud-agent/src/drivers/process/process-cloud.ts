@@ -4,26 +4,26 @@ import { join } from 'node:path'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { isRunning, type ProcessIdentity } from '@muster/runtime/process/process-identity.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
-import type { Cloud, CreateOrder, Instance, PlaceMark } from '../../cloud/cloud.ts'
+import type { Cloud, CreateRequest, Instance, InstanceTags } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
-import { isPlaceName } from '../../cloud/place-name.ts'
+import { isInstanceName } from '../../cloud/instance-name.ts'
 import { killProcess, requireProgram, startAgent } from './agent-process.ts'
 import { writeMachineRoot } from './machine-root.ts'
 
-/** How the machines of this computer are made. */
+/** Settings of `createProcessCloud`. */
 export interface ProcessCloudSettings {
-  /** Everything of them is below it. */
+  /** Parent of all machine folders. */
   readonly folder: string
-  /** The `muster-agent` that plays a machine. */
+  /** The `muster-agent` executable that simulates a machine. */
   readonly agentProgram: string
   readonly maxInstances: number | undefined
 }
 
-/** `instance.json` in the folder of a machine; without it the machine was never finished. */
-interface InstanceRecord {
-  readonly mark: PlaceMark
+/** Content of `instance.json` in a machine's folder. If the file is missing, creation never completed. */
+interface InstanceFile {
+  readonly tags: InstanceTags
   readonly createdAt: number
-  /** Of the loopback network, its own. */
+  /** The machine's own loopback address. */
   readonly address: string
   readonly process: ProcessIdentity | undefined
 }
@@ -31,27 +31,27 @@ interface InstanceRecord {
 const RECORD = 'instance.json'
 const FLAVOR = 'process'
 const IMAGE = 'this-computer'
-/** Of an agent that is a member of a cluster. */
+/** Memory reported for the flavor: about what a VM agent uses as a cluster member. */
 const MEMORY_MIB = 128
 const MAX_CONSOLE_LINES = 40
 
 /**
- * Machines that are agent processes on this computer, each with a folder as its root directory and an address of its own
- * on the loopback network. Needs no privilege and outlives the cloud agent. The folder's name is the lock: a place cannot
- * be made twice.
+ * A driver whose machines are VM agent processes on this host, each with its own root folder and loopback address. It
+ * needs no privileges, and the machines outlive the cloud agent. The folder name acts as a lock, which makes creates
+ * idempotent.
  */
 export function createProcessCloud(settings: ProcessCloudSettings, clock: Clock): Cloud {
   const folderOf = (id: string) => join(settings.folder, id)
   const list = async () => {
     const names = await readdir(settings.folder).catch(() => [])
-    const found = await Promise.all(names.filter(isPlaceName).map((id) => lookAt(folderOf(id), id)))
+    const found = await Promise.all(names.filter(isInstanceName).map((id) => readInstance(folderOf(id), id)))
     return found.filter((instance) => instance !== undefined)
   }
-  const look = async (id: string) => (isPlaceName(id) ? lookAt(folderOf(id), id) : undefined)
+  const get = async (id: string) => (isInstanceName(id) ? readInstance(folderOf(id), id) : undefined)
   return {
     traits: { maxUserDataBytes: 1024 * 1024, isCreateRepeatable: true, hasConsoles: true, hasSpot: false },
     account: async () => ({ id: settings.folder, region: undefined }),
-    async offer() {
+    async catalog() {
       await requireProgram(settings.agentProgram)
       const { length } = await list()
       const left = settings.maxInstances === undefined ? undefined : Math.max(0, settings.maxInstances - length)
@@ -59,30 +59,30 @@ export function createProcessCloud(settings: ProcessCloudSettings, clock: Clock)
       return {
         flavors: [{ id: FLAVOR, name: FLAVOR, ...size, tags: [], price: undefined }],
         images: [{ id: IMAGE, name: IMAGE, tags: [], minDiskGiB: undefined, minMemoryMiB: undefined }],
-        room: { instances: left, cpus: undefined, memoryMiB: undefined },
+        quota: { instances: left, cpus: undefined, memoryMiB: undefined },
       }
     },
-    async create(order, signal) {
-      const id = order.mark.name
-      if (order.image !== IMAGE) throw new CloudError('invalid', `There is no image ${order.image}`)
-      if (order.flavor !== FLAVOR) throw new CloudError('invalid', `There is no flavor ${order.flavor}`)
+    async create(request, signal) {
+      const id = request.tags.name
+      if (request.image !== IMAGE) throw new CloudError('invalid', `There is no image ${request.image}`)
+      if (request.flavor !== FLAVOR) throw new CloudError('invalid', `There is no flavor ${request.flavor}`)
       const others = (await list()).filter((instance) => instance.id !== id)
       if (others.length >= (settings.maxInstances ?? Infinity)) {
-        throw new CloudError('quota', `This computer may run at most ${settings.maxInstances} machines`)
+        throw new CloudError('quota', `This host is limited to ${settings.maxInstances} machines`)
       }
       signal.throwIfAborted()
-      await makeInstance(folderOf(id), order, settings, clock)
+      await makeInstance(folderOf(id), request, settings, clock)
       return id
     },
-    find: async ({ name }) => [await look(name)].filter((instance) => instance !== undefined),
-    look,
+    find: async ({ name }) => [await get(name)].filter((instance) => instance !== undefined),
+    get,
     list,
-    async remove(id) {
-      const record = isPlaceName(id) ? await readRecord(folderOf(id)) : undefined
+    async delete(id) {
+      const record = isInstanceName(id) ? await readRecord(folderOf(id)) : undefined
       if (record?.process !== undefined) await killProcess(record.process, clock)
-      if (isPlaceName(id)) await removeFolder(folderOf(id))
+      if (isInstanceName(id)) await removeFolder(folderOf(id))
     },
-    // An unfinished folder has no record, so nothing lists it.
+    // Also cleans up a half-created folder, which `list` does not show.
     release: ({ name }) => removeFolder(folderOf(name)),
     async console(id) {
       const text = await readFile(join(folderOf(id), 'agent.log'), 'utf8').catch(() => '')
@@ -91,48 +91,48 @@ export function createProcessCloud(settings: ProcessCloudSettings, clock: Clock)
   }
 }
 
-/** Makes what is missing: called again, it finishes what a killed agent has begun. */
+/** Idempotent: a second call completes whatever an interrupted one left unfinished. */
 async function makeInstance(
   folder: string,
-  order: CreateOrder,
+  request: CreateRequest,
   { agentProgram }: ProcessCloudSettings,
   clock: Clock,
 ): Promise<void> {
-  const former = await readRecord(folder)
-  if (former?.process !== undefined) return
-  const { mark, userData } = order
-  const address = addressOf(mark.name)
+  const previous = await readRecord(folder)
+  if (previous?.process !== undefined) return
+  const { tags, userData } = request
+  const address = addressOf(tags.name)
   await mkdir(folder, { recursive: true, mode: 0o700 })
-  await writeMachineRoot(join(folder, 'root'), { name: mark.name, userData })
-  const record = { mark, createdAt: clock.now(), address }
+  await writeMachineRoot(join(folder, 'root'), { name: tags.name, userData })
+  const record = { tags, createdAt: clock.now(), address }
   await replaceFile(join(folder, RECORD), JSON.stringify(record))
   const keep = (process: ProcessIdentity) => replaceFile(join(folder, RECORD), JSON.stringify({ ...record, process }))
   await startAgent(agentProgram, { folder, address, keep })
 }
 
-async function lookAt(folder: string, id: string): Promise<Instance | undefined> {
+async function readInstance(folder: string, id: string): Promise<Instance | undefined> {
   const record = await readRecord(folder)
   if (record === undefined) return undefined
-  const { mark, createdAt, address, process } = record
-  const common = { id, mark, createdAt, addresses: [address] }
+  const { tags, createdAt, address, process } = record
+  const common = { id, tags, createdAt, addresses: [address] }
   if (process === undefined) return { ...common, state: 'stopped', failure: undefined }
   if (await isRunning(process)) return { ...common, state: 'running', failure: undefined }
   return {
     ...common,
     state: 'failed',
-    failure: { code: 'unavailable', words: 'the process of this machine has ended' },
+    failure: { code: 'unavailable', message: "the machine's process has exited" },
   }
 }
 
-async function readRecord(folder: string): Promise<InstanceRecord | undefined> {
+async function readRecord(folder: string): Promise<InstanceFile | undefined> {
   const text = await readFile(join(folder, RECORD), 'utf8').catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT' || error.code === 'ENOTDIR') return undefined
     throw error
   })
-  return text === undefined ? undefined : (JSON.parse(text) as InstanceRecord)
+  return text === undefined ? undefined : (JSON.parse(text) as InstanceFile)
 }
 
-/** The record goes first: a folder that is only half removed is no machine any more. */
+/** Deletes `instance.json` first, so that a half-deleted folder no longer counts as a machine. */
 async function removeFolder(folder: string): Promise<void> {
   const removed = `${folder}.removed`
   await rm(join(folder, RECORD), { force: true })
@@ -140,7 +140,7 @@ async function removeFolder(folder: string): Promise<void> {
   await rm(removed, { recursive: true, force: true })
 }
 
-/** One of 16 million loopback addresses; 127.0.0.* is left to the computer itself. */
+/** Hashes a name to one of 16 million loopback addresses, avoiding the host's own 127.0.0.*. */
 function addressOf(name: string): string {
   const [first = 0, second = 0, third = 0] = createHash('sha256').update(name).digest()
   return `127.${1 + (first % 254)}.${second}.${1 + (third % 254)}`

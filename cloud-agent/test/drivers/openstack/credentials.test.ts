@@ -1,10 +1,10 @@
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { readCredentialsFile } from '@muster/cloud-agent/drivers/credentials-file.ts'
 import { signInBody } from '@muster/cloud-agent/drivers/openstack/keystone.ts'
 import { decodeCredentials } from '@muster/cloud-agent/drivers/openstack/openstack-credentials.ts'
 import { expect, onTestFinished, test } from 'vitest'
+import { readCredentialsFile } from '../../../src/drivers/settings/credentials-file.ts'
 
 /** As Horizon offers it for an application credential. */
 const CLOUDS_YAML = `# This is a clouds.yaml file
@@ -57,10 +57,10 @@ test.each([
   [CLOUDS_YAML, 'other', 'has no cloud other'],
   [CLOUDS_YAML.replace('https:', 'ftp:'), undefined, 'must be an http or https address'],
   ['hush: [', undefined, 'is neither YAML nor an openrc file'],
-  ['', undefined, 'has no cloud that is the only one'],
-])('credentials that lack something are named, not quoted: %#', (text, cloud, words) => {
+  ['', undefined, 'has no cloud to use by default'],
+])('credentials that lack something are named, not quoted: %#', (text, cloud, message) => {
   const decode = () => decodeCredentials(text, cloud, 'file')
-  expect(decode).toThrow(words)
+  expect(decode).toThrow(message)
   expect(decode).not.toThrow('hush')
 })
 

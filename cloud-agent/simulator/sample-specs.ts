@@ -1,0 +1,20 @@
+import type { SpotSpec } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { ServiceSpec } from '../src/lifecycle/diff-desired-state.ts'
+
+const SIZE = { flavor: 'small', cpus: 1, memoryMiB: 1024 }
+
+/**
+ * Specs for a head and for workers that depend on it.
+ *
+ * @param count - number of workers; with 0 there is no head either
+ */
+export function headAndWorkers(count: number, specHash: string, spot: SpotSpec | undefined): readonly ServiceSpec[] {
+  const common = { specHash, size: SIZE, awaited: 0 }
+  return [
+    { ...common, service: 'head', isFixed: true, isSingle: true, count: count === 0 ? 0 : 1, dependsOn: [] },
+    {
+      ...{ ...common, service: 'worker', isFixed: false, isSingle: false, count, dependsOn: ['head'] },
+      ...(spot === undefined ? {} : { spot }),
+    },
+  ]
+}

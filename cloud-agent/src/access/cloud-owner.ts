@@ -1,0 +1,84 @@
+import { digestText } from '@muster/contexts/context/digest.ts'
+import { decodeBase64url } from '@muster/protocol/encoding/bytes.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
+import { isAcceptedBy } from '@muster/protocol/orders/ownership-transfer.ts'
+import { readStatement } from '@muster/protocol/orders/statement.ts'
+import type { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
+import { CloudTakeOver } from '@muster/protocol/wire/clusters/cloud-access.ts'
+import type { EnrolledAgent } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import type { OwnershipTransfer } from '@muster/protocol/wire/machines/machine-access.ts'
+import type { Log } from '@muster/runtime/logging/log.ts'
+import { type Static, Type } from 'typebox'
+import type { Journal } from '../journal/journal.ts'
+import type { OwnerKeyrings } from './owner-keyrings.ts'
+import type { PendingTransfer, SignedUsers } from './signed-users.ts'
+
+/** Tracks which account owns this agent's cloud. */
+export interface CloudOwner {
+  /** The owner's account ID. */
+  id(): string
+  /**
+   * Applies an ownership transfer if the current owner signed it and the new owner accepted it.
+   *
+   * @returns whether it was applied
+   */
+  applyTransfer(applyTransfer: OwnershipTransfer, targets: TransferTargets): boolean
+}
+
+/**
+ * The owner after a transfer. It applies only to the enrollment that it was stored for, because re-enrolling sets the
+ * owner again.
+ */
+const TransferredOwner = Type.Object({ enrollment: Type.String(), owner: Type.String() })
+type TransferredOwner = Static<typeof TransferredOwner>
+
+const FACT = 'cloud owner'
+
+/** The components that an ownership transfer updates. */
+export interface TransferTargets {
+  readonly keyrings: Pick<OwnerKeyrings, 'adopt'>
+  readonly signedUsers: Pick<SignedUsers, 'apply' | 'pendingTransfer'>
+}
+
+/** Loads the owner from the enrollment, or from a later transfer stored in the journal. */
+export function openCloudOwner(
+  { owner, cloudId, token }: Pick<EnrolledAgent, 'owner' | 'cloudId' | 'token'>,
+  journal: Pick<Journal, 'factOf' | 'saveFact'>,
+  log: Log,
+): CloudOwner {
+  const enrollment = digestText(token)
+  const stored = decodeJson(TransferredOwner, JSON.stringify(journal.factOf(FACT) ?? null))
+  let id = stored?.enrollment === enrollment ? stored.owner : owner
+  return {
+    id: () => id,
+    applyTransfer({ accessList: pendingTransfer, takeOver }, { keyrings, signedUsers }) {
+      // Only the latest access list counts, so an old transfer cannot be accepted again.
+      signedUsers.apply(pendingTransfer)
+      const keyring = acceptedKeyring(takeOver, cloudId, signedUsers.pendingTransfer())
+      if (keyring === undefined) return false
+      // Store the keyring first. If the new owner had no known clients, the coordinator could inject its own.
+      keyrings.adopt(keyring)
+      journal.saveFact(FACT, { enrollment, owner: keyring.accountId } satisfies TransferredOwner)
+      id = keyring.accountId
+      log.info({ owner: id }, 'cloud ownership was transferred')
+      return true
+    },
+  }
+}
+
+function acceptedKeyring(
+  takeOver: string,
+  cloudId: string,
+  pendingTransfer: PendingTransfer | undefined,
+): Keyring | undefined {
+  try {
+    const accepted = readStatement('take-over', CloudTakeOver, decodeBase64url(takeOver))
+    const isMeant =
+      accepted.value.cloudId === cloudId && isAcceptedBy(accepted, pendingTransfer?.heir, pendingTransfer?.version ?? 0)
+    return isMeant ? accepted.value.keyring : undefined
+  } catch (error) {
+    if (error instanceof CodedError) return undefined
+    throw error
+  }
+}

@@ -1,0 +1,169 @@
+import { decodeBase64url } from '@muster/protocol/encoding/bytes.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
+import { applyKeyrings, knowsClient } from '@muster/protocol/orders/keyring.ts'
+import { readStatement } from '@muster/protocol/orders/statement.ts'
+import { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
+import { MAX_AGENT_CLUSTERS, type SeenKeyring } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import type { Clock } from '@muster/runtime/time/clock.ts'
+import { Type } from 'typebox'
+import type { Deployment } from '../deployments/open-deployment.ts'
+import type { Journal } from '../journal/journal.ts'
+
+/**
+ * The clients (browsers and CLIs) that may send orders to this agent. There is one keyring for the cloud's owner and
+ * one for each account with clusters here.
+ */
+export interface OwnerKeyrings {
+  /** An account's keyring, or undefined until one of its deployments has included one. */
+  of(account: string): Keyring | undefined
+  /**
+   * The highest keyring version received for each account, trusted or not. The cloud's owner is always included; other
+   * accounts only once they have a trusted keyring.
+   */
+  seenOf(accounts: Iterable<string>): SeenKeyring[]
+  /** Whether any keyring contains this client. */
+  knows(signingKey: string): boolean
+  /**
+   * Imports the keyring from a deployment, if it has one. An account's first keyring is trusted on first use; later
+   * versions must be signed by a known client.
+   */
+  importFrom(deployment: Pick<Deployment, 'owner' | 'keyring'> | undefined): void
+  /**
+   * Imports newer keyring versions for any account, oldest first. The cloud owner's first keyring is trusted on first
+   * use.
+   */
+  apply(statements: readonly string[]): void
+  /**
+   * Replaces an account's keyring with the one that accepted an ownership transfer. The stored one could have been
+   * forged by the coordinator on first use. Later versions are then fetched again.
+   */
+  adopt(keyring: Keyring): void
+  /**
+   * Deletes the keyrings of accounts that have had no cluster here for a long time.
+   *
+   * @param owners - accounts that currently have a cluster
+   */
+  keepFor(owners: ReadonlySet<string>): void
+}
+
+/** A keyring as stored in the journal. */
+const StoredKeyring = Type.Object({
+  keyring: Keyring,
+  /** When the account's last cluster here was removed, in epoch milliseconds. */
+  unusedSince: Type.Optional(Type.Number()),
+})
+type StoredKeyring = Type.Static<typeof StoredKeyring>
+
+const FACT = 'keyring '
+/** Legacy fact name from when the agent stored only one keyring. */
+const FORMER_FACT = 'keyring'
+
+/**
+ * How long a keyring is retained after its account's last cluster, so that the coordinator cannot substitute other
+ * clients for the next one. After that it is trusted on first use again, because the coordinator may no longer have the
+ * intermediate versions.
+ */
+const RETENTION_MS = 30 * 86_400_000
+const MAX_UNUSED = 200
+
+/** Loads the keyrings from the journal. @param cloudOwner - returns the account ID of the cloud's owner */
+export function openOwnerKeyrings(
+  journal: Pick<Journal, 'factOf' | 'factNames' | 'saveFact' | 'removeFact'>,
+  clock: Pick<Clock, 'now'>,
+  cloudOwner: () => string,
+): OwnerKeyrings {
+  const stored = readStored(journal)
+  const received = new Map<string, number>()
+  const save = (next: StoredKeyring) => {
+    const { accountId } = next.keyring
+    journal.saveFact(FACT + accountId, next)
+    stored.set(accountId, next)
+  }
+  const forget = (account: string) => {
+    journal.removeFact(FACT + account)
+    stored.delete(account)
+    received.delete(account)
+  }
+  const follow = (known: StoredKeyring, statements: readonly string[]) => {
+    const keyring = applyKeyrings(known.keyring, statements.map(decodeBase64url))
+    if (keyring !== known.keyring) save({ ...known, keyring })
+  }
+  return {
+    of: (account) => stored.get(account)?.keyring,
+    seenOf(accounts) {
+      const known = [...new Set([cloudOwner(), ...accounts])].flatMap((account) => {
+        const version = stored.get(account)?.keyring.version ?? (account === cloudOwner() ? 0 : undefined)
+        return version === undefined ? [] : [{ account, version: Math.max(version, received.get(account) ?? 0) }]
+      })
+      return known.slice(0, MAX_AGENT_CLUSTERS)
+    },
+    knows: (signingKey) => [...stored.values()].some(({ keyring }) => knowsClient(keyring, signingKey)),
+    importFrom({ owner, keyring: statement } = { owner: '', keyring: undefined }) {
+      const first = statement === undefined ? undefined : readKeyring(statement)
+      if (statement === undefined || first?.accountId !== owner) return
+      const known = stored.get(owner)
+      // If intermediate versions are missing, the coordinator supplies them later.
+      if (known === undefined) save({ keyring: first })
+      else follow(known, [statement])
+    },
+    apply(statements) {
+      const read = statements.flatMap((statement) => {
+        const keyring = readKeyring(statement)
+        return keyring === undefined ? [] : [{ statement, keyring }]
+      })
+      for (const [account, versions] of Map.groupBy(read, ({ keyring }) => keyring.accountId)) {
+        const [first] = versions
+        if (!stored.has(account) && account === cloudOwner() && first !== undefined) save({ keyring: first.keyring })
+        const known = stored.get(account)
+        if (known === undefined) continue
+        follow(
+          known,
+          versions.map(({ statement }) => statement),
+        )
+        received.set(account, Math.max(received.get(account) ?? 0, ...versions.map(({ keyring }) => keyring.version)))
+      }
+    },
+    adopt(keyring) {
+      received.delete(keyring.accountId)
+      save({ keyring })
+    },
+    keepFor(owners) {
+      const now = clock.now()
+      for (const { keyring, unusedSince } of [...stored.values()]) {
+        const isUsed = owners.has(keyring.accountId) || keyring.accountId === cloudOwner()
+        if (isUsed && unusedSince !== undefined) save({ keyring })
+        if (!isUsed && unusedSince === undefined) save({ keyring, unusedSince: now })
+      }
+      const unused = [...stored.values()]
+        .filter(({ unusedSince }) => unusedSince !== undefined)
+        .toSorted((item, other) => (other.unusedSince ?? 0) - (item.unusedSince ?? 0))
+      const isOver = ({ unusedSince = 0 }: StoredKeyring, index: number) =>
+        index >= MAX_UNUSED || now - unusedSince > RETENTION_MS
+      for (const { keyring } of unused.filter(isOver)) forget(keyring.accountId)
+    },
+  }
+}
+
+function readStored(journal: Pick<Journal, 'factOf' | 'factNames' | 'saveFact' | 'removeFact'>) {
+  const former = decodeJson(Keyring, JSON.stringify(journal.factOf(FORMER_FACT) ?? null))
+  if (former !== undefined) {
+    journal.saveFact(FACT + former.accountId, { keyring: former })
+    journal.removeFact(FORMER_FACT)
+  }
+  const stored = journal.factNames(FACT).flatMap((name) => {
+    const item = decodeJson(StoredKeyring, JSON.stringify(journal.factOf(name) ?? null))
+    return item === undefined ? [] : [[item.keyring.accountId, item] as const]
+  })
+  return new Map<string, StoredKeyring>(stored)
+}
+
+/** Returns undefined if the statement is malformed or its signature is invalid. */
+function readKeyring(statement: string): Keyring | undefined {
+  try {
+    return readStatement('keyring', Keyring, decodeBase64url(statement)).value
+  } catch (error) {
+    if (error instanceof CodedError) return undefined
+    throw error
+  }
+}

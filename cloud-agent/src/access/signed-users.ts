@@ -1,0 +1,129 @@
+import { decodeBase64url } from '@muster/protocol/encoding/bytes.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
+import { knowsClient } from '@muster/protocol/orders/keyring.ts'
+import { readStatement, type Statement } from '@muster/protocol/orders/statement.ts'
+import { CloudAccess } from '@muster/protocol/wire/clusters/cloud-access.ts'
+import { MAX_CLOUD_USERS } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import type { Guest } from '@muster/protocol/wire/machines/machine-access.ts'
+import type { Log } from '@muster/runtime/logging/log.ts'
+import type { AllowedAccount } from '../config/user-settings.ts'
+import type { Journal } from '../journal/journal.ts'
+import { NO_LIMIT } from '../lifecycle/limits.ts'
+import type { OwnerKeyrings } from './owner-keyrings.ts'
+
+/** A pending ownership transfer: the designated new owner, and the version of the access list that names them. */
+export interface PendingTransfer {
+  readonly heir: Guest
+  readonly version: number
+}
+
+/**
+ * The users that the cloud's owner has granted access from the web UI or the CLI. The list must be signed by one of the
+ * owner's clients.
+ */
+export interface SignedUsers {
+  /** The users on the list. Empty once the client that signed it has been removed. */
+  all(): readonly AllowedAccount[]
+  /** Version of the list in effect, or 0 if there is none. */
+  version(): number
+  /** The pending ownership transfer in that list, if any. */
+  pendingTransfer(): PendingTransfer | undefined
+  /** The highest version received from the coordinator, trusted or not. */
+  latestVersion(): number
+  /**
+   * Applies a newer list.
+   *
+   * @param statement - if undefined, the last untrusted list is checked again, because its signer may be known by now
+   * @returns false if the list cannot be decoded, so that the caller delays its next request
+   */
+  apply(statement: string | undefined): boolean
+}
+
+/** Dependencies of `openSignedUsers`. */
+export interface SignedUsersDeps {
+  readonly journal: Pick<Journal, 'factOf' | 'saveFact'>
+  readonly keyrings: Pick<OwnerKeyrings, 'of'>
+  readonly cloudId: string
+  /** Account ID of the cloud's owner. */
+  owner(): string
+  readonly log: Log
+}
+
+interface SignedList extends Statement<CloudAccess> {
+  readonly users: readonly AllowedAccount[]
+}
+
+const FACT = 'cloud access'
+const NOBODY: readonly AllowedAccount[] = []
+
+/** Loads the signed access list from the journal. */
+export function openSignedUsers({ journal, keyrings, cloudId, owner, log }: SignedUsersDeps): SignedUsers {
+  const stored = journal.factOf(FACT)
+  let followed = typeof stored === 'string' ? readList(stored) : undefined
+  /** The newest list that is not trusted yet. */
+  let waiting: { readonly list: SignedList; readonly statement: string } | undefined
+  const isTrusted = ({ by, value }: SignedList) =>
+    value.accountId === owner() && value.cloudId === cloudId && knowsClient(keyrings.of(owner()), by)
+  const version = () => followed?.value.version ?? 0
+
+  return {
+    all: () => (followed !== undefined && isTrusted(followed) ? followed.users : NOBODY),
+    version,
+    pendingTransfer() {
+      const { heir, version: received } = followed !== undefined && isTrusted(followed) ? followed.value : {}
+      return heir && received !== undefined ? { heir, version: received } : undefined
+    },
+    latestVersion: () => Math.max(version(), waiting?.list.value.version ?? 0),
+    apply(statement) {
+      const list = statement === undefined ? undefined : readList(statement)
+      if (statement !== undefined && list === undefined) return false
+      const received = statement === undefined || list === undefined ? waiting : { list, statement }
+      if (received === undefined || received.list.value.version <= version()) return true
+      const { version: number } = received.list.value
+      if (!isTrusted(received.list)) {
+        if (received !== waiting)
+          log.warn({ version: number }, 'ignoring an access list that no known client of the owner has signed')
+        waiting = received
+        return true
+      }
+      journal.saveFact(FACT, received.statement)
+      followed = received.list
+      waiting = undefined
+      log.info({ version: number, users: followed.users.length }, 'applied an access list signed by the owner')
+      return true
+    },
+  }
+}
+
+/** Merges the users from the configuration file with those on the signed list. The file takes precedence. */
+export function withSigned(
+  inFile: readonly AllowedAccount[],
+  signed: Pick<SignedUsers, 'all'> | undefined,
+): () => readonly AllowedAccount[] {
+  const named = new Set(inFile.map(({ account }) => account))
+  // Cache the merged list, because it is consulted for every machine.
+  let last = { signed: NOBODY, all: inFile }
+  return () => {
+    const latest = signed?.all() ?? NOBODY
+    if (latest !== last.signed) {
+      const others = latest.filter(({ account, id }) => !named.has(account) && (id === undefined || !named.has(id)))
+      last = { signed: latest, all: [...inFile, ...others].slice(0, MAX_CLOUD_USERS) }
+    }
+    return last.all
+  }
+}
+
+function toAllowed({ account, id, allowance }: CloudAccess['users'][number]): AllowedAccount {
+  return { account, id, allowance: { ...NO_LIMIT, ...allowance }, isSigned: true }
+}
+
+/** Returns undefined if the statement is malformed or its signature is invalid. */
+function readList(statement: string): SignedList | undefined {
+  try {
+    const list = readStatement('cloud-access', CloudAccess, decodeBase64url(statement))
+    return { ...list, users: list.value.users.map(toAllowed) }
+  } catch (error) {
+    if (error instanceof CodedError) return undefined
+    throw error
+  }
+}

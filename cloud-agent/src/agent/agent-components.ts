@@ -1,0 +1,287 @@
+import { machineName } from '@muster/clusters/definition/slots.ts'
+import type { NetworkHost } from '@muster/mesh/mesh.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { createNotifier, type Notifier } from '@muster/runtime/async/notifier.ts'
+import type { Log } from '@muster/runtime/logging/log.ts'
+import type { Clock } from '@muster/runtime/time/clock.ts'
+import { isoTime } from '@muster/runtime/time/iso-time.ts'
+import type { Random } from '@muster/runtime/time/random.ts'
+import { type CloudOwner, openCloudOwner } from '../access/cloud-owner.ts'
+import { type CloudUsers, openCloudUsers } from '../access/cloud-users.ts'
+import { type OwnerKeyrings, openOwnerKeyrings } from '../access/owner-keyrings.ts'
+import { openSignedUsers, type SignedUsers, withSigned } from '../access/signed-users.ts'
+import { type Assignments, createAssignments } from '../assignments/assignments.ts'
+import { type ContextNotices, openContextNotices } from '../assignments/context-notices.ts'
+import { type BudgetController, createBudgetController } from '../budget/budget-controller.ts'
+import { type CatalogPoller, createCatalogPoller } from '../catalog/catalog-poller.ts'
+import type { Cloud } from '../cloud/cloud.ts'
+import { createInstanceCache, type InstanceCache } from '../cloud/instance-cache.ts'
+import type { AgentSettings, ChosenDriver } from '../config/agent-settings.ts'
+import { handleConsoleRequest } from '../consoles/console-handler.ts'
+import { createConsoleReader } from '../consoles/read-console.ts'
+import { createReplayGuard } from '../consoles/replay-guard.ts'
+import { reportOf } from '../coordinator-sync/agent-status.ts'
+import { type Deployments, openDeployments } from '../deployments/deployments.ts'
+import type { Recipient } from '../deployments/open-deployment.ts'
+import type { AgentKeys } from '../enrollment/agent-keys.ts'
+import { agentTagOf, type Enrollment } from '../enrollment/enrollment.ts'
+import { type EventLog, openEventLog } from '../events/event-log.ts'
+import { eventOfStatus } from '../events/instance-events.ts'
+import { createFailoverFence, type FailoverFence } from '../failover/failover-fence.ts'
+import { capacityFor } from '../failover/singleton-capacity.ts'
+import type { Journal } from '../journal/journal.ts'
+import { recordsOf } from '../lifecycle/agent-state.ts'
+import { clusterCosts } from '../lifecycle/costs.ts'
+import type { CloudLimits } from '../lifecycle/limits.ts'
+import { evictionEvent } from '../lifecycle/spot-eviction.ts'
+import { usageOf } from '../lifecycle/usage.ts'
+import type { ClusterNodes } from '../mesh/cluster-nodes.ts'
+import { type CoordinatorMesh, createCoordinatorMesh } from '../mesh/coordinator-addresses.ts'
+import { createPeerClient, type SendToPeer } from '../mesh/peer-agents.ts'
+import { createOrderHandler, type OrderHandler } from '../orders/order-handler.ts'
+import { openPowerSwitch, type PowerSwitch } from '../provisioning/power-switch.ts'
+import { whySuspended } from '../provisioning/suspension.ts'
+import { createReconciler, type Reconciler } from '../reconciler/reconciler.ts'
+import { moveResponseFor } from '../scaling/move-response.ts'
+import { openScalingTargets, type ScalingTargets } from '../scaling/scaling-targets.ts'
+import { openClusterNodes } from './mesh-handlers.ts'
+import { createReconcilerHooks } from './reconciler-hooks.ts'
+
+/** Dependencies of a running agent. */
+export interface AgentDeps {
+  readonly clock: Clock
+  readonly random: Random
+  readonly log: Log
+  readonly settings: AgentSettings & { readonly driver: ChosenDriver }
+  readonly enrollment: Enrollment
+  readonly keys: AgentKeys
+  readonly cloud: Cloud
+  readonly journal: Journal
+  /** This cloud's folder in the state folder. It holds the mesh data of each cluster. */
+  readonly folder: string
+  /** Unauthenticated client for the coordinator. */
+  readonly api: ApiClient
+  /** @param relays - see `openHost` */
+  openHost(relays: () => readonly string[]): Promise<NetworkHost>
+}
+
+/** The components of a running agent. They wake each other through the shared `changed` notifier. */
+export interface AgentComponents {
+  readonly changed: Notifier
+  readonly instanceCache: InstanceCache
+  readonly events: EventLog
+  readonly deployments: Deployments
+  readonly reconciler: Reconciler
+  readonly notices: ContextNotices
+  readonly assignments: Assignments
+  readonly scaling: ScalingTargets
+  readonly clusters: ClusterNodes
+  readonly catalogPoller: CatalogPoller
+  readonly coordinator: CoordinatorMesh
+  readonly power: PowerSwitch
+  readonly keyrings: OwnerKeyrings
+  /** Undefined if `remote_users` is turned off. */
+  readonly signedUsers: SignedUsers | undefined
+  readonly owner: CloudOwner
+  /** Handles a signed console request. Returns undefined if the request is malformed. */
+  handleConsole(request: string, signal: AbortSignal): Promise<string | undefined>
+  /** Why the latest deployment was rejected, by cluster ID. */
+  readonly refusals: Map<string, string>
+  readonly sendToPeer: SendToPeer
+  readonly budgets: BudgetController
+  readonly failoverFence: FailoverFence
+  readonly orderHandler: OrderHandler
+  readonly users: CloudUsers
+  /** The agent tag on every resource that this agent creates. */
+  readonly agentTag: string
+}
+
+/** Wires up all components from the journal, without starting them. @throws {JournalError} damaged */
+export async function createAgentComponents(deps: AgentDeps): Promise<AgentComponents> {
+  const { clock, log, journal, enrollment } = deps
+  const changed = createNotifier()
+  const instanceCache = createInstanceCache(deps.cloud, changed.notify)
+  const onFault = (error: unknown) => log.error({ error }, 'failed to write an event to the journal')
+  const events = openEventLog(journal.events, onFault, clock.now())
+  const { owner, keyrings, signedUsers, users } = openUsers(deps)
+  const userOf = (cluster: string) => users.userOf(deployments.all().get(cluster))
+  const suspensionOf: CloudLimits['suspensionOf'] = (cluster, service, price) => {
+    const deployment = deployments.all().get(cluster)
+    return deployment && whySuspended(deployment, service, price, components)
+  }
+  const power = openPowerSwitch(journal, { ...deps.settings.limits, userOf, suspensionOf })
+  const agentTag = agentTagOf(enrollment.agent)
+  const coordinator = createCoordinatorMesh(deps.api, journal, log)
+  const scaling = openScalingTargets(journal)
+  const deployments: Deployments = await openDeployments({
+    journal,
+    recipient: recipientOf(deps),
+    users,
+    log,
+    onChange(cluster) {
+      keyrings.importFrom(deployments.all().get(cluster))
+      const isDeployed = deployments.all().has(cluster)
+      if (isDeployed) scaling.retryNow(cluster)
+      else scaling.forget(cluster)
+      components.reconciler.dispatch({ type: isDeployed ? 'deployed' : 'ended', cluster })
+      changed.notify()
+    },
+  })
+  // Saving the keyrings may have failed when these deployments arrived, for example on a full disk.
+  for (const deployment of deployments.all().values()) keyrings.importFrom(deployment)
+  const base = { changed, instanceCache, events, power, users, owner, agentTag, coordinator }
+  const notices = openContextNotices(journal)
+  const shared = { ...base, deployments, keyrings, signedUsers, scaling, notices, refusals: new Map() }
+  const { listIntervalMs, livenessTimeoutMs } = deps.settings
+  const clusterRecords = {
+    cloud: instanceCache.cloud,
+    agent: agentTag,
+    listIntervalMs,
+    livenessTimeoutMs,
+    limits: power.limits,
+  }
+  const reconciler = createReconciler({
+    ...deps,
+    ...clusterRecords,
+    hooks: createReconcilerHooks(deps, shared, () => components),
+  })
+  const assignments = openAssignments(deps, { ...shared, reconciler })
+  const clusters = openClusterNodes(deps, { ...shared, reconciler, assignments }, () => components)
+  const catalogPoller = openCatalogPoller(deps, { changed, instanceCache, power, reconciler })
+  const consoleOf = createConsoleReader({ ...deps, cloud: instanceCache.cloud, state: reconciler.state })
+  const keyringOf = (cluster: string) => keyrings.of(deployments.all().get(cluster)?.owner ?? '')
+  const consoleDeps = { consoleOf, keyringOf, requireFresh: createReplayGuard(clock) }
+  const handleConsole = (request: string, signal: AbortSignal) => handleConsoleRequest(request, consoleDeps, signal)
+  const working = { ...shared, reconciler, assignments, clusters, catalogPoller, handleConsole }
+  const sendToPeer = createPeerClient(clock, clusters)
+  const budgets = createBudgetController({ ...deps, ...working, sendToPeer, deployments: deployments.all })
+  const failoverFence = createFailoverFence({ ...deps, ...working, sendToPeer })
+  const meeting = { ...working, sendToPeer, budgets, failoverFence }
+  const components: AgentComponents = { ...meeting, orderHandler: openOrderHandler(deps, meeting) }
+  return components
+}
+
+function openUsers({
+  settings,
+  enrollment,
+  journal,
+  clock,
+  log,
+}: AgentDeps): Pick<AgentComponents, 'owner' | 'keyrings' | 'signedUsers' | 'users'> {
+  const { cloudId } = enrollment.agent
+  const owner = openCloudOwner(enrollment.agent, journal, log)
+  const keyrings = openOwnerKeyrings(journal, clock, owner.id)
+  const lists = { journal, keyrings, cloudId, log, owner: owner.id }
+  const signedUsers = settings.hasRemoteUsers ? openSignedUsers(lists) : undefined
+  const users = openCloudUsers(withSigned(settings.users, signedUsers), owner.id, journal)
+  return { owner, keyrings, signedUsers, users }
+}
+
+function openCatalogPoller(
+  deps: AgentDeps,
+  {
+    changed,
+    instanceCache,
+    power,
+    reconciler,
+  }: Pick<AgentComponents, 'changed' | 'instanceCache' | 'power' | 'reconciler'>,
+): CatalogPoller {
+  return createCatalogPoller({
+    ...deps,
+    cloud: instanceCache.cloud,
+    prices: deps.settings.prices,
+    limits: power.limits,
+    records: () => reconciler.state().records.values(),
+    onAccount: (account) => reconciler.dispatch({ type: 'account', account }),
+    onRepaired: () => reconciler.dispatch({ type: 'repaired' }),
+    onChange: () => changed.notify(),
+  })
+}
+
+function openAssignments(
+  { journal, clock }: AgentDeps,
+  {
+    changed,
+    events,
+    deployments,
+    reconciler,
+    notices,
+    scaling,
+  }: Pick<AgentComponents, 'changed' | 'events' | 'deployments' | 'reconciler' | 'notices' | 'scaling'>,
+): Assignments {
+  return createAssignments({
+    journal,
+    clock,
+    changed,
+    notices,
+    state: reconciler.state,
+    deploymentOf: (cluster) => deployments.all().get(cluster),
+    onStatus(record, status) {
+      const event = eventOfStatus(record, status)
+      if (event !== undefined) events.add(event)
+      changed.notify()
+    },
+    onEviction(record, eviction) {
+      const event = evictionEvent(record, eviction)
+      if (event !== undefined) reconciler.dispatch({ type: 'record', update: { record: record.name, event } })
+    },
+    onMove(record, moveRequest) {
+      const { cluster, slot } = record
+      const text = scaling.moveRequests.process(record, moveRequest, {
+        service: () =>
+          deployments
+            .all()
+            .get(cluster)
+            ?.definition.services.find(({ name }) => name === slot.service),
+        records: () => recordsOf(reconciler.state(), cluster),
+        now: clock.now(),
+      })
+      if (text === undefined) return
+      events.add({ cluster, at: isoTime(clock.now()), machine: machineName(slot), text, isProblem: false })
+      changed.notify()
+    },
+    moveResponseFor: (record, { definition }) =>
+      moveResponseFor(record, {
+        scaling,
+        services: definition.services,
+        records: () => recordsOf(reconciler.state(), record.cluster),
+        now: clock.now(),
+      }),
+    onDrained: ({ name }) =>
+      reconciler.dispatch({ type: 'record', update: { record: name, event: { type: 'drained' } } }),
+  })
+}
+
+function recipientOf({ enrollment, keys }: AgentDeps): Recipient {
+  const { identity, sealingSecret } = keys
+  return { coordinator: enrollment.agent.coordinator, self: identity.peer, sealingSecret }
+}
+
+function openOrderHandler(deps: AgentDeps, components: Omit<AgentComponents, 'orderHandler'>): OrderHandler {
+  const { clock, keys, enrollment } = deps
+  const now = () => clock.now()
+  const sources = { ...components, now, refusalOf: (cluster: string) => components.refusals.get(cluster) }
+  return createOrderHandler({
+    ...deps,
+    ...components,
+    now,
+    peerReports: new Map(),
+    state: components.reconciler.state,
+    self: keys.identity.peer,
+    coordinator: enrollment.agent.coordinator,
+    costsOf(cluster) {
+      const state = components.reconciler.state()
+      return clusterCosts(state, cluster, recordsOf(state, cluster), now())
+    },
+    capacityFor(deployment, service) {
+      const facts = { state: components.reconciler.state(), limits: components.power.limits(), now: now() }
+      const quota = components.catalogPoller.current()?.quota
+      return capacityFor(deployment, service, facts, quota && { quota, flavors: components.catalogPoller.flavors() })
+    },
+    reportOf(deployment) {
+      const state = components.reconciler.state()
+      const clusterRecords = recordsOf(state, deployment.cluster)
+      return reportOf(deployment, clusterRecords, usageOf(state, now(), components.power.limits().userOf), sources)
+    },
+  })
+}

@@ -1,0 +1,73 @@
+import {
+  AGENT_PROTOCOL,
+  BACKUP_PROTOCOL,
+  CONTEXT_PROTOCOL,
+  DEFINITION_PROTOCOL,
+  SCALING_PROTOCOL,
+} from '@muster/mesh/rpc/program-requests.ts'
+import { createBackupHandler } from '../backups/backup-handler.ts'
+import { instanceName } from '../cloud/instance-name.ts'
+import { mayJoin } from '../lifecycle/next-record.ts'
+import { clusterFolder } from '../mesh/cluster-node.ts'
+import { type ClusterNodes, createClusterNodes } from '../mesh/cluster-nodes.ts'
+import { createCoordinatorRelay } from '../mesh/coordinator-addresses.ts'
+import { createScaleRequestHandler, scalingProtocolHandler } from '../scaling/scale-request-handler.ts'
+import type { AgentComponents, AgentDeps } from './agent-components.ts'
+
+/**
+ * Creates the agent's mesh nodes and registers the protocol handlers on each.
+ *
+ * @param componentsOf - must not be called until all components exist
+ */
+export function openClusterNodes(
+  deps: AgentDeps,
+  components: Pick<
+    AgentComponents,
+    'changed' | 'events' | 'deployments' | 'coordinator' | 'reconciler' | 'assignments'
+  >,
+  componentsOf: () => AgentComponents,
+): ClusterNodes {
+  const { keys, enrollment } = deps
+  const { changed, deployments, reconciler, assignments, coordinator } = components
+  const backups = createBackupHandler({
+    ...deps,
+    events: components.events,
+    deploymentOf: (cluster) => deployments.all().get(cluster),
+    folderOf: (cluster) => clusterFolder(deps, cluster),
+  })
+  const { announce } = deps.settings
+  const relays = createCoordinatorRelay(coordinator, { peer: enrollment.agent.coordinator, announce })
+  return createClusterNodes({
+    ...deps,
+    identity: keys.identity,
+    seed: keys.seed,
+    coordinator: enrollment.agent.coordinator,
+    coordinatorAddresses: coordinator.addresses,
+    relays,
+    openHost: () => deps.openHost(relays),
+    mayJoin(cluster, slot, peer) {
+      const record = reconciler.state().records.get(instanceName(cluster, slot))
+      return record !== undefined && mayJoin(record, peer)
+    },
+    deployments: deployments.all,
+    changed,
+    onOpen(node) {
+      const { programs, mesh } = node
+      programs.serve(DEFINITION_PROTOCOL, async () =>
+        new TextEncoder().encode(deployments.all().get(mesh.cluster)?.document),
+      )
+      programs.serve(CONTEXT_PROTOCOL, (request, peer, signal) =>
+        assignments.handle(mesh.cluster, request, peer, signal),
+      )
+      programs.serve(BACKUP_PROTOCOL, (request, peer, signal) => backups.handle(node, request, peer, signal))
+      programs.serve(AGENT_PROTOCOL, (request, peer, signal) =>
+        componentsOf().orderHandler.handlePeerRequest(mesh.cluster, request, peer, signal),
+      )
+      programs.serve(
+        SCALING_PROTOCOL,
+        scalingProtocolHandler(createScaleRequestHandler(node, { ...componentsOf(), ...deps })),
+      )
+    },
+    onMeshChange: () => changed.notify(),
+  })
+}

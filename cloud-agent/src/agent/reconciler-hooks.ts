@@ -1,0 +1,91 @@
+import { machineName } from '@muster/clusters/definition/slots.ts'
+import { isoTime } from '@muster/runtime/time/iso-time.ts'
+import { eventOfChange } from '../events/instance-events.ts'
+import type { InstanceRecord, Phase } from '../lifecycle/instance-record.ts'
+import { buildLaunchSpec } from '../provisioning/launch-spec.ts'
+import type { ReconcilerHooks } from '../reconciler/reconciler.ts'
+import { withRecordChange } from '../scaling/evicted-workers.ts'
+import type { AgentComponents, AgentDeps } from './agent-components.ts'
+
+/** Phases that a record enters when its machine has just consumed or freed quota. */
+const QUOTA_CHANGING_PHASES: ReadonlySet<Phase> = new Set(['booting', 'gone'])
+
+/**
+ * Connects the reconciler's callbacks to the other components.
+ *
+ * @param componentsOf - must not be called until all components exist
+ */
+export function createReconcilerHooks(
+  { clock, log, enrollment }: AgentDeps,
+  {
+    changed,
+    instanceCache,
+    events,
+    deployments,
+    scaling,
+  }: Pick<AgentComponents, 'changed' | 'instanceCache' | 'events' | 'deployments' | 'scaling'>,
+  componentsOf: () => Pick<AgentComponents, 'clusters' | 'catalogPoller'>,
+): ReconcilerHooks {
+  /** Notifies the mesh that a machine is gone. */
+  const forget = ({ cluster, slot, peer }: InstanceRecord) => {
+    const node = componentsOf().clusters.nodeOf(cluster)
+    if (node === undefined || peer === undefined) return
+    node.confirmGone(peer)
+    const service = deployments
+      .all()
+      .get(cluster)
+      ?.definition.services.find(({ name }) => name === slot.service)
+    // Expel fixed services only: service discovery would keep returning this machine until its mesh records expire.
+    if (service === undefined || service.kind === 'scalable') return
+    node
+      .expel(peer)
+      .catch((error: unknown) =>
+        log.warn({ error, cluster, peer }, 'failed to remove a deleted machine from its cluster'),
+      )
+  }
+  return {
+    launchSpecFor(record) {
+      const { clusters } = componentsOf()
+      const node = clusters.nodeOf(record.cluster)
+      const endpoint = node && {
+        node,
+        coordinator: enrollment.agent.coordinator,
+        addresses: clusters.addresses(),
+        maxUserDataBytes: instanceCache.cloud.traits.maxUserDataBytes,
+      }
+      return buildLaunchSpec(record, deployments.all().get(record.cluster), endpoint)
+    },
+    // Machines long-poll for their assignment, so waking those requests is enough.
+    notifyMachine: () => changed.notify(),
+    onChange(change) {
+      const event = eventOfChange(change, clock.now())
+      if (event !== undefined) events.add(event)
+      const { before, after } = change
+      const { services = [], clouds = [] } = deployments.all().get(after.cluster)?.definition ?? {}
+      scaling.changeEvicted(after.cluster, (evicted) => withRecordChange(evicted, change, { services, clouds }))
+      scaling.fizzles.learn(change, services, clock.now())
+      scaling.gone.learn(change, services)
+      if (after.phase === 'gone') forget(after)
+      if (after.phase !== before?.phase && QUOTA_CHANGING_PHASES.has(after.phase))
+        componentsOf().catalogPoller.refresh()
+      changed.notify()
+    },
+    onStrays(cluster, instances) {
+      const text = `Deleting machines that belong to none of the cluster's services: ${instances.join(', ')}`
+      events.add({ cluster, at: isoTime(clock.now()), text, isProblem: true })
+    },
+    onConsole(record, lines) {
+      const text = 'wrote these last lines to its console'
+      const at = isoTime(clock.now())
+      events.add({
+        cluster: record.cluster,
+        at,
+        machine: machineName(record.slot),
+        text,
+        details: lines,
+        isProblem: true,
+      })
+      changed.notify()
+    },
+  }
+}

@@ -1,0 +1,54 @@
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import type { AssignmentRequest } from '@muster/protocol/wire/clusters/assignments.ts'
+import { MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { Journal } from '../journal/journal.ts'
+
+/** The status that a machine sent with its latest poll. */
+export interface MachineStatus {
+  /** Time of the report in epoch milliseconds, or 0 if it predates the agent's start. */
+  readonly at: number
+  /** Undefined until the machine has a context. */
+  readonly context: MachineReport['context']
+  /** Summary of the machine's last apply. */
+  readonly summary: AssignmentRequest['summary'] | undefined
+}
+
+/** The latest status of each machine, by record name. The context state is persisted across restarts. */
+export interface MachineStatuses {
+  of(record: string): MachineStatus | undefined
+  /** Stores a status. @returns whether the context state changed */
+  note(record: string, status: MachineStatus): boolean
+  /** Drops the statuses of machines that no longer have a record. */
+  keep(records: { readonly size: number; has(name: string): boolean }): void
+}
+
+const FACT = 'context '
+const Context = MachineReport.properties.context
+
+/** Loads the machine statuses from the journal. */
+export function openMachineStatuses(
+  journal: Pick<Journal, 'factOf' | 'factNames' | 'saveFact' | 'removeFact'>,
+): MachineStatuses {
+  const statuses = new Map<string, MachineStatus>()
+  for (const name of journal.factNames(FACT)) {
+    const context = decodeJson(Context, JSON.stringify(journal.factOf(name)))
+    if (context !== undefined) statuses.set(name.slice(FACT.length), { at: 0, context, summary: undefined })
+  }
+  return {
+    of: (record) => statuses.get(record),
+    note(record, status) {
+      const hasChanged = JSON.stringify(statuses.get(record)?.context) !== JSON.stringify(status.context)
+      statuses.set(record, status)
+      if (hasChanged) journal.saveFact(FACT + record, status.context)
+      return hasChanged
+    },
+    keep(records) {
+      if (statuses.size <= records.size) return
+      for (const name of statuses.keys()) {
+        if (records.has(name)) continue
+        statuses.delete(name)
+        journal.removeFact(FACT + name)
+      }
+    },
+  }
+}

@@ -1,0 +1,51 @@
+import { clusterSecret, secretNamesIn } from '@muster/clusters/deploy/cluster-secrets.ts'
+import { fillForService } from '@muster/clusters/deploy/fill-contexts.ts'
+import { digestText } from '@muster/contexts/context/digest.ts'
+import { Secret } from '@muster/protocol/secret.ts'
+import type { Assignment } from '@muster/protocol/wire/clusters/assignments.ts'
+import type { Deployment } from '../deployments/open-deployment.ts'
+import type { ContextNotices } from './context-notices.ts'
+
+/** The assignment for a service's machines, in its working and its draining variant. */
+export interface ServiceAssignment {
+  readonly working: Assignment
+  readonly draining: Assignment
+}
+
+/**
+ * Builds a service's assignment: its context with placeholders filled in, plus only the secrets that the context
+ * references.
+ */
+export function serviceAssignment(
+  { definition, bundle }: Deployment,
+  name: string,
+  notices: Pick<ContextNotices, 'of'>,
+): ServiceAssignment {
+  const service = definition.services.find((item) => item.name === name)
+  const found = bundle?.contexts.find(({ reference }) => reference === service?.context)
+  if (bundle === undefined) return bothOf({ secrets: {} })
+  const seed = new Secret(bundle.seed)
+  // The slash makes this name invalid in a context, so no context can obtain the backup key.
+  const sealing = clusterSecret(seed, `keep/${name}`).reveal()
+  const keep = service?.keep === undefined ? {} : { keep: { folders: service.keep, key: sealing } }
+  if (found === undefined) return bothOf({ secrets: {}, ...keep })
+  const { reference: _, ...written } = found
+  // The owner's client has already validated the placeholders.
+  const context = { ...written, text: fillForService(written.text, service ?? {}).text ?? written.text }
+  const secrets = secretNamesIn(context.text).map((item) => [item, clusterSecret(seed, item).reveal()] as const)
+  const notice = notices.of(context.id, context.version)
+  return bothOf({
+    context,
+    ...(notice === undefined ? {} : { notice }),
+    secrets: Object.fromEntries(secrets),
+    ...keep,
+  })
+}
+
+function bothOf(rest: Omit<Assignment, 'digest' | 'isDraining'>): ServiceAssignment {
+  const withDigest = (isDraining: boolean): Assignment => {
+    const content = { ...rest, isDraining }
+    return { digest: digestText(JSON.stringify(content)), ...content }
+  }
+  return { working: withDigest(false), draining: withDigest(true) }
+}

@@ -1,0 +1,147 @@
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
+import { messageOf } from '@muster/protocol/errors/message-of.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import { createNotifier } from '@muster/runtime/async/notifier.ts'
+import { runOnNotify } from '@muster/runtime/async/run-on-notify.ts'
+import type { Service } from '@muster/runtime/lifecycle/service.ts'
+import type { Log } from '@muster/runtime/logging/log.ts'
+import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
+import type { Cloud, CloudAccount, CloudCatalog, Flavor } from '../cloud/cloud.ts'
+import type { Journal } from '../journal/journal.ts'
+import type { InstanceRecord, MachineSize } from '../lifecycle/instance-record.ts'
+import type { Allowance } from '../lifecycle/limits.ts'
+import { remainingQuota } from '../lifecycle/quota.ts'
+
+/** Why the catalog could not be fetched. */
+export interface CatalogProblem {
+  readonly code: string
+  readonly message: string
+  readonly hint: string | undefined
+  /** Time of the first consecutive failure, in epoch milliseconds. */
+  readonly since: number
+}
+
+/** Polls and caches the cloud's catalog: flavors, images and quota. */
+export interface CatalogPoller {
+  readonly service: Service
+  /** The latest catalog, with the quota adjusted for launches since then. Undefined until the first successful poll. */
+  current(): CloudCatalog | undefined
+  /** The flavor sizes. Until the first successful poll, these are the ones stored by the previous run. */
+  flavors(): readonly MachineSize[]
+  problem(): CatalogProblem | undefined
+  /** Triggers an early poll, for example after a launch or deletion has changed the quota. */
+  refresh(): void
+}
+
+/** Hourly prices by flavor name or ID, for clouds that do not publish prices. */
+export interface PriceTable {
+  readonly hourly: ReadonlyMap<string, number | undefined>
+  readonly currency: string
+}
+
+/** Dependencies of `createCatalogPoller`. */
+export interface CatalogPollerDeps {
+  readonly cloud: Pick<Cloud, 'catalog' | 'account'>
+  readonly journal: Pick<Journal, 'factOf' | 'saveFact'>
+  readonly prices: PriceTable
+  limits(): Allowance
+  /** All instance records of this agent. */
+  records(): Iterable<InstanceRecord>
+  readonly clock: Clock
+  readonly log: Log
+  onAccount(account: CloudAccount): void
+  /** Called when polling recovers after a failure. Whatever blocked launches may have been fixed too. */
+  onRepaired(): void
+  onChange(): void
+}
+
+/** Regular poll interval. It is long because clouds rate-limit requests and catalogs rarely change. */
+const POLL_INTERVAL_MS = 5 * 60_000
+/** Minimum interval between polls, even if `refresh` is called more often. */
+const MIN_INTERVAL_MS = 30_000
+const READ_TIMEOUT_MS = 120_000
+const FACT = 'flavors'
+
+/** Creates the poller. It polls every few minutes, and sooner after errors and refresh requests. */
+export function createCatalogPoller(deps: CatalogPollerDeps): CatalogPoller {
+  const { cloud, journal, clock, log } = deps
+  const refreshRequested = createNotifier()
+  let flavors = readFlavors(journal.factOf(FACT))
+  let last: { readonly catalog: CloudCatalog; readonly requestedAt: number } | undefined
+  let problem: CatalogProblem | undefined
+
+  const keepFlavors = () => {
+    const sizes = (last?.catalog.flavors ?? []).map(({ id, cpus, memoryMiB, price, spotPrice }) => ({
+      ...{ flavor: id, cpus, memoryMiB },
+      ...withoutUndefined({ price, spotPrice }),
+    }))
+    if (JSON.stringify(sizes) === JSON.stringify(flavors)) return
+    flavors = sizes
+    journal.saveFact(FACT, sizes)
+  }
+
+  const read = async (signal: AbortSignal) => {
+    const deadline = timeoutSignal(clock, READ_TIMEOUT_MS, signal)
+    try {
+      deps.onAccount(await cloud.account(deadline.signal))
+      const requestedAt = clock.now()
+      const fetched = await cloud.catalog(deadline.signal)
+      last = {
+        requestedAt,
+        catalog: { ...fetched, flavors: fetched.flavors.map((flavor) => withPrice(flavor, deps.prices)) },
+      }
+      if (problem !== undefined) {
+        log.info({}, 'flavor and image listing recovered')
+        deps.onRepaired()
+      }
+      problem = undefined
+      keepFlavors()
+    } catch (error) {
+      signal.throwIfAborted()
+      if (problem === undefined) log.warn({ error }, 'flavor and image listing failed; retrying')
+      const { code, hint } = error instanceof CodedError ? error : { code: 'unavailable', hint: undefined }
+      problem = { code: String(code), message: messageOf(error), hint, since: problem?.since ?? clock.now() }
+    } finally {
+      deadline.cancel()
+    }
+    deps.onChange()
+  }
+
+  return {
+    current() {
+      if (last === undefined) return undefined
+      const { catalog, requestedAt } = last
+      const quota = remainingQuota({
+        quota: catalog.quota,
+        requestedAt,
+        limits: deps.limits(),
+        records: deps.records(),
+      })
+      return { ...catalog, quota }
+    },
+    flavors: () => flavors,
+    problem: () => problem,
+    refresh: () => refreshRequested.notify(),
+    service: {
+      name: 'catalog',
+      async run({ signal, ready }) {
+        ready()
+        const turn = async () => {
+          await read(signal)
+          await clock.sleep(MIN_INTERVAL_MS, signal)
+          if (problem !== undefined) refreshRequested.notify()
+        }
+        await runOnNotify(turn, { notifier: refreshRequested, intervalMs: POLL_INTERVAL_MS, clock, signal })
+      },
+    },
+  }
+}
+
+function withPrice(flavor: Flavor, { hourly, currency }: PriceTable): Flavor {
+  const amount = hourly.get(flavor.id) ?? hourly.get(flavor.name)
+  return amount === undefined ? flavor : { ...flavor, price: { amount, currency } }
+}
+
+function readFlavors(fact: unknown): readonly MachineSize[] {
+  return Array.isArray(fact) ? (fact as readonly MachineSize[]) : []
+}

@@ -1,0 +1,71 @@
+import type { CloudCatalog as WireCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import type { CloudCatalog, Flavor, Image } from '../cloud/cloud.ts'
+
+/** Catalog fields that come from the settings and the driver's traits. */
+export interface CatalogFacts {
+  /** Image ID or name, as configured. */
+  readonly defaultImage: string | undefined
+  readonly maxUserDataBytes: number
+  readonly hasSpot: boolean
+}
+
+const MAX_FLAVORS = 2000
+const MAX_IMAGES = 5000
+const MAX_NAME_CHARS = 255
+const MAX_TAGS = 50
+const MAX_TAG_CHARS = 60
+
+/**
+ * Converts the catalog to its wire format for cluster planning. Entries that exceed the wire limits are dropped or
+ * truncated.
+ */
+export function toWireCatalog({ flavors, images, quota }: CloudCatalog, facts: CatalogFacts): WireCatalog {
+  const { defaultImage: requested, maxUserDataBytes, hasSpot } = facts
+  const chosen = images.find(({ id }) => id === requested) ?? images.find(({ name }) => name === requested)
+  return {
+    flavors: flavors.filter(isNamed).slice(0, MAX_FLAVORS).map(toFlavor),
+    images: images.filter(isNamed).slice(0, MAX_IMAGES).map(toImage),
+    ...(chosen === undefined ? {} : { defaultImage: chosen.id }),
+    quota: withoutUndefined(quota),
+    ...(hasSpot ? { hasSpot } : {}),
+    maxUserDataBytes,
+  }
+}
+
+function isNamed({ id, name }: Pick<Flavor, 'id' | 'name'>): boolean {
+  return id !== '' && id.length <= MAX_NAME_CHARS && name !== ''
+}
+
+function toFlavor({
+  id,
+  name,
+  cpus,
+  memoryMiB,
+  diskGiB,
+  tags,
+  price,
+  spotPrice,
+}: Flavor): WireCatalog['flavors'][number] {
+  return {
+    id,
+    name: cut(name),
+    cpus,
+    memoryMiB,
+    tags: toTags(tags),
+    ...withoutUndefined({ diskGiB, price, spotPrice }),
+  }
+}
+
+function toImage({ id, name, tags, minDiskGiB, minMemoryMiB }: Image): WireCatalog['images'][number] {
+  return { id, name: cut(name), tags: toTags(tags), ...withoutUndefined({ minDiskGiB, minMemoryMiB }) }
+}
+
+function cut(name: string): string {
+  return name.slice(0, MAX_NAME_CHARS)
+}
+
+/** Drops overlong tags, because truncating would change their meaning. */
+function toTags(tags: readonly string[]): string[] {
+  return tags.filter((tag) => tag !== '' && tag.length <= MAX_TAG_CHARS).slice(0, MAX_TAGS)
+}

@@ -1,0 +1,72 @@
+import { hash } from 'node:crypto'
+import type { Slot } from '@muster/mesh/mesh.ts'
+
+const PREFIX = 'muster-'
+const CLUSTER_CHARS = 7
+const GENERATION_CHARS = 4
+const REST_CHARS = 9
+/** Lowercase base32 (RFC 4648), which is valid in the host names, tags, tokens and labels of all clouds. */
+const ALPHABET = 'abcdefghijklmnopqrstuvwxyz234567'
+const NAME = new RegExp(
+  `^${PREFIX}([${ALPHABET}]{${CLUSTER_CHARS}})([${ALPHABET}]{${GENERATION_CHARS}})[${ALPHABET}]{${REST_CHARS}}$`,
+)
+/**
+ * Highest generation that a name can encode. Later generations still get unique names, because the hash covers the
+ * generation.
+ */
+const MAX_GENERATION = ALPHABET.length ** GENERATION_CHARS - 1
+
+/**
+ * The deterministic name of a record's instance, also used as its tag and idempotency token.
+ *
+ * The name starts with the cluster tag and the generation, so an agent that has lost its journal can still attribute
+ * the instances it finds. The rest is a hash, so the name reveals only which instances belong together.
+ */
+export function instanceName(cluster: string, { service, cloud, slot, generation }: Slot): string {
+  const rest = digestOf([cluster, service, cloud, slot, generation]).slice(0, REST_CHARS)
+  return PREFIX + clusterTag(cluster) + encodeGeneration(generation) + rest
+}
+
+/** Cache of the last result. The same tag is needed many times in each reconcile step. */
+let lastTag: { readonly cluster: string; readonly tag: string } | undefined
+
+/** The part of the instance name, right after the prefix, that all instances of a cluster share. */
+export function clusterTag(cluster: string): string {
+  if (lastTag?.cluster !== cluster) lastTag = { cluster, tag: digestOf([cluster]).slice(0, CLUSTER_CHARS) }
+  return lastTag.tag
+}
+
+/** Whether a string has the format of an instance name. */
+export function isInstanceName(text: string): boolean {
+  return NAME.test(text)
+}
+
+/** Extracts the cluster tag and generation from an instance name. Returns undefined for any other string. */
+export function parseInstanceName(
+  text: string,
+): { readonly clusterTag: string; readonly generation: number } | undefined {
+  const [, tag, digits] = NAME.exec(text) ?? []
+  if (tag === undefined || digits === undefined) return undefined
+  const generation = [...digits].reduce((sum, digit) => sum * ALPHABET.length + ALPHABET.indexOf(digit), 0)
+  return { clusterTag: tag, generation }
+}
+
+function encodeGeneration(generation: number): string {
+  const digits = Math.min(generation, MAX_GENERATION).toString(ALPHABET.length).padStart(GENERATION_CHARS, '0')
+  return Array.from(digits, (digit) => ALPHABET[Number.parseInt(digit, ALPHABET.length)]).join('')
+}
+
+function digestOf(parts: readonly unknown[]): string {
+  return toBase32(hash('sha256', JSON.stringify(parts), 'buffer'))
+}
+
+/** Encodes only as many characters as the longest part of a name needs. */
+function toBase32(bytes: Uint8Array): string {
+  let text = ''
+  for (let bit = 0; bit < REST_CHARS * 5; bit += 5) {
+    const byte = Math.floor(bit / 8)
+    const pair = ((bytes[byte] ?? 0) << 8) | (bytes[byte + 1] ?? 0)
+    text += ALPHABET[(pair >> (11 - (bit % 8))) & 31]
+  }
+  return text
+}

@@ -1,0 +1,161 @@
+import { isAbsolute, join, resolve } from 'node:path'
+import { readMultiaddr } from '@muster/contexts/join/multiaddr.ts'
+import {
+  decodeConfigText,
+  type Field,
+  type FieldDecoder,
+  flag,
+  integer,
+  oneOf,
+  readConfigText,
+  sectionFields,
+  sectionValues,
+  text,
+  valueIn,
+} from '@muster/runtime/config/config.ts'
+import { ConfigError } from '@muster/runtime/config/config-error.ts'
+import type { PriceTable } from '../catalog/catalog-poller.ts'
+import type { Driver } from '../drivers/driver.ts'
+import { DRIVERS } from '../drivers/drivers.ts'
+import { currency, type FlavorPrices, flavorPrices } from '../drivers/settings/setting-decoders.ts'
+import { type CloudLimits, DEFAULT_LIMITS } from '../lifecycle/limits.ts'
+import { DEFAULT_LIVENESS_TIMEOUT_MS } from '../lifecycle/liveness.ts'
+import {
+  ALLOWANCE_FIELDS,
+  type AllowedAccount,
+  accounts,
+  allowedAccounts,
+  toAllowance,
+  userFields,
+} from './user-settings.ts'
+
+/** Configuration of a cloud agent. */
+export interface AgentSettings {
+  readonly stateFolder: string
+  /** Undefined if no driver is configured. */
+  readonly driver: ChosenDriver | undefined
+  /** ID or name of the image for services that do not specify one. */
+  readonly defaultImage: string | undefined
+  /** Limits on the total across all accounts. */
+  readonly limits: Omit<CloudLimits, 'userOf' | 'suspensionOf'>
+  /** Accounts other than the owner that may use the cloud. */
+  readonly users: readonly AllowedAccount[]
+  /** Whether the owner may also grant access from the web UI and the CLI. */
+  readonly hasRemoteUsers: boolean
+  readonly prices: PriceTable
+  /** Interval between full instance listings. */
+  readonly listIntervalMs: number
+  /** A machine that is unreachable for this long is replaced. */
+  readonly livenessTimeoutMs: number
+  /** Multiaddrs to listen on for machines and other members. */
+  readonly listen: readonly string[]
+  /** Multiaddrs to advertise instead of the detected ones, for an agent behind port forwarding. */
+  readonly announce: readonly string[]
+  /** Whether the agent relays traffic between members that cannot reach each other directly. */
+  readonly isRelay: boolean
+  readonly log: { readonly level: 'debug' | 'info' | 'warn' | 'error'; readonly format: 'json' | 'human' }
+}
+
+/** The configured driver and the settings from its section. */
+export interface ChosenDriver extends Driver {
+  readonly name: string
+  readonly settings: Readonly<Record<string, unknown>>
+}
+
+/** Command-line flags, which override the configuration file. */
+export interface AgentFlags {
+  readonly config?: string
+  readonly state?: string
+}
+
+/** Default configuration file. It does not have to exist. */
+export const DEFAULT_CONFIG_PATH = '/etc/muster/cloud-agent.conf'
+const DEFAULT_STATE_FOLDER = '/var/lib/muster-cloud-agent'
+const DEFAULT_LISTEN = '/ip4/0.0.0.0/tcp/4002'
+/** Maximum number of addresses. More would not fit into a machine's user-data. */
+const MAX_ADDRESSES = 8
+
+const absolutePath: FieldDecoder<string> = (value) =>
+  isAbsolute(value) ? { value } : { problem: 'must be an absolute path' }
+
+const multiaddrs: FieldDecoder<readonly string[]> = (value) => {
+  const list = value.split(/[\s,]+/).filter((entry) => entry !== '')
+  const isValid = list.every((entry) => readMultiaddr(entry)?.address === entry)
+  return isValid && list.length > 0 && list.length <= MAX_ADDRESSES
+    ? { value: list }
+    : { problem: `must be 1 to ${MAX_ADDRESSES} addresses such as /ip4/192.0.2.7/tcp/4002, without a peer ID` }
+}
+
+const FIELDS = {
+  driver: { decode: oneOf(...DRIVERS.keys()), default: undefined } as Field<string | undefined>,
+  state: { decode: absolutePath, default: DEFAULT_STATE_FOLDER } as Field<string>,
+  default_image: { decode: text, default: undefined } as Field<string | undefined>,
+  ...ALLOWANCE_FIELDS,
+  users: { decode: accounts, default: [] } as Field<readonly string[]>,
+  remote_users: { decode: flag, default: true } as Field<boolean>,
+  prices: { decode: flavorPrices, default: new Map() } as Field<FlavorPrices>,
+  currency: { decode: currency, default: 'EUR' } as Field<string>,
+  requests_at_once: { decode: integer(1, 100), default: DEFAULT_LIMITS.maxConcurrentRequests } as Field<number>,
+  list_every_seconds: { decode: integer(1, 3600), default: 60 } as Field<number>,
+  silent_seconds: { decode: integer(30, 86_400), default: DEFAULT_LIVENESS_TIMEOUT_MS / 1000 } as Field<number>,
+  listen: { decode: multiaddrs, default: [DEFAULT_LISTEN] } as Field<readonly string[]>,
+  announce: { decode: multiaddrs, default: [] } as Field<readonly string[]>,
+  relay: { decode: flag, default: true } as Field<boolean>,
+  log_format: { decode: oneOf('json', 'human'), default: 'json' } as Field<'json' | 'human'>,
+  log_level: { decode: oneOf('debug', 'info', 'warn', 'error'), default: 'info' } as Field<
+    'debug' | 'info' | 'warn' | 'error'
+  >,
+} as const
+
+/**
+ * Loads the configuration file and applies command-line overrides.
+ *
+ * @throws {ConfigError} unreadable - the given file cannot be read; invalid - a bad value or unknown key; missing
+ */
+export async function loadAgentSettings(flags: AgentFlags): Promise<AgentSettings> {
+  const path = flags.config ?? DEFAULT_CONFIG_PATH
+  const settings = decodeAgentSettings(await readConfigText(path, flags.config === undefined), path)
+  return flags.state === undefined ? settings : { ...settings, stateFolder: resolve(flags.state) }
+}
+
+/** Parses the text of a configuration file. `path` is used in error messages. @throws {ConfigError} invalid, missing */
+export function decodeAgentSettings(content: string, path: string): AgentSettings {
+  // The driver determines which section is valid. An unknown driver name is reported later, with all other errors.
+  const name = valueIn(content, 'driver') ?? ''
+  const driver = DRIVERS.get(name)
+  const sections = { ...sectionFields(name, driver?.fields ?? {}), ...userFields(content) }
+  const file = decodeConfigText(content, path, { ...FIELDS, ...sections })
+  const all: Readonly<Record<string, unknown>> = file
+  return {
+    stateFolder: file.state,
+    driver: driver && { ...driver, name, settings: sectionValues(name, driver.fields, all) },
+    defaultImage: file.default_image,
+    limits: {
+      ...toAllowance(file),
+      launchesPerMinute: file.launches_per_minute ?? DEFAULT_LIMITS.launchesPerMinute,
+      maxConcurrentRequests: file.requests_at_once,
+    },
+    users: allowedAccounts(file.users, all),
+    hasRemoteUsers: file.remote_users,
+    prices: { hourly: file.prices, currency: file.currency },
+    listIntervalMs: file.list_every_seconds * 1000,
+    livenessTimeoutMs: file.silent_seconds * 1000,
+    listen: file.listen,
+    announce: file.announce,
+    isRelay: file.relay,
+    log: { level: file.log_level, format: file.log_format },
+  }
+}
+
+/** Returns the configured driver. @throws {ConfigError} missing - no driver is configured */
+export function requireDriver({ driver }: AgentSettings, path = DEFAULT_CONFIG_PATH): ChosenDriver {
+  if (driver !== undefined) return driver
+  throw new ConfigError('missing', 'No driver is configured', {
+    hint: `Add "driver = NAME" to ${path} and put its settings under [NAME]. Available drivers: ${[...DRIVERS.keys()].join(', ')}.`,
+  })
+}
+
+/** Folder for one cloud's files. Each cloud has its own, so enrolling for a different cloud starts with clean state. */
+export function cloudFolder({ stateFolder }: Pick<AgentSettings, 'stateFolder'>, cloudId: string): string {
+  return join(stateFolder, cloudId)
+}

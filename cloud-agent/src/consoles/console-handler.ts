@@ -1,0 +1,64 @@
+import { ConsoleError } from '@muster/clusters/operations/read-console.ts'
+import { decodeBase64url } from '@muster/protocol/encoding/bytes.ts'
+import { encodeJson } from '@muster/protocol/encoding/json.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
+import { knowsClient } from '@muster/protocol/orders/keyring.ts'
+import { sealFor } from '@muster/protocol/orders/sealed.ts'
+import { readStatement, type Statement } from '@muster/protocol/orders/statement.ts'
+import type { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
+import { ConsoleQuery, type ConsoleResponse } from '@muster/protocol/wire/clusters/consoles.ts'
+import type { ReadConsole } from './read-console.ts'
+import type { RequireFresh } from './replay-guard.ts'
+
+/** Dependencies of `handleConsoleRequest`. */
+export interface ConsoleHandlerDeps {
+  readonly consoleOf: ReadConsole
+  /** The keyring of a cluster's owner, or undefined if the cluster or the keyring is unknown. */
+  keyringOf(cluster: string): Keyring | undefined
+  readonly requireFresh: RequireFresh
+}
+
+/**
+ * Handles a console request relayed by the coordinator. The coordinator is not trusted, so the owner's signature is
+ * verified.
+ *
+ * @returns the response, sealed to the requester, or undefined if the request is malformed
+ */
+export async function handleConsoleRequest(
+  request: string,
+  deps: ConsoleHandlerDeps,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const statement = read(request)
+  if (statement === undefined) return undefined
+  const response = await responseFor(statement, deps, signal).catch((error: unknown): ConsoleResponse => {
+    if (!(error instanceof ConsoleError)) throw error
+    const { code, message, hint } = error
+    return { type: 'refused', code, message, ...(hint === undefined ? {} : { hint }) }
+  })
+  return sealFor([statement.value.sealing], encodeJson(response))
+}
+
+function read(request: string): Statement<ConsoleQuery> | undefined {
+  try {
+    return readStatement('console', ConsoleQuery, decodeBase64url(request))
+  } catch (error) {
+    if (error instanceof CodedError) return undefined
+    throw error
+  }
+}
+
+async function responseFor(
+  statement: Statement<ConsoleQuery>,
+  { consoleOf, keyringOf, requireFresh }: ConsoleHandlerDeps,
+  signal: AbortSignal,
+): Promise<ConsoleResponse> {
+  const { by, value } = statement
+  if (!knowsClient(keyringOf(value.cluster), by)) {
+    throw new ConsoleError('unknown-client', "This cloud's agent does not recognize this browser or CLI", {
+      hint: 'Authorize it with "muster client link" in the CLI, or on the settings page in a browser.',
+    })
+  }
+  requireFresh(statement)
+  return { type: 'console', text: await consoleOf(value.cluster, value.machine, signal) }
+}

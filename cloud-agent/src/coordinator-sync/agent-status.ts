@@ -1,0 +1,169 @@
+import { type CloudReport, type ClusterReport, MAX_AMENDMENTS } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import { MAX_FAILOVERS } from '@muster/protocol/wire/clusters/deployments.ts'
+import { MAX_MESSAGE_LENGTH } from '@muster/protocol/wire/common.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import type { CloudOwner } from '../access/cloud-owner.ts'
+import type { CloudUsers } from '../access/cloud-users.ts'
+import type { OwnerKeyrings } from '../access/owner-keyrings.ts'
+import type { SignedUsers } from '../access/signed-users.ts'
+import type { Assignments } from '../assignments/assignments.ts'
+import type { CatalogPoller } from '../catalog/catalog-poller.ts'
+import { toWireCatalog } from '../catalog/wire-catalog.ts'
+import type { InstanceCache } from '../cloud/instance-cache.ts'
+import { PROGRAM } from '../config/agent-version.ts'
+import { type Deployment, hasOwnScaling } from '../deployments/open-deployment.ts'
+import type { EventLog } from '../events/event-log.ts'
+import { outageOf } from '../health/outages.ts'
+import { clusterCosts, reportedUntil } from '../lifecycle/costs.ts'
+import { type InstanceRecord, mayExist } from '../lifecycle/instance-record.ts'
+import { budgetSpent, type CloudLimits } from '../lifecycle/limits.ts'
+import { type Usage, usageOf } from '../lifecycle/usage.ts'
+import { whyPending } from '../lifecycle/why-pending.ts'
+import type { ClusterNodes } from '../mesh/cluster-nodes.ts'
+import type { Reconciler } from '../reconciler/reconciler.ts'
+import { phaseHere } from '../scaling/overflow-cloud.ts'
+import type { ScalingTargets } from '../scaling/scaling-targets.ts'
+import { problemOf } from './cloud-problems.ts'
+import { clusterReport, type ReportFacts } from './cluster-report.ts'
+import { clusterUse } from './cluster-usage.ts'
+import type { AgentStatus } from './next-exchange.ts'
+import { neededReport } from './scaling-report.ts'
+
+/** The components that the agent's status is collected from. */
+export interface StatusSources {
+  readonly driver: string
+  /** Random ID of this run of the agent; see `CloudReport`. */
+  readonly run: string
+  readonly defaultImage: string | undefined
+  readonly reconciler: Pick<Reconciler, 'state'>
+  readonly instanceCache: InstanceCache
+  readonly clusters: Pick<ClusterNodes, 'addresses' | 'problemOf' | 'nodeOf'>
+  readonly assignments: Pick<Assignments, 'statusOf'>
+  readonly catalogPoller: Pick<CatalogPoller, 'current' | 'problem'>
+  readonly events: Pick<EventLog, 'pending'>
+  readonly keyrings: Pick<OwnerKeyrings, 'seenOf'>
+  readonly signedUsers: Pick<SignedUsers, 'latestVersion' | 'version'> | undefined
+  readonly owner: Pick<CloudOwner, 'id'>
+  readonly scaling: Pick<ScalingTargets, 'of'>
+  deployments(): ReadonlyMap<string, Deployment>
+  /** Why the cluster's latest deployment was rejected, if it was. */
+  refusalOf(cluster: string): string | undefined
+  /** The owner's launch switch and limits. */
+  readonly power: { isOn(): boolean; limits(): CloudLimits }
+  readonly users: Pick<CloudUsers, 'report'>
+  /** Epoch milliseconds. */
+  now(): number
+}
+
+const MAX_ADDRESSES = 8
+
+/** Collects the agent's full current status for the coordinator. */
+export function collectStatus(sources: StatusSources): AgentStatus {
+  const { reconciler, instanceCache, catalogPoller, defaultImage, power } = sources
+  const deployments = [...sources.deployments().values()]
+  const catalog = catalogPoller.current()
+  const { maxUserDataBytes, hasSpot } = instanceCache.cloud.traits
+  const state = reconciler.state()
+  const { records } = state
+  const limits = power.limits()
+  const facts = { defaultImage, maxUserDataBytes, hasSpot }
+  const now = sources.now()
+  const usage = usageOf(state, now, limits.userOf)
+  // Group once, instead of scanning all records for each cluster.
+  const byCluster = Map.groupBy(records.values(), ({ cluster }) => cluster)
+  return {
+    report: cloudReport(sources),
+    catalog: catalog && toWireCatalog(catalog, facts),
+    clusters: deployments.map((deployment) =>
+      reportOf(deployment, byCluster.get(deployment.cluster) ?? [], usage, sources),
+    ),
+    costs: deployments.flatMap(({ cluster }) =>
+      clusterCosts(state, cluster, byCluster.get(cluster) ?? [], reportedUntil(now)).map((day) => ({
+        cluster,
+        ...day,
+      })),
+    ),
+    events: [...sources.events.pending()],
+    isEnabled: sources.power.isOn(),
+    received: deployments.map(({ cluster, revision }) => ({ cluster, revision })),
+    amendments: deployments.flatMap(({ amendment }) => amendment?.signed ?? []).slice(0, MAX_AMENDMENTS),
+    failovers: deployments
+      .flatMap(({ cluster, failovers }) => failovers.map((failover) => ({ cluster, failover })))
+      .slice(0, MAX_FAILOVERS),
+    keyrings: sources.keyrings.seenOf(deployments.map(({ owner }) => owner)),
+    ...(sources.signedUsers === undefined
+      ? {}
+      : { access: sources.signedUsers.latestVersion(), owner: sources.owner.id() }),
+  }
+}
+
+function cloudReport(sources: StatusSources): CloudReport {
+  const { driver, run, clusters, reconciler, catalogPoller, users, signedUsers, power, now } = sources
+  const state = reconciler.state()
+  const { account } = state
+  return {
+    driver,
+    program: PROGRAM,
+    run,
+    addresses: clusters.addresses().slice(0, MAX_ADDRESSES),
+    ...(account === undefined
+      ? {}
+      : { account: { id: account.id, ...(account.region === undefined ? {} : { region: account.region }) } }),
+    problems: problemOf(state, catalogPoller.problem()),
+    machines: [...state.records.values()].filter(mayExist).length,
+    users: users.report(state, now(), power.limits().userOf),
+    ...(signedUsers === undefined ? {} : { access: signedUsers.version() }),
+  }
+}
+
+/** The components that a cluster report is collected from. */
+export type ReportSources = Pick<
+  StatusSources,
+  | 'reconciler'
+  | 'instanceCache'
+  | 'scaling'
+  | 'assignments'
+  | 'clusters'
+  | 'refusalOf'
+  | 'power'
+  | 'catalogPoller'
+  | 'now'
+>
+
+/**
+ * Builds the full report for one cluster in this cloud.
+ *
+ * @param records - the cluster's records
+ * @param usage - usage of the whole cloud
+ */
+export function reportOf(
+  deployment: Deployment,
+  records: readonly InstanceRecord[],
+  usage: Usage,
+  sources: ReportSources,
+): ClusterReport {
+  const { reconciler, instanceCache, assignments, clusters, scaling } = sources
+  const { cluster, revision } = deployment
+  const state = reconciler.state()
+  const limits = sources.power.limits()
+  const contextOf = (record: string) => assignments.statusOf(record)?.context
+  const mesh = clusters.nodeOf(cluster)?.mesh
+  const facts: ReportFacts = {
+    instance: instanceCache.instance,
+    contextOf,
+    outageOf: (record) => outageOf(record, { silent: state.silent, mesh, contextOf }),
+    whyPending: (record) => whyPending(state, usage, record, { limits, now: sources.now() }),
+  }
+  const problem = sources.refusalOf(cluster) ?? clusters.problemOf(cluster) ?? budgetSpent(limits, usage, cluster)
+  const known = hasOwnScaling(deployment) ? scaling.of(cluster) : undefined
+  const needed = known?.targets.map((target) =>
+    neededReport(deployment, target, sources.catalogPoller.current()?.flavors ?? [], limits),
+  )
+  const phase = phaseHere(deployment, known)
+  const report = {
+    ...clusterReport({ cluster, revision }, records, facts),
+    use: clusterUse(deployment, records, known, sources.now()),
+    ...withoutUndefined({ needed, phase }),
+  }
+  return problem === undefined ? report : { ...report, problem: problem.slice(0, MAX_MESSAGE_LENGTH) }
+}

@@ -1,0 +1,74 @@
+import type { AgentExchangeResponse } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import type { Log } from '@muster/runtime/logging/log.ts'
+import { isoTime } from '@muster/runtime/time/iso-time.ts'
+import type { CloudOwner } from '../access/cloud-owner.ts'
+import type { OwnerKeyrings } from '../access/owner-keyrings.ts'
+import type { SignedUsers } from '../access/signed-users.ts'
+import type { Deployments } from '../deployments/deployments.ts'
+import type { EventLog } from '../events/event-log.ts'
+import { recordsOf } from '../lifecycle/agent-state.ts'
+import type { Reconciler } from '../reconciler/reconciler.ts'
+
+/** The components that a coordinator response updates. */
+export interface ResponseTargets {
+  readonly deployments: Pick<Deployments, 'accept' | 'all' | 'forget'>
+  readonly reconciler: Pick<Reconciler, 'state'>
+  readonly events: Pick<EventLog, 'add'>
+  readonly keyrings: Pick<OwnerKeyrings, 'apply' | 'keepFor' | 'adopt'>
+  readonly signedUsers: Pick<SignedUsers, 'apply' | 'pendingTransfer'> | undefined
+  readonly owner: Pick<CloudOwner, 'applyTransfer'>
+  /** Why the latest deployment was rejected, by cluster ID. */
+  readonly refusals: Map<string, string>
+  readonly log: Log
+  now(): number
+}
+
+/**
+ * Applies a coordinator response: ownership, access lists, deployments and terminated clusters.
+ *
+ * @returns whether all of it was applied
+ */
+export async function applyResponse(response: AgentExchangeResponse, targets: ResponseTargets): Promise<boolean> {
+  const { deployments, reconciler, events, refusals, keyrings, signedUsers } = targets
+  const isOwnerKnown = followOwner(response, targets)
+  const isListRead = signedUsers?.apply(response.access) ?? true
+  let isFollowed = isOwnerKnown && isListRead
+  for (const request of response.deployments) {
+    const refusal = await deployments.accept(request)
+    isFollowed &&= refusal === undefined
+    const text = refusal === undefined ? undefined : `Revision ${request.revision} was rejected: ${refusal.message}`
+    if (text === undefined) refusals.delete(request.cluster)
+    else if (refusals.get(request.cluster) !== text) {
+      refusals.set(request.cluster, text)
+      events.add({ cluster: request.cluster, at: isoTime(targets.now()), text, isProblem: true })
+    }
+  }
+  for (const cluster of response.ended) {
+    const isLeft = recordsOf(reconciler.state(), cluster).length > 0
+    // Keep the deployment while machines remain. Only a signed deployment can terminate them, so they would leak
+    // without it.
+    isFollowed &&= !isLeft
+    if (!isLeft) deployments.forget(cluster)
+  }
+  keyrings.keepFor(new Set([...deployments.all().values()].map(({ owner }) => owner)))
+  return isFollowed
+}
+
+/** Applies newer keyrings and any ownership transfer. @returns false if the transfer could not be verified */
+function followOwner(
+  { newOwner, keyrings: newer = [] }: AgentExchangeResponse,
+  { keyrings, signedUsers, owner, log }: ResponseTargets,
+): boolean {
+  const applyTransfer = () =>
+    newOwner === undefined || signedUsers === undefined || owner.applyTransfer(newOwner, { keyrings, signedUsers })
+  // Try before and after the keyring update: the client that signed the transfer may since have been removed, or may be
+  // new.
+  const isDone = applyTransfer()
+  keyrings.apply(newer)
+  if (isDone || applyTransfer()) return true
+  log.error(
+    {},
+    'the coordinator reports a new owner for this cloud without proof; if that is correct, enroll this agent again',
+  )
+  return false
+}

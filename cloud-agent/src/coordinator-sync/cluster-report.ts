@@ -1,0 +1,66 @@
+import { compareStrings } from '@muster/protocol/compare-strings.ts'
+import type { ClusterReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import type { MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import { MAX_MESSAGE_LENGTH } from '@muster/protocol/wire/common.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import { isoTime } from '@muster/runtime/time/iso-time.ts'
+import type { Instance } from '../cloud/cloud.ts'
+import { formatTermination } from '../events/instance-events.ts'
+import type { InstanceRecord } from '../lifecycle/instance-record.ts'
+
+/** Machine information that is not in the instance records. */
+export interface ReportFacts {
+  instance(id: string): Pick<Instance, 'addresses'> | undefined
+  contextOf(record: string): MachineReport['context']
+  /** Why a joined machine is unhealthy, if it is. */
+  outageOf(record: InstanceRecord): string | undefined
+  /** Why a pending machine is not being launched, if anything blocks it. */
+  whyPending(record: InstanceRecord): string | undefined
+}
+
+const MAX_MACHINES = 2000
+const MAX_ADDRESSES = 8
+const MAX_ADDRESS_CHARS = 100
+
+/** Lists one cluster's machines for the coordinator. @param records - the cluster's records */
+export function clusterReport(
+  { cluster, revision }: Pick<ClusterReport, 'cluster' | 'revision'>,
+  records: readonly InstanceRecord[],
+  facts: ReportFacts,
+): ClusterReport {
+  const own = records.toSorted(bySlot)
+  return { cluster, revision, machines: own.slice(0, MAX_MACHINES).map((record) => machineReport(record, facts)) }
+}
+
+function machineReport(record: InstanceRecord, facts: ReportFacts): MachineReport {
+  const { slot, phase, maintenance, since, instance, peer, termination } = record
+  const shown = instance === undefined ? [] : (facts.instance(instance)?.addresses ?? [])
+  // The cached instance often predates its IP assignment, so fall back to the address that the member reported.
+  const addresses = shown.length === 0 && record.address !== undefined ? [record.address] : shown
+  const context = facts.contextOf(record.name)
+  const reason =
+    termination === undefined
+      ? (facts.outageOf(record) ?? pendingReason(record, facts))
+      : formatTermination(termination)
+  return {
+    service: slot.service,
+    slot: slot.slot,
+    generation: slot.generation,
+    phase: phase === 'gone' ? 'deleting' : phase,
+    ...(maintenance === undefined ? {} : { maintenance }),
+    since: isoTime(since),
+    ...(instance === undefined ? {} : { instance }),
+    addresses: addresses.filter(({ length }) => length <= MAX_ADDRESS_CHARS).slice(0, MAX_ADDRESSES),
+    ...withoutUndefined({ peer, context }),
+    ...(reason === undefined ? {} : { reason: reason.slice(0, MAX_MESSAGE_LENGTH) }),
+  }
+}
+
+function pendingReason(record: InstanceRecord, { whyPending }: ReportFacts): string | undefined {
+  if (record.phase === 'ambiguous') return 'the cloud has not confirmed the create request'
+  return record.phase === 'pending' ? whyPending(record) : undefined
+}
+
+function bySlot({ slot: left }: InstanceRecord, { slot: right }: InstanceRecord): number {
+  return compareStrings(left.service, right.service) || left.slot - right.slot || left.generation - right.generation
+}

@@ -1,0 +1,46 @@
+import { sumCosts } from '@muster/clusters/costs/cost-sums.ts'
+import { scalableServices } from '@muster/clusters/definition/scalable-services.ts'
+import type { ClusterUse } from '@muster/protocol/wire/clusters/usage.ts'
+import type { Deployment } from '../deployments/open-deployment.ts'
+import { type InstanceRecord, isActive, mayExist, priceOf } from '../lifecycle/instance-record.ts'
+import { deploymentInPhase } from '../scaling/overflow-cloud.ts'
+import type { KnownTargets } from '../scaling/scaling-targets.ts'
+
+/** Maximum age of a queue report for it to count as current demand. */
+const MAX_REPORT_AGE_MS = 120_000
+
+/**
+ * Summarizes a cluster's demand, machine counts and hourly cost in this cloud.
+ *
+ * @param known - the head's latest targets, if the cluster has a queue
+ */
+export function clusterUse(
+  deployment: Deployment,
+  records: readonly InstanceRecord[],
+  known: KnownTargets | undefined,
+  now: number,
+): ClusterUse {
+  const { definition, cloud, isEnding } = deployment
+  const planned = deploymentInPhase(deployment, known).machines.filter((item) => item.cloud === cloud)
+  const desiredOf = (service: string) =>
+    known?.targets.find((item) => item.service === service)?.count ??
+    planned.find((item) => item.service === service)?.count ??
+    0
+  const demand =
+    known === undefined || now - known.at > MAX_REPORT_AGE_MS ? undefined : demandOf(definition.services, known)
+  const prices = records.filter(mayExist).flatMap((record) => priceOf(record) ?? [])
+  return {
+    ...(demand === undefined ? {} : { demand }),
+    desired: isEnding ? 0 : definition.services.reduce((sum, { name }) => sum + desiredOf(name), 0),
+    running: records.filter((record) => isActive(record) && record.phase === 'joined').length,
+    draining: records.filter(({ phase }) => phase === 'draining').length,
+    hourly: sumCosts([{ seconds: 0, idleSeconds: 0, unpricedSeconds: 0, money: prices }]).money,
+  }
+}
+
+function demandOf(services: Deployment['definition']['services'], { loads }: KnownTargets): number | undefined {
+  return loads?.reduce((sum, { service, waiting }) => {
+    const slots = scalableServices(services).find(({ name }) => name === service)?.slots ?? 1
+    return sum + Math.ceil(waiting / slots)
+  }, 0)
+}

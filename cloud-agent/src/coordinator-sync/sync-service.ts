@@ -1,0 +1,133 @@
+import { ApiError } from '@muster/protocol/api/api-error.ts'
+import type { CloudsApi } from '@muster/protocol/api/clouds-api.ts'
+import type { AgentExchangeResponse } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import { MAX_EXCHANGE_WAIT_MS } from '@muster/protocol/wire/machines/orders.ts'
+import type { Notifier } from '@muster/runtime/async/notifier.ts'
+import { runUnless } from '@muster/runtime/async/run-unless.ts'
+import { createPace } from '@muster/runtime/async/token-bucket.ts'
+import type { Service } from '@muster/runtime/lifecycle/service.ts'
+import type { Log } from '@muster/runtime/logging/log.ts'
+import type { Clock } from '@muster/runtime/time/clock.ts'
+import type { Random } from '@muster/runtime/time/random.ts'
+import { retryDelayMs } from '@muster/runtime/time/retry.ts'
+import {
+  type AgentStatus,
+  type Confirmed,
+  type NextExchange,
+  NOTHING_CONFIRMED,
+  nextExchange,
+} from './next-exchange.ts'
+
+/** Dependencies of `createSyncService`. */
+export interface SyncDeps {
+  readonly clock: Clock
+  readonly random: Random
+  readonly log: Log
+  /** Returns a client with the agent's current token, which changes on re-enrollment. */
+  readonly api: () => Pick<CloudsApi, 'exchange'>
+  readonly status: () => AgentStatus
+  /** Fires when the status may have changed. */
+  readonly changed: Notifier
+  /** Applies a response. @returns whether all of it was applied; if not, the next request is delayed */
+  readonly apply: (response: AgentExchangeResponse, signal: AbortSignal) => Promise<boolean>
+  /** Called when the coordinator has stored all events up to this number. */
+  readonly onEventsAcknowledged: (number: number) => void
+  /** Called when the coordinator rejects the token. @throws to stop the agent */
+  readonly onUnknown: () => Promise<void>
+  readonly onContact: (isConnected: boolean) => void
+}
+
+/** Minimum interval between updates, so that changes of many machines are batched. */
+const MIN_INTERVAL_MS = 500
+/** Delay that batches bursts of changes. */
+const DEBOUNCE_MS = 100
+/**
+ * Backoff after a failed request. It is short so that clouds reconnect within seconds; there are too few agents to
+ * overload the coordinator.
+ */
+const RETRY = { baseMs: 1_000, maxMs: 10_000 } as const
+/** Pause after a response that an immediate retry would not change. */
+const COOLDOWN_MS = 30_000
+/** Rate limit that prevents a busy loop if the coordinator responds to every poll immediately. */
+const PACE = { burst: 60, perSecond: 1 } as const
+const MAX_COOLDOWN_MS = 60_000
+
+/**
+ * Syncs with the coordinator through one long poll: the request carries status changes, and the response carries
+ * deployments. A local change interrupts the poll. The rest of the agent keeps working while the coordinator is down.
+ */
+export function createSyncService(deps: SyncDeps): Service {
+  const { clock, random, log, changed } = deps
+  const pace = createPace(clock, PACE)
+  let confirmed: Confirmed = NOTHING_CONFIRMED
+  let failures = 0
+
+  const confirm = (next: NextExchange) => {
+    confirmed = next.confirmed
+    const last = next.body.events.at(-1)
+    if (last !== undefined) deps.onEventsAcknowledged(last.number)
+  }
+
+  const send = async (next: NextExchange, waitMs: number, signal: AbortSignal) => {
+    await pace(signal)
+    const response = await deps.api().exchange({ ...next.body, waitMs }, { signal })
+    if (failures > 0) log.info({}, 'reconnected to the coordinator')
+    failures = 0
+    deps.onContact(true)
+    const isKept = response.isFull !== true
+    if (isKept) confirm(next)
+    else log.warn({}, "the coordinator's disk is full; retrying later")
+    const isFollowed = await deps.apply(response, signal)
+    // An immediate retry would fail in the same way.
+    if (!isKept || !isFollowed) await clock.sleep(COOLDOWN_MS, signal)
+  }
+
+  /** Waits until the coordinator responds or the local status changes. */
+  const longPoll = async (next: NextExchange, signal: AbortSignal) => {
+    const gathered = async (either: AbortSignal) => {
+      await changed.next(either)
+      await clock.sleep(DEBOUNCE_MS, either)
+    }
+    const isOver = () => nextExchange(deps.status(), confirmed).hasChanged
+    await runUnless((either) => send(next, MAX_EXCHANGE_WAIT_MS, either), { isOver, changed: gathered, signal })
+  }
+
+  const recover = async (error: unknown, signal: AbortSignal) => {
+    if (!(error instanceof ApiError)) throw error
+    // Check the code rather than the status, because a proxy may return 401 too.
+    if (error.code === 'not-signed-in') await deps.onUnknown()
+    const isFull = error.code === 'too-many-streams'
+    if (isFull) return clock.sleep(Math.min(error.retryAfterMs ?? COOLDOWN_MS, MAX_COOLDOWN_MS), signal)
+    // The request may not have arrived, and the coordinator may have lost its state, so resend everything.
+    confirmed = NOTHING_CONFIRMED
+    if (failures === 0) log.warn({ error }, 'coordinator unreachable; retrying')
+    failures += 1
+    deps.onContact(false)
+    const waitMs = error.retryAfterMs ?? retryDelayMs(failures - 1, RETRY, random)
+    await clock.sleep(Math.min(waitMs, MAX_COOLDOWN_MS), signal)
+  }
+
+  const turn = async (signal: AbortSignal) => {
+    const next = nextExchange(deps.status(), confirmed)
+    if (!next.hasChanged) return longPoll(next, signal)
+    await send(next, 0, signal)
+    await clock.sleep(MIN_INTERVAL_MS, signal)
+  }
+
+  return {
+    name: 'exchange',
+    async run({ signal, ready }) {
+      ready()
+      while (!signal.aborted) {
+        try {
+          await turn(signal).catch((error: unknown) => {
+            signal.throwIfAborted()
+            return recover(error, signal)
+          })
+        } catch (error) {
+          if (!signal.aborted) throw error
+        }
+      }
+    },
+  }
+}

@@ -1,0 +1,88 @@
+import { hash } from 'node:crypto'
+import { movedGeneration } from '@muster/clusters/failover/failovers.ts'
+import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
+import { instanceName } from '../cloud/instance-name.ts'
+import type { DesiredState, ServiceSpec } from '../lifecycle/diff-desired-state.ts'
+import type { MachineSize } from '../lifecycle/instance-record.ts'
+import { lastFailoverGeneration } from './effective-deployment.ts'
+import type { Deployment } from './open-deployment.ts'
+
+/** The deployment's entry for a service in this cloud, or undefined if there is none. */
+export function machinesHere(
+  { machines, cloud }: Pick<Deployment, 'machines' | 'cloud'>,
+  service: string,
+): DeployedMachines | undefined {
+  return machines.find((item) => item.service === service && item.cloud === cloud)
+}
+
+/**
+ * Computes a cluster's desired state in this cloud from its deployment.
+ *
+ * @param flavors - from the latest catalog; a flavor that is missing there counts as zero CPUs and memory
+ * @param hasSpot - whether the cloud supports spot instances
+ * @param readyIn - returns how many machines of a service are ready in another cloud
+ */
+export function desiredStateOf(
+  deployment: Deployment,
+  { flavors, hasSpot }: { readonly flavors: readonly MachineSize[]; readonly hasSpot: boolean },
+  readyIn: (service: string, cloud: string) => number,
+): DesiredState {
+  const { cluster, cloud, definition } = deployment
+  const isLeft = !deployment.isEnding && deployment.leaving.includes(cloud)
+  const services = definition.services.map((service): ServiceSpec => {
+    const here = machinesHere(deployment, service.name)
+    const flavor = here?.flavor ?? ''
+    return {
+      service: service.name,
+      isFixed: service.kind !== 'scalable',
+      isSingle: service.kind === 'singleton',
+      // A service with no machines here stays in the list, so its remaining machines terminate after their dependents.
+      count: deployment.isEnding ? 0 : (here?.count ?? 0),
+      awaited: service.kind === 'scalable' ? awaitedElsewhere(deployment, service.name, readyIn) : 0,
+      ...(hasMoved(deployment, service.name) ? { isMoving: !deployment.isEnding } : {}),
+      ...(isLeft && service.kind === 'scalable' ? { isLeaving: true } : {}),
+      firstGeneration: firstGeneration(deployment, service.name),
+      dependsOn: service.dependsOn ?? [],
+      specHash: here === undefined ? '' : specHashOf(service, here),
+      size: flavors.find((item) => item.flavor === flavor) ?? { flavor, cpus: 0, memoryMiB: 0 },
+      ...(hasSpot && service.spot !== undefined ? { spot: service.spot } : {}),
+    }
+  })
+  const drained = new Set(deployment.drained.map((slot) => instanceName(cluster, slot)))
+  return { cluster, cloud, services, drained }
+}
+
+/** Whether a singleton that used to be here has moved to another cloud. */
+function hasMoved(deployment: Deployment, service: string): boolean {
+  const here = machinesHere(deployment, service)
+  return here?.leftIn !== undefined || (here?.count === 0 && lastFailoverGeneration(deployment, service) > 0)
+}
+
+/**
+ * The generation that a singleton's next machine must exceed. Generations increase across all clouds, even if the
+ * previous cloud is unreachable.
+ */
+export function firstGeneration(deployment: Deployment, service: string): number {
+  return Math.max(movedGeneration(deployment.machines, service), lastFailoverGeneration(deployment, service))
+}
+
+/** How many machines of a service are desired in other clouds but not ready yet. */
+function awaitedElsewhere(
+  { isEnding, machines, cloud: here }: Deployment,
+  name: string,
+  readyIn: (service: string, cloud: string) => number,
+): number {
+  if (isEnding) return 0
+  return machines
+    .filter(({ service, cloud }) => service === name && cloud !== here)
+    .reduce((sum, { cloud, count }) => sum + Math.max(0, count - readyIn(name, cloud)), 0)
+}
+
+/**
+ * Hashes the settings that require a replacement when they change. The context is not one of them: it is updated on
+ * running machines.
+ */
+function specHashOf({ access }: ClusterService, { flavor, image }: DeployedMachines): string {
+  return hash('sha256', JSON.stringify([flavor, image, access ?? 'private'])).slice(0, 16)
+}

@@ -1,0 +1,32 @@
+import { applyFailovers, generationOfMove } from '@muster/clusters/failover/failovers.ts'
+import type { Failover } from '@muster/protocol/wire/clusters/deployments.ts'
+import { amendDeployment, type VerifiedAmendment } from './amendment.ts'
+import type { Deployment } from './open-deployment.ts'
+
+/** Generation of the service's latest known failover, or 0 if there was none. */
+export function lastFailoverGeneration({ failovers }: Pick<Deployment, 'failovers'>, service: string): number {
+  const own = failovers.filter((item) => item.service === service)
+  return Math.max(0, ...own.map(({ generation }) => generation))
+}
+
+/** Changes made to a deployment without the coordinator. */
+export interface DeploymentChanges {
+  readonly amendment: VerifiedAmendment | undefined
+  readonly failovers: readonly Failover[]
+}
+
+/**
+ * Returns the deployment in effect: the signed one with its failovers and amendment applied.
+ *
+ * @param signed - as signed by the coordinator
+ * @throws {DeployError} count-refused - the definition does not allow the amendment
+ */
+export function effectiveDeployment(signed: Deployment, { amendment, failovers }: DeploymentChanges): Deployment {
+  // Earlier failovers are applied before the amendment, because an owner who replaced a lost machine had already seen
+  // them.
+  const isBefore = ({ generation }: Failover) => generation < generationOfMove(signed.revision + 1)
+  const placed = { ...signed, failovers, machines: applyFailovers(signed, failovers.filter(isBefore)) }
+  const amended = amendment === undefined ? placed : amendDeployment(placed, amendment)
+  const later = failovers.filter((item) => !isBefore(item))
+  return later.length === 0 ? amended : { ...amended, machines: applyFailovers(amended, later) }
+}

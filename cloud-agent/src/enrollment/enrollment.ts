@@ -1,0 +1,76 @@
+import { join } from 'node:path'
+import { openPrivateFolder, readPrivateFile, writePrivateFile } from '@muster/mesh/storage/private-file.ts'
+import { StorageError } from '@muster/mesh/storage/storage-error.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { EnrolledAgent } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import { type Static, Type } from 'typebox'
+import { AgentError } from './agent-error.ts'
+
+/** Which cloud and coordinator this agent is enrolled with. Contains the agent's API token. */
+export const Enrollment = Type.Object({
+  coordinatorUrl: Type.String({ minLength: 1, maxLength: 2000 }),
+  agent: EnrolledAgent,
+  /** Peer ID of the key that was enrolled. Missing in files from earlier versions. */
+  peer: Type.Optional(Type.String()),
+  /**
+   * Set once the coordinator reports that the cloud was removed or has a new agent. Two agents would delete each
+   * other's machines.
+   */
+  isReplaced: Type.Boolean(),
+})
+export type Enrollment = Static<typeof Enrollment>
+
+/** Name of the enrollment file in the state folder (mode 0600). */
+const ENROLLMENT_FILE = 'enrollment.json'
+const MAX_BYTES = 64 * 1024
+
+/**
+ * Reads the enrollment, or returns undefined if the agent has never enrolled.
+ *
+ * @throws {StorageError} damaged, unsafe, unusable
+ */
+export async function readEnrollment(stateFolder: string): Promise<Enrollment | undefined> {
+  const path = join(stateFolder, ENROLLMENT_FILE)
+  const bytes = await readPrivateFile(path, MAX_BYTES)
+  if (bytes === undefined) return undefined
+  const enrollment = decodeJson(Enrollment, bytes)
+  if (enrollment !== undefined) return enrollment
+  throw new StorageError('damaged', `${path} is damaged`, { hint: 'Enroll again with a new token.' })
+}
+
+/** @throws {StorageError} unsafe, unusable */
+export async function writeEnrollment(stateFolder: string, enrollment: Enrollment): Promise<void> {
+  await openPrivateFolder(stateFolder)
+  await writePrivateFile(join(stateFolder, ENROLLMENT_FILE), JSON.stringify(enrollment))
+}
+
+/**
+ * Reads the enrollment and checks that it is still valid.
+ *
+ * @throws {AgentError} not-enrolled, replaced; {StorageError}
+ */
+export async function requireEnrollment(stateFolder: string): Promise<Enrollment> {
+  const enrollment = await readEnrollment(stateFolder)
+  if (enrollment === undefined) {
+    throw new AgentError('not-enrolled', 'This agent is not enrolled yet', {
+      hint: 'Get a token with "muster cloud add NAME", then run "muster-cloud-agent enroll" on this host.',
+    })
+  }
+  if (enrollment.isReplaced) throw replaced(enrollment)
+  return enrollment
+}
+
+/** The error for an agent that has been replaced, or whose cloud was removed. */
+export function replaced({ agent, coordinatorUrl }: Enrollment): AgentError {
+  return new AgentError('replaced', `${coordinatorUrl} no longer recognizes this agent for ${agent.name}`, {
+    hint: 'The cloud was removed or has a different agent. To use this agent instead, enroll it again with a new token.',
+  })
+}
+
+/**
+ * The agent tag for created resources. It derives from the cloud ID, so a replacement agent finds this agent's
+ * machines.
+ */
+export function agentTagOf({ cloudId }: Pick<EnrolledAgent, 'cloudId'>): string {
+  return cloudId.replace(/^cld_/, '')
+}

@@ -1,0 +1,75 @@
+import { AgentEvent } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import { MAX_MESSAGE_LENGTH } from '@muster/protocol/wire/common.ts'
+import { Value } from 'typebox/value'
+import type { EventStore } from '../journal/journal.ts'
+
+/** User-facing cluster events, persisted until the coordinator acknowledges them. */
+export interface EventLog {
+  add(event: Omit<AgentEvent, 'number'>): void
+  /** The oldest unacknowledged events, up to the limit of one request. */
+  pending(): readonly AgentEvent[]
+  /** Marks all events up to this number as acknowledged. */
+  confirm(number: number): void
+  /** A cluster's events after the given number, for `--via`. Includes those acknowledged since the agent started. */
+  ofCluster(cluster: string, after: number): readonly AgentEvent[]
+}
+
+/** Maximum number of events retained across all clusters. */
+const MAX_RETAINED = 1000
+const MAX_SENT = 100
+const MAX_DETAILS = 8000
+
+/**
+ * Loads the event log from the journal. An event that cannot be persisted is still delivered, as long as the agent
+ * keeps running.
+ *
+ * @param now - epoch milliseconds, used as the first number in a new journal. The coordinator accepts only increasing
+ * numbers, and this stays above those of a lost journal
+ */
+export function openEventLog(store: EventStore, onFault: (error: unknown) => void, now = 0): EventLog {
+  let last = store.last() === 0 ? now : store.last()
+  let events = store.all().flatMap(({ number, value }): AgentEvent[] => {
+    const event = { ...(value as Omit<AgentEvent, 'number'>), number }
+    return Value.Check(AgentEvent, event) ? [event] : []
+  })
+  const write = (change: () => void) => {
+    try {
+      change()
+    } catch (error) {
+      onFault(error)
+    }
+  }
+  /** Events up to this number have been removed from the store. */
+  let removed = 0
+  const removeTo = (number: number) => {
+    if (number <= removed) return
+    removed = number
+    write(() => store.removeTo(number))
+  }
+  const drop = (number: number) => {
+    events = events.filter((event) => event.number !== number)
+    write(() => store.remove(number))
+  }
+  return {
+    add({ text, details, ...rest }) {
+      last += 1
+      const number = last
+      // Keep the tail of the console output, where the cause of a failure usually is.
+      const shortened = details === undefined ? {} : { details: details.slice(-MAX_DETAILS) }
+      const event = { ...rest, text: text.slice(0, MAX_MESSAGE_LENGTH), ...shortened }
+      events = [...events, { number, ...event }]
+      write(() => store.add(number, event))
+      if (events.length > MAX_RETAINED) drop(eventToDrop(events))
+    },
+    pending: () => events.filter((event) => event.number > removed).slice(0, MAX_SENT),
+    confirm: removeTo,
+    ofCluster: (cluster, after) => events.filter((event) => event.cluster === cluster && event.number > after),
+  }
+}
+
+/** Picks the oldest event of the cluster with the most events, so that a noisy cluster cannot evict those of others. */
+function eventToDrop(events: readonly AgentEvent[]): number {
+  const [first = [], ...others] = Map.groupBy(events, ({ cluster }) => cluster).values()
+  const most = others.reduce((item, other) => (other.length > item.length ? other : item), first)
+  return most[0]?.number ?? 0
+}

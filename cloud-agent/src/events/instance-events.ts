@@ -1,0 +1,108 @@
+import { machineName } from '@muster/clusters/definition/slots.ts'
+import type { AgentEvent } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import { isoTime } from '@muster/runtime/time/iso-time.ts'
+import type { MachineStatus } from '../assignments/machine-statuses.ts'
+import type { RecordChange } from '../lifecycle/agent-state.ts'
+import type { InstanceRecord, Termination, TerminationReason } from '../lifecycle/instance-record.ts'
+
+const EXPECTED_REASONS: ReadonlySet<TerminationReason> = new Set([
+  'scale-down',
+  'replaced',
+  'moved',
+  'preempted',
+  'evicted',
+])
+
+/** Returns the user-facing event for a record change, or undefined if the change is not worth reporting. */
+export function eventOfChange({ before, after }: RecordChange, now: number): Omit<AgentEvent, 'number'> | undefined {
+  const described = describeChange(before, after)
+  if (described === undefined) return undefined
+  return { cluster: after.cluster, at: isoTime(now), machine: machineName(after.slot), ...described }
+}
+
+/** Returns the event for a machine's context status, or undefined while the context is still being applied. */
+export function eventOfStatus(
+  record: InstanceRecord,
+  { at, context, summary }: MachineStatus,
+): Omit<AgentEvent, 'number'> | undefined {
+  if (context === undefined || context.state === 'applying') return undefined
+  const name = `${context.name}@${context.version}`
+  const isProblem = context.state === 'failed'
+  const text = isProblem ? formatFailure(name, summary) : `applied context ${name}`
+  return { cluster: record.cluster, at: isoTime(at), machine: machineName(record.slot), text, isProblem }
+}
+
+function formatFailure(name: string, summary: MachineStatus['summary']): string {
+  const { outcome, errorCode, failures = 0, notDone = 0 } = summary ?? {}
+  if (outcome !== 'applied' && outcome !== 'unchanged') {
+    return `failed to apply ${name}${errorCode === undefined ? '' : ` (${errorCode})`}; retrying`
+  }
+  const parts = [failures > 0 ? `${failures} failed` : '', notDone > 0 ? `${notDone} skipped` : '']
+  const what = parts.filter((part) => part !== '').join(', ')
+  return `applied ${name} only partially: ${what}. See its console for details`
+}
+
+function formatMaintenance(
+  before: InstanceRecord,
+  { maintenance }: InstanceRecord,
+): Pick<AgentEvent, 'text' | 'isProblem'> | undefined {
+  if (before.maintenance === maintenance) return undefined
+  const text =
+    maintenance === undefined
+      ? 'is accepting work again'
+      : maintenance === 'drained'
+        ? 'is drained and stays idle until it is resumed'
+        : 'was drained by its owner and accepts no new work'
+  return { text, isProblem: false }
+}
+
+function describeChange(
+  before: InstanceRecord | undefined,
+  after: InstanceRecord,
+): Pick<AgentEvent, 'text' | 'isProblem'> | undefined {
+  const { phase, termination } = after
+  if (termination !== undefined && before?.termination === undefined) {
+    const isProblem = !EXPECTED_REASONS.has(termination.reason)
+    return {
+      text: `${phase === 'draining' ? 'is draining' : 'is being deleted'}: ${formatTermination(termination)}`,
+      isProblem,
+    }
+  }
+  if (before?.phase === phase) return formatMaintenance(before, after)
+  if (phase === 'requested' && before?.capacityType === 'spot-first' && after.capacityType === 'on-demand') {
+    return { text: 'is falling back to on-demand: no spot capacity is available', isProblem: false }
+  }
+  if (phase === 'joined' && before === undefined) {
+    return { text: 'was found in the cloud and adopted back into the cluster', isProblem: false }
+  }
+  if (phase === 'booting') return { text: 'was created and is booting', isProblem: false }
+  if (phase === 'joined') {
+    if (before?.phase !== 'draining') return { text: 'has joined the cluster', isProblem: false }
+    const isKept = before.termination?.reason === 'evicted'
+    const text = isKept ? 'has resumed: its eviction was canceled' : 'has resumed: it is needed again'
+    return { text, isProblem: false }
+  }
+  return phase === 'gone' && before?.phase === 'deleting' ? { text: 'is gone', isProblem: false } : undefined
+}
+
+/** Formats a termination reason for users. */
+export function formatTermination({ reason, message }: Termination): string {
+  // A specific message replaces "no longer needed", which would mislead while the cluster is growing elsewhere.
+  if (reason === 'scale-down' && message !== '') return message
+  return message === '' ? REASONS[reason] : `${REASONS[reason]}: ${message}`
+}
+
+const REASONS: Readonly<Record<TerminationReason, string>> = {
+  'scale-down': 'no longer needed',
+  replaced: 'it is being replaced',
+  moved: 'its replacement is running',
+  preempted: 'it was preempted for a higher-priority service',
+  refused: 'the launch failed',
+  'create-timeout': 'the create request timed out and no machine appeared',
+  failed: 'the cloud reports that it failed',
+  'not-joined': 'it did not join the cluster in time',
+  evicted: 'the cloud is evicting it',
+  silent: 'it is no longer reachable',
+  stopped: 'it was powered off',
+  deleted: 'it was deleted outside of Muster',
+}

@@ -1,0 +1,27 @@
+import type { PeerRequest, PeerResponse } from '@muster/protocol/wire/clusters/peer-agents.ts'
+import { amendmentNumberOf } from '../deployments/amendment.ts'
+import { machinesHere } from '../deployments/desired-state.ts'
+import type { Deployment } from '../deployments/open-deployment.ts'
+import { type AgentState, recordsOf } from '../lifecycle/agent-state.ts'
+import { mayHaveOrphans } from './singleton-capacity.ts'
+
+/**
+ * Reports to a peer agent whether a singleton has permanently left this cloud. The result depends only on persisted
+ * data (the deployment and the state), so it stays true after a crash.
+ */
+export function departureStatus(
+  deployment: Deployment,
+  { service, revision, amendment, generation = 0 }: Extract<PeerRequest, { readonly type: 'left' }>,
+  state: Pick<AgentState, 'records' | 'orphans'>,
+): Extract<PeerResponse, { readonly type: 'left' }> {
+  const { cluster } = deployment
+  const isSame = deployment.revision === revision && amendmentNumberOf(deployment) >= amendment
+  const isFollowed = deployment.revision > revision || isSame
+  // Do not confirm while there is a later failover that the caller does not know about.
+  const isGiven = deployment.failovers.some((item) => item.service === service && item.generation > generation)
+  // Nothing is certain before the first list, or while a previous agent's machines exist.
+  const hasOrphans = mayHaveOrphans(state, cluster)
+  const isThere = recordsOf(state, cluster).some(({ slot }) => slot.service === service)
+  const isDesired = (machinesHere(deployment, service)?.count ?? 0) > 0
+  return { type: 'left', isFollowed, isLeft: isFollowed && !isDesired && !isThere && !isGiven && !hasOrphans }
+}

@@ -1,0 +1,131 @@
+import { signFailover } from '@muster/mesh/trust/failover.ts'
+import type { Identity } from '@muster/mesh/trust/identity.ts'
+import { MAX_FAILOVERS } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { Notifier } from '@muster/runtime/async/notifier.ts'
+import { runOnNotify } from '@muster/runtime/async/run-on-notify.ts'
+import type { Service } from '@muster/runtime/lifecycle/service.ts'
+import type { Clock } from '@muster/runtime/time/clock.ts'
+import { isoTime } from '@muster/runtime/time/iso-time.ts'
+import type { Deployments } from '../deployments/deployments.ts'
+import { firstGeneration } from '../deployments/desired-state.ts'
+import type { Deployment } from '../deployments/open-deployment.ts'
+import type { EventLog } from '../events/event-log.ts'
+import { generationOf } from '../lifecycle/agent-state.ts'
+import type { CloudLimits } from '../lifecycle/limits.ts'
+import { type PeerAgent, peerAgentsOf, requestAfterSync, type SendToPeer } from '../mesh/peer-agents.ts'
+import type { Reconciler } from '../reconciler/reconciler.ts'
+import { canPreempt, whyUnschedulable } from './singleton-capacity.ts'
+
+/** Dependencies of `createFailoverController`. */
+export interface FailoverControllerDeps {
+  readonly clock: Clock
+  /** Fires when deployments or instance records change. */
+  readonly changed: Notifier
+  readonly identity: Identity
+  readonly reconciler: Pick<Reconciler, 'state'>
+  readonly deployments: Pick<Deployments, 'all' | 'rawRequestOf' | 'failover'>
+  readonly events: Pick<EventLog, 'add'>
+  readonly sendToPeer: SendToPeer
+  limits(): CloudLimits
+}
+
+/** How long a singleton must be unschedulable before it fails over. Capacity often frees up quickly. */
+const FAILOVER_DELAY_MS = 30_000
+const POLL_INTERVAL_MS = 10_000
+/** Minimum interval between passes, which limits requests to peer agents. */
+const MIN_INTERVAL_MS = 2_000
+
+/**
+ * Fails a singleton over to another cloud when it has no instance left here and this cloud has no capacity for a new
+ * one. Also sends every failover to the peer agents until each has acknowledged it.
+ */
+export function createFailoverController(deps: FailoverControllerDeps): Service {
+  const { clock, changed, reconciler, deployments, events } = deps
+  /** When each service became unschedulable here. */
+  const since = new Map<string, number>()
+  /** Signatures of the failovers that each peer agent has acknowledged, by cluster and peer. */
+  const acknowledged = new Map<string, ReadonlySet<string>>()
+
+  const forgetEnded = () => {
+    for (const known of [since, acknowledged]) {
+      for (const key of known.keys()) if (!deployments.all().has(key.split(' ')[0] ?? '')) known.delete(key)
+    }
+  }
+
+  const factsNow = () => ({ state: reconciler.state(), limits: deps.limits(), now: clock.now() })
+  const reasonOf = (deployment: Deployment, service: string) => whyUnschedulable(deployment, service, factsNow())
+
+  const isDue = ({ cluster }: Deployment, service: string, reason: string | undefined) => {
+    const key = `${cluster} ${service}`
+    if (reason === undefined) return since.delete(key) && false
+    const first = since.get(key) ?? clock.now()
+    since.set(key, first)
+    return clock.now() - first >= FAILOVER_DELAY_MS
+  }
+
+  /** Finding a target took time, so check again: capacity may have freed up, or the deployment may have changed. */
+  const failover = (seen: Deployment, service: string, cloud: string) => {
+    const { cluster } = seen
+    const reason = deployments.all().get(cluster) === seen ? reasonOf(seen, service) : undefined
+    if (reason === undefined) return
+    const last = Math.max(firstGeneration(seen, service), generationOf(reconciler.state(), cluster, service, 0))
+    const signed = signFailover(cluster, { service, cloud, generation: last + 1 }, deps.identity)
+    if (!deployments.failover(cluster, signed)) return
+    const text = `${service} is failing over to ${cloud} because it cannot start here: ${reason}`
+    events.add({ cluster, at: isoTime(clock.now()), text, isProblem: true })
+  }
+
+  const findTargetCloud = async (deployment: Deployment, service: string, signal: AbortSignal) => {
+    const request = { type: 'capacity', service, revision: deployment.revision } as const
+    const weightOf = ({ cloud }: PeerAgent) =>
+      deployment.definition.clouds.find(({ name }) => name === cloud)?.weight ?? 1
+    let crowded: string | undefined
+    for (const peerAgent of peerAgentsOf(deployment).toSorted((item, other) => weightOf(other) - weightOf(item))) {
+      const sendOnce = () => deps.sendToPeer(deployment.cluster, peerAgent, request, signal)
+      const response = await requestAfterSync(deployment, peerAgent, sendOnce, deps, signal)
+      if (response?.hasCapacity === true) return peerAgent.cloud
+      if (response?.canPreempt === true) crowded ??= peerAgent.cloud
+    }
+    // If workers must be preempted either way, prefer this cloud.
+    return canPreempt(deployment, service, factsNow()) ? undefined : crowded
+  }
+
+  const announce = async ({ cluster, failovers }: Deployment, peerAgent: PeerAgent, signal: AbortSignal) => {
+    const key = `${cluster} ${peerAgent.peer}`
+    const known = new Set(
+      failovers.map(({ signature }) => signature).filter((item) => acknowledged.get(key)?.has(item)),
+    )
+    for (const item of failovers) {
+      if (known.has(item.signature)) continue
+      const response = await deps.sendToPeer(cluster, peerAgent, { type: 'failover', failover: item }, signal)
+      if (response?.isFollowed !== true) break
+      known.add(item.signature)
+    }
+    if (known.size === 0) acknowledged.delete(key)
+    else acknowledged.set(key, known)
+  }
+
+  const poll = async (deployment: Deployment, signal: AbortSignal) => {
+    for (const { name } of deployment.definition.services) {
+      if (!isDue(deployment, name, reasonOf(deployment, name))) continue
+      if (deployment.failovers.length >= MAX_FAILOVERS) continue
+      const cloud = await findTargetCloud(deployment, name, signal)
+      if (cloud !== undefined) failover(deployment, name, cloud)
+    }
+    const latest = deployments.all().get(deployment.cluster) ?? deployment
+    await Promise.all(peerAgentsOf(latest).map((peerAgent) => announce(latest, peerAgent, signal)))
+  }
+
+  return {
+    name: 'failover',
+    async run({ signal, ready }) {
+      ready()
+      const turn = async () => {
+        for (const deployment of [...deployments.all().values()]) await poll(deployment, signal)
+        forgetEnded()
+        await clock.sleep(MIN_INTERVAL_MS, signal)
+      }
+      await runOnNotify(turn, { notifier: changed, intervalMs: POLL_INTERVAL_MS, clock, signal })
+    },
+  }
+}

@@ -1,0 +1,129 @@
+import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { Notifier } from '@muster/runtime/async/notifier.ts'
+import { runOnNotify } from '@muster/runtime/async/run-on-notify.ts'
+import type { Service } from '@muster/runtime/lifecycle/service.ts'
+import type { Clock } from '@muster/runtime/time/clock.ts'
+import { isoTime } from '@muster/runtime/time/iso-time.ts'
+import { amendmentNumberOf } from '../deployments/amendment.ts'
+import type { Deployments } from '../deployments/deployments.ts'
+import { lastFailoverGeneration } from '../deployments/effective-deployment.ts'
+import type { Deployment } from '../deployments/open-deployment.ts'
+import type { EventLog } from '../events/event-log.ts'
+import type { Journal } from '../journal/journal.ts'
+import { type PeerAgent, peerAgentsOf, requestAfterSync, type SendToPeer } from '../mesh/peer-agents.ts'
+import { previousLocations } from './previous-locations.ts'
+
+/**
+ * Prevents a singleton from running twice after it moves to this cloud. It launches only once the previous cloud's
+ * agent, or the owner, has confirmed that the old machine is gone.
+ */
+export interface FailoverFence {
+  readonly service: Service
+  /** Why the service may not launch here yet, or undefined if it may. */
+  whySuspended(deployment: Deployment, service: string): string | undefined
+}
+
+/** Dependencies of `createFailoverFence`. */
+export interface FailoverFenceDeps {
+  readonly clock: Clock
+  /** Fires when deployments or instance records change. */
+  readonly changed: Notifier
+  readonly journal: Pick<Journal, 'factOf' | 'factNames' | 'saveFact' | 'removeFact'>
+  readonly deployments: Pick<Deployments, 'all' | 'rawRequestOf'>
+  readonly events: Pick<EventLog, 'add'>
+  readonly sendToPeer: SendToPeer
+}
+
+const POLL_INTERVAL_MS = 10_000
+/** Minimum interval between passes, which limits requests to peer agents. */
+const MIN_INTERVAL_MS = 2_000
+/** How long a peer agent must be unreachable before the owner is notified. It may just be restarting. */
+const UNREACHABLE_REPORT_DELAY_MS = 60_000
+const FACT = 'left '
+
+/** Creates the fence. Confirmations are stored in the journal, with the revision that they apply to. */
+export function createFailoverFence({
+  clock,
+  changed,
+  journal,
+  deployments,
+  events,
+  sendToPeer,
+}: FailoverFenceDeps): FailoverFence {
+  /** When each previous cloud's agent became unreachable, and whether that has been reported. */
+  const silent = new Map<string, { readonly since: number; isReported: boolean }>()
+
+  /** The latest revision for which the old machine is confirmed gone, by service and cloud. */
+  const confirmed = (cluster: string) => (journal.factOf(FACT + cluster) ?? {}) as Readonly<Record<string, number>>
+  const isConfirmed = (cluster: string, previous: DeployedMachines) =>
+    (confirmed(cluster)[recordOf(previous)] ?? 0) >= (previous.leftIn ?? 0)
+
+  const reportUnreachable = ({ cluster, name }: Deployment, { service, cloud }: DeployedMachines) => {
+    const key = `${cluster} ${service} ${cloud}`
+    const known = silent.get(key) ?? { since: clock.now(), isReported: false }
+    silent.set(key, known)
+    if (known.isReported || clock.now() - known.since < UNREACHABLE_REPORT_DELAY_MS) return
+    known.isReported = true
+    const text =
+      `${service} cannot start here: the agent of ${cloud} is unreachable, so it may still be running there. ` +
+      `If the old machine is permanently gone, run: muster cluster replace ${name} ${service} --old-is-gone`
+    events.add({ cluster, at: isoTime(clock.now()), text, isProblem: true })
+  }
+
+  const checkPreviousCloud = async (deployment: Deployment, previous: DeployedMachines, signal: AbortSignal) => {
+    const { cluster, revision } = deployment
+    const peerAgent = peerAgentsOf(deployment).find((item) => item.cloud === previous.cloud)
+    // The confirmation only counts from an agent that has this deployment. Any other might relaunch the machine.
+    const response = peerAgent && (await requestDeparture(deployment, peerAgent, previous.service, signal))
+    if (response === undefined) {
+      if (previous.isLost !== true) reportUnreachable(deployment, previous)
+      return
+    }
+    silent.delete(`${cluster} ${recordOf(previous)}`)
+    // A newer revision may have moved the service back in the meantime.
+    if (!response.isLeft || deployments.all().get(cluster)?.revision !== revision) return
+    journal.saveFact(FACT + cluster, { ...confirmed(cluster), [recordOf(previous)]: revision })
+    changed.notify()
+  }
+
+  const requestDeparture = (deployment: Deployment, peerAgent: PeerAgent, service: string, signal: AbortSignal) => {
+    const { cluster, revision } = deployment
+    const known = { amendment: amendmentNumberOf(deployment), generation: lastFailoverGeneration(deployment, service) }
+    const request = { type: 'left', service, revision, ...known } as const
+    const sendOnce = () => sendToPeer(cluster, peerAgent, request, signal)
+    return requestAfterSync(deployment, peerAgent, sendOnce, { deployments, sendToPeer }, signal)
+  }
+
+  return {
+    whySuspended(deployment, service) {
+      const previous = previousLocations(deployment, service).find(
+        (item) => item.isLost !== true && !isConfirmed(deployment.cluster, item),
+      )
+      return previous && `it may still be running in ${previous.cloud}, whose agent has not confirmed that it is gone`
+    },
+    service: {
+      name: 'hand-overs',
+      async run({ signal, ready }) {
+        ready()
+        const turn = async () => {
+          for (const name of journal.factNames(FACT)) {
+            if (!deployments.all().has(name.slice(FACT.length))) journal.removeFact(name)
+          }
+          for (const deployment of [...deployments.all().values()]) {
+            if (deployment.isEnding) continue
+            const open = deployment.definition.services
+              .flatMap(({ name }) => previousLocations(deployment, name))
+              .filter((item) => !isConfirmed(deployment.cluster, item))
+            for (const previous of open) await checkPreviousCloud(deployment, previous, signal)
+          }
+          await clock.sleep(MIN_INTERVAL_MS, signal)
+        }
+        await runOnNotify(turn, { notifier: changed, intervalMs: POLL_INTERVAL_MS, clock, signal })
+      },
+    },
+  }
+}
+
+function recordOf({ service, cloud }: DeployedMachines): string {
+  return `${service} ${cloud}`
+}

@@ -1,0 +1,33 @@
+import { formatDuration } from '@muster/protocol/format/duration.ts'
+import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { InstanceRecord } from '../lifecycle/instance-record.ts'
+
+/** A draining machine that has not polled for this long is assumed to be dead and is deleted. */
+export const DRAIN_HEARTBEAT_TIMEOUT_MS = 10 * 60_000
+/** Drain timeout for services without `drainSeconds`. Jobs that run longer are requeued elsewhere. */
+const DEFAULT_DRAIN_SECONDS = 24 * 3600
+
+/** Inputs of `whyDrainTimedOut`. Times are epoch milliseconds. */
+export interface DrainFacts {
+  /** Undefined if the service's settings are no longer known. */
+  readonly service: Pick<ClusterService, 'drainSeconds'> | undefined
+  /** When the machine last polled, or undefined if it has not since the agent started. */
+  readonly lastSeenAt: number | undefined
+  /** When the agent started. Earlier polls could not have been seen. */
+  readonly agentSince: number
+  readonly now: number
+}
+
+/** Returns a message if a machine's drain has timed out, or undefined if it may continue. */
+export function whyDrainTimedOut(
+  { phase, since }: InstanceRecord,
+  { service, lastSeenAt = 0, agentSince, now }: DrainFacts,
+): string | undefined {
+  if (phase !== 'draining') return undefined
+  const timeoutMs = (service?.drainSeconds ?? DEFAULT_DRAIN_SECONDS) * 1000
+  if (now - since >= timeoutMs) {
+    return `it did not finish draining within ${formatDuration(timeoutMs)}; raise the service's drainSeconds to allow more time`
+  }
+  const isSilent = now - Math.max(since, lastSeenAt, agentSince) >= DRAIN_HEARTBEAT_TIMEOUT_MS
+  return isSilent ? `it was unreachable for ${formatDuration(DRAIN_HEARTBEAT_TIMEOUT_MS)} while draining` : undefined
+}

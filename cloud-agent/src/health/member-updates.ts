@@ -1,0 +1,72 @@
+import type { MemberView, Slot } from '@muster/mesh/mesh.ts'
+import type { InstanceRecord } from '../lifecycle/instance-record.ts'
+import type { Silence } from '../lifecycle/liveness.ts'
+import type { RecordUpdate } from '../lifecycle/next-record.ts'
+
+/** What the mesh membership implies for a cluster's instance records. */
+export interface MemberUpdates {
+  /** Events for machines that have joined, and for newly unreachable machines whose instance should be checked. */
+  readonly updates: readonly RecordUpdate[]
+  /** Names of records whose machines have joined but are now unreachable. */
+  readonly unreachable: readonly string[]
+  /**
+   * Like `unreachable`, but the fault may be on this agent's side: the mesh only suspects the member, or sees no
+   * members at all.
+   */
+  readonly suspected: readonly string[]
+}
+
+/**
+ * Compares a cluster's mesh members with its instance records.
+ *
+ * @param records - the cluster's records
+ * @param silent - records that were already unreachable at the last check
+ * @param isWorker - whether a service is scalable
+ */
+export function memberUpdates(
+  members: readonly MemberView[],
+  records: readonly InstanceRecord[],
+  silent: Pick<Silence, 'has'>,
+  isWorker: (service: string) => boolean,
+): MemberUpdates {
+  const bySlot = new Map(records.map((record) => [keyOf(record.slot), record]))
+  const statuses = new Map(members.map(({ peer, status }) => [peer, status]))
+  const statusOf = ({ peer = '' }: InstanceRecord) => statuses.get(peer)
+  // An agent that sees no other member, not even the coordinator, is itself partitioned.
+  const isCutOff = members.every(({ isSelf, status }) => isSelf || status !== 'alive')
+  const missed = records.filter((record) => record.phase === 'joined' && statusOf(record) !== 'alive')
+  const isSuspected = (record: InstanceRecord) => isCutOff || statusOf(record) === 'suspect'
+  return {
+    updates: members.flatMap((member) => updatesOf(member, bySlot.get(keyOf(member.slot)), { silent, isWorker })),
+    unreachable: missed.filter((record) => !isSuspected(record)).map(({ name }) => name),
+    suspected: missed.filter(isSuspected).map(({ name }) => name),
+  }
+}
+
+function updatesOf(
+  { peer, address, status }: MemberView,
+  record: InstanceRecord | undefined,
+  { silent, isWorker }: { readonly silent: Pick<Silence, 'has'>; isWorker(service: string): boolean },
+): readonly RecordUpdate[] {
+  if (record === undefined) return []
+  if (isSilent({ status })) {
+    const isNew = record.peer === peer && !silent.has(record.name)
+    return isNew ? [{ record: record.name, event: { type: 'unlisted' } }] : []
+  }
+  // Without an instance ID, wait for the member's address, which distinguishes it from a duplicate instance.
+  const isKnown = record.instance !== undefined || address !== undefined
+  // Most members publish their address shortly after joining.
+  const isNew =
+    record.peer === undefined || (record.peer === peer && address !== undefined && record.address !== address)
+  if (!isNew || !isKnown) return []
+  return [{ record: record.name, event: { type: 'joined', peer, address, isWorker: isWorker(record.slot.service) } }]
+}
+
+function keyOf({ service, cloud, slot, generation }: Slot): string {
+  return `${cloud}/${service}/${slot}/${generation}`
+}
+
+/** Whether a member has left or has been declared gone. */
+function isSilent({ status }: Pick<MemberView, 'status'>): boolean {
+  return status === 'gone' || status === 'left'
+}

@@ -1,0 +1,53 @@
+import type { Mesh } from '@muster/mesh/mesh.ts'
+import type { MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import { type InstanceRecord, isWorking } from '../lifecycle/instance-record.ts'
+import type { Silence } from '../lifecycle/liveness.ts'
+
+/** Health information about one cluster's machines. */
+export interface OutageFacts {
+  readonly silent: Pick<Silence, 'has'>
+  /** Undefined if the cluster's mesh node is not running. */
+  readonly mesh: Pick<Mesh, 'resolve'> | undefined
+  contextOf(record: string): MachineReport['context']
+}
+
+/** An event about a machine that became unhealthy or recovered. */
+export interface OutageEvent {
+  readonly record: InstanceRecord
+  readonly text: string
+  readonly isProblem: boolean
+}
+
+/** Grace period before an outage is reported, to ride out reconnects and restarts. */
+const GRACE_PERIOD_MS = 60_000
+
+/** Why a joined machine is unhealthy, or undefined if it is healthy. */
+export function outageOf(record: InstanceRecord, { silent, mesh, contextOf }: OutageFacts): string | undefined {
+  if (silent.has(record.name)) return 'it is unreachable'
+  // Its context may not have started the service yet.
+  if (!isWorking(record) || contextOf(record.name)?.state === 'applying') return undefined
+  const own = mesh?.resolve(record.slot.service).find(({ owner }) => owner === record.peer)
+  return own?.health === 'failing' ? 'its service is failing its probe' : undefined
+}
+
+/**
+ * Detects machines that have been unhealthy for a minute, and their recovery.
+ *
+ * @returns a function that takes all records and the time in epoch milliseconds, and returns the new events
+ */
+export function createOutageWatch() {
+  let known = new Map<string, { readonly since: number; readonly reported: string | undefined }>()
+  return (records: Iterable<InstanceRecord>, outageAt: (record: InstanceRecord) => string | undefined, now: number) => {
+    const before = known
+    known = new Map()
+    return [...records].filter(isWorking).flatMap((record): readonly OutageEvent[] => {
+      const outage = outageAt(record)
+      const { since, reported } = before.get(record.name) ?? { since: now, reported: undefined }
+      if (outage === undefined)
+        return reported === undefined ? [] : [{ record, text: 'is healthy again', isProblem: false }]
+      const hasChanged = outage !== reported && now - since >= GRACE_PERIOD_MS
+      known.set(record.name, { since, reported: hasChanged ? outage : reported })
+      return hasChanged ? [{ record, text: `is unhealthy: ${outage}`, isProblem: true }] : []
+    })
+  }
+}

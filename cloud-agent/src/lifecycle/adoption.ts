@@ -1,0 +1,79 @@
+import { instanceName, parseInstanceName } from '../cloud/instance-name.ts'
+import type { DesiredState } from './diff-desired-state.ts'
+import type { SurplusInstance } from './garbage-collection.ts'
+import { type InstanceRecord, newRecord } from './instance-record.ts'
+
+/**
+ * Instances without a record, by cluster tag. They are duplicates, or were created by a previous agent of this cloud.
+ */
+export type Orphans = ReadonlyMap<string, ClusterOrphans>
+
+/** The orphaned instances of one cluster. */
+export interface ClusterOrphans {
+  /** The orphans in the latest list. */
+  readonly machines: readonly SurplusInstance[]
+  /** The highest generation ever seen among them. New machines must exceed it. */
+  readonly generation: number
+  /** When the first orphan was seen, in epoch milliseconds. */
+  readonly since: number
+}
+
+/** Updates the orphans from a list. Returns the same object if nothing changed. */
+export function updateOrphans(known: Orphans | undefined, surplus: readonly SurplusInstance[], now: number): Orphans {
+  const next = new Map<string, ClusterOrphans>(
+    Array.from(known ?? [], ([tag, item]) => [tag, { ...item, machines: [] }]),
+  )
+  for (const [tag, machines] of Map.groupBy(surplus, ({ name }) => parseInstanceName(name)?.clusterTag)) {
+    if (tag === undefined) continue
+    const { generation, since } = next.get(tag) ?? { generation: 0, since: now }
+    const generations = machines.map(({ name }) => parseInstanceName(name)?.generation ?? 0)
+    next.set(tag, { machines, generation: Math.max(generation, ...generations), since })
+  }
+  return known !== undefined && isSame(known, next) ? known : next
+}
+
+function isSame(left: Orphans, right: Orphans): boolean {
+  const textOf = (machines: Orphans) => JSON.stringify([...machines])
+  return left.size === right.size && textOf(left) === textOf(right)
+}
+
+/** The result of adopting a cluster's instances after the journal was lost. */
+export interface AdoptedMachines {
+  /**
+   * Recreated records in phase `joined`. The mesh later supplies their peer IDs, and machines that never appear there
+   * are replaced.
+   */
+  readonly records: readonly InstanceRecord[]
+  /** Instances whose names match no slot that the cluster can have now. */
+  readonly strays: readonly SurplusInstance[]
+}
+
+/** Extra slots to search. Slots are allocated lowest first, so few lie above the machine count. */
+const MORE_SLOTS = 64
+
+/**
+ * Recreates the records of orphaned instances. Names are hashes, so it computes the name of every plausible slot and
+ * matches those. The original spec is unknown, so each instance is assumed to be up to date and on-demand.
+ */
+export function adoptMachines(
+  { cluster, cloud, services }: DesiredState,
+  machines: readonly SurplusInstance[],
+  now: number,
+): AdoptedMachines {
+  const left = new Map(machines.filter(({ isEnding }) => !isEnding).map((item) => [item.name, item]))
+  const generations = new Set([...left.keys()].map((name) => parseInstanceName(name)?.generation ?? 0))
+  const records: InstanceRecord[] = []
+  for (const { service, count, specHash, size } of left.size === 0 ? [] : services) {
+    for (let slot = 0; slot < 2 * machines.length + count + MORE_SLOTS; slot += 1) {
+      for (const generation of generations) {
+        const seed = { cluster, slot: { service, cloud, slot, generation }, specHash, size }
+        const found = left.get(instanceName(cluster, seed.slot))
+        if (found === undefined) continue
+        left.delete(found.name)
+        const { id: instance, createdAt: requestedAt } = found
+        records.push({ ...newRecord(seed, now), phase: 'joined', instance, requestedAt })
+      }
+    }
+  }
+  return { records, strays: [...left.values()] }
+}

@@ -1,0 +1,68 @@
+import type { AgentState, RecordChange, StateEffect, StateRules, StateStep } from './agent-state.ts'
+import { type Backoffs, backOffAfter, resumeCreated, resumeFreed, resumeJoined } from './backoffs.ts'
+import { addMachine } from './costs.ts'
+import { type InstanceRecord, isSpot } from './instance-record.ts'
+import { addCost } from './monthly-spending.ts'
+import { nextRecord, type RecordUpdate } from './next-record.ts'
+import { toLaunchKey } from './usage.ts'
+
+/**
+ * Applies events to their records in order, and updates backoffs and costs from the results. Returns the same state
+ * object if nothing changed.
+ */
+export function applyUpdates(state: AgentState, updates: readonly RecordUpdate[], rules: StateRules): StateStep {
+  if (updates.length === 0) return { state, effects: [], changes: [] }
+  // Copy on write, because most events change nothing.
+  let copy: Map<string, InstanceRecord> | undefined
+  const effects: StateEffect[] = []
+  const changes: RecordChange[] = []
+  let { backoffs, spending, costs } = state
+  for (const { record: name, event } of updates) {
+    const before = (copy ?? state.records).get(name)
+    if (before === undefined) continue
+    const { record, effects: recordEffects } = nextRecord(before, event, rules)
+    backoffs = learn(backoffs, before, record, rules)
+    if (before.instance !== undefined && record.instance === undefined) {
+      spending = addCost(spending, rules.limits.userOf(before.cluster).account, before, rules.now)
+      costs = addMachine(costs, before, rules.now)
+    }
+    for (const effect of recordEffects) effects.push({ type: 'record', record: name, effect })
+    if (record === before) continue
+    copy ??= new Map(state.records)
+    if (record.phase === 'gone') copy.delete(name)
+    else copy.set(name, record)
+    changes.push({ before, after: record })
+  }
+  return {
+    state: copy === undefined ? state : { ...state, records: copy, backoffs, spending, costs },
+    effects,
+    changes,
+  }
+}
+
+/** Updates the backoffs from one record's transition. */
+function learn(
+  backoffs: Backoffs,
+  before: InstanceRecord,
+  after: InstanceRecord,
+  { now, randomness }: StateRules,
+): Backoffs {
+  if (after === before) return backoffs
+  const launchKey = toLaunchKey(after)
+  const created = () => resumeCreated(backoffs, launchKey, after.requestedAt ?? 0)
+  if (before.phase !== 'joined' && after.phase === 'joined') return resumeJoined(created(), launchKey)
+  if (before.peer !== undefined && before.instance !== undefined && after.instance === undefined) {
+    return resumeFreed(backoffs, launchKey, now)
+  }
+  if (before.phase !== 'booting' && after.phase === 'booting') return created()
+  const { termination } = after
+  if (before.termination !== undefined || termination === undefined) return backoffs
+  const code = termination.reason === 'not-joined' ? 'not-joined' : termination.code
+  // No backoff if a machine failed or was evicted after joining. That does not predict the next launch, which is needed
+  // immediately.
+  const isTaken = code === 'capacity' && isSpot(before)
+  if (before.peer !== undefined && (code === 'unavailable' || isTaken)) return backoffs
+  return code === undefined
+    ? backoffs
+    : backOffAfter(backoffs, { ...launchKey, code, message: termination.message }, now, randomness)
+}

@@ -1,0 +1,102 @@
+import { sumDays } from '@muster/clusters/costs/cost-sums.ts'
+import { DAY_MS } from '@muster/protocol/time/units.ts'
+import { type DayCosts, MAX_COSTED_DAYS, type ServiceCosts } from '@muster/protocol/wire/clusters/costs.ts'
+import { isoTime } from '@muster/runtime/time/iso-time.ts'
+import type { AgentState } from './agent-state.ts'
+import { type InstanceRecord, priceOf } from './instance-record.ts'
+
+/** Accumulated costs of deleted machines, by cluster and day. The oldest days are dropped. */
+export type CostsByCluster = ReadonlyMap<string, readonly DayCosts[]>
+
+/** Granularity of reported costs. Costs grow continuously, and every change would be sent to the coordinator. */
+const REPORT_INTERVAL_MS = 10 * 60_000
+const HOUR_S = 3600
+
+/** Rounds the time down to the point up to which costs are reported. */
+export function reportedUntil(now: number): number {
+  return now - (now % REPORT_INTERVAL_MS)
+}
+
+/** Adds the lifetime costs of a machine whose instance was just deleted. */
+export function addMachine(costs: CostsByCluster, record: InstanceRecord, now: number): CostsByCluster {
+  return withDays(costs, record.cluster, costsOfMachines([record], now), now)
+}
+
+/** Adds time that workers spent idle. @param idleMs - total idle time by service */
+export function addIdleTime(
+  costs: CostsByCluster,
+  cluster: string,
+  idleMs: ReadonlyMap<string, number>,
+  now: number,
+): CostsByCluster {
+  const services = Array.from(idleMs, ([service, ms]) => ({
+    ...{ service, seconds: 0, unpricedSeconds: 0, money: [] },
+    idleSeconds: Math.round(ms / 1000),
+  }))
+  return withDays(costs, cluster, [{ day: dayOf(now), services }], now)
+}
+
+/** A cluster's daily costs, including its current machines. @param records - the cluster's records */
+export function clusterCosts(
+  { costs }: Pick<AgentState, 'costs'>,
+  cluster: string,
+  records: readonly InstanceRecord[],
+  now: number,
+): readonly DayCosts[] {
+  const former = costs.get(cluster) ?? []
+  return newest([...former, ...costsOfMachines(records, now)], now)
+}
+
+function withDays(costs: CostsByCluster, cluster: string, days: readonly DayCosts[], now: number): CostsByCluster {
+  return days.length === 0 ? costs : new Map(costs).set(cluster, newest([...(costs.get(cluster) ?? []), ...days], now))
+}
+
+function newest(days: readonly DayCosts[], now: number): readonly DayCosts[] {
+  const first = dayOf(firstMoment(now))
+  return sumDays(days.filter(({ day }) => day >= first))
+}
+
+/**
+ * Daily costs of machines up to now. Billing starts at the request, and a machine that was never created costs nothing.
+ * Runtime is summed per service and price first, because this runs on every change and there may be thousands of
+ * machines.
+ */
+function costsOfMachines(records: readonly InstanceRecord[], now: number): readonly DayCosts[] {
+  const first = firstMoment(now)
+  const kinds = Map.groupBy(records, (record) => `${record.slot.service} ${JSON.stringify(priceOf(record))}`)
+  return Array.from(kinds.values(), (same) => {
+    const msByDay = new Map<number, number>()
+    for (const { instance, requestedAt } of same) {
+      if (instance === undefined || requestedAt === undefined) continue
+      for (let from = Math.max(requestedAt, first); from < now; from = nextDay(from)) {
+        const day = nextDay(from) - DAY_MS
+        msByDay.set(day, (msByDay.get(day) ?? 0) + Math.min(now, nextDay(from)) - from)
+      }
+    }
+    return Array.from(msByDay, ([day, ms]) => ({
+      day: dayOf(day),
+      services: same.slice(0, 1).map((item) => costsOfTime(item, ms)),
+    }))
+  }).flat()
+}
+
+function costsOfTime(record: InstanceRecord, ms: number): ServiceCosts {
+  const { service } = record.slot
+  const price = priceOf(record)
+  const seconds = Math.round(ms / 1000)
+  const money = price === undefined ? [] : [{ ...price, amount: (seconds / HOUR_S) * price.amount }]
+  return { service, seconds, idleSeconds: 0, unpricedSeconds: price === undefined ? seconds : 0, money }
+}
+
+/** Start of the first day that is retained. */
+function firstMoment(now: number): number {
+  return nextDay(now) - MAX_COSTED_DAYS * DAY_MS
+}
+
+function nextDay(time: number): number {
+  return (Math.floor(time / DAY_MS) + 1) * DAY_MS
+}
+
+function dayOf(time: number): string {
+  return isoTime(time).slice(0, 10)
+}

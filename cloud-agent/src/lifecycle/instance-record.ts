@@ -1,0 +1,182 @@
+import type { PeerId, Slot } from '@muster/mesh/mesh.ts'
+import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
+import type { Maintenance } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { Instance, InstanceFailure, Reservation } from '../cloud/cloud.ts'
+import type { CloudErrorCode } from '../cloud/cloud-error.ts'
+import { instanceName } from '../cloud/instance-name.ts'
+
+/**
+ * The agent's record of one machine (one generation of one slot), similar to a Karpenter NodeClaim. It exists from when
+ * the machine is desired until the cloud confirms that nothing is left. A replacement gets a new record with the next
+ * generation, so a record never intentionally has two instances.
+ */
+export interface InstanceRecord {
+  readonly cluster: string
+  readonly slot: Slot
+  /** Name of the record and of its instance; see `instanceName`. */
+  readonly name: string
+  /** Hash of the settings that can change only by replacing the machine: flavor, image and public access. */
+  readonly specHash: string
+  readonly size: MachineSize
+  readonly capacityType: CapacityType
+  readonly phase: Phase
+  /** When the current phase began. All times are epoch milliseconds. */
+  readonly since: number
+  /** When the instance was requested. */
+  readonly requestedAt: number | undefined
+  /** When the next timer fires: a search, a retry or a timeout. */
+  readonly dueAt: number
+  /** Number of attempts in the current phase, for exponential backoff. */
+  readonly tries: number
+  /** The cloud's instance ID, from when it becomes known until the cloud confirms the deletion. */
+  readonly instance: string | undefined
+  /** Resources that the driver created ahead of the instance. Stored until they are released. */
+  readonly reservation: Reservation | undefined
+  /** Peer ID of the member that joined. Temporarily unknown for an adopted record. */
+  readonly peer: PeerId | undefined
+  /** The member's address inside the cloud, if known. It distinguishes the real instance from a duplicate. */
+  readonly address: string | undefined
+  /** Why the machine is being terminated. Set as soon as that is decided. */
+  readonly termination: Termination | undefined
+  /** Set while the owner has drained the machine for maintenance. Unlike `termination`, it keeps the machine. */
+  readonly maintenance: Maintenance | undefined
+  /** When the cloud first reported the instance as stopped although it should be running. */
+  readonly stoppedSince: number | undefined
+}
+
+/**
+ * The lifecycle phases of a record.
+ * - `pending`: no create request has been sent
+ * - `requested`: the create request is journaled and in flight
+ * - `ambiguous`: the outcome of the create request is unknown
+ * - `booting`: the instance exists but has not joined
+ * - `joined`: the machine is a cluster member
+ * - `draining`: the machine is finishing its work
+ * - `deleting`: waiting for the cloud to confirm that nothing is left
+ * - `gone`: final
+ */
+export type Phase = 'pending' | 'requested' | 'ambiguous' | 'booting' | 'joined' | 'draining' | 'deleting' | 'gone'
+
+/**
+ * How an instance is purchased.
+ * - `on-demand`: never evicted
+ * - `spot`: cheaper, but the cloud may evict it
+ * - `spot-first`: spot, falling back to on-demand if there is no spot capacity at launch
+ */
+export type CapacityType = 'on-demand' | 'spot' | 'spot-first'
+
+/** Why a machine is terminated, whether planned or because of a failure. */
+export interface Termination {
+  readonly reason: TerminationReason
+  /** Details from the cloud or the machine, for users. May be empty. */
+  readonly message: string
+  /** The cloud's error code, which determines the backoff for later launches. */
+  readonly code: CloudErrorCode | undefined
+}
+
+/**
+ * The reasons for terminating a machine.
+ * - `scale-down`: the desired count decreased
+ * - `replaced`: it is outdated and gets a replacement
+ * - `moved`: the head has started its replacement
+ * - `preempted`: a fixed service needs its capacity
+ * - `refused`: the cloud rejected the create request
+ * - `create-timeout`: the create response was lost and no instance appeared
+ * - `failed`: the cloud reports it as failed
+ * - `not-joined`: it did not join within the boot timeout
+ * - `evicted`: it received a spot eviction notice
+ * - `silent`: it stayed unreachable
+ * - `stopped`: it was powered off
+ * - `deleted`: it was deleted outside of Muster
+ */
+export type TerminationReason =
+  | 'scale-down'
+  | 'replaced'
+  | 'moved'
+  | 'preempted'
+  | 'refused'
+  | 'create-timeout'
+  | 'failed'
+  | 'not-joined'
+  | 'evicted'
+  | 'silent'
+  | 'stopped'
+  | 'deleted'
+
+/** The resources and price of one instance. */
+export interface MachineSize {
+  /** The cloud's flavor ID. */
+  readonly flavor: string
+  readonly cpus: number
+  readonly memoryMiB: number
+  /** Hourly on-demand price when the record was created. */
+  readonly price?: Price | undefined
+  /** Hourly spot price when the record was created. */
+  readonly spotPrice?: Price | undefined
+}
+
+/** The fields needed to create a record. */
+export type RecordSeed = Pick<InstanceRecord, 'cluster' | 'slot' | 'specHash' | 'size'> &
+  Partial<Pick<InstanceRecord, 'capacityType'>>
+
+/** Creates a record in phase `pending`. */
+export function newRecord(
+  { cluster, slot, specHash, size, capacityType = 'on-demand' }: RecordSeed,
+  now: number,
+): InstanceRecord {
+  return {
+    cluster,
+    slot,
+    name: instanceName(cluster, slot),
+    specHash,
+    size,
+    capacityType,
+    phase: 'pending',
+    since: now,
+    requestedAt: undefined,
+    dueAt: Number.POSITIVE_INFINITY,
+    tries: 0,
+    instance: undefined,
+    reservation: undefined,
+    peer: undefined,
+    address: undefined,
+    termination: undefined,
+    maintenance: undefined,
+    stoppedSince: undefined,
+  }
+}
+
+/** Whether the record may have an instance in the cloud. If so, it counts against all limits. */
+export function mayExist({ phase }: InstanceRecord): boolean {
+  return phase !== 'pending' && phase !== 'gone'
+}
+
+/** Whether the record is launching or running, and not terminating. */
+export function isActive({ phase, termination }: InstanceRecord): boolean {
+  return termination === undefined && phase !== 'gone'
+}
+
+/** Whether the machine should take work: it has joined, and is neither terminating nor in maintenance. */
+export function isWorking({ phase, maintenance }: InstanceRecord): boolean {
+  return phase === 'joined' && maintenance === undefined
+}
+
+/** Whether the record's member is known to run on this instance. */
+export function hasMember({ address }: InstanceRecord, { addresses }: Instance): boolean {
+  return address !== undefined && addresses.includes(address)
+}
+
+/** Whether the machine is a spot instance. */
+export function isSpot({ capacityType }: Pick<InstanceRecord, 'capacityType'>): boolean {
+  return capacityType !== 'on-demand'
+}
+
+/** The machine's hourly price, if known. Without a spot price, the on-demand price serves as an upper bound. */
+export function priceOf({ capacityType, size }: Pick<InstanceRecord, 'capacityType' | 'size'>): Price | undefined {
+  return isSpot({ capacityType }) ? (size.spotPrice ?? size.price) : size.price
+}
+
+/** Builds a `Termination`, with the details of an instance failure if there is one. */
+export function terminationOf(reason: TerminationReason, failure?: InstanceFailure): Termination {
+  return { reason, message: failure?.message ?? '', code: failure?.code }
+}

@@ -1,0 +1,100 @@
+import { formatPrice } from '@muster/clusters/costs/format-costs.ts'
+import { formatAllowance } from '@muster/clusters/planning/format-catalog.ts'
+import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
+import { type InstanceRecord, priceOf } from './instance-record.ts'
+import { NOTHING_USED, type ResourceUsage, type Usage } from './usage.ts'
+
+/** Resource limits. Undefined means unlimited. */
+export interface Allowance {
+  readonly machines: number | undefined
+  readonly cpus: number | undefined
+  readonly memoryMiB: number | undefined
+  /** Maximum number of create requests per minute. */
+  readonly launchesPerMinute: number | undefined
+  /** Monthly spending limit. Once it is reached, nothing launches and workers are drained. */
+  readonly moneyPerMonth: Price | undefined
+}
+
+/** The limits that the cloud's owner has set for this agent. */
+export interface CloudLimits extends Allowance {
+  /** Maximum number of create requests in flight. */
+  readonly maxConcurrentRequests: number
+  /** Returns the user that a cluster is charged to. */
+  userOf(cluster: string): ClusterUser
+  /** Why launches of a service are suspended, or undefined if they are allowed. */
+  suspensionOf(cluster: string, service: string, price: Price | undefined): string | undefined
+}
+
+/** An account or group that uses the cloud. */
+export interface ClusterUser {
+  readonly account: string
+  /** Undefined if the user has no access, which blocks all launches. */
+  readonly allowance: Allowance | undefined
+}
+
+export const NO_LIMIT: Allowance = {
+  machines: undefined,
+  cpus: undefined,
+  memoryMiB: undefined,
+  launchesPerMinute: undefined,
+  moneyPerMonth: undefined,
+}
+
+export const DEFAULT_LIMITS: CloudLimits = {
+  ...NO_LIMIT,
+  launchesPerMinute: 60,
+  maxConcurrentRequests: 5,
+  userOf: () => ({ account: '', allowance: NO_LIMIT }),
+  suspensionOf: () => undefined,
+}
+
+const ALL = 'the owner of this cloud allows'
+
+/** Describes the limit that blocks launching this record, or returns undefined if none does. */
+export function limitReached(limits: CloudLimits, usage: Usage, record: InstanceRecord): string | undefined {
+  const suspension = limits.suspensionOf(record.cluster, record.slot.service, priceOf(record))
+  if (suspension !== undefined) return suspension
+  const { account, allowance } = limits.userOf(record.cluster)
+  if (allowance === undefined) return 'the owner of this cloud has revoked your access'
+  const own = usage.accounts.get(account) ?? NOTHING_USED
+  const reached = allowanceReached(limits, usage, record, ALL) ?? allowanceReached(allowance, own, record, `${ALL} you`)
+  if (reached !== undefined) return reached
+  return usage.open < limits.maxConcurrentRequests ? undefined : `${usage.open} create requests are already in flight`
+}
+
+/** Whether a monthly spending limit applies to a cluster. */
+export function hasBudget(limits: CloudLimits, cluster: string): boolean {
+  return (limits.moneyPerMonth ?? limits.userOf(cluster).allowance?.moneyPerMonth) !== undefined
+}
+
+/** Describes the monthly spending limit that a cluster has reached, or returns undefined if it has not reached one. */
+export function budgetSpent(limits: CloudLimits, usage: Usage, cluster: string): string | undefined {
+  const { account, allowance = NO_LIMIT } = limits.userOf(cluster)
+  const own = usage.accounts.get(account) ?? NOTHING_USED
+  return moneyReached(limits, usage, ALL) ?? moneyReached(allowance, own, `${ALL} you`)
+}
+
+function allowanceReached(
+  allowance: Allowance,
+  used: ResourceUsage,
+  record: InstanceRecord,
+  who: string,
+): string | undefined {
+  const { size } = record
+  const { machines = Infinity, cpus = Infinity, memoryMiB = Infinity, launchesPerMinute = Infinity } = allowance
+  if (used.machines >= machines) return `${who} ${formatAllowance({ machines })}`
+  if (used.cpus + size.cpus > cpus) return `${who} ${formatAllowance({ cpus })}`
+  if (used.memoryMiB + size.memoryMiB > memoryMiB) return `${who} ${formatAllowance({ memoryMiB })}`
+  if (used.recent >= launchesPerMinute) return `${used.recent} machines were requested within the last minute`
+  const { moneyPerMonth: budget } = allowance
+  if (budget !== undefined && priceOf(record)?.currency !== budget.currency) {
+    return `${who} ${formatPrice(budget)} a month, but the price of ${size.flavor} in ${budget.currency} is unknown`
+  }
+  return moneyReached(allowance, used, who)
+}
+
+function moneyReached({ moneyPerMonth: budget }: Allowance, { spent }: ResourceUsage, who: string): string | undefined {
+  if (budget === undefined) return undefined
+  const { amount = 0 } = spent.find(({ currency }) => currency === budget.currency) ?? {}
+  return amount < budget.amount ? undefined : `${who} ${formatPrice(budget)} a month, and that limit has been reached`
+}

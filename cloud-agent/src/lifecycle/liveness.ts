@@ -1,0 +1,85 @@
+import type { AgentState, StateRules, StateStep } from './agent-state.ts'
+import { exceedsAlarmThreshold } from './alarms.ts'
+import { applyUpdates } from './apply-updates.ts'
+import { type InstanceRecord, isWorking, terminationOf } from './instance-record.ts'
+import type { RecordUpdate } from './next-record.ts'
+
+/** When each joined machine became unreachable, in epoch milliseconds, by record name. */
+export type Silence = ReadonlyMap<string, number>
+
+/** The machines that are currently unreachable. */
+export interface SilenceReport {
+  readonly silent: Silence
+  /**
+   * Machines that may be unreachable only because of the agent's own network. They count toward the alarm but are never
+   * replaced.
+   */
+  readonly suspected: Silence
+}
+
+/**
+ * Default time until an unreachable machine is replaced. It exceeds both a host reboot and the worst-case failure
+ * detection in a mesh of 1000 members.
+ */
+export const DEFAULT_LIVENESS_TIMEOUT_MS = 180_000
+/**
+ * Fraction of the liveness timeout after which a machine counts toward the alarm. Shorter gaps are just reconnects and
+ * restarts.
+ */
+const ALARM_AFTER_FRACTION = 1 / 3
+/**
+ * Multiple of the liveness timeout after which a replaced machine is deleted, so it has time to recover. If the quota
+ * is exhausted, it is deleted without this delay.
+ */
+const DELETE_AFTER_FACTOR = 10 / 3
+
+/**
+ * Records which machines are unreachable, and deletes those that have been for too long, even if the cloud reports them
+ * as running.
+ *
+ * If many become unreachable at once, the agent itself is probably partitioned. It then raises an alarm and deletes
+ * nothing, and that time does not count toward any timeout.
+ */
+export function applySilenceReport(state: AgentState, report: SilenceReport, rules: StateRules): StateStep {
+  const { now, livenessTimeoutMs } = rules
+  const wasBlind = state.alarm?.reason === 'many-silent'
+  const isQuiet = report.silent.size + report.suspected.size + state.silent.size === 0 && !wasBlind
+  if (isQuiet) return { state, effects: [], changes: [] }
+  // Machines in maintenance are exempt, because their owner may power them off.
+  const members = [...state.records.values()].filter(isWorking)
+  const lasts = (silence: Silence, name: string, timeoutMs: number) =>
+    now - (silence.get(name) ?? Infinity) >= timeoutMs
+  const isMissed = ({ name }: InstanceRecord) =>
+    [report.silent, report.suspected].some((silence) => lasts(silence, name, livenessTimeoutMs * ALARM_AFTER_FRACTION))
+  // Adopted machines never connect to an agent with a different key, so they are no evidence of a partition.
+  const known = members.filter(({ peer }) => peer !== undefined)
+  const alarm = alarmAfter(state, exceedsAlarmThreshold(known.filter(isMissed).length, known.length), now)
+  // Restart the timers after an alarm, because it clears before the last machines have reconnected.
+  const countsFrom = (name: string) => (wasBlind ? now : (state.silent.get(name) ?? 0))
+  const silent = new Map(Array.from(report.silent, ([name, since]) => [name, Math.max(since, countsFrom(name))]))
+  const next = { ...state, silent, alarm }
+  if (alarm !== undefined) return { state: next, effects: [], changes: [] }
+  const termination = terminationOf('silent')
+  const isFull = state.backoffs.has('quota')
+  const timeoutMs = isFull ? livenessTimeoutMs : livenessTimeoutMs * DELETE_AFTER_FACTOR
+  const lost = members.filter(({ name }) => lasts(silent, name, timeoutMs))
+  const updates = lost.map(({ name }): RecordUpdate => ({ record: name, event: { type: 'end', termination } }))
+  return applyUpdates(next, updates, rules)
+}
+
+/**
+ * Whether a machine has been unreachable for longer than the liveness timeout. It may then be replaced, although it
+ * could still recover.
+ */
+export function isLost(
+  { silent, alarm }: Pick<AgentState, 'silent' | 'alarm'>,
+  record: InstanceRecord,
+  { now, livenessTimeoutMs }: Pick<StateRules, 'now' | 'livenessTimeoutMs'>,
+): boolean {
+  return alarm === undefined && isWorking(record) && now - (silent.get(record.name) ?? Infinity) >= livenessTimeoutMs
+}
+
+function alarmAfter({ alarm }: AgentState, isBlind: boolean, now: number): AgentState['alarm'] {
+  if (isBlind) return alarm ?? { reason: 'many-silent', since: now }
+  return alarm?.reason === 'many-silent' ? undefined : alarm
+}

@@ -1,0 +1,133 @@
+import type { Quota } from '../cloud/cloud.ts'
+import type { AgentState } from './agent-state.ts'
+import { resumeFreed } from './backoffs.ts'
+import { type DesiredState, leastUsefulFirst } from './diff-desired-state.ts'
+import { type InstanceRecord, isActive, mayExist, terminationOf } from './instance-record.ts'
+import type { CloudLimits } from './limits.ts'
+import type { RecordUpdate } from './next-record.ts'
+import { usageOf } from './usage.ts'
+import { whyPending } from './why-pending.ts'
+
+/** The inputs that determine whether this cloud can launch a machine. */
+export interface CapacityView {
+  readonly state: Pick<AgentState, 'records' | 'spending' | 'backoffs' | 'alarm'>
+  readonly limits: CloudLimits
+  /** The remaining quota reported by the cloud. Omit it to ignore the quota and let the launch attempt decide. */
+  readonly quota?: Quota
+  /** Epoch milliseconds. */
+  readonly now: number
+}
+
+/** How long a fixed machine must be pending before it preempts workers. This leaves time for a failover instead. */
+const PREEMPTION_DELAY_MS = 90_000
+/** Drain timeout for preempted workers. Jobs that run longer are requeued elsewhere. */
+const DRAIN_MS = 600_000
+/** Maximum number of workers to preempt for one machine. */
+const MAX_PREEMPTED = 8
+
+/**
+ * Preempts workers for a fixed service that has no capacity, because no job can start without the head. It drains as
+ * few workers of the same cluster as possible, least useful first.
+ *
+ * @param clusterRecords - the cluster's records
+ * @returns the desired state with worker counts capped while the machine is pending, and drain events for the preempted
+ * workers
+ */
+export function preemptWorkers(
+  desired: DesiredState,
+  clusterRecords: readonly InstanceRecord[],
+  view: CapacityView,
+): { readonly desired: DesiredState; readonly updates: readonly RecordUpdate[] } {
+  const { now } = view
+  const waiting = clusterRecords.filter(({ phase }) => phase === 'pending')
+  if (waiting.length === 0) return { desired, updates: [] }
+  const fixed = new Set(desired.services.filter(({ isFixed }) => isFixed).map(({ service }) => service))
+  const late = waiting.filter(({ slot, since }) => fixed.has(slot.service) && now - since >= PREEMPTION_DELAY_MS)
+  if (late.length === 0) return { desired, updates: [] }
+  const workers = leastUseful(
+    desired,
+    clusterRecords.filter(({ slot }) => !fixed.has(slot.service)),
+  )
+  for (const record of late) {
+    const leaving = workersToPreempt(record, workers, view)
+    if (leaving === undefined) continue
+    const termination = { ...terminationOf('preempted'), message: record.slot.service }
+    const drained = leaving.map(({ name }): RecordUpdate => ({ record: name, event: { type: 'drain', termination } }))
+    const staying = clusterRecords.filter((item) => isActive(item) && mayExist(item) && !leaving.includes(item))
+    const overdue = canStartWithout([], record, view) ? [] : endOverdue(workers, now)
+    return { desired: withoutMore(desired, staying), updates: [...drained, ...overdue] }
+  }
+  return { desired, updates: [] }
+}
+
+/**
+ * The fewest workers that must be preempted for a machine to launch. Empty if it can launch now, or once the already
+ * terminating workers are gone.
+ *
+ * @param workers - the cluster's workers in preemption order
+ * @returns undefined if preemption would not help
+ */
+export function workersToPreempt(
+  record: InstanceRecord,
+  workers: readonly InstanceRecord[],
+  view: CapacityView,
+): readonly InstanceRecord[] | undefined {
+  const existing = workers.filter(mayExist)
+  const going = existing.filter((worker) => !isActive(worker))
+  const staying = existing.filter(isActive).slice(0, MAX_PREEMPTED)
+  const counts = Array.from({ length: staying.length + 1 }, (_, count) => count)
+  const minimum = counts.find((count) => canStartWithout([...going, ...staying.slice(0, count)], record, view))
+  return minimum === undefined ? undefined : staying.slice(0, minimum)
+}
+
+/** Whether a machine could launch if the given records were gone. */
+export function canStartWithout(
+  gone: readonly InstanceRecord[],
+  record: InstanceRecord,
+  { state, limits, quota, now }: CapacityView,
+): boolean {
+  const left = new Map(state.records)
+  for (const { name } of gone) left.delete(name)
+  const backoffs = gone.reduce((known, { size }) => resumeFreed(known, size, now), state.backoffs)
+  const usage = usageOf({ ...state, records: left }, now, limits.userOf)
+  const isFree = (rest: number | undefined, sizeOf: (item: InstanceRecord) => number) =>
+    rest === undefined || gone.reduce((sum, item) => sum + sizeOf(item), rest) >= sizeOf(record)
+  return (
+    isFree(quota?.instances, () => 1) &&
+    isFree(quota?.cpus, ({ size }) => size.cpus) &&
+    isFree(quota?.memoryMiB, ({ size }) => size.memoryMiB) &&
+    whyPending({ ...state, backoffs }, usage, record, { limits, now }) === undefined
+  )
+}
+
+/** Sorts workers in preemption order, excluding those that the owner has drained. */
+function leastUseful(
+  { services, drained }: DesiredState,
+  workers: readonly InstanceRecord[],
+): readonly InstanceRecord[] {
+  const isDrained = ({ name }: InstanceRecord) => drained.has(name)
+  return services.flatMap(({ service, idle }) =>
+    workers
+      .filter((record) => record.slot.service === service && !isDrained(record))
+      .toSorted(leastUsefulFirst(isDrained, idle)),
+  )
+}
+
+/** Caps the worker counts, so that pending workers do not take the freed capacity. */
+function withoutMore(desired: DesiredState, staying: readonly InstanceRecord[]): DesiredState {
+  const countOf = (service: string) => staying.filter(({ slot }) => slot.service === service).length
+  const services = desired.services.map((item) =>
+    item.isFixed ? item : { ...item, count: Math.min(item.count, countOf(item.service)) },
+  )
+  return { ...desired, services }
+}
+
+/** Terminates the longest-draining worker once its drain has timed out, unless another is already being deleted. */
+function endOverdue(workers: readonly InstanceRecord[], now: number): readonly RecordUpdate[] {
+  if (workers.some(({ phase }) => phase === 'deleting')) return []
+  const [first] = workers
+    .filter(({ phase }) => phase === 'draining')
+    .toSorted((item, other) => item.since - other.since)
+  if (first === undefined || now - first.since < DRAIN_MS) return []
+  return [{ record: first.name, event: { type: 'end', termination: first.termination ?? terminationOf('preempted') } }]
+}

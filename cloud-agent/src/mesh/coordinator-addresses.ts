@@ -1,0 +1,60 @@
+import { withPeer } from '@muster/contexts/join/multiaddr.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import type { Log } from '@muster/runtime/logging/log.ts'
+import type { Journal } from '../journal/journal.ts'
+
+/** Mesh addresses of the coordinator. Members can find each other without them if necessary. */
+export interface CoordinatorMesh {
+  /** The coordinator's multiaddrs. Until the first refresh, these are the ones stored by the previous run. */
+  addresses(): readonly string[]
+  /** Fetches the addresses, unless this run already has some. Never throws. */
+  learn(signal: AbortSignal): Promise<void>
+}
+
+const FACT = 'coordinator addresses'
+
+/** Loads the stored addresses from the journal. `learn` refreshes them from the coordinator. */
+export function createCoordinatorMesh(
+  api: Pick<ApiClient, 'meta'>,
+  journal: Pick<Journal, 'factOf' | 'saveFact'>,
+  log: Log,
+): CoordinatorMesh {
+  const stored = journal.factOf(FACT)
+  let addresses: readonly string[] = Array.isArray(stored) ? stored.map(String) : []
+  let isLearned = false
+  return {
+    addresses: () => addresses,
+    async learn(signal) {
+      if (isLearned) return
+      try {
+        const { mesh } = await api.meta({ signal })
+        addresses = mesh?.addresses ?? []
+        // The coordinator opens its mesh port only once it has a cluster.
+        isLearned = addresses.length > 0
+        journal.saveFact(FACT, addresses)
+      } catch (error) {
+        log.debug({ error }, "failed to fetch the coordinator's mesh addresses")
+      }
+    },
+  }
+}
+
+/** Maximum number of relay addresses. Each one makes the user-data longer. */
+const MAX_ADDRESSES = 2
+
+/**
+ * Returns the coordinator's known multiaddrs (with `/p2p/`) for use as a relay by machines and members that cannot
+ * connect to this agent directly. An agent with `announce` set is assumed to be reachable and uses no relay.
+ *
+ * @param peer - peer ID of the coordinator
+ */
+export function createCoordinatorRelay(
+  { addresses }: Pick<CoordinatorMesh, 'addresses'>,
+  { peer, announce }: { readonly peer: string; readonly announce: readonly string[] },
+): () => readonly string[] {
+  if (announce.length > 0) return () => []
+  return () =>
+    addresses()
+      .slice(0, MAX_ADDRESSES)
+      .map((address) => withPeer(address, peer))
+}

@@ -1,0 +1,96 @@
+import { MeshError } from '@muster/mesh/mesh-error.ts'
+import { AGENT_PROTOCOL } from '@muster/mesh/rpc/program-requests.ts'
+import { decodeJson, encodeJson } from '@muster/protocol/encoding/json.ts'
+import { type PeerRequest, PeerResponse } from '@muster/protocol/wire/clusters/peer-agents.ts'
+import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
+import type { Deployments } from '../deployments/deployments.ts'
+import type { Deployment } from '../deployments/open-deployment.ts'
+import type { ClusterNodes } from './cluster-nodes.ts'
+
+/** The agent of another cloud in the same cluster. */
+export interface PeerAgent {
+  readonly peer: string
+  /** Name of its cloud in the cluster definition. */
+  readonly cloud: string
+}
+
+/**
+ * Sends a request to a peer agent. Resolves to undefined if it fails or times out.
+ *
+ * @throws the signal's abort reason
+ */
+export type SendToPeer = <Request extends PeerRequest>(
+  cluster: string,
+  peerAgent: PeerAgent,
+  request: Request,
+  signal: AbortSignal,
+) => Promise<Extract<PeerResponse, { readonly type: Request['type'] }> | undefined>
+
+/**
+ * Request timeout. It is short because a user may be waiting. Console requests get longer because they call the cloud.
+ */
+const REQUEST_TIMEOUT_MS = 5_000
+const CONSOLE_TIMEOUT_MS = 12_000
+
+/** Lists the agents of a cluster's other clouds. */
+export function peerAgentsOf({ definition, cloud: own }: Deployment): readonly PeerAgent[] {
+  return definition.clouds.flatMap(({ name, agents = [] }) =>
+    name === own ? [] : agents.map(({ peer }) => ({ peer, cloud: name })),
+  )
+}
+
+/** Creates a client that reaches peer agents through the cluster's mesh. */
+export function createPeerClient(clock: Clock, clusters: Pick<ClusterNodes, 'nodeOf'>): SendToPeer {
+  return async <Request extends PeerRequest>(
+    cluster: string,
+    { peer }: PeerAgent,
+    request: Request,
+    signal: AbortSignal,
+  ) => {
+    const deadline = timeoutSignal(clock, request.type === 'console' ? CONSOLE_TIMEOUT_MS : REQUEST_TIMEOUT_MS, signal)
+    try {
+      const body = encodeJson(request)
+      const bytes = await clusters.nodeOf(cluster)?.programs.send(peer, AGENT_PROTOCOL, body, deadline.signal)
+      const response = bytes && decodeJson(PeerResponse, bytes)
+      const isExpectedType = (item: PeerResponse): item is Extract<PeerResponse, { readonly type: Request['type'] }> =>
+        item.type === request.type
+      return response !== undefined && isExpectedType(response) ? response : undefined
+    } catch (error) {
+      signal.throwIfAborted()
+      if (error instanceof MeshError || deadline.signal.aborted) return undefined
+      throw error
+    } finally {
+      deadline.cancel()
+    }
+  }
+}
+
+/** Dependencies of `requestAfterSync`. */
+interface RequestAfterSyncDeps {
+  readonly deployments: Pick<Deployments, 'rawRequestOf'>
+  readonly sendToPeer: SendToPeer
+}
+
+/**
+ * Sends a request that a peer agent can only serve once it has the current deployment. If the peer is behind, this
+ * sends it the deployment and amendment, then retries.
+ *
+ * @param request - sends the request; may be called twice
+ * @returns the response, or undefined if the peer is unreachable
+ */
+export async function requestAfterSync<Response extends { readonly isFollowed: boolean }>(
+  { cluster, amendment }: Deployment,
+  peerAgent: PeerAgent,
+  request: () => Promise<Response | undefined>,
+  { deployments, sendToPeer }: RequestAfterSyncDeps,
+  signal: AbortSignal,
+): Promise<Response | undefined> {
+  const response = await request()
+  if (response === undefined || response.isFollowed) return response
+  const deploymentRequest = deployments.rawRequestOf(cluster)
+  if (deploymentRequest !== undefined)
+    await sendToPeer(cluster, peerAgent, { type: 'deployment', order: deploymentRequest }, signal)
+  if (amendment !== undefined)
+    await sendToPeer(cluster, peerAgent, { type: 'amendment', signed: amendment.signed }, signal)
+  return await request()
+}

@@ -1,0 +1,76 @@
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
+import { knowsClient } from '@muster/protocol/orders/keyring.ts'
+import { readStatement, type Statement } from '@muster/protocol/orders/statement.ts'
+import type { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
+import { ClusterOrder, MAX_ORDER_TTL_MS, type OrderRefusal } from '@muster/protocol/wire/clusters/cluster-orders.ts'
+import { isoTime } from '@muster/runtime/time/iso-time.ts'
+import type { Deployment } from '../deployments/open-deployment.ts'
+
+/** A rejected order. The error reveals nothing to unauthenticated callers. */
+export class RefusedOrder extends CodedError<OrderRefusal> {}
+
+/** Inputs of `checkOrder`. */
+export interface OrderFacts {
+  /** Peer ID of this agent. */
+  readonly self: string
+  /** The keyring of an account, or undefined if the agent has none. */
+  keyringOf(account: string): Keyring | undefined
+  readonly deployments: Iterable<Deployment>
+  /** Sequence number of a client's last order, or 0 if there was none. */
+  numberOf(client: string): number
+  /** Epoch milliseconds. */
+  readonly now: number
+}
+
+/** A verified order and the deployment that it targets. */
+export interface CheckedOrder extends Statement<ClusterOrder> {
+  readonly deployment: Deployment
+}
+
+/**
+ * Verifies an order's signature, signer, expiry and sequence number. Only the owner's clients get details about a
+ * rejection.
+ *
+ * @throws {RefusedOrder} protocol, forged, unknown-client, expired, repeated, unknown-cluster
+ */
+export function checkOrder(bytes: Uint8Array, facts: OrderFacts): CheckedOrder {
+  const order = read(bytes)
+  const { agent, account, cluster, number } = order.value
+  if (agent !== facts.self) throw new RefusedOrder('forged', 'The order is addressed to a different agent')
+  if (!knowsClient(facts.keyringOf(account), order.by)) {
+    throw new RefusedOrder('unknown-client', 'The agent does not recognize this browser or CLI', {
+      hint: 'Use a client that you have deployed with. Or authorize this one ("muster client link") while the coordinator is reachable.',
+    })
+  }
+  requireTime(order.value, facts.now)
+  if (number <= facts.numberOf(order.by)) {
+    throw new RefusedOrder('repeated', 'The agent has already received this order or a later one', {
+      hint: 'Try again.',
+    })
+  }
+  const isMeant = (item: Deployment) => item.cluster === cluster || item.name === cluster
+  const deployment = [...facts.deployments].find((item) => isMeant(item) && item.owner === account)
+  if (deployment !== undefined) return { ...order, deployment }
+  throw new RefusedOrder('unknown-cluster', `You have no cluster "${cluster}" on this agent`, {
+    hint: 'Check the name, or try the agent of another cloud.',
+  })
+}
+
+function read(bytes: Uint8Array): Statement<ClusterOrder> {
+  try {
+    return readStatement('cluster-order', ClusterOrder, bytes)
+  } catch (cause) {
+    if (!(cause instanceof CodedError)) throw cause
+    const code = cause.code === 'forged' ? 'forged' : 'protocol'
+    throw new RefusedOrder(code, cause.message, { cause, hint: 'Update the agent or the CLI, whichever is older.' })
+  }
+}
+
+/** Also rejects orders that expire too far in the future, because they could be withheld and used later. */
+function requireTime({ expiresAt }: ClusterOrder, now: number): void {
+  const left = Date.parse(expiresAt) - now
+  if (left > 0 && left <= MAX_ORDER_TTL_MS) return
+  throw new RefusedOrder('expired', `The order has expired or is not valid yet: the agent's time is ${isoTime(now)}`, {
+    hint: 'Try again. If that time differs from yours, correct whichever clock is wrong.',
+  })
+}

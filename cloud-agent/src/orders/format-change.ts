@@ -1,0 +1,25 @@
+import type { Deployment } from '../deployments/open-deployment.ts'
+
+type DesiredFields = Pick<Deployment, 'machines' | 'drained' | 'isEnding' | 'isPaused' | 'leaving' | 'destination'>
+
+/** Formats the event message for a change made with `--via`. @param who - name of the owner's client */
+export function formatChange(who: string, before: DesiredFields, after: DesiredFields): string {
+  const head = `${who} made a change with --via: `
+  if (after.isEnding) return `${head}terminate all machines`
+  const counts = after.machines.flatMap((item, index) => {
+    const old = before.machines[index]?.count ?? 0
+    return old === item.count ? [] : [`${item.service} in ${item.cloud} ${old} → ${item.count}`]
+  })
+  const drained = after.drained.length - before.drained.length
+  const machines = `${Math.abs(drained)} ${Math.abs(drained) === 1 ? 'machine' : 'machines'}`
+  const drains = drained === 0 ? [] : [`${machines} ${drained > 0 ? 'drained' : 'resumed'}`]
+  const pause = before.isPaused === after.isPaused ? [] : [after.isPaused ? 'launches paused' : 'launches resumed']
+  const isNew = (cloud: string) => !before.leaving.includes(cloud)
+  const left = after.leaving.filter(isNew).map((cloud) => `workers move out of ${cloud}`)
+  const used = before.leaving
+    .filter((cloud) => !after.leaving.includes(cloud))
+    .map((cloud) => `${cloud} is back in use`)
+  const first = after.destination === undefined ? 'no preferred cloud' : `new workers prefer ${after.destination}`
+  const course = [...left, ...used, ...(before.destination === after.destination ? [] : [first])]
+  return `${head}${[...counts, ...drains, ...pause, ...course].join(', ') || 'no changes'}`
+}

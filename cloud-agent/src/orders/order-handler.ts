@@ -1,0 +1,209 @@
+import { DeployError } from '@muster/clusters/planning/deploy-error.ts'
+import { decodeJson, encodeJson } from '@muster/protocol/encoding/json.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
+import type {
+  ClusterOrderResponse,
+  ClusterRequest,
+  OrderRefusal,
+} from '@muster/protocol/wire/clusters/cluster-orders.ts'
+import { PeerRequest, type PeerResponse } from '@muster/protocol/wire/clusters/peer-agents.ts'
+import { createRateLimit } from '@muster/runtime/async/token-bucket.ts'
+import type { Log } from '@muster/runtime/logging/log.ts'
+import type { Clock } from '@muster/runtime/time/clock.ts'
+import { isoTime } from '@muster/runtime/time/iso-time.ts'
+import type { OwnerKeyrings } from '../access/owner-keyrings.ts'
+import { amendmentNumberOf, openAmendment, type VerifiedAmendment } from '../deployments/amendment.ts'
+import type { Deployment } from '../deployments/open-deployment.ts'
+import type { EventLog } from '../events/event-log.ts'
+import type { Journal } from '../journal/journal.ts'
+import { peerAgentsOf } from '../mesh/peer-agents.ts'
+import { type CheckedOrder, checkOrder, RefusedOrder } from './check-order.ts'
+import { collectCosts, collectEvents, reportKey, viewCluster } from './cluster-view.ts'
+import { formatChange } from './format-change.ts'
+import { handlePeerRequest, type PeerHandlerDeps } from './peer-request-handler.ts'
+
+/** Executes the signed orders that a cluster's owner sends directly to this agent with `--via`. */
+export interface OrderHandler {
+  /** Verifies and executes an order, and returns the encoded response. The input is untrusted. */
+  response(order: Uint8Array, signal: AbortSignal): Promise<Uint8Array>
+  /** Handles a request from a cluster member. @throws {RefusedOrder} unless the member is a peer agent */
+  handlePeerRequest(cluster: string, request: Uint8Array, peer: string, signal: AbortSignal): Promise<Uint8Array>
+  /** Number of orders rejected since the agent started, by reason. */
+  refusals(): ReadonlyMap<OrderRefusal, number>
+}
+
+/** Dependencies of `createOrderHandler`. */
+export interface OrderHandlerDeps extends PeerHandlerDeps {
+  readonly clock: Clock
+  readonly log: Log
+  readonly journal: Pick<Journal, 'factOf' | 'saveFact'>
+  /** Peer ID of this agent. */
+  readonly self: string
+  readonly events: Pick<EventLog, 'ofCluster' | 'add'>
+  readonly keyrings: Pick<OwnerKeyrings, 'of' | 'knows'>
+}
+
+/** Rate limit that keeps unauthenticated callers from flooding the log. */
+const LOG_RATE = { perSecond: 0.1, burst: 10 } as const
+
+/** Creates the handler and loads the sequence numbers of past orders from the journal. */
+export function createOrderHandler(deps: OrderHandlerDeps): OrderHandler {
+  const { clock, log, deployments } = deps
+  const numbers = openOrderNumbers(deps)
+  const refusals = new Map<OrderRefusal, number>()
+  const mayLog = createRateLimit(clock, LOG_RATE)
+
+  const execute = async (order: CheckedOrder, signal: AbortSignal): Promise<ClusterOrderResponse> => {
+    const { deployment, by } = order
+    const { request, number } = order.value
+    numbers.use(by, number, request.type === 'amend')
+    if (request.type === 'events') {
+      return { type: 'events', events: await collectEvents(deployment, request.after, deps, signal) }
+    }
+    if (request.type === 'costs') {
+      return { type: 'costs', days: await collectCosts(deployment, request.since, deps, signal) }
+    }
+    if (request.type === 'console') return await passConsole(deployment, request, deps, signal)
+    if (request.type === 'amend') amend(deployment, by, request, deps)
+    const latest = () => deployments.all().get(deployment.cluster) ?? deployment
+    const view = await viewCluster(latest(), deps, signal)
+    const isOutdated = await catchUp(latest(), deps, signal)
+    return { type: 'view', view: isOutdated ? await viewCluster(latest(), deps, signal) : view }
+  }
+
+  const refuse = (error: unknown): ClusterOrderResponse => {
+    const refusal = refusalOf(error)
+    const count = (refusals.get(refusal.code) ?? 0) + 1
+    refusals.set(refusal.code, count)
+    if (mayLog()) log.warn({ code: refusal.code, count, error }, 'rejected an order')
+    const { code, message, hint } = refusal
+    return { type: 'refused', code, message, ...(hint === undefined ? {} : { hint }) }
+  }
+
+  return {
+    refusals: () => refusals,
+    async response(bytes, signal) {
+      const facts = {
+        self: deps.self,
+        keyringOf: deps.keyrings.of,
+        deployments: deployments.all().values(),
+        numberOf: numbers.last,
+        now: clock.now(),
+      }
+      try {
+        return encode(await execute(checkOrder(bytes, facts), signal))
+      } catch (error) {
+        signal.throwIfAborted()
+        return encode(refuse(error))
+      }
+    },
+    async handlePeerRequest(cluster, request, peer, signal) {
+      const deployment = deployments.all().get(cluster)
+      const peerRequest = decodeJson(PeerRequest, request)
+      if (
+        deployment === undefined ||
+        peerRequest === undefined ||
+        !peerAgentsOf(deployment).some((item) => item.peer === peer)
+      ) {
+        throw new RefusedOrder('protocol', "Only the cluster's cloud agents may send this request")
+      }
+      return encode(await handlePeerRequest(deployment, peerRequest, deps, signal))
+    },
+  }
+}
+
+/**
+ * Fetches a newer deployment from a peer agent that reported one. The coordinator may have gone down before delivering
+ * it here, and the owner would then amend an outdated revision.
+ *
+ * @returns whether the deployment changed
+ */
+async function catchUp(deployment: Deployment, deps: OrderHandlerDeps, signal: AbortSignal): Promise<boolean> {
+  const { cluster, revision } = deployment
+  for (const peerAgent of peerAgentsOf(deployment)) {
+    if ((deps.peerReports.get(reportKey(cluster, peerAgent))?.cloud.revision ?? 0) <= revision) continue
+    const order = (await deps.sendToPeer(cluster, peerAgent, { type: 'newest' }, signal))?.order
+    if (order?.cluster === cluster) await deps.deployments.accept(order, 'agent')
+  }
+  return deps.deployments.all().get(cluster)?.revision !== revision
+}
+
+/** @throws {RefusedOrder} protocol, agent-silent */
+async function passConsole(
+  deployment: Deployment,
+  { cloud, request }: Extract<ClusterRequest, { readonly type: 'console' }>,
+  deps: OrderHandlerDeps,
+  signal: AbortSignal,
+): Promise<ClusterOrderResponse> {
+  const peerAgent = peerAgentsOf(deployment).find((item) => item.cloud === cloud)
+  const peerRequest = { type: 'console', request } as const
+  const response =
+    cloud === deployment.cloud
+      ? await handlePeerRequest(deployment, peerRequest, deps, signal)
+      : peerAgent && (await deps.sendToPeer(deployment.cluster, peerAgent, peerRequest, signal))
+  if (response?.type !== 'console') {
+    throw new RefusedOrder('agent-silent', `The agent of ${cloud} is unreachable from the agent that you contacted`)
+  }
+  if (response.response === undefined) throw new RefusedOrder('protocol', 'This is not a valid console request')
+  return { type: 'console', response: response.response }
+}
+
+/**
+ * @throws {RefusedOrder} forged, changed, ending; {DeployError} count-refused; also if the journal cannot be written
+ */
+function amend(
+  before: Deployment,
+  by: string,
+  { amendment: signed, after }: Extract<ClusterRequest, { readonly type: 'amend' }>,
+  deps: OrderHandlerDeps,
+): void {
+  const verified: VerifiedAmendment = openAmendment(signed)
+  const { cluster, revision } = verified.amendment
+  if (verified.by !== by || cluster !== before.cluster)
+    throw new RefusedOrder('forged', "The change does not match the order's signer or cluster")
+  if (before.isEnding) throw new RefusedOrder('ending', `The machines of ${before.name} are being deleted`)
+  const isSeen = revision === before.revision && after === amendmentNumberOf(before)
+  if (!isSeen || !deps.deployments.amend(verified)) {
+    throw new RefusedOrder('changed', `${before.name} was changed by someone else in the meantime`, {
+      hint: 'Try again.',
+    })
+  }
+  const latest = deps.deployments.all().get(cluster) ?? before
+  const who = deps.keyrings.of(before.owner)?.clients.find(({ signing }) => signing === by)?.name ?? 'The owner'
+  const at = isoTime(deps.clock.now())
+  deps.events.add({ cluster, at, text: formatChange(who, before, latest), isProblem: false })
+}
+
+function refusalOf(error: unknown): CodedError<OrderRefusal> {
+  if (error instanceof RefusedOrder) return error
+  if (error instanceof DeployError) {
+    return new RefusedOrder('count-refused', error.message, error.hint === undefined ? {} : { hint: error.hint })
+  }
+  if (error instanceof CodedError) return new RefusedOrder('forged', error.message)
+  // Do not leak journal errors to the caller.
+  const hint = "Check the agent's log. Its disk may be full."
+  return new RefusedOrder('unavailable', 'The agent could not store the order', { cause: error, hint })
+}
+
+const NUMBERS = 'order numbers'
+
+/**
+ * Tracks each client's last sequence number. Read-only orders are not persisted, because replaying them is harmless.
+ */
+function openOrderNumbers({ journal, keyrings }: Pick<OrderHandlerDeps, 'journal' | 'keyrings'>) {
+  const known = journal.factOf(NUMBERS)
+  const numbers = new Map(Object.entries((known ?? {}) as Readonly<Record<string, number>>))
+  return {
+    last: (client: string) => numbers.get(client) ?? 0,
+    use(client: string, number: number, isKept: boolean) {
+      // Drop removed clients, or the map would grow without bound.
+      for (const former of [...numbers.keys()].filter((item) => !keyrings.knows(item))) numbers.delete(former)
+      if (isKept) journal.saveFact(NUMBERS, Object.fromEntries([...numbers, [client, number]]))
+      numbers.set(client, number)
+    },
+  }
+}
+
+function encode(response: ClusterOrderResponse | PeerResponse): Uint8Array {
+  return encodeJson(response)
+}

@@ -1,0 +1,74 @@
+import { serveOrders } from '@muster/mesh/transport/order-requests.ts'
+import type { Notifier } from '@muster/runtime/async/notifier.ts'
+import { runOnNotify } from '@muster/runtime/async/run-on-notify.ts'
+import type { Service } from '@muster/runtime/lifecycle/service.ts'
+import type { Clock } from '@muster/runtime/time/clock.ts'
+import type { Deployments } from '../deployments/deployments.ts'
+import type { Deployment } from '../deployments/open-deployment.ts'
+import type { ClusterNodes } from '../mesh/cluster-nodes.ts'
+import { type PeerAgent, peerAgentsOf, type SendToPeer } from '../mesh/peer-agents.ts'
+import type { OrderHandler } from './order-handler.ts'
+
+/** Dependencies of `createOrderService`. */
+export interface OrderServiceDeps {
+  readonly clock: Clock
+  /** Fires when the deployments change. */
+  readonly changed: Notifier
+  readonly clusters: Pick<ClusterNodes, 'network'>
+  readonly deployments: Pick<Deployments, 'all' | 'rawRequestOf'>
+  readonly orderHandler: Pick<OrderHandler, 'response'>
+  readonly sendToPeer: SendToPeer
+}
+
+/** Retry interval for peer agents that were unreachable or have not applied the amendment yet. */
+const REPEAT_MS = 15_000
+
+/** Listens for `--via` orders, and forwards the resulting amendments to the peer agents until each has applied them. */
+export function createOrderService({
+  clock,
+  changed,
+  clusters,
+  deployments,
+  orderHandler,
+  sendToPeer,
+}: OrderServiceDeps): Service {
+  /** The amendment last sent to each peer agent, when it was sent and whether it was applied, by cluster and peer. */
+  const sent = new Map<string, { readonly signed: string; readonly isFollowed: boolean; readonly at: number }>()
+
+  const passOn = async ({ cluster, revision, amendment }: Deployment, peerAgent: PeerAgent, signal: AbortSignal) => {
+    const key = `${cluster} ${peerAgent.peer}`
+    const last = sent.get(key)
+    if (amendment === undefined) {
+      sent.delete(key)
+      return
+    }
+    const { signed } = amendment
+    const now = clock.monotonic()
+    if (last?.signed === signed && (last.isFollowed || now - last.at < REPEAT_MS)) return
+    sent.set(key, { signed, isFollowed: false, at: now })
+    const send = () => sendToPeer(cluster, peerAgent, { type: 'amendment', signed }, signal)
+    let response = await send()
+    const deploymentRequest =
+      response !== undefined && response.revision < revision ? deployments.rawRequestOf(cluster) : undefined
+    if (deploymentRequest !== undefined) {
+      await sendToPeer(cluster, peerAgent, { type: 'deployment', order: deploymentRequest }, signal)
+      response = await send()
+    }
+    sent.set(key, { signed, isFollowed: response?.isFollowed === true, at: now })
+  }
+
+  return {
+    name: 'owner',
+    async run({ signal, ready }) {
+      const network = clusters.network()
+      if (network !== undefined)
+        serveOrders(network, clock, (deploymentRequest) => orderHandler.response(deploymentRequest, signal))
+      ready()
+      const turn = async () => {
+        const all = [...deployments.all().values()]
+        await Promise.all(all.flatMap((item) => peerAgentsOf(item).map((peerAgent) => passOn(item, peerAgent, signal))))
+      }
+      await runOnNotify(turn, { notifier: changed, intervalMs: REPEAT_MS, clock, signal })
+    },
+  }
+}

@@ -1,0 +1,16 @@
+import type { CommandLine } from '@muster/runtime/commands/command-line.ts'
+import type { AgentIo } from './commands/agent-io.ts'
+import { VERSION } from './config/agent-version.ts'
+
+/** The `muster-cloud-agent` command line. */
+export const COMMAND_LINE: CommandLine<AgentIo> = {
+  name: 'muster-cloud-agent',
+  description: 'Launches and deletes cluster machines in one cloud account, and admits them to their clusters.',
+  version: VERSION,
+  commands: new Map([
+    ['enroll', async () => (await import('./commands/enroll.ts')).registerEnroll],
+    ['run', async () => (await import('./commands/run.ts')).registerRun],
+    ['instances', async () => (await import('./commands/instances.ts')).registerInstances],
+    ['doctor', async () => (await import('./commands/doctor/doctor.ts')).registerDoctor],
+  ]),
+}

@@ -1,0 +1,169 @@
+import { machineName } from '@muster/clusters/definition/slots.ts'
+import type { Notifier } from '@muster/runtime/async/notifier.ts'
+import { runOnNotify } from '@muster/runtime/async/run-on-notify.ts'
+import type { Service } from '@muster/runtime/lifecycle/service.ts'
+import type { Clock } from '@muster/runtime/time/clock.ts'
+import { isoTime } from '@muster/runtime/time/iso-time.ts'
+import type { Assignments } from '../assignments/assignments.ts'
+import type { CatalogPoller } from '../catalog/catalog-poller.ts'
+import type { InstanceCache } from '../cloud/instance-cache.ts'
+import type { Deployments } from '../deployments/deployments.ts'
+import { desiredStateOf, machinesHere } from '../deployments/desired-state.ts'
+import { type Deployment, hasOwnScaling } from '../deployments/open-deployment.ts'
+import { drainSettingOf } from '../deployments/removed-services.ts'
+import type { EventLog } from '../events/event-log.ts'
+import { createDependencyWatch } from '../health/dependency-watch.ts'
+import { whyDrainTimedOut } from '../health/drain-timeout.ts'
+import { memberUpdates } from '../health/member-updates.ts'
+import { createOutageWatch, outageOf } from '../health/outages.ts'
+import { type ClusterReadiness, clusterReadiness } from '../health/readiness.ts'
+import { createSilenceWatch } from '../health/silence-watch.ts'
+import { recordsOf } from '../lifecycle/agent-state.ts'
+import { type InstanceRecord, terminationOf } from '../lifecycle/instance-record.ts'
+import type { ClusterNodes } from '../mesh/cluster-nodes.ts'
+import type { Reconciler } from '../reconciler/reconciler.ts'
+import { deploymentInPhase } from '../scaling/overflow-cloud.ts'
+import { type ScalingTargets, scaleDesiredState } from '../scaling/scaling-targets.ts'
+import { scaleVacuumServices } from '../scaling/vacuum-controller.ts'
+import type { RemoteReadiness } from './remote-readiness.ts'
+
+/** Dependencies of `createClusterController`. */
+export interface ClusterControllerDeps {
+  readonly clock: Clock
+  /** Fires when members, deployments, instance records or the catalog change. */
+  readonly changed: Notifier
+  readonly reconciler: Pick<Reconciler, 'dispatch' | 'state' | 'isLost'>
+  readonly clusters: Pick<ClusterNodes, 'nodeOf'>
+  readonly assignments: Pick<Assignments, 'statusOf'>
+  readonly catalogPoller: Pick<CatalogPoller, 'flavors' | 'current'>
+  readonly instanceCache: Pick<InstanceCache, 'cloud'>
+  readonly events: Pick<EventLog, 'add'>
+  readonly scaling: Pick<ScalingTargets, 'of' | 'apply' | 'fizzles' | 'moveRequests'>
+  readonly elsewhere: Pick<RemoteReadiness, 'count'>
+  readonly deployments: Pick<Deployments, 'all' | 'endOverdue'>
+}
+
+/** Resync interval when nothing changes, so that timeouts and end times are still noticed. */
+const RESYNC_INTERVAL_MS = 10_000
+/** Delay that batches bursts of changes. Each booting machine causes several. */
+const DEBOUNCE_MS = 100
+
+/**
+ * Creates the control loop that feeds the reconciler. Each pass dispatches membership changes, the desired state of
+ * every cluster, and terminations for drains that have timed out.
+ */
+export function createClusterController(deps: ClusterControllerDeps): Service {
+  const { clock, changed, reconciler } = deps
+  const silenceOf = createSilenceWatch()
+  const blockedBy = createDependencyWatch()
+  const outageEvents = createOutageWatch()
+  const agentSince = clock.now()
+
+  /** Dispatches joins and unreachable machines. */
+  const listen = (deployments: readonly Deployment[]) => {
+    const { records, silent } = reconciler.state()
+    const byCluster = Map.groupBy(records.values(), ({ cluster }) => cluster)
+    const missed = deployments.flatMap(({ cluster, definition }) => {
+      const node = deps.clusters.nodeOf(cluster)
+      // Without a mesh node every machine would look unreachable.
+      if (node === undefined) return []
+      const isWorker = (service: string) =>
+        definition.services.some(({ name, kind }) => name === service && kind === 'scalable')
+      const found = memberUpdates(node.mesh.members(), byCluster.get(cluster) ?? [], silent, isWorker)
+      for (const update of found.updates) reconciler.dispatch({ type: 'record', update })
+      return [found]
+    })
+    const [unreachable, suspected] = [
+      missed.flatMap((item) => item.unreachable),
+      missed.flatMap((item) => item.suspected),
+    ]
+    reconciler.dispatch({ type: 'silence', ...silenceOf({ unreachable, suspected }, clock.now()) })
+  }
+
+  const syncCluster = (planned: Deployment) => {
+    const { cluster, isEnding } = planned
+    const deployment = deploymentInPhase(planned, deps.scaling.of(cluster))
+    const node = deps.clusters.nodeOf(cluster)
+    // Without a mesh node no machine could join, so launch nothing. A terminating cluster can still scale down.
+    if (node === undefined && !isEnding) return
+    const readiness = clusterReadiness(deployment, node, { state: reconciler.state(), assignments: deps.assignments })
+    const available = { flavors: deps.catalogPoller.flavors(), hasSpot: deps.instanceCache.cloud.traits.hasSpot }
+    const desired = desiredStateOf(deployment, available, (service, record) =>
+      deps.elsewhere.count(cluster, service, record),
+    )
+    if (!isEnding) scaleVacuumServices(deployment, deps)
+    const targets = isEnding || !hasOwnScaling(deployment) ? undefined : deps.scaling.of(cluster)
+    const scaled = scaleDesiredState(desired, targets, recordsOf(reconciler.state(), cluster), clock.now())
+    // Only a head can choose another cloud. Without one, a worker that requests a move is replaced here.
+    const retiring = hasOwnScaling(deployment) ? {} : { retiring: deps.scaling.moveRequests.of(cluster) }
+    reconciler.dispatch({ type: 'desired-state', desired: { ...scaled, ...retiring }, facts: readiness })
+    if (!isEnding) reportBlocked(deployment, readiness)
+  }
+
+  const reportBlocked = (deployment: Deployment, { isReady }: ClusterReadiness) => {
+    const { cluster } = deployment
+    const clusterRecords = recordsOf(reconciler.state(), cluster)
+    for (const text of blockedBy(deployment, isReady, clusterRecords, clock.now())) {
+      deps.events.add({ cluster, at: isoTime(clock.now()), text, isProblem: true })
+    }
+  }
+
+  const reportOutages = () => {
+    const { records, silent } = reconciler.state()
+    const contextOf = (record: string) => deps.assignments.statusOf(record)?.context
+    const outageAt = (record: InstanceRecord) =>
+      outageOf(record, { silent, mesh: deps.clusters.nodeOf(record.cluster)?.mesh, contextOf })
+    for (const { record, ...message } of outageEvents(records.values(), outageAt, clock.now())) {
+      deps.events.add({
+        cluster: record.cluster,
+        at: isoTime(clock.now()),
+        machine: machineName(record.slot),
+        ...message,
+      })
+    }
+  }
+
+  const endOverdue = () => {
+    for (const { cluster, definition } of deps.deployments.endOverdue(clock.now())) {
+      const text = `Terminating all machines: the cluster expired at ${definition.endsAt}`
+      deps.events.add({ cluster, at: isoTime(clock.now()), text, isProblem: false })
+    }
+  }
+
+  const endDrained = () => {
+    for (const record of reconciler.state().records.values()) {
+      const deployment = deps.deployments.all().get(record.cluster)
+      // The owner has declared the machine lost and replaced it elsewhere. Delete it without draining, so that two
+      // never run.
+      const isLost = deployment !== undefined && machinesHere(deployment, record.slot.service)?.isLost === true
+      if (!isLost && record.phase !== 'draining') continue
+      const service = deployment && drainSettingOf(deployment, record.slot.service)
+      const lastSeenAt = deps.assignments.statusOf(record.name)?.at
+      const why = whyDrainTimedOut(record, { service, lastSeenAt, agentSince, now: clock.now() })
+      if (!isLost && why === undefined) continue
+      if (why !== undefined) {
+        const about = { cluster: record.cluster, at: isoTime(clock.now()), machine: machineName(record.slot) }
+        deps.events.add({ ...about, text: `is being deleted: ${why}`, isProblem: true })
+      }
+      const termination = record.termination ?? terminationOf('scale-down')
+      reconciler.dispatch({ type: 'record', update: { record: record.name, event: { type: 'end', termination } } })
+    }
+  }
+
+  return {
+    name: 'steering',
+    async run({ signal, ready }) {
+      const turn = async () => {
+        endOverdue()
+        const deployments = [...deps.deployments.all().values()]
+        listen(deployments)
+        reportOutages()
+        for (const deployment of deployments) syncCluster(deployment)
+        endDrained()
+        ready()
+        await clock.sleep(DEBOUNCE_MS, signal)
+      }
+      await runOnNotify(turn, { notifier: changed, intervalMs: RESYNC_INTERVAL_MS, clock, signal })
+    },
+  }
+}

@@ -1,0 +1,56 @@
+import { renderAdmission } from '@muster/contexts/join/join-section.ts'
+import type { MeshNode } from '@muster/mesh/mesh.ts'
+import { MeshError } from '@muster/mesh/mesh-error.ts'
+import { CloudError } from '../cloud/cloud-error.ts'
+import { machinesHere } from '../deployments/desired-state.ts'
+import type { Deployment } from '../deployments/open-deployment.ts'
+import { type InstanceRecord, isSpot } from '../lifecycle/instance-record.ts'
+import type { LaunchSpec } from '../reconciler/driver-calls.ts'
+
+/** What a new machine needs in order to join its cluster. */
+export interface JoinEndpoint {
+  readonly node: Pick<MeshNode, 'issuer' | 'mesh'>
+  readonly coordinator: string
+  /** Multiaddrs of this agent. */
+  readonly addresses: readonly string[]
+  readonly maxUserDataBytes: number
+}
+
+/** The parts of a deployment that a launch needs. */
+export type LaunchDeployment = Pick<Deployment, 'definition' | 'machines' | 'cloud'>
+
+/**
+ * Builds the launch spec for a record and issues its join token. The user-data contains only the `[muster]` section,
+ * which both context readers and images with the agent understand. The machine fetches everything else after joining.
+ *
+ * @throws {CloudError} not-admitted - the cluster cannot admit machines right now; unavailable, invalid - the machine
+ * would be unable to join
+ */
+export async function buildLaunchSpec(
+  record: InstanceRecord,
+  deployment: LaunchDeployment | undefined,
+  endpoint: JoinEndpoint | undefined,
+): Promise<LaunchSpec> {
+  const machines = deployment === undefined ? undefined : machinesHere(deployment, record.slot.service)
+  const issuer = endpoint?.node.issuer()
+  if (deployment === undefined || machines === undefined || endpoint === undefined || issuer === undefined) {
+    throw new CloudError('not-admitted', 'the agent cannot admit machines to this cluster yet')
+  }
+  if (endpoint.addresses.length === 0)
+    throw new CloudError('unavailable', 'the agent has no address that machines can connect to')
+  const token = await issuer.issueToken(record.slot).catch((cause: unknown) => {
+    if (!(cause instanceof MeshError)) throw cause
+    throw new CloudError('not-admitted', `cannot issue a join token: ${cause.message}`, { cause })
+  })
+  const { node, coordinator, addresses, maxUserDataBytes } = endpoint
+  const userData = renderAdmission({ cluster: record.cluster, coordinator, issuer: node.mesh.self, addresses, token })
+  const bytes = Buffer.byteLength(userData.reveal())
+  if (bytes > maxUserDataBytes) {
+    throw new CloudError('invalid', `the user-data is ${bytes} bytes, but this cloud's limit is ${maxUserDataBytes}`, {
+      hint: 'Set announce to a shorter list of addresses.',
+    })
+  }
+  const service = deployment.definition.services.find(({ name }) => name === record.slot.service)
+  const { flavor, image } = machines
+  return { flavor, image, userData, isPublic: service?.access === 'public', isSpot: isSpot(record) }
+}

@@ -1,0 +1,93 @@
+import type { MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { Notifier } from '@muster/runtime/async/notifier.ts'
+import { runOnNotify } from '@muster/runtime/async/run-on-notify.ts'
+import type { Service } from '@muster/runtime/lifecycle/service.ts'
+import type { Clock } from '@muster/runtime/time/clock.ts'
+import { machinesHere } from '../deployments/desired-state.ts'
+import { type Deployment, hasOwnScaling } from '../deployments/open-deployment.ts'
+import { recordsOf } from '../lifecycle/agent-state.ts'
+import { isActive } from '../lifecycle/instance-record.ts'
+import { peerAgentsOf, type SendToPeer } from '../mesh/peer-agents.ts'
+import type { Reconciler } from '../reconciler/reconciler.ts'
+
+/**
+ * Counts ready machines in other clouds. Workers are not visible across clouds in the mesh, so the counts come from
+ * peer agents.
+ */
+export interface RemoteReadiness {
+  readonly service: Service
+  /** Returns 0 until the cloud's agent has responded. */
+  count(cluster: string, service: string, cloud: string): number
+}
+
+/** Dependencies of `createRemoteReadiness`. */
+export interface RemoteReadinessDeps {
+  readonly clock: Clock
+  /** Fires when deployments or instance records change. */
+  readonly changed: Notifier
+  readonly reconciler: Pick<Reconciler, 'state'>
+  readonly sendToPeer: SendToPeer
+  deployments(): ReadonlyMap<string, Deployment>
+}
+
+const POLL_INTERVAL_MS = 10_000
+/** Minimum interval between passes, which limits requests to peer agents. */
+const MIN_INTERVAL_MS = 3_000
+
+/** Polls the peer agents, but only while machines here are waiting for their replacements in other clouds. */
+export function createRemoteReadiness({
+  clock,
+  changed,
+  reconciler,
+  sendToPeer,
+  deployments,
+}: RemoteReadinessDeps): RemoteReadiness {
+  const ready = new Map<string, number>()
+
+  const isMoving = (deployment: Deployment) => {
+    // Autoscaled workers are not moved this way. New ones launch wherever there is capacity.
+    if (deployment.isEnding || hasOwnScaling(deployment)) return false
+    const clusterRecords = recordsOf(reconciler.state(), deployment.cluster)
+    return deployment.definition.services.some(({ name, kind }) => {
+      const here = clusterRecords.filter((record) => record.slot.service === name && isActive(record)).length
+      return kind === 'scalable' && here > (machinesHere(deployment, name)?.count ?? 0)
+    })
+  }
+
+  const poll = async (deployment: Deployment, signal: AbortSignal) => {
+    const { cluster, definition } = deployment
+    for (const peerAgent of peerAgentsOf(deployment)) {
+      const response = await sendToPeer(cluster, peerAgent, { type: 'report' }, signal)
+      if (response === undefined) continue
+      for (const service of definition.services) {
+        const clusterRecords = response.cloud.machines.filter((machine) => machine.service === service.name)
+        const isDone = ({ context }: MachineReport) => service.context === undefined || context?.state === 'configured'
+        const working = clusterRecords.filter((machine) => machine.phase === 'joined' && isDone(machine)).length
+        ready.set(keyOf(cluster, service.name, peerAgent.cloud), working)
+      }
+    }
+  }
+
+  return {
+    count: (cluster, service, cloud) => ready.get(keyOf(cluster, service, cloud)) ?? 0,
+    service: {
+      name: 'remote readiness',
+      async run({ signal, ready: isReady }) {
+        isReady()
+        const turn = async () => {
+          const moving = [...deployments().values()].filter(isMoving)
+          if (moving.length === 0) return ready.clear()
+          const before = JSON.stringify([...ready])
+          for (const deployment of moving) await poll(deployment, signal)
+          if (JSON.stringify([...ready]) !== before) changed.notify()
+          await clock.sleep(MIN_INTERVAL_MS, signal)
+        }
+        await runOnNotify(turn, { notifier: changed, intervalMs: POLL_INTERVAL_MS, clock, signal })
+      },
+    },
+  }
+}
+
+function keyOf(cluster: string, service: string, cloud: string): string {
+  return `${cluster} ${service} ${cloud}`
+}

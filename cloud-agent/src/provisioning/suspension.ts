@@ -1,0 +1,34 @@
+import { isSingleInstance } from '@muster/clusters/failover/single-instance.ts'
+import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
+import type { BudgetController } from '../budget/budget-controller.ts'
+import { machinesHere } from '../deployments/desired-state.ts'
+import type { Deployment } from '../deployments/open-deployment.ts'
+import type { FailoverFence } from '../failover/failover-fence.ts'
+
+/** The controllers that can suspend launches. */
+export interface SuspensionSources {
+  readonly budgets: Pick<BudgetController, 'refusalOf'>
+  readonly failoverFence: Pick<FailoverFence, 'whySuspended'>
+}
+
+/**
+ * Why launches of a service are suspended, or undefined if they are allowed. The causes are a paused cluster, a
+ * singleton that is still in another cloud, and an exhausted budget. Budgets never block fixed services, because
+ * workers would lose their queue.
+ */
+export function whySuspended(
+  deployment: Deployment,
+  name: string,
+  price: Price | undefined,
+  { budgets, failoverFence }: SuspensionSources,
+): string | undefined {
+  if (deployment.isPaused) return 'the cluster is paused'
+  const elsewhere = failoverFence.whySuspended(deployment, name)
+  if (elsewhere !== undefined) return elsewhere
+  const service = deployment.definition.services.find((item) => item.name === name)
+  // The record may linger briefly after the service has failed over.
+  if (service !== undefined && isSingleInstance(service) && machinesHere(deployment, name)?.count === 0) {
+    return 'it has moved to another cloud'
+  }
+  return service?.kind === 'scalable' ? budgets.refusalOf(deployment, price) : undefined
+}

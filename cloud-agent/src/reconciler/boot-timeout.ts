@@ -1,0 +1,34 @@
+import { type Boot, bootTimeoutMs, withBoot } from '@muster/clusters/autoscaler/boot-timeout.ts'
+import type { Journal } from '../journal/journal.ts'
+import type { RecordChange } from '../lifecycle/agent-state.ts'
+
+const FACT = 'boot-times'
+
+/** Derives the boot timeout from how long recent machines took from request to join. */
+export interface BootTimes {
+  learn(change: RecordChange, now: number): void
+  /** The current boot timeout in milliseconds. */
+  limitMs(): number
+}
+
+/** Loads the boot times from the journal, so that they survive a restart. */
+export function createBootTimes(journal: Pick<Journal, 'factOf' | 'saveFact'>): BootTimes {
+  const stored = journal.factOf(FACT)
+  const previous = Array.isArray(stored) ? stored.filter((value) => typeof value === 'number') : []
+  let seen: readonly Boot[] = previous.map((ms) => ({ sequence: 0, ms }))
+  let timeoutMs = bootTimeoutMs(previous)
+  return {
+    learn({ before, after }, now) {
+      // Skip adopted machines, which joined long ago.
+      const hasJoined = before === undefined || before.phase === 'joined' || before.phase === 'draining'
+      if (after.phase !== 'joined' || after.requestedAt === undefined || hasJoined) return
+      seen = withBoot(seen, { sequence: after.requestedAt, ms: now - after.requestedAt })
+      const times = seen.map(({ ms }) => ms)
+      const next = bootTimeoutMs(times)
+      // Write only when the timeout changes, because thousands of machines may join within minutes.
+      if (next !== timeoutMs) journal.saveFact(FACT, times)
+      timeoutMs = next
+    },
+    limitMs: () => timeoutMs,
+  }
+}

@@ -1,0 +1,113 @@
+import { Secret } from '@muster/protocol/secret.ts'
+import type { Log } from '@muster/runtime/logging/log.ts'
+import type { Cloud, CreateRequest, Reservation } from '../cloud/cloud.ts'
+import { CloudError } from '../cloud/cloud-error.ts'
+import type { Journal } from '../journal/journal.ts'
+import { chooseInstance } from '../lifecycle/garbage-collection.ts'
+import type { InstanceRecord } from '../lifecycle/instance-record.ts'
+import type { RecordEffect, RecordEvent } from '../lifecycle/next-record.ts'
+
+/** The parameters for launching one instance. */
+export interface LaunchSpec {
+  readonly flavor: string
+  readonly image: string
+  /** Contains a join token. */
+  readonly userData: Secret
+  readonly isPublic: boolean
+  readonly isSpot: boolean
+}
+
+/** Dependencies of `callCloud`. */
+export interface CallDeps {
+  readonly cloud: Cloud
+  readonly journal: Pick<Journal, 'requestOf' | 'saveRequest'>
+  readonly log: Log
+  /** This agent's tag. */
+  readonly agent: string
+  /** Builds the launch spec, including a new join token. Called once per record. */
+  launchSpecFor(record: InstanceRecord): Promise<LaunchSpec>
+  /** Persists the resources that the driver created ahead of an instance. @throws if they cannot be persisted */
+  reserve(record: InstanceRecord, reservation: Reservation): void
+}
+
+type CloudEffect = Exclude<RecordEffect, 'drain' | 'resume' | 'read-console'>
+
+/**
+ * Runs one effect of a record through the driver.
+ *
+ * @returns the resulting event, or undefined if a read failed and will be retried later
+ */
+export async function callCloud(
+  deps: CallDeps,
+  record: InstanceRecord,
+  effect: CloudEffect,
+  signal: AbortSignal,
+): Promise<RecordEvent | undefined> {
+  try {
+    return await perform(deps, record, effect, signal)
+  } catch (error) {
+    signal.throwIfAborted()
+    deps.log.warn({ record: record.name, step: effect, error }, 'cloud request failed')
+    if (effect === 'create') return failedCreate(error)
+    return effect === 'delete' || effect === 'release' ? { type: 'delete-failed' } : undefined
+  }
+}
+
+async function perform(
+  deps: CallDeps,
+  record: InstanceRecord,
+  effect: CloudEffect,
+  signal: AbortSignal,
+): Promise<RecordEvent> {
+  const { cloud, agent } = deps
+  const tags = { name: record.name, agent }
+  switch (effect) {
+    case 'create':
+      return { type: 'created', instance: await cloud.create(await createRequestFor(deps, record), signal) }
+    case 'find': {
+      const found = chooseInstance(record, await cloud.find(tags, record.reservation, signal))
+      return found === undefined ? { type: 'not-found' } : { type: 'seen', instance: found }
+    }
+    case 'delete':
+      await cloud.delete(record.instance ?? '', signal)
+      return get(cloud, record, signal)
+    case 'get':
+      return get(cloud, record, signal)
+    case 'release':
+      await cloud.release(tags, record.reservation, signal)
+      return { type: 'released' }
+  }
+}
+
+async function get(cloud: Cloud, { instance = '' }: InstanceRecord, signal: AbortSignal): Promise<RecordEvent> {
+  const found = await cloud.get(instance, signal)
+  return found === undefined ? { type: 'confirmed-gone', instance } : { type: 'seen', instance: found }
+}
+
+/** Returns the journaled create request. A new one is persisted before it is sent. */
+async function createRequestFor(deps: CallDeps, record: InstanceRecord): Promise<CreateRequest> {
+  const saved = deps.journal.requestOf(record.name)
+  const request = saved === undefined ? await deps.launchSpecFor(record) : decodeRequest(saved)
+  if (saved === undefined) deps.journal.saveRequest(record.name, encodeRequest(request))
+  return {
+    ...request,
+    tags: { name: record.name, agent: deps.agent },
+    reservation: record.reservation,
+    reserve: async (reservation) => deps.reserve(record, reservation),
+  }
+}
+
+function encodeRequest({ userData, ...rest }: LaunchSpec): string {
+  return JSON.stringify({ ...rest, userData: userData.reveal() })
+}
+
+function decodeRequest(text: string): LaunchSpec {
+  const { userData, ...rest } = JSON.parse(text) as Omit<LaunchSpec, 'userData'> & { readonly userData: string }
+  return { ...rest, userData: new Secret(userData) }
+}
+
+function failedCreate(error: unknown): RecordEvent {
+  // A name conflict means that an earlier request for this record succeeded, so search for its instance.
+  const isOpen = !(error instanceof CloudError) || error.code === 'ambiguous' || error.code === 'conflict'
+  return isOpen ? { type: 'no-response' } : { type: 'refused', failure: { code: error.code, message: error.message } }
+}

@@ -1,0 +1,192 @@
+import { createNotifier } from '@muster/runtime/async/notifier.ts'
+import { createTaskGroup } from '@muster/runtime/async/task-group.ts'
+import type { Service } from '@muster/runtime/lifecycle/service.ts'
+import type { Log } from '@muster/runtime/logging/log.ts'
+import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
+import type { Random } from '@muster/runtime/time/random.ts'
+import type { Cloud, Reservation } from '../cloud/cloud.ts'
+import type { Journal } from '../journal/journal.ts'
+import { type AgentState, nextState, type RecordChange, type StateEvent } from '../lifecycle/agent-state.ts'
+import type { InstanceRecord } from '../lifecycle/instance-record.ts'
+import type { CloudLimits } from '../lifecycle/limits.ts'
+import { isLost } from '../lifecycle/liveness.ts'
+import { createBootTimes } from './boot-timeout.ts'
+import type { CallDeps } from './driver-calls.ts'
+import { createEffectRunner, type EffectRunner } from './effect-runner.ts'
+
+/** Callbacks from the reconciler to the rest of the agent. */
+export interface ReconcilerHooks extends Pick<CallDeps, 'launchSpecFor'> {
+  /** Instructs a member to drain or resume. Delivery is retried until the member receives it. */
+  notifyMachine(record: InstanceRecord, command: 'drain' | 'resume'): void
+  /** Called when a record is created, changed or removed. */
+  onChange(change: RecordChange): void
+  /** Called for a cluster's instances that match no record and are about to be deleted. */
+  onStrays(cluster: string, instances: readonly string[]): void
+  /** Called with the last console lines of a machine that failed or did not join. */
+  onConsole(record: InstanceRecord, lines: string): void
+}
+
+/** Dependencies of `createReconciler`. */
+export interface ReconcilerDeps {
+  readonly cloud: Cloud
+  readonly journal: Journal
+  readonly clock: Clock
+  readonly random: Random
+  readonly log: Log
+  /** This agent's tag. */
+  readonly agent: string
+  /** Interval between full instance listings. Each one garbage-collects duplicates and instances without a record. */
+  readonly listIntervalMs: number
+  /** A machine that is unreachable for this long is replaced. */
+  readonly livenessTimeoutMs: number
+  /** Returns the cloud owner's current limits, which may change at any time. */
+  limits(): CloudLimits
+  readonly hooks: ReconcilerHooks
+}
+
+/**
+ * Reconciles the instances of one cloud account with the desired state of its clusters. Each dispatched event goes
+ * through `nextState`; the new state is persisted, and only then do its effects run.
+ */
+export interface Reconciler {
+  readonly service: Service
+  dispatch(event: StateEvent): void
+  state(): AgentState
+  /** Whether a machine has been unreachable for longer than the liveness timeout and may be replaced. */
+  isLost(record: InstanceRecord): boolean
+  /** How long a machine may take to join before it is deleted, in milliseconds. */
+  bootTimeoutMs(): number
+}
+
+/** Maximum time between two checks for due timers. */
+const POLL_INTERVAL_MS = 60_000
+/** Retry interval while records are pending on quota, a limit or a backoff. */
+const PENDING_RETRY_INTERVAL_MS = 5_000
+/** Attempts at the account lookup before continuing without it. A cloud may deny that call but allow all others. */
+const ACCOUNT_TRIES = 3
+
+/** Creates a reconciler that resumes from the state in the journal. @throws {JournalError} damaged */
+export function createReconciler(deps: ReconcilerDeps): Reconciler {
+  const { journal, clock, random, log, hooks } = deps
+  const bootTimes = createBootTimes(journal)
+  const changed = createNotifier()
+  let state = journal.load()
+  /** The persisted state. It lags behind `state` only after a failed write. */
+  let saved = state
+  let work: EffectRunner | undefined
+
+  const save = (): boolean => {
+    try {
+      journal.save(saved, state)
+      saved = state
+      return true
+    } catch (error) {
+      log.error({ error }, 'failed to write the journal; launches are suspended until it is writable')
+      return false
+    }
+  }
+
+  const advance = (event: StateEvent): void => {
+    const { agent, cloud, livenessTimeoutMs } = deps
+    const { isCreateRepeatable } = cloud.traits
+    const common = { now: clock.now(), randomness: random.fraction(), bootTimeoutMs: bootTimes.limitMs() }
+    const own = { agent, limits: deps.limits(), livenessTimeoutMs, isCreateRepeatable }
+    const step = nextState(state, event, { ...common, ...own })
+    state = step.state
+    const isSaved = save()
+    for (const change of step.changes) {
+      bootTimes.learn(change, clock.now())
+      hooks.onChange(change)
+    }
+    for (const effect of step.effects) {
+      if (effect.type === 'report-strays') {
+        hooks.onStrays(effect.cluster, effect.instances)
+        continue
+      }
+      // Never create an instance that is not in the journal, or a restarted agent would not know about it.
+      if (isSaved || effect.type !== 'record' || effect.effect !== 'create') work?.start(effect)
+      else advance({ type: 'record', update: { record: effect.record, event: UNWRITABLE } })
+    }
+  }
+
+  const dispatch = (event: StateEvent) => {
+    advance(event)
+    changed.notify()
+  }
+
+  const reserve = (record: InstanceRecord, reservation: Reservation) => {
+    dispatch({ type: 'record', update: { record: record.name, event: { type: 'reserved', reservation } } })
+    if (saved !== state) throw new Error("the agent's journal is not writable")
+  }
+
+  /** Runs before the first list: with another account's credentials, all machines would appear to be gone. */
+  const fetchAccount = async ({ account }: EffectRunner, signal: AbortSignal) => {
+    for (let left = ACCOUNT_TRIES; left > 0; left -= 1) {
+      const found = await account(signal)
+      if (found !== undefined) return dispatch({ type: 'account', account: found })
+      await clock.sleep(PENDING_RETRY_INTERVAL_MS, signal)
+    }
+  }
+
+  const pollInstances = async (runner: EffectRunner, signal: AbortSignal, onFirst: () => void) => {
+    await fetchAccount(runner, signal)
+    let isFirst = true
+    for (;;) {
+      const instances = await runner.list(signal)
+      if (instances !== undefined) {
+        dispatch({ type: 'listed', instances })
+        if (isFirst) onFirst()
+        isFirst = false
+      }
+      await clock.sleep(instances === undefined ? PENDING_RETRY_INTERVAL_MS : deps.listIntervalMs, signal)
+    }
+  }
+
+  const reconcileLoop = async (signal: AbortSignal) => {
+    for (;;) {
+      advance({ type: 'due' })
+      const pause = timeoutSignal(clock, waitMs(state, clock.now()), signal)
+      await changed.next(pause.signal).catch(() => undefined)
+      pause.cancel()
+      signal.throwIfAborted()
+    }
+  }
+
+  return {
+    dispatch,
+    state: () => state,
+    isLost: (record) => isLost(state, record, { now: clock.now(), livenessTimeoutMs: deps.livenessTimeoutMs }),
+    bootTimeoutMs: bootTimes.limitMs,
+    service: {
+      name: 'machines',
+      async run({ signal, ready }) {
+        const tasks = createTaskGroup(signal)
+        const recordOf = (name: string) => state.records.get(name)
+        work = createEffectRunner({ ...deps, ...hooks, reserve, recordOf, dispatch }, tasks)
+        // A restart often follows a fix, so clear the backoffs that wait for an operator.
+        advance({ type: 'repaired' })
+        for (const name of state.records.keys()) {
+          const wasRequested = journal.requestOf(name) !== undefined
+          advance({ type: 'record', update: { record: name, event: { type: 'restarted', wasRequested } } })
+        }
+        const current = work
+        // Launch nothing until the first list shows what already exists.
+        tasks.start(() => pollInstances(current, signal, () => tasks.start(reconcileLoop)))
+        ready()
+        await Promise.race([tasks.failure, tasks.settled()])
+      },
+    },
+  }
+}
+
+const UNWRITABLE = {
+  type: 'refused',
+  failure: { code: 'unavailable', message: "the agent's journal is not writable" },
+} as const
+
+function waitMs({ records }: AgentState, now: number): number {
+  const all = [...records.values()]
+  if (all.some(({ phase }) => phase === 'pending')) return PENDING_RETRY_INTERVAL_MS
+  const dueAt = Math.min(...all.map((record) => record.dueAt), now + POLL_INTERVAL_MS)
+  return Math.max(0, dueAt - now)
+}

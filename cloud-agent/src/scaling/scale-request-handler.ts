@@ -1,0 +1,306 @@
+import { queueOwner } from '@muster/clusters/definition/scalable-services.ts'
+import type { MemberView, MeshNode, PeerId } from '@muster/mesh/mesh.ts'
+import { MeshError } from '@muster/mesh/mesh-error.ts'
+import type { RequestHandler } from '@muster/mesh/rpc/program-requests.ts'
+import { decodeJson, encodeJson } from '@muster/protocol/encoding/json.ts'
+import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
+import type { ClusterService, SpotSpec } from '@muster/protocol/wire/clusters/clusters.ts'
+import {
+  ScaleRequest,
+  type ScaleResponse,
+  type ScaleState,
+  type ScaleTarget,
+} from '@muster/protocol/wire/clusters/scaling.ts'
+import { MAX_MESSAGE_LENGTH } from '@muster/protocol/wire/common.ts'
+import type { Notifier } from '@muster/runtime/async/notifier.ts'
+import type { Log } from '@muster/runtime/logging/log.ts'
+import type { Clock } from '@muster/runtime/time/clock.ts'
+import { isoTime } from '@muster/runtime/time/iso-time.ts'
+import type { Random } from '@muster/runtime/time/random.ts'
+import type { Assignments } from '../assignments/assignments.ts'
+import type { CatalogPoller } from '../catalog/catalog-poller.ts'
+import type { CloudCatalog, Flavor, Quota } from '../cloud/cloud.ts'
+import type { Deployments } from '../deployments/deployments.ts'
+import { machinesHere } from '../deployments/desired-state.ts'
+import type { EventLog } from '../events/event-log.ts'
+import { clusterReadiness } from '../health/readiness.ts'
+import { type AgentState, recordsOf } from '../lifecycle/agent-state.ts'
+import { type ActiveBackoff, backoffOf, isFull, serviceKey } from '../lifecycle/backoffs.ts'
+import { type InstanceRecord, isActive } from '../lifecycle/instance-record.ts'
+import type { CloudLimits } from '../lifecycle/limits.ts'
+import { type Usage, usageOf } from '../lifecycle/usage.ts'
+import { whyPending } from '../lifecycle/why-pending.ts'
+import type { Reconciler } from '../reconciler/reconciler.ts'
+import { type CountFacts, countInstances, countWithoutRecord } from './count-instances.ts'
+import { afterHeadRequest, afterHeadResponse } from './evicted-workers.ts'
+import { createIdleTime } from './idle-time.ts'
+import { maxInstancesOf, quotaOfUser } from './max-instances.ts'
+import { movingState } from './moving-state.ts'
+import { deploymentInPhase, phaseHere } from './overflow-cloud.ts'
+import { createRejectionLog, type RejectionReason } from './rejection-log.ts'
+import type { KnownTargets, ScalingTargets } from './scaling-targets.ts'
+
+/** Inputs of `handleScaleRequest`. */
+export interface ScaleContext extends CountFacts {
+  /** Sequence number of the last response. */
+  readonly number: number
+  readonly members: readonly MemberView[]
+  readonly targets: ScalingTargets
+  /** The cluster's records. */
+  readonly records: readonly InstanceRecord[]
+  readonly catalog: CloudCatalog | undefined
+  /** The remaining per-user quota of the cluster's owner in a shared cloud. */
+  readonly userQuota?: Quota | undefined
+  readonly bootTimeoutMs: number
+  /** Why a pending record cannot launch now, if anything blocks it. */
+  whyPending(record: InstanceRecord): string | undefined
+  /** Why launches of a service at this price are suspended, if they are. */
+  whySuspended(service: string, price: Price | undefined): string | undefined
+  /** The backoff that currently blocks launches of a service, if any. */
+  backoffOf(service: string): Pick<ActiveBackoff, 'since' | 'code' | 'message'> | undefined
+  /** Called with an event message when the targets change. */
+  onTargets(text: string, isProblem: boolean): void
+  /** Called when the caller is not allowed to set targets. */
+  onRefused(code: RejectionReason, peer: PeerId): void
+}
+
+/** Dependencies of `createScaleRequestHandler`. */
+export interface ScaleHandlerDeps {
+  readonly clock: Clock
+  readonly log: Log
+  readonly random: Pick<Random, 'integer'>
+  readonly reconciler: Pick<Reconciler, 'state' | 'isLost' | 'bootTimeoutMs' | 'dispatch'>
+  readonly deployments: Pick<Deployments, 'all'>
+  readonly scaling: ScalingTargets
+  readonly catalogPoller: Pick<CatalogPoller, 'current'>
+  readonly assignments: Pick<Assignments, 'statusOf'>
+  readonly power: { limits(): CloudLimits }
+  readonly events: Pick<EventLog, 'add'>
+  readonly changed: Notifier
+}
+
+/**
+ * Handles one scale request from the head, the machine that runs the cluster's queue and autoscaler.
+ *
+ * @throws {MeshError} refused - the caller is not the head, or the cluster is not deployed here
+ */
+export type ScaleRequestHandler = (request: ScaleRequest, peer: PeerId) => ScaleResponse
+
+/**
+ * Upper bound for the first sequence number. It is random on each start, so that requests from before a restart are
+ * stale.
+ */
+const FIRST_NUMBERS = 2 ** 32
+
+/** Creates the scale request handler for the cluster of this mesh node. */
+export function createScaleRequestHandler(node: MeshNode, deps: ScaleHandlerDeps): ScaleRequestHandler {
+  const { clock, reconciler, deployments, scaling, catalogPoller, power, events, changed } = deps
+  const { cluster } = node.mesh
+  let number = deps.random.integer(FIRST_NUMBERS)
+  const countIdle = createIdleTime((idleMs) => reconciler.dispatch({ type: 'idle', cluster, idleMs }))
+  const onRefused = createRejectionLog(cluster, deps)
+  return (request, peer) => {
+    const deployment = deployments.all().get(cluster)
+    if (deployment === undefined) throw new MeshError('refused', 'This cluster has no machines here')
+    const inPhase = deploymentInPhase(deployment, scaling.of(cluster))
+    const now = clock.now()
+    const state = reconciler.state()
+    const limits = power.limits()
+    const usage = lazyUsage(state, now, limits)
+    const response = handleScaleRequest(request, peer, {
+      deployment,
+      number,
+      members: node.mesh.members(),
+      targets: scaling,
+      records: recordsOf(state, cluster),
+      catalog: catalogPoller.current(),
+      userQuota: quotaOfUser(limits.userOf(cluster), usage),
+      isReady: clusterReadiness(inPhase, node, { ...deps, state }).areFixedReady(),
+      isLost: reconciler.isLost,
+      bootTimeoutMs: reconciler.bootTimeoutMs(),
+      whyPending: (record) => whyPending(state, usage(), record, { limits, now }),
+      whySuspended: (service, price) => limits.suspensionOf(cluster, service, price),
+      backoffOf(service) {
+        if (state.backoffs.size === 0) return undefined
+        const flavor = machinesHere(deployment, service)?.flavor ?? ''
+        return backoffOf(state.backoffs, { service: serviceKey(cluster, service), flavor }, usage().inFlight, now)
+      },
+      now,
+      onRefused,
+      onTargets(text, isProblem) {
+        events.add({ cluster, at: isoTime(now), text, isProblem })
+        changed.notify()
+      },
+    })
+    number += 1
+    countIdle(scaling.of(cluster))
+    // Wake the long polls of workers that are waiting for the outcome of a move request.
+    if (scaling.of(cluster)?.targets.some(({ requests }) => requests !== undefined) === true) changed.notify()
+    return response
+  }
+}
+
+/** Computes the usage on demand, because most requests do not need it. */
+function lazyUsage(state: AgentState, now: number, { userOf }: CloudLimits): () => Usage {
+  let counted: Usage | undefined
+  return () => {
+    counted ??= usageOf(state, now, userOf)
+    return counted
+  }
+}
+
+/**
+ * How long a launch must be blocked before that is reported to the head, unless the cloud is full. Shorter waits are
+ * just rate limiting.
+ */
+const REFUSED_AFTER_MS = 30_000
+
+/**
+ * Stores the head's scaling targets, and responds with the state of each scalable service in this cloud.
+ *
+ * @throws {MeshError} refused - the caller is not the cluster's head
+ */
+export function handleScaleRequest(request: ScaleRequest, peer: PeerId, context: ScaleContext): ScaleResponse {
+  const { deployment, targets } = context
+  const generation = generationOfHead(context, peer)
+  const { problem, phase } = request
+  const before = targets.of(deployment.cluster)
+  // Accept targets only if they are based on our last response. Otherwise the head decided on stale counts.
+  const isCurrent = request.number === context.number
+  const received = isCurrent ? targetsOf(request, generation, context) : undefined
+  if (received !== undefined && targets.apply(deployment.cluster, received)) {
+    const changes = received.targets.flatMap((target) => formatChange(target, before?.targets ?? []))
+    for (const text of changes) context.onTargets(text, false)
+    if (problem !== undefined && problem !== before?.problem) context.onTargets(problem, true)
+    const previous = phaseHere(deployment, before)
+    if (phase !== undefined && previous !== undefined && phase.why !== previous.why) {
+      context.onTargets(phase.why, phase.failures > previous.failures)
+    }
+  } else if (received !== undefined) context.onRefused('older-generation', peer)
+  const gone = request.unreachable === undefined ? [] : goneAmong(request.unreachable, context)
+  const response = responseOf(context)
+  targets.changeEvicted(deployment.cluster, afterHeadResponse)
+  return gone.length === 0 ? response : { ...response, gone }
+}
+
+/** Extracts the targets to store from a request. Returns undefined for a read-only request. */
+function targetsOf(request: ScaleRequest, generation: number, context: ScaleContext): KnownTargets | undefined {
+  const { targets, allowances, problem, phase, loads } = request
+  if (targets === undefined) return undefined
+  const evicted = context.targets.of(context.deployment.cluster)?.evicted
+  const stored: KnownTargets = { generation, at: context.now, targets }
+  if (allowances !== undefined) stored.allowances = allowances
+  if (problem !== undefined && problem !== '') stored.problem = problem
+  if (phase !== undefined) stored.phase = phase
+  if (loads !== undefined) stored.loads = loads
+  if (evicted !== undefined) stored.evicted = afterHeadRequest(evicted, context.records)
+  return stored
+}
+
+/** Returns the addresses that belonged to deleted machines and have not been reused by a new one. */
+function goneAmong(addresses: readonly string[], { deployment, targets, records }: ScaleContext): string[] {
+  const taken = new Set(records.map(({ address }) => address))
+  const gone = new Set(targets.gone.of(deployment.cluster))
+  return addresses.filter((address) => gone.has(address) && !taken.has(address))
+}
+
+/** @throws {MeshError} refused */
+function generationOfHead({ deployment, members, onRefused }: ScaleContext, peer: PeerId): number {
+  const head = members.find((member) => member.peer === peer)
+  const owner = queueOwner(deployment.definition.services)
+  const heads = members.filter(({ slot }) => slot.service === owner?.name)
+  const latest = Math.max(...heads.map(({ slot }) => slot.generation))
+  const hasQueue = head !== undefined && head.slot.service === owner?.name
+  if (!hasQueue || head.slot.generation < latest) {
+    onRefused(hasQueue ? 'former-head' : 'not-head', peer)
+    throw new MeshError('refused', "Only the cluster's head may set scaling targets")
+  }
+  return head.slot.generation
+}
+
+function formatChange({ service, count, why }: ScaleTarget, before: readonly ScaleTarget[]): readonly string[] {
+  const previous = before.find((item) => item.service === service)?.count ?? 0
+  return previous === count ? [] : [`Scaling ${service} ${previous} → ${count}: ${why.join('; ')}`]
+}
+
+function responseOf(context: ScaleContext): ScaleResponse {
+  const { deployment, number, targets, records, catalog, isReady, bootTimeoutMs } = context
+  const known = targets.of(deployment.cluster)
+  const phase = phaseHere(deployment, known)
+  const scalable = deployment.definition.services.filter(({ kind }) => kind === 'scalable')
+  const recordsOfService = (service: string) => records.filter(({ slot }) => slot.service === service)
+  const serving = records.filter(isActive)
+  const services = scalable.map((service) => stateOf(service, recordsOfService(service.name), context))
+  const response: ScaleResponse = { number: number + 1, isReady, bootTimeoutMs, machines: serving.length, services }
+  if (known?.allowances !== undefined) response.allowances = known.allowances
+  if (phase !== undefined) response.phase = phase
+  if (deployment.leaving.includes(deployment.cloud)) response.isLeaving = true
+  if (deployment.destination === deployment.cloud) response.isDestination = true
+  const quota = catalog?.quota.instances
+  if (quota === undefined) return response
+  // Subtract the quota that pending launches are about to consume.
+  const waiting =
+    serving.filter((record) => record.phase === 'pending').length +
+    scalable.reduce((sum, { name }) => sum + countWithoutRecord(name, recordsOfService(name), context), 0)
+  return { ...response, quota: Math.max(0, quota - waiting) }
+}
+
+/** @param serviceRecords - the service's records */
+function stateOf(
+  defined: ClusterService,
+  serviceRecords: readonly InstanceRecord[],
+  context: ScaleContext,
+): ScaleState {
+  const { deployment, targets, catalog, userQuota, isLost, now } = context
+  const { name: service, spot } = defined
+  const backoff = context.backoffOf(service)
+  const isCloudFull = backoff !== undefined && isFull(backoff)
+  const isRefused = (since: number) => isCloudFull || now - since > REFUSED_AFTER_MS
+  const pending = serviceRecords.filter(
+    (record) => record.phase === 'pending' && isActive(record) && isRefused(record.since),
+  )
+  const refusals = pending.map((record) => context.whyPending(record))
+  const refused = new Set(pending.filter((_, index) => refusals[index] !== undefined))
+  const flavor = machinesHere(deployment, service)?.flavor
+  const catalogFlavor = catalog?.flavors.find(({ id }) => id === flavor)
+  const price = meanPrice(catalogFlavor, spot)
+  const refusal =
+    context.whySuspended(service, price) ??
+    (backoff !== undefined && isRefused(backoff.since) ? `${backoff.code}: ${backoff.message}` : undefined) ??
+    refusals.find((message) => message !== undefined) ??
+    (flavor === undefined ? 'the deployment has no flavor and image for it in this cloud' : undefined)
+  const [known, moveRequests] = [targets.of(deployment.cluster), targets.moveRequests.of(deployment.cluster)]
+  const {
+    live,
+    provisioning: coming,
+    draining,
+    drained,
+    allowed,
+  } = countInstances(service, serviceRecords, (record) => refused.has(record), context)
+  const moving = movingState(defined, serviceRecords, { known, moveRequests, price, isLost, now })
+  const state: ScaleState = { service, live, provisioning: coming, draining, drained, allowed, ...moving }
+  Object.assign(
+    state,
+    maxInstancesOf(serviceRecords, { quotas: [catalog?.quota, userQuota], flavor: catalogFlavor, isFull: isCloudFull }),
+  )
+  if (price !== undefined) state.price = price.amount
+  if (catalogFlavor !== undefined) state.memoryMiB = Math.floor(catalogFlavor.memoryMiB)
+  if (refusal !== undefined) state.refusal = refusal.slice(0, MAX_MESSAGE_LENGTH)
+  return state
+}
+
+/** A service's average price per machine, weighted by its spot share. The head compares clouds by it. */
+function meanPrice(flavor: Flavor | undefined, spot: SpotSpec | undefined): Price | undefined {
+  const { price, spotPrice = price } = flavor ?? {}
+  if (price === undefined || spotPrice === undefined || spot === undefined) return price
+  return { ...price, amount: price.amount - spot.share * (price.amount - spotPrice.amount) }
+}
+
+/** Serves `/muster/scale/1`. A request that cannot be decoded is rejected as `malformed` and has no effect. */
+export function scalingProtocolHandler(handle: ScaleRequestHandler): RequestHandler {
+  return async (bytes, peer) => {
+    const request = decodeJson(ScaleRequest, bytes)
+    if (request === undefined) throw new MeshError('malformed', 'The scale request is malformed')
+    return encodeJson(handle(request, peer))
+  }
+}

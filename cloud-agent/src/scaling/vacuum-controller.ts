@@ -1,0 +1,97 @@
+import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { ScaleTarget } from '@muster/protocol/wire/clusters/scaling.ts'
+import type { Clock } from '@muster/runtime/time/clock.ts'
+import { isoTime } from '@muster/runtime/time/iso-time.ts'
+import type { CatalogPoller } from '../catalog/catalog-poller.ts'
+import type { Deployment } from '../deployments/open-deployment.ts'
+import type { EventLog } from '../events/event-log.ts'
+import { recordsOf } from '../lifecycle/agent-state.ts'
+import { type InstanceRecord, isActive, terminationOf } from '../lifecycle/instance-record.ts'
+import type { Reconciler } from '../reconciler/reconciler.ts'
+import { fizzleMsOf } from './fizzles.ts'
+import type { ScalingTargets } from './scaling-targets.ts'
+import { decideVacuum } from './vacuum.ts'
+
+/** Dependencies of `scaleVacuumServices`. */
+export interface VacuumControllerDeps {
+  readonly clock: Clock
+  readonly reconciler: Pick<Reconciler, 'dispatch' | 'state' | 'isLost'>
+  readonly scaling: Pick<ScalingTargets, 'of' | 'apply' | 'fizzles'>
+  readonly catalogPoller: Pick<CatalogPoller, 'current'>
+  readonly events: Pick<EventLog, 'add'>
+}
+
+/**
+ * Sets the desired count of a cluster's vacuum services. They have no visible queue, so each agent decides alone for
+ * its own cloud.
+ */
+export function scaleVacuumServices(deployment: Deployment, deps: VacuumControllerDeps): void {
+  const { cluster, definition } = deployment
+  const services = definition.services.filter(({ vacuum }) => vacuum === true)
+  if (services.length === 0) return
+  const { clock, reconciler, scaling, events } = deps
+  const names = new Set(services.map(({ name }) => name))
+  endStopped(recordsOf(reconciler.state(), cluster), names, reconciler)
+  const now = clock.now()
+  const before = scaling.of(cluster)
+  const targets = services.map((service) => targetOf(service, deployment, deps))
+  scaling.apply(cluster, { generation: before?.generation ?? 0, at: now, targets })
+  for (const { service, count, why } of targets) {
+    const previous = before?.targets.find((item) => item.service === service)?.count ?? 0
+    if (previous === count) continue
+    const text = `Scaling ${service} ${previous} → ${count}: ${why.join('; ')}`
+    events.add({ cluster, at: isoTime(now), text, isProblem: false })
+  }
+}
+
+/**
+ * Terminates stopped machines immediately. Vacuum workers power off when they find no work, and are never restarted.
+ */
+function endStopped(
+  records: readonly InstanceRecord[],
+  services: ReadonlySet<string>,
+  reconciler: Pick<Reconciler, 'dispatch'>,
+): void {
+  for (const record of records) {
+    if (!services.has(record.slot.service) || !isActive(record) || record.stoppedSince === undefined) continue
+    reconciler.dispatch({
+      type: 'record',
+      update: { record: record.name, event: { type: 'end', termination: terminationOf('stopped') } },
+    })
+  }
+}
+
+function targetOf(service: ClusterService, deployment: Deployment, deps: VacuumControllerDeps): ScaleTarget {
+  const { cluster, cloud, definition, leaving } = deployment
+  const { name } = service
+  if (leaving.includes(cloud))
+    return { service: name, count: 0, idle: [], why: ['the owner is moving workers out of this cloud'] }
+  const now = deps.clock.now()
+  const state = deps.reconciler.state()
+  const all = recordsOf(state, cluster).filter((record) => !deps.reconciler.isLost(record))
+  const others = all.filter((record) => record.slot.service !== name && isActive(record)).length
+  const allowed = (definition.clouds.find((item) => item.name === cloud)?.max ?? Infinity) - others
+  const { count, why } = decideVacuum({
+    records: all.filter((record) => record.slot.service === name),
+    maxCount: Math.max(0, Math.min(allowed, shareOf(service, deployment))),
+    quota: deps.catalogPoller.current()?.quota.instances,
+    fizzleMs: fizzleMsOf(service),
+    fizzle: deps.scaling.fizzles.of(cluster, name),
+    now,
+  })
+  return { service: name, count, idle: [], why: [why] }
+}
+
+/** This cloud's share of a service's `max`, by weight. The shares of all clouds never add up to more than `max`. */
+export function shareOf(
+  { max = 0 }: Pick<ClusterService, 'max'>,
+  { definition, cloud, leaving }: Pick<Deployment, 'definition' | 'cloud' | 'leaving'>,
+): number {
+  const used = definition.clouds.filter((item) => item.max !== 0 && !leaving.includes(item.name))
+  const weightOf = (clouds: typeof used) => clouds.reduce((sum, { weight = 1 }) => sum + weight, 0)
+  const index = used.findIndex(({ name }) => name === cloud)
+  const all = weightOf(used)
+  if (index < 0 || all === 0) return 0
+  const until = (end: number) => Math.ceil((max * weightOf(used.slice(0, end))) / all)
+  return until(index + 1) - until(index)
+}

@@ -1,0 +1,112 @@
+import { CloudUser } from '@muster/protocol/wire/clusters/clouds.ts'
+import { Value } from 'typebox/value'
+import { expect, test } from 'vitest'
+import { openCloudUsers } from '../../src/access/cloud-users.ts'
+import { withSigned } from '../../src/access/signed-users.ts'
+import { decodeAgentSettings } from '../../src/config/agent-settings.ts'
+import type { AllowedAccount } from '../../src/config/user-settings.ts'
+import { NO_LIMIT } from '../../src/lifecycle/limits.ts'
+import { SAMPLE_CLUSTER, SAMPLE_SIZE, sampleRecord } from '../lifecycle/sample-record.ts'
+
+const OWNER = { owner: 'acc_bob', login: 'bob', groups: [] }
+const ALICE = { owner: 'acc_alice', login: 'alice', groups: [] }
+const CAROL = { owner: `acc_${'c'.repeat(26)}`, login: 'carol', groups: [] }
+const HOUR = 60 * 60_000
+const NOW = Date.parse('2026-01-31T12:00:00Z')
+
+function open(text: string, facts = new Map<string, unknown>(), signed: readonly AllowedAccount[] = []) {
+  const journal = {
+    factOf: (name: string) => facts.get(name),
+    saveFact: (name: string, value: unknown) => void facts.set(name, value),
+  }
+  const { users } = decodeAgentSettings(text, 'agent.conf')
+  return openCloudUsers(withSigned(users, { all: () => signed }), () => OWNER.owner, journal)
+}
+
+test('without a word of its owner, a cloud is his alone', () => {
+  const users = open('')
+  expect(users.refusalOf(OWNER)).toBeUndefined()
+  expect(users.userOf(OWNER).allowance).toEqual(NO_LIMIT)
+  expect(users.refusalOf(ALICE)).toBe('the owner of this cloud has not granted access to alice')
+  expect(users.userOf(ALICE).allowance).toBeUndefined()
+})
+
+test('others come by name or id, each with limits', () => {
+  const users = open(`users = alice, ${CAROL.owner}\n[user.alice]\nmax_machines = 5\nmax_money_per_month = 200 EUR`)
+  expect([users.refusalOf(ALICE), users.refusalOf(CAROL)]).toEqual([undefined, undefined])
+  const moneyPerMonth = { amount: 200, currency: 'EUR' }
+  expect(users.userOf(ALICE).allowance).toEqual({ ...NO_LIMIT, machines: 5, moneyPerMonth })
+  expect(users.userOf(CAROL).allowance).toEqual(NO_LIMIT)
+})
+
+test('a name stands for the account that came first, also when somebody else gets it', () => {
+  const facts = new Map()
+  open('users = alice', facts).refusalOf(ALICE)
+  const users = open('users = alice', facts)
+  const heir = { owner: 'acc_heir', login: 'alice', groups: [] }
+  expect(users.refusalOf(heir)).toContain('its owner can allow acc_heir')
+  expect([users.userOf(heir).allowance, users.userOf(ALICE).allowance]).toEqual([undefined, NO_LIMIT])
+})
+
+test('whom the owner has signed may come as well; the file has the last word on those whom it names', () => {
+  const allowance = { ...NO_LIMIT, machines: 50 }
+  const signed = [
+    { account: 'alice', id: ALICE.owner, allowance, isSigned: true },
+    { account: 'carol', id: CAROL.owner, allowance, isSigned: true },
+  ] as const
+  const users = open('users = alice\n[user.alice]\nmax_machines = 5', new Map(), signed)
+  expect([users.refusalOf(ALICE), users.refusalOf(CAROL)]).toEqual([undefined, undefined])
+  expect([users.userOf(ALICE).allowance?.machines, users.userOf(CAROL).allowance?.machines]).toEqual([5, 50])
+  // Somebody else has got her name.
+  expect(users.refusalOf({ ...CAROL, owner: 'acc_heir' })).toContain('its owner can allow acc_heir')
+  const report = users.report({ records: new Map(), spending: new Map() }, NOW, () => ({ account: '', allowance }))
+  expect(report.map(({ account, isSigned }) => [account, isSigned])).toEqual([
+    ['alice', undefined],
+    ['carol', true],
+  ])
+})
+
+test('the members of a group share its limits, unless they have some of their own', () => {
+  const text =
+    'users = alice, bob/pool, cern:atlas users\n[user.bob/pool]\nmax_machines = 5\n[user.cern:atlas users]\nmax_cpus = 8'
+  const users = open(text)
+  const groups = ['bob/pool', 'other/pool']
+  expect(users.refusalOf({ ...CAROL, groups: ['other/pool'] })).toBeDefined()
+  expect(users.refusalOf({ ...CAROL, groups })).toBeUndefined()
+  expect(users.userOf({ ...CAROL, groups })).toEqual({ account: 'bob/pool', allowance: { ...NO_LIMIT, machines: 5 } })
+  const ofAtlas = users.userOf({ ...CAROL, groups: ['cern:atlas users'] })
+  expect(ofAtlas).toEqual({ account: 'cern:atlas users', allowance: { ...NO_LIMIT, cpus: 8 } })
+  users.refusalOf(ALICE)
+  expect(users.userOf({ ...ALICE, groups })).toEqual({ account: ALICE.owner, allowance: NO_LIMIT })
+})
+
+test('the owner of a cloud sees what each of them uses, in steps of ten minutes', () => {
+  const users = open('users = alice, dave')
+  users.refusalOf(ALICE)
+  const price = { amount: 0.5, currency: 'EUR' }
+  const record = sampleRecord({
+    phase: 'joined',
+    instance: 'vm',
+    requestedAt: NOW - 3 * HOUR,
+    size: { ...SAMPLE_SIZE, price },
+  })
+  const usage = { records: new Map([[record.name, record]]), spending: new Map() }
+  const userOf = (cluster: string) => ({
+    account: cluster === SAMPLE_CLUSTER ? ALICE.owner : '',
+    allowance: NO_LIMIT,
+  })
+  const report = users.report(usage, NOW, userOf)
+  expect(report).toEqual([
+    {
+      account: 'alice',
+      allowance: {},
+      machines: 1,
+      cpus: 2,
+      memoryMiB: 1024,
+      spent: [{ amount: 1.5, currency: 'EUR' }],
+    },
+    { account: 'dave', allowance: {}, machines: 0, cpus: 0, memoryMiB: 0, spent: [] },
+  ])
+  expect(report.every((user) => Value.Check(CloudUser, user))).toBe(true)
+  expect(users.report(usage, NOW + 0.1 * HOUR, userOf)).toEqual(report)
+})

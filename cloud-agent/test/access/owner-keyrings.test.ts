@@ -1,0 +1,97 @@
+import { signKeyring } from '@muster/protocol/orders/keyring.ts'
+import type { Party } from '@muster/protocol/orders/party.ts'
+import { DAY_MS } from '@muster/protocol/time/units.ts'
+import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
+import { expect, test } from 'vitest'
+import { openOwnerKeyrings } from '../../src/access/owner-keyrings.ts'
+import { drawClient, keyringOf, OWNER } from '../orders/owner-world.ts'
+
+const CLOUD_OWNER = 'acc_01jd0000000000000000000007'
+const BOB = 'acc_01jd0000000000000000000009'
+
+async function start(facts = new Map<string, unknown>()) {
+  const [laptop, phone] = [await drawClient(), await drawClient()]
+  const clock = createVirtualClock()
+  const journal = {
+    factNames: (prefix: string) => [...facts.keys()].filter((name) => name.startsWith(prefix)),
+    factOf: (name: string) => facts.get(name),
+    saveFact: (name: string, value: unknown) => void facts.set(name, structuredClone(value)),
+    removeFact: (name: string) => void facts.delete(name),
+  }
+  const open = () => openOwnerKeyrings(journal, clock, () => CLOUD_OWNER)
+  const signed = (version: number, clients: readonly Party[], by: Party, account = OWNER) =>
+    signKeyring(keyringOf(version, clients, account), by.signer)
+  return { laptop, phone, clock, facts, open, signed }
+}
+
+test('each account has a list of its own, which only its own clients change', async () => {
+  const { laptop, phone, open, signed } = await start()
+  const keyrings = open()
+  keyrings.importFrom({ owner: OWNER, keyring: signed(1, [phone], phone, BOB) })
+  expect([keyrings.of(OWNER), keyrings.of(BOB)]).toEqual([undefined, undefined])
+  keyrings.importFrom({ owner: OWNER, keyring: signed(1, [laptop], laptop) })
+  keyrings.importFrom({ owner: BOB, keyring: signed(4, [phone], phone, BOB) })
+  keyrings.apply([signed(2, [phone], phone), signed(5, [phone, laptop], phone, BOB), 'bm9ib2R5'])
+  for (const known of [keyrings, open()]) {
+    expect([known.of(OWNER)?.version, known.of(BOB)?.version]).toEqual([1, 5])
+  }
+  // What is not believed is not asked for again and again.
+  expect(keyrings.seenOf([OWNER, BOB, 'acc_other'])).toEqual([
+    { account: CLOUD_OWNER, version: 0 },
+    { account: OWNER, version: 2 },
+    { account: BOB, version: 5 },
+  ])
+})
+
+test('the first list of the owner of the cloud is believed once, without a cluster', async () => {
+  const { laptop, phone, clock, open, signed } = await start()
+  const keyrings = open()
+  keyrings.apply([signed(3, [laptop], laptop, CLOUD_OWNER), signed(4, [laptop, phone], laptop, CLOUD_OWNER)])
+  expect(keyrings.of(CLOUD_OWNER)?.version).toBe(4)
+  keyrings.apply([signed(5, [phone], await drawClient(), CLOUD_OWNER)])
+  keyrings.keepFor(new Set())
+  await clock.advance(60 * DAY_MS)
+  keyrings.keepFor(new Set())
+  expect(open().of(CLOUD_OWNER)?.version).toBe(4)
+})
+
+test('a deployment does not hide the versions that lead to its list', async () => {
+  const { laptop, phone, open, signed } = await start()
+  const keyrings = open()
+  keyrings.importFrom({ owner: OWNER, keyring: signed(1, [laptop], laptop) })
+  keyrings.importFrom({ owner: OWNER, keyring: signed(3, [phone], phone) })
+  expect(keyrings.seenOf([OWNER])[1]).toEqual({ account: OWNER, version: 1 })
+  keyrings.apply([signed(2, [laptop, phone], laptop), signed(3, [phone], phone)])
+  expect(keyrings.of(OWNER)?.version).toBe(3)
+})
+
+test('a list is forgotten a month after the last cluster of its account, also over restarts', async () => {
+  const { laptop, phone, clock, open, signed, facts } = await start()
+  const first = open()
+  first.importFrom({ owner: OWNER, keyring: signed(1, [laptop], laptop) })
+  first.importFrom({ owner: BOB, keyring: signed(1, [phone], phone, BOB) })
+  first.keepFor(new Set([OWNER]))
+  await clock.advance(29 * DAY_MS)
+  const second = open()
+  second.keepFor(new Set([OWNER, BOB]))
+  second.keepFor(new Set([OWNER]))
+  await clock.advance(29 * DAY_MS)
+  second.keepFor(new Set([OWNER]))
+  expect(second.knows(phone.keys.signing)).toBe(true)
+  await clock.advance(2 * DAY_MS)
+  second.keepFor(new Set([OWNER]))
+  expect([second.of(BOB), second.knows(phone.keys.signing), second.knows(laptop.keys.signing)]).toEqual([
+    undefined,
+    false,
+    true,
+  ])
+  expect([...facts.keys()]).toEqual([`keyring ${OWNER}`])
+})
+
+test('the one list of an earlier version becomes that of its account', async () => {
+  const client = await drawClient()
+  const { open, facts } = await start(new Map([['keyring', keyringOf(3, [client])]]))
+  expect(open().of(OWNER)?.version).toBe(3)
+  expect(open().of(OWNER)?.version).toBe(3)
+  expect([...facts.keys()]).toEqual([`keyring ${OWNER}`])
+})

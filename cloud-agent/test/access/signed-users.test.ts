@@ -1,0 +1,67 @@
+import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
+import { signKeyring } from '@muster/protocol/orders/keyring.ts'
+import type { Party } from '@muster/protocol/orders/party.ts'
+import { signStatement } from '@muster/protocol/orders/statement.ts'
+import { silentLog } from '@muster/runtime/logging/log.ts'
+import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
+import { expect, test } from 'vitest'
+import { openOwnerKeyrings } from '../../src/access/owner-keyrings.ts'
+import { openSignedUsers } from '../../src/access/signed-users.ts'
+import { drawClient, keyringOf, OWNER } from '../orders/owner-world.ts'
+
+const CLOUD = `cld_${'1'.repeat(26)}`
+const FOREIGN = `cld_${'2'.repeat(26)}`
+
+async function start() {
+  const [laptop, phone, stranger] = [await drawClient(), await drawClient(), await drawClient()]
+  const facts = new Map<string, unknown>()
+  const journal = {
+    factNames: (prefix: string) => [...facts.keys()].filter((name) => name.startsWith(prefix)),
+    factOf: (name: string) => facts.get(name),
+    saveFact: (name: string, value: unknown) => void facts.set(name, structuredClone(value)),
+    removeFact: (name: string) => void facts.delete(name),
+  }
+  const keyrings = openOwnerKeyrings(journal, createVirtualClock(), () => OWNER)
+  const know = (version: number, clients: readonly Party[], by: Party) =>
+    keyrings.apply([signKeyring(keyringOf(version, clients), by.signer)])
+  know(1, [laptop], laptop)
+  const open = () => openSignedUsers({ journal, keyrings, cloudId: CLOUD, log: silentLog, owner: () => OWNER })
+  const list = (version: number, names: readonly string[], by: Party, change: object = {}) => {
+    const users = names.map((account) => ({ account, allowance: { machines: 3 } }))
+    const value = { accountId: OWNER, cloudId: CLOUD, version, users, ...change }
+    return encodeBase64url(signStatement('cloud-access', value, by.signer))
+  }
+  const namesIn = (users: ReturnType<typeof open>) => users.all().map(({ account }) => account)
+  return { laptop, phone, stranger, know, open, list, namesIn }
+}
+
+test('only lists of the owner for this cloud count, the highest one of them, also after a restart', async () => {
+  const { laptop, stranger, open, list, namesIn } = await start()
+  const users = open()
+  expect(users.apply(list(3, ['alice', 'bob'], laptop))).toBe(true)
+  expect(users.apply('bm9ib2R5')).toBe(false)
+  users.apply(list(2, ['carol'], laptop))
+  users.apply(list(9, ['carol'], stranger))
+  users.apply(list(9, ['carol'], laptop, { cloudId: FOREIGN }))
+  users.apply(list(9, ['carol'], laptop, { accountId: `acc_${'3'.repeat(26)}` }))
+  for (const known of [users, open()]) {
+    expect([namesIn(known), known.version()]).toEqual([['alice', 'bob'], 3])
+  }
+  // What is not believed is not asked for again and again.
+  expect(users.latestVersion()).toBe(9)
+  users.apply(list(10, [], laptop))
+  expect([namesIn(open()), open().version()]).toEqual([[], 10])
+})
+
+test('a list counts as long as its signer is a client of the owner, and from then on when it becomes one', async () => {
+  const { laptop, phone, know, open, list, namesIn } = await start()
+  const users = open()
+  users.apply(list(1, ['alice'], laptop))
+  users.apply(list(2, ['bob'], phone))
+  expect(namesIn(users)).toEqual(['alice'])
+  know(2, [laptop, phone], laptop)
+  users.apply(undefined)
+  expect(namesIn(users)).toEqual(['bob'])
+  know(3, [laptop], laptop)
+  expect([namesIn(users), namesIn(open())]).toEqual([[], []])
+})

@@ -1,0 +1,91 @@
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { DayCosts } from '@muster/protocol/wire/clusters/costs.ts'
+import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
+import { isoTime } from '@muster/runtime/time/iso-time.ts'
+import { createSeededRandom } from '@muster/runtime/time/random.ts'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { createBudgetController } from '../../src/budget/budget-controller.ts'
+import type { Deployment } from '../../src/deployments/open-deployment.ts'
+import { EMPTY_STATE } from '../../src/lifecycle/agent-state.ts'
+import type { SendToPeer } from '../../src/mesh/peer-agents.ts'
+import { sampleDeployment } from '../deployments/sample-deployment.ts'
+import { sampleRecord } from '../lifecycle/sample-record.ts'
+import { createMemoryFacts } from '../scaling/memory-facts.ts'
+
+const MINUTE = 60_000
+const HOUR = 60 * MINUTE
+const DEFINITION: ClusterDefinition = {
+  services: [{ name: 'worker', kind: 'scalable' }],
+  clouds: [
+    { name: 'here', agents: [{ peer: 'one', addresses: [] }] },
+    { name: 'there', agents: [{ peer: 'other', addresses: [] }] },
+  ],
+  budget: { machineHours: 10, per: 'day' },
+}
+
+let clock: ReturnType<typeof createVirtualClock>
+let hoursThere: number | undefined
+let reported: string[]
+let stop: AbortController
+beforeEach(() => {
+  clock = createVirtualClock()
+  hoursThere = 0
+  reported = []
+  stop = new AbortController()
+})
+afterEach(() => stop.abort())
+
+/** The agent of a cloud with one machine, as it runs. */
+function start(change: Partial<Deployment> = {}, facts = createMemoryFacts()) {
+  const deployment = sampleDeployment({ definition: DEFINITION, ...change })
+  const requestedAt = clock.now()
+  const machine = sampleRecord({ cluster: deployment.cluster, phase: 'joined', instance: 'vm', requestedAt })
+  const state = { ...EMPTY_STATE, records: new Map([[machine.name, machine]]) }
+  const sendToPeer = (async () => {
+    if (hoursThere === undefined) return undefined
+    const time = { service: 'worker', seconds: hoursThere * 3600, idleSeconds: 0, unpricedSeconds: 0, money: [] }
+    const days: DayCosts[] = [{ day: isoTime(clock.now()).slice(0, 10), services: [time] }]
+    return { type: 'costs', days }
+  }) as unknown as SendToPeer
+  const watch = createBudgetController({
+    ...{ clock, sendToPeer, journal: facts, random: createSeededRandom(1) },
+    reconciler: { state: () => state },
+    events: { add: ({ text }) => void reported.push(text) },
+    deployments: () => new Map([[deployment.cluster, deployment]]),
+  })
+  void watch.service.run({ signal: stop.signal, ready: () => undefined })
+  return () => watch.refusalOf(deployment, undefined)
+}
+
+test('counts the machines of all clouds, warns, and lets workers come again with the next day', async () => {
+  await clock.advance(24 * HOUR - (clock.now() % (24 * HOUR)))
+  const refusal = start()
+  await clock.advance(2 * HOUR)
+  expect([refusal(), reported]).toEqual([undefined, []])
+  hoursThere = 6.5
+  await clock.advance(2 * MINUTE)
+  expect([refusal(), reported]).toEqual([undefined, [expect.stringContaining('of 10 machine hours a day are used')]])
+  hoursThere = 8
+  await clock.advance(2 * MINUTE)
+  expect(refusal()).toContain('is spent; Worker launches have resumed from')
+  // The last word of an agent that falls silent holds.
+  hoursThere = undefined
+  await clock.advance(5 * MINUTE)
+  expect(refusal()).toContain('is spent')
+  await clock.advance(22 * HOUR)
+  expect(refusal()).toBeUndefined()
+  expect(reported.slice(1)).toEqual([expect.stringContaining('is spent'), 'Worker launches have resumed'])
+})
+
+test('tells people once, by the first agent that answers, and not again after a restart', async () => {
+  hoursThere = 20
+  const facts = createMemoryFacts()
+  start({ cloud: 'there' })
+  await clock.advance(5 * MINUTE)
+  expect(reported).toEqual([])
+  start({}, facts)
+  await clock.advance(5 * MINUTE)
+  start({}, facts)
+  await clock.advance(5 * MINUTE)
+  expect(reported).toHaveLength(1)
+})

@@ -1,0 +1,42 @@
+import { CloudCatalog as WireCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
+import fc from 'fast-check'
+import { Value } from 'typebox/value'
+import { expect, test } from 'vitest'
+import { toWireCatalog } from '../../src/catalog/wire-catalog.ts'
+import type { CloudCatalog } from '../../src/cloud/cloud.ts'
+
+const IMAGE = { id: 'i-1', name: 'Debian', tags: [], minDiskGiB: undefined, minMemoryMiB: undefined }
+const CATALOG: CloudCatalog = {
+  flavors: [],
+  images: [IMAGE],
+  quota: { instances: 10, cpus: undefined, memoryMiB: 4096 },
+}
+const facts = { defaultImage: undefined, maxUserDataBytes: 1000, hasSpot: false }
+
+test('the owner names the usual image by id or name', () => {
+  expect(toWireCatalog(CATALOG, { ...facts, defaultImage: 'Debian' }).defaultImage).toBe('i-1')
+  expect(toWireCatalog(CATALOG, { ...facts, defaultImage: 'i-1' }).defaultImage).toBe('i-1')
+  expect(toWireCatalog(CATALOG, { ...facts, defaultImage: 'other' })).not.toHaveProperty('defaultImage')
+})
+
+test('whatever a cloud says, the coordinator takes the offer', () => {
+  const text = fc.string({ maxLength: 300 })
+  const number = fc.option(fc.nat(), { nil: undefined })
+  const tags = fc.array(text, { maxLength: 60 })
+  const flavor = fc.record({
+    id: text,
+    name: text,
+    cpus: fc.nat(),
+    memoryMiB: fc.nat(),
+    diskGiB: number,
+    tags,
+    price: fc.constant(undefined),
+  })
+  const image = fc.record({ id: text, name: text, tags, minDiskGiB: number, minMemoryMiB: number })
+  const quota = fc.record({ instances: number, cpus: number, memoryMiB: number })
+  fc.assert(
+    fc.property(fc.record({ flavors: fc.array(flavor), images: fc.array(image), quota }), (catalog) => {
+      expect(Value.Check(WireCatalog, toWireCatalog(catalog, facts))).toBe(true)
+    }),
+  )
+})

@@ -1,0 +1,39 @@
+import { expect, test } from 'vitest'
+import type { Cloud } from '../../src/cloud/cloud.ts'
+import { CloudError } from '../../src/cloud/cloud-error.ts'
+import { withCredentialReload } from '../../src/cloud/credential-reload.ts'
+
+/** A cloud that takes one password, and a file that has it, another one or none. */
+function lockedCloud() {
+  const world = { password: 'old', file: 'old' as string | undefined, owner: 'us', opened: 0 }
+  const open = async () => {
+    world.opened += 1
+    const password = world.file
+    if (password === undefined) throw new Error('the file is gone')
+    const account = async () => {
+      if (password !== world.password) throw new CloudError('auth', 'wrong password')
+      return { id: world.owner, region: undefined }
+    }
+    return {
+      traits: { maxUserDataBytes: 1, isCreateRepeatable: true, hasConsoles: true, hasSpot: false },
+      account,
+    } as Partial<Cloud> as Cloud
+  }
+  return { world, open }
+}
+
+test('new credentials in the same file count after the former ones were refused, but not those of another account', async () => {
+  const { world, open } = lockedCloud()
+  const cloud = await withCredentialReload(open)
+  const account = () => cloud.account(new AbortController().signal).then(({ id }) => id)
+  expect(await account()).toBe('us')
+  world.password = 'new'
+  for (const file of ['old', undefined]) {
+    world.file = file
+    await expect(account()).rejects.toMatchObject({ code: 'auth' })
+  }
+  Object.assign(world, { file: 'new', owner: 'others' })
+  await expect(account()).rejects.toThrow('The new credentials belong to the account others')
+  world.owner = 'us'
+  expect([await account(), await account(), world.opened]).toEqual(['us', 'us', 4])
+})

@@ -1,0 +1,21 @@
+import { expect, test } from 'vitest'
+import { memoryCloud } from '../../simulator/memory-cloud.ts'
+import { createInstanceCache } from '../../src/cloud/instance-cache.ts'
+
+test('an address that a machine gets later is told after the next look and the next list, though no place changes', async () => {
+  const { cloud, instances } = memoryCloud()
+  const reported: (readonly string[] | undefined)[] = []
+  const seen = createInstanceCache(cloud, () => reported.push(seen.instance('vm')?.addresses))
+  const show = (addresses: readonly string[]) => {
+    const common = { tags: undefined, state: 'running', failure: undefined, createdAt: undefined } as const
+    instances.set('vm', { ...common, id: 'vm', addresses })
+  }
+  const { signal } = new AbortController()
+  show([])
+  await seen.cloud.list(signal)
+  show(['10.0.0.5'])
+  await seen.cloud.get('vm', signal)
+  show(['10.0.0.5', '192.0.2.7'])
+  await seen.cloud.list(signal)
+  expect(reported).toEqual([[], ['10.0.0.5'], ['10.0.0.5', '192.0.2.7']])
+})

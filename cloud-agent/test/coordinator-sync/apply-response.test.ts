@@ -1,0 +1,47 @@
+import { silentLog } from '@muster/runtime/logging/log.ts'
+import { expect, test } from 'vitest'
+import { applyResponse } from '../../src/coordinator-sync/apply-response.ts'
+import { openDeployments } from '../../src/deployments/deployments.ts'
+import { EMPTY_STATE } from '../../src/lifecycle/agent-state.ts'
+import type { InstanceRecord } from '../../src/lifecycle/instance-record.ts'
+import { CLUSTER, drawParties, signOrder } from '../deployments/signed-deployment.ts'
+import { sampleRecord } from '../lifecycle/sample-record.ts'
+
+test('a word that nobody has signed ends no machine; without machines the cluster is forgotten', async () => {
+  const parties = await drawParties()
+  const facts = new Map<string, unknown>()
+  const deployments = await openDeployments({
+    journal: {
+      factNames: () => [...facts.keys()],
+      factOf: (name) => facts.get(name),
+      saveFact: (name, value) => void facts.set(name, value),
+      removeFact: (name) => void facts.delete(name),
+    },
+    recipient: parties.recipient,
+    users: { refusalOf: () => undefined },
+    log: silentLog,
+    onChange: () => undefined,
+  })
+  let records: readonly InstanceRecord[] = [sampleRecord({ phase: 'joined' })]
+  const state = () => ({ ...EMPTY_STATE, records: new Map(records.map((record) => [record.name, record])) })
+  const targets = {
+    deployments,
+    reconciler: { state },
+    events: { add: () => undefined },
+    keyrings: { apply: () => undefined, keepFor: () => undefined, adopt: () => undefined },
+    owner: { applyTransfer: () => false },
+    signedUsers: undefined,
+    refusals: new Map(),
+    log: silentLog,
+    now: () => 0,
+  }
+  const order = await signOrder(parties)
+  expect(await applyResponse({ isEnabled: true, deployments: [order], ended: [] }, targets)).toBe(true)
+
+  const ended = { isEnabled: true, deployments: [], ended: [CLUSTER] }
+  expect(await applyResponse(ended, targets)).toBe(false)
+  expect(deployments.all().get(CLUSTER)).toMatchObject({ revision: 1, isEnding: false })
+  records = []
+  expect(await applyResponse(ended, targets)).toBe(true)
+  expect([deployments.all().size, facts.size]).toEqual([0, 0])
+})

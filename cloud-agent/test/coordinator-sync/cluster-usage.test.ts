@@ -1,0 +1,34 @@
+import { expect, test } from 'vitest'
+import { clusterUse } from '../../src/coordinator-sync/cluster-usage.ts'
+import { terminationOf } from '../../src/lifecycle/instance-record.ts'
+import { sampleDeployment } from '../deployments/sample-deployment.ts'
+import { machines } from '../deployments/signed-deployment.ts'
+import { SAMPLE_SIZE, sampleRecord } from '../lifecycle/sample-record.ts'
+
+const DEPLOYMENT = sampleDeployment({
+  definition: {
+    services: [
+      { name: 'head', kind: 'singleton', demand: { source: 'slurm' } },
+      { name: 'worker', kind: 'scalable', slotsPerVm: 4 },
+    ],
+    clouds: [{ name: 'here' }],
+  },
+  machines: [machines('head', 1), machines('worker', 0)],
+})
+const size = { ...SAMPLE_SIZE, price: { amount: 0.5, currency: 'EUR' } }
+const RECORDS = [
+  sampleRecord({ slot: { service: 'head' }, phase: 'joined', size }),
+  sampleRecord({ slot: { slot: 0 }, phase: 'joined', size }),
+  sampleRecord({ slot: { slot: 1 }, phase: 'draining', termination: terminationOf('scale-down'), size }),
+  sampleRecord({ slot: { slot: 2 }, phase: 'pending', size }),
+]
+
+test('a cluster tells what it has and wants, and what its queue needs', () => {
+  const targets = [{ service: 'worker', count: 2, idle: [], why: [] }]
+  const known = { generation: 1, number: 1, at: 0, targets, loads: [{ service: 'worker', waiting: 9, unused: 0 }] }
+  const use = { desired: 3, running: 2, draining: 1, hourly: [{ amount: 1.5, currency: 'EUR' }] }
+  expect(clusterUse(DEPLOYMENT, RECORDS, known, 60_000)).toEqual({ ...use, demand: 3 })
+  expect(clusterUse(DEPLOYMENT, RECORDS, known, 600_000)).toEqual(use)
+  expect(clusterUse(DEPLOYMENT, RECORDS, undefined, 0).desired).toBe(1)
+  expect(clusterUse({ ...DEPLOYMENT, isEnding: true }, RECORDS, known, 0).desired).toBe(0)
+})

@@ -1,0 +1,63 @@
+import type { ClusterReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { type AgentStatus, NOTHING_CONFIRMED, nextExchange } from '../../src/coordinator-sync/next-exchange.ts'
+
+const STATUS: AgentStatus = {
+  report: { driver: 'process', program: 'p', addresses: [], problems: [], machines: 0 },
+  catalog: { flavors: [], images: [], quota: {}, maxUserDataBytes: 1 },
+  clusters: [],
+  events: [],
+  received: [],
+  isEnabled: true,
+}
+const reportOf = (cluster: string, revision: number): ClusterReport => ({ cluster, revision, machines: [] })
+
+test('tells all at first, then what has changed, and nothing while nothing has', () => {
+  const status = { ...STATUS, clusters: [reportOf('a', 1), reportOf('b', 1)] }
+  const first = nextExchange(status, NOTHING_CONFIRMED)
+  expect(first).toMatchObject({ hasChanged: true, body: { catalog: STATUS.catalog, clusters: status.clusters } })
+  const second = nextExchange(status, first.confirmed)
+  expect([second.hasChanged, second.body.clusters, 'catalog' in second.body]).toEqual([false, [], false])
+  const changed = nextExchange({ ...status, clusters: [reportOf('a', 1), reportOf('b', 2)] }, second.confirmed)
+  expect([changed.hasChanged, changed.body.clusters]).toEqual([true, [reportOf('b', 2)]])
+  expect(nextExchange({ ...status, catalog: undefined }, second.confirmed).hasChanged).toBe(false)
+})
+
+test('tells of large clusters one by one, since the coordinator takes no request without end', () => {
+  const reason = 'x'.repeat(1000)
+  const machine = { service: 'worker', generation: 1, phase: 'pending', since: '', addresses: [], reason } as const
+  const machines = Array.from({ length: 1200 }, (_, slot) => ({ ...machine, slot, addresses: [] }))
+  const clusters = ['a', 'b', 'c'].map((cluster) => ({ cluster, revision: 1, machines }))
+  const reported: string[][] = []
+  let next = nextExchange({ ...STATUS, clusters }, NOTHING_CONFIRMED)
+  for (; next.hasChanged; next = nextExchange({ ...STATUS, clusters }, next.confirmed)) {
+    reported.push(next.body.clusters.map(({ cluster }) => cluster))
+  }
+  expect(reported).toEqual([['a'], ['b'], ['c']])
+})
+
+test('who follows all answers knows the newest state, however often requests are lost', () => {
+  const steps = fc.array(fc.record({ cluster: fc.constantFrom('a', 'b', 'c'), isLost: fc.boolean() }), {
+    maxLength: 40,
+  })
+  fc.assert(
+    fc.property(steps, (all) => {
+      const reported = new Map<string, ClusterReport>()
+      const state = new Map<string, ClusterReport>()
+      let confirmed = NOTHING_CONFIRMED
+      const exchange = (isLost: boolean) => {
+        const next = nextExchange({ ...STATUS, clusters: [...state.values()] }, confirmed)
+        if (isLost) return
+        for (const report of next.body.clusters) reported.set(report.cluster, report)
+        ;({ confirmed } = next)
+      }
+      for (const [index, { cluster, isLost }] of all.entries()) {
+        state.set(cluster, reportOf(cluster, index + 1))
+        exchange(isLost)
+      }
+      exchange(false)
+      expect(reported).toEqual(state)
+    }),
+  )
+})

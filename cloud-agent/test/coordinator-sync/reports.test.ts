@@ -1,0 +1,96 @@
+import { ClusterReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import { Value } from 'typebox/value'
+import { expect, test } from 'vitest'
+import { problemOf } from '../../src/coordinator-sync/cloud-problems.ts'
+import { clusterReport } from '../../src/coordinator-sync/cluster-report.ts'
+import { eventOfChange, eventOfStatus } from '../../src/events/instance-events.ts'
+import { EMPTY_STATE } from '../../src/lifecycle/agent-state.ts'
+import { type InstanceRecord, terminationOf } from '../../src/lifecycle/instance-record.ts'
+import { SAMPLE_CLUSTER, sampleRecord } from '../lifecycle/sample-record.ts'
+
+const CLUSTER = SAMPLE_CLUSTER
+const recordOf = (slot: number, change: Partial<Omit<InstanceRecord, 'slot'>> = {}) =>
+  sampleRecord({ slot: { slot }, ...change })
+
+test('a cluster is told with its addresses and reasons, in the order of its machines', () => {
+  const failure = { code: 'quota', message: 'limit 5' } as const
+  const records = [
+    recordOf(2, { phase: 'deleting', termination: terminationOf('refused', failure) }),
+    recordOf(1, { phase: 'joined', instance: 'vm', address: '10.0.0.1' }),
+    recordOf(3, { phase: 'joined', instance: 'new', address: '10.0.0.3' }),
+    recordOf(0),
+  ]
+  const report = clusterReport({ cluster: CLUSTER, revision: 3 }, records, {
+    instance: (id) => ({ addresses: id === 'new' ? [] : ['10.0.0.1', '192.0.2.1'] }),
+    contextOf: () => undefined,
+    outageOf: () => undefined,
+    whyPending: () => 'the owner allows 1 machine',
+  })
+  expect(Value.Check(ClusterReport, report)).toBe(true)
+  expect(report.machines.map(({ slot, addresses, reason }) => [slot, addresses, reason])).toEqual([
+    [0, [], 'the owner allows 1 machine'],
+    [1, ['10.0.0.1', '192.0.2.1'], undefined],
+    [2, [], 'the launch failed: limit 5'],
+    [3, ['10.0.0.3'], undefined],
+  ])
+})
+
+test.each([
+  [recordOf(0, { phase: 'booting' }), { phase: 'joined' }, 'has joined the cluster', false],
+  [
+    recordOf(0, { phase: 'joined' }),
+    { phase: 'draining', termination: terminationOf('scale-down') },
+    'is draining: no longer needed',
+    false,
+  ],
+  [
+    recordOf(0, { phase: 'booting' }),
+    { phase: 'deleting', termination: terminationOf('not-joined') },
+    'is being deleted: it did not join the cluster in time',
+    true,
+  ],
+  [recordOf(0, { phase: 'deleting', termination: terminationOf('scale-down') }), { phase: 'gone' }, 'is gone', false],
+] as const)('people are told of a change: %#', (before, change, text, isProblem) => {
+  const event = eventOfChange({ before, after: { ...before, ...change } }, 0)
+  expect(event).toMatchObject({ machine: 'worker-0', text, isProblem })
+})
+
+test('people are told what a context has come to, once it has', () => {
+  const reported = (state: 'applying' | 'configured' | 'failed', errorCode?: string) => {
+    const counts = { changes: 0, warnings: 0, notDone: 0, durationMs: 0 }
+    const summary = { finishedAt: '2026-01-31T12:00:00Z', outcome: 'rolled-back', ...counts } as const
+    const error = errorCode === undefined ? {} : { errorCode }
+    const text = { at: 0, context: { name: 'squid', version: 3, state }, summary: { ...summary, ...error } }
+    return eventOfStatus(recordOf(0), text)
+  }
+  expect(reported('applying')).toBeUndefined()
+  expect(reported('configured')).toMatchObject({ text: 'applied context squid@3', isProblem: false })
+  expect(reported('failed', 'disk-full')).toMatchObject({
+    text: 'could not apply squid@3 (disk-full); it tries again',
+    isProblem: true,
+  })
+})
+
+test('small steps are no events', () => {
+  const record = recordOf(0, { phase: 'booting' })
+  expect(eventOfChange({ before: record, after: { ...record, instance: 'vm' } }, 0)).toBeUndefined()
+  expect(eventOfChange({ before: undefined, after: record }, 0)).toMatchObject({
+    text: 'was created and is booting',
+  })
+})
+
+test('trouble is told with its start and the next step, the longest first', () => {
+  const backoff = { until: 9, failures: 1, code: 'capacity', message: 'no room' } as const
+  const reported = problemOf(
+    {
+      ...EMPTY_STATE,
+      alarm: { reason: 'other-account', since: 2000 },
+      backoffs: new Map([['flavor large', { ...backoff, since: 1000 }]]),
+    },
+    undefined,
+  )
+  expect(reported).toMatchObject([
+    { code: 'capacity', message: 'flavor large: no room', since: '1970-01-01T00:00:01.000Z' },
+    { code: 'other-account', hint: expect.stringContaining('former credentials') },
+  ])
+})

@@ -1,0 +1,55 @@
+import { expect, test } from 'vitest'
+import { instanceName } from '../../src/cloud/instance-name.ts'
+import { desiredStateOf } from '../../src/deployments/desired-state.ts'
+import { openDeployment } from '../../src/deployments/open-deployment.ts'
+import { CLUSTER, drawParties, machines, type SignOptions, signOrder } from './signed-deployment.ts'
+
+const parties = await drawParties()
+const SMALL = { flavor: 'small', cpus: 2, memoryMiB: 2048 }
+const desiredFor = async (options: SignOptions, readyIn: (service: string, cloud: string) => number = () => 0) =>
+  desiredStateOf(
+    await openDeployment(await signOrder(parties, options), parties.recipient),
+    { flavors: [SMALL], hasSpot: false },
+    readyIn,
+  )
+
+test('wants what the deployment says of this cloud, with the order of the definition', async () => {
+  const { cloud, services } = await desiredFor({
+    machines: [machines('worker', 3), machines('head', 1), machines('worker', 7, 'there')],
+  })
+  expect(cloud).toBe('here')
+  expect(services).toMatchObject([
+    { service: 'head', isFixed: true, count: 1, dependsOn: [], size: SMALL },
+    { service: 'worker', isFixed: false, count: 3, dependsOn: ['head'], size: SMALL },
+  ])
+})
+
+test('wants the signed machines drained, and none for a deployment from before that was possible', async () => {
+  const slot = { service: 'worker', cloud: 'here', slot: 1, generation: 4 }
+  expect((await desiredFor({ drained: [slot] })).drained).toEqual(new Set([instanceName(CLUSTER, slot)]))
+  expect((await desiredFor({})).drained.size).toBe(0)
+})
+
+test('machines are replaced for another image or flavor, not for another count', async () => {
+  const specHashOf = async (change: object) =>
+    (await desiredFor({ machines: [{ ...machines('worker', 3), ...change }] })).services[1]?.specHash
+  const specHash = await specHashOf({})
+  expect(await specHashOf({ count: 5 })).toBe(specHash)
+  expect(await specHashOf({ image: 'newer' })).not.toBe(specHash)
+  expect(await specHashOf({ flavor: 'large' })).not.toBe(specHash)
+})
+
+test('a cluster that ends, and a service that left this cloud, want none', async () => {
+  const counts = async (options: SignOptions) => (await desiredFor(options)).services.map(({ count }) => count)
+  expect(await counts({ isEnding: true })).toEqual([0, 0])
+  expect(await counts({ machines: [machines('head', 1)] })).toEqual([1, 0])
+})
+
+test('knows how many workers other clouds are still to have, and no others', async () => {
+  const readyIn = (_: string, cloud: string) => (cloud === 'there' ? 1 : 0)
+  const moved = [machines('head', 1, 'there'), machines('worker', 3, 'there'), machines('worker', 1, 'beyond')]
+  const awaited = async (options: SignOptions) =>
+    (await desiredFor({ machines: moved, ...options }, readyIn)).services.map((service) => service.awaited)
+  expect(await awaited({})).toEqual([0, 3])
+  expect(await awaited({ isEnding: true })).toEqual([0, 0])
+})

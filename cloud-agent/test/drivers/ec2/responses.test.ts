@@ -1,0 +1,174 @@
+import { Secret } from '@muster/protocol/secret.ts'
+import { decodeConfigText } from '@muster/runtime/config/config.ts'
+import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
+import { describe, expect, test } from 'vitest'
+import { decodeInstances } from '../../../src/drivers/ec2/decode.ts'
+import { createEc2Client } from '../../../src/drivers/ec2/ec2-client.ts'
+import { createEc2Cloud } from '../../../src/drivers/ec2/ec2-cloud.ts'
+import { refusalOf } from '../../../src/drivers/ec2/ec2-error.ts'
+import { EC2_FIELDS } from '../../../src/drivers/ec2/ec2-settings.ts'
+import type { CloudRequest } from '../../../src/http/cloud-http.ts'
+
+const TAGS = { name: 'muster-abcdefghijklmnopqrst', agent: 'a1' }
+const SETTINGS = decodeConfigText('region = eu-west-1\nflavors = t3.small 0.02, m7i.large', 'ec2.conf', EC2_FIELDS)
+
+/** As `DescribeInstances` shows it: what is empty comes as an empty element. */
+function instanceXml(state: string, more = ''): string {
+  return `<item><reservationId>r-1</reservationId><ownerId>111122223333</ownerId><groupSet/><instancesSet><item>
+    <instanceId>i-0123456789abcdef0</instanceId><imageId>ami-1</imageId><instanceState><code>0</code><name>${state}</name></instanceState>
+    <privateDnsName/><dnsName/><reason/><keyName/><instanceType>t3.small</instanceType><launchTime>2026-01-02T03:04:05.000Z</launchTime>
+    <privateIpAddress>10.0.0.4</privateIpAddress><ipAddress/><clientToken>${TAGS.name}</clientToken>
+    <tagSet><item><key>muster-agent</key><value>a1</value></item><item><key>Name</key><value>renamed &amp; known</value></item></tagSet>
+    ${more}</item></instancesSet></item>`
+}
+
+function reason(code: string): string {
+  return `<stateReason><code>${code}</code><message>${code}: why</message></stateReason>`
+}
+
+/** A driver whose cloud answers each action with one text, and the requests that it got. */
+async function openWith(responses: Readonly<Record<string, string>>) {
+  const requests: URLSearchParams[] = []
+  const http = async ({ body = '' }: CloudRequest) => {
+    const request = new URLSearchParams(body)
+    requests.push(request)
+    const action = request.get('Action') ?? ''
+    const text = `<?xml version="1.0" encoding="UTF-8"?>\n<${action}Response xmlns="http://ec2.amazonaws.com/doc/2016-11-15/">${responses[action]}</${action}Response>`
+    return { status: 200, headers: {}, text }
+  }
+  const credentials = { accessKeyId: 'id', secretAccessKey: 'secret' }
+  const access = { region: 'eu-west-1', endpoint: undefined, credentials, profile: undefined }
+  const clock = createVirtualClock()
+  return { requests, cloud: createEc2Cloud(await createEc2Client(access, http, clock), SETTINGS, clock) }
+}
+
+const signal = new AbortController().signal
+
+describe('an instance of EC2', () => {
+  const check = async (state: string, more = '') => {
+    const { cloud } = await openWith({
+      DescribeInstances: `<reservationSet>${instanceXml(state, more)}</reservationSet>`,
+    })
+    return cloud.get('i-0123456789abcdef0', signal)
+  }
+
+  test('is read with its mark, though somebody has renamed it', async () => {
+    expect(await check('running')).toMatchObject({
+      id: 'i-0123456789abcdef0',
+      tags: TAGS,
+      state: 'running',
+      failure: undefined,
+      addresses: ['10.0.0.4'],
+      createdAt: Date.UTC(2026, 0, 2, 3, 4, 5),
+    })
+  })
+
+  test.each([
+    ['pending', 'starting'],
+    ['stopping', 'stopped'],
+    ['stopped', 'stopped'],
+    ['shutting-down', 'ending'],
+    ['something new', 'unknown'],
+  ])('that is %s is %s', async (state, expected) => {
+    expect((await check(state))?.state).toBe(expected)
+  })
+
+  test.each([
+    ['Server.InsufficientInstanceCapacity', 'capacity'],
+    ['Server.SpotInstanceTermination', 'capacity'],
+    ['Server.InternalError', 'unavailable'],
+    ['Client.VolumeLimitExceeded', 'quota'],
+    ['Client.InvalidSnapshot.NotFound', 'invalid'],
+  ])('that ended for %s has failed: %s', async (code, expected) => {
+    expect(await check('terminated', reason(code))).toMatchObject({ state: 'failed', failure: { code: expected } })
+  })
+
+  test.each(['Client.UserInitiatedShutdown', 'Client.InstanceInitiatedShutdown'])(
+    'that ended by %s is gone',
+    async (code) => {
+      expect(await check('terminated', reason(code))).toBeUndefined()
+    },
+  )
+
+  test('without an id is left out', () => {
+    expect(decodeInstances([{ Instances: [{ State: { Name: 'running' } }, {}] }, {}])).toEqual([])
+  })
+
+  test('is not taken for gone when an answer to its id is empty', async () => {
+    const { cloud } = await openWith({ DescribeInstances: '<reservationSet/>' })
+    await expect(cloud.get('i-1', signal)).rejects.toMatchObject({ code: 'unavailable' })
+  })
+})
+
+test('a spot machine is asked for once, ends when it is taken back, and leaves no disk', async () => {
+  const image = `<item><imageId>ami-1</imageId><rootDeviceName>/dev/xvda</rootDeviceName><blockDeviceMapping><item>
+    <deviceName>/dev/xvda</deviceName><ebs><volumeSize>8</volumeSize><deleteOnTermination>false</deleteOnTermination></ebs>
+    </item></blockDeviceMapping></item>`
+  const made = '<instancesSet><item><instanceId>i-1</instanceId></item></instancesSet>'
+  const { cloud, requests } = await openWith({ DescribeImages: `<imagesSet>${image}</imagesSet>`, RunInstances: made })
+  const request = {
+    tags: TAGS,
+    flavor: 't3.small',
+    image: 'ami-1',
+    userData: new Secret('x'),
+    isPublic: true,
+    isSpot: true,
+  }
+  expect(await cloud.create({ ...request, reservation: undefined, reserve: async () => undefined }, signal)).toBe('i-1')
+  expect(Object.fromEntries(requests.at(-1) ?? [])).toMatchObject({
+    ClientToken: TAGS.name,
+    MaxCount: '1',
+    'InstanceMarketOptions.MarketType': 'spot',
+    'InstanceMarketOptions.SpotOptions.SpotInstanceType': 'one-time',
+    'InstanceMarketOptions.SpotOptions.InstanceInterruptionBehavior': 'terminate',
+    'BlockDeviceMapping.1.Ebs.DeleteOnTermination': 'true',
+    'NetworkInterface.1.AssociatePublicIpAddress': 'true',
+  })
+})
+
+describe('a refusal of EC2', () => {
+  const refusal = (status: number, code: string, message: string, isRepeatable = false) => {
+    const text = `<Response><Errors><Error><Code>${code}</Code><Message>${message}</Message></Error></Errors></Response>`
+    return refusalOf({ status, headers: {}, text }, isRepeatable, 0)
+  }
+
+  test.each([
+    [500, 'InsufficientInstanceCapacity', 'capacity'],
+    [400, 'InsufficientFreeAddressesInSubnet', 'capacity'],
+    [400, 'SpotMaxPriceTooLow', 'capacity'],
+    [400, 'VcpuLimitExceeded', 'quota'],
+    [400, 'InstanceLimitExceeded', 'quota'],
+    [400, 'MaxSpotInstanceCountExceeded', 'quota'],
+    [503, 'RequestLimitExceeded', 'throttled'],
+    [400, 'IdempotentParameterMismatch', 'conflict'],
+    [401, 'AuthFailure', 'auth'],
+    [400, 'ExpiredToken', 'auth'],
+    [403, 'UnauthorizedOperation', 'denied'],
+    [400, 'InvalidSubnetID.NotFound', 'invalid'],
+    [500, 'InternalError', 'ambiguous'],
+    [503, 'Unavailable', 'ambiguous'],
+  ])('%i %s is %s', (status, code, expected) => {
+    expect(refusal(status, code, 'message').code).toBe(expected)
+  })
+
+  test('to a question says that nothing was done', () => {
+    expect(refusal(500, 'InternalError', 'message', true).code).toBe('unavailable')
+  })
+
+  test('repeats no long encoded text, which may be user-data', () => {
+    const secret = Buffer.from('[muster]\ntoken=0123456789abcdef0123456789abcdef').toString('base64')
+    expect(refusal(400, 'InvalidParameterValue', `Invalid value &apos;${secret}&apos; for x`).message).toBe(
+      "EC2 returned InvalidParameterValue: Invalid value '…' for x",
+    )
+  })
+})
+
+test.each([
+  ['region = eu-west-1', 'flavors is missing'],
+  ['region = eu west\nflavors = t3.small', 'region must be a region such as eu-west-1'],
+  ['region = eu-west-1\nflavors = t3.small,,', 'flavors must be flavors with commas between them'],
+  ['region = eu-west-1\nflavors = t3.small\nendpoint = ftp://x', 'endpoint must be an address'],
+  ['region = eu-west-1\nflavors = t3.small\nspot_price = cheap', 'spot_price must be a number'],
+])('wrong settings are named: %j', (text, problem) => {
+  expect(() => decodeConfigText(text, 'ec2.conf', EC2_FIELDS)).toThrow(problem)
+})

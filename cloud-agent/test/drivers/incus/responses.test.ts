@@ -1,0 +1,192 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { decodeConfigText } from '@muster/runtime/config/config.ts'
+import { systemClock } from '@muster/runtime/time/clock.ts'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { decodeImage, decodeInstance, decodeQuota } from '../../../src/drivers/incus/decode.ts'
+import { createIncusClient } from '../../../src/drivers/incus/incus-client.ts'
+import { openIncusCloud } from '../../../src/drivers/incus/incus-cloud.ts'
+import { failureOf, refusalOf } from '../../../src/drivers/incus/incus-error.ts'
+import { flavorsOf, INCUS_FIELDS } from '../../../src/drivers/incus/incus-settings.ts'
+import type { CloudRequest, CloudResponse } from '../../../src/http/cloud-http.ts'
+
+const TAGS = { name: 'muster-abcdefghijklmnopqrst', agent: 'a1' }
+
+/** As LXD 5.0 shows it with `recursion=2`, shortened. */
+const INSTANCE = {
+  name: TAGS.name,
+  status: 'Running',
+  status_code: 103,
+  created_at: '2026-12-18T17:00:44.170718617Z',
+  config: { 'cloud-init.user-data': '[muster]', 'user.muster-agent': 'a1', 'limits.cpu': '1' },
+  state: {
+    network: {
+      eth0: {
+        addresses: [
+          { family: 'inet', address: '10.81.1.215', netmask: '24', scope: 'global' },
+          { family: 'inet6', address: 'fe80::216:3eff:fe0f:3092', netmask: '64', scope: 'link' },
+        ],
+      },
+      lo: { addresses: [{ family: 'inet', address: '127.0.0.1', netmask: '8', scope: 'local' }] },
+    },
+  },
+}
+
+describe('an instance of Incus', () => {
+  test('is read with its mark, address and age', () => {
+    expect(decodeInstance(INSTANCE)).toEqual({
+      id: TAGS.name,
+      tags: TAGS,
+      state: 'running',
+      failure: undefined,
+      addresses: ['10.81.1.215'],
+      createdAt: Date.UTC(2026, 11, 18, 17, 0, 44, 170),
+    })
+  })
+
+  test.each([
+    ['Stopped', 'stopped'],
+    ['Frozen', 'stopped'],
+    // Its server is away, or it is in the middle of something.
+    ['Error', 'unknown'],
+    ['Aborting', 'unknown'],
+  ])('that is %s is %s', (status, expected) => {
+    expect(decodeInstance({ ...INSTANCE, status, state: null }).state).toBe(expected)
+  })
+
+  test('of somebody else has no mark', () => {
+    expect(decodeInstance({ ...INSTANCE, name: 'web' }).tags).toBeUndefined()
+    expect(decodeInstance({ ...INSTANCE, config: null }).tags).toBeUndefined()
+  })
+})
+
+test('images are known by what people call them', () => {
+  const image = { fingerprint: 'ce7828d32550b1ce', type: 'container', properties: { description: 'Debian 12' } }
+  const named = decodeImage({ ...image, aliases: [{ name: 'debian' }, { name: 'stable' }] })
+  expect(named).toMatchObject({ id: image.fingerprint, name: 'debian', tags: ['stable', 'container'] })
+  expect(decodeImage({ ...image, aliases: null }).name).toBe('Debian 12')
+  expect(decodeImage({ fingerprint: image.fingerprint }).name).toBe('ce7828d32550')
+})
+
+test('the room of a project is what its limits leave', () => {
+  const resources = {
+    instances: { Limit: 8, Usage: 9 },
+    cpu: { Limit: -1, Usage: 3 },
+    memory: { Limit: 4 * 2 ** 30, Usage: 2 ** 30 + 1 },
+  }
+  expect(decodeQuota({ resources })).toEqual({ instances: 0, cpus: undefined, memoryMiB: 3071 })
+})
+
+describe('settings of the driver incus', () => {
+  const decode = (text: string) => decodeConfigText(`endpoint = unix:/run/incus.socket\n${text}`, 'it', INCUS_FIELDS)
+
+  test('hold a table of flavors, with disks and prices where the owner wants them', () => {
+    const settings = decode('flavors = small 1 512MiB, big.one  8 32GiB 100GiB 0.12, free 2 1GiB 0.5\ncurrency = CHF')
+    const common = { tags: [], price: undefined, diskGiB: undefined }
+    expect(flavorsOf(settings)).toEqual([
+      { ...common, id: 'small', name: 'small', cpus: 1, memoryMiB: 512 },
+      {
+        ...common,
+        ...{ id: 'big.one', name: 'big.one', cpus: 8, memoryMiB: 32_768 },
+        ...{ diskGiB: 100, price: { amount: 0.12, currency: 'CHF' } },
+      },
+      { ...common, id: 'free', name: 'free', cpus: 2, memoryMiB: 1024, price: { amount: 0.5, currency: 'CHF' } },
+    ])
+    expect(flavorsOf(decode('')).map(({ name }) => name)).toEqual(['small', 'medium', 'large'])
+  })
+
+  test.each(['small', 'small 0 1GiB', 'small 1 1GB', 'a 1 1GiB, a 2 2GiB', 'a 1 1GiB,'])(
+    'refuse the flavors "%s"',
+    (flavors) => {
+      expect(() => decode(`flavors = ${flavors}`)).toThrow('must be flavors')
+    },
+  )
+
+  test('name the part that the file of the client lacks', async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'muster-incus-'))
+    onTestFinished(() => rmSync(folder, { recursive: true }))
+    const path = join(folder, 'client.pem')
+    writeFileSync(path, '-----BEGIN CERTIFICATE-----\n', { mode: 0o600 })
+    const opened = openIncusCloud(decode(`credentials = ${path}`), systemClock)
+    await expect(opened).rejects.toMatchObject({ code: 'missing', message: `${path} has no PRIVATE KEY` })
+  })
+})
+
+/** Answers of LXD 5.0. */
+const errorBody = (error: string, error_code: number) => JSON.stringify({ type: 'error', error, error_code })
+
+describe('a refusal of Incus', () => {
+  test.each([
+    [500, 'Failed checking if instance creation allowed: Reached maximum number of instances in project "a"', 'quota'],
+    [500, 'Requested profile "nope" doesn\'t exist', 'invalid'],
+    [500, 'Database is locked', 'unavailable'],
+    [403, 'not authorized', 'denied'],
+    [400, 'Instance is running', 'invalid'],
+  ])('%i "%s" is %s', (status, error, code) => {
+    const response = { status, headers: {}, text: errorBody(error, status) }
+    expect(refusalOf(response, { isRepeatable: false, secrets: [] })).toMatchObject({ code })
+  })
+
+  test.each([
+    ['Failed creating instance record: Instance is busy running a "create" operation', 'conflict'],
+    [
+      'Failed creating instance record: Add instance info to the database: This "instances" entry already exists',
+      'conflict',
+    ],
+    ['Failed creating instance record: Failed initialising instance: Invalid devices: Network not found', 'invalid'],
+    ['Requested image\'s type "container" doesn\'t match instance type "virtual-machine"', 'invalid'],
+    ['Unpack failed: write /rootfs/usr/bin/x: no space left on device', 'capacity'],
+    ['Failed to run: lxd forkstart: exit status 1', 'unavailable'],
+  ])('that comes later, "%s", is %s', (error, code) => {
+    expect(failureOf(error, [])).toMatchObject({ code })
+  })
+
+  test('of a proxy tells nothing about a request that must not be repeated, and repeats no secret', () => {
+    const response = { status: 502, headers: {}, text: '<h1>Bad gateway</h1> hunter2' }
+    const refused = refusalOf(response, { isRepeatable: false, secrets: ['hunter2'] })
+    expect(refused).toMatchObject({ code: 'ambiguous', message: 'The server returned 502: Bad gateway …' })
+    expect(refusalOf(response, { isRepeatable: true, secrets: [] }).code).toBe('unavailable')
+  })
+})
+
+describe('work of the server', () => {
+  const signal = AbortSignal.timeout(30_000)
+  const operation = (status_code: number, err = '') => ({ id: 'o1', status_code, err })
+  const responseOf = (status: number, metadata: unknown): CloudResponse => {
+    return { status, headers: {}, text: JSON.stringify({ type: 'sync', metadata }) }
+  }
+  const clientWith = (responses: readonly CloudResponse[]) => {
+    const sent: CloudRequest[] = []
+    const http = async (request: CloudRequest) => {
+      sent.push(request)
+      return responses[sent.length - 1] ?? { status: 404, headers: {}, text: errorBody('Operation not found', 404) }
+    }
+    return { client: createIncusClient('https://it', 'p', http), asked: sent }
+  }
+
+  test('is waited for until it is done, however long that takes', async () => {
+    const { client, asked: request } = clientWith(
+      [202, 200, 200].map((code, at) => responseOf(code, operation(at === 2 ? 200 : 103))),
+    )
+    expect(await client.run({ method: 'DELETE', path: '/instances/x' }, signal)).toBe(true)
+    expect(request.map(({ url }) => new URL(url).pathname)).toEqual([
+      '/1.0/instances/x',
+      '/1.0/operations/o1/wait',
+      '/1.0/operations/o1/wait',
+    ])
+  })
+
+  test('that a restarted server has forgotten may have been done', async () => {
+    const request = { method: 'POST', path: '/instances', isRepeatable: false } as const
+    const { client } = clientWith([responseOf(202, operation(103))])
+    await expect(client.run(request, signal)).rejects.toMatchObject({ code: 'ambiguous' })
+  })
+
+  test('that was accepted in an unknown format may be done', async () => {
+    const request = { method: 'POST', path: '/instances', isRepeatable: false } as const
+    await expect(clientWith([responseOf(202, {})]).client.run(request, signal)).rejects.toMatchObject({
+      code: 'ambiguous',
+    })
+  })
+})

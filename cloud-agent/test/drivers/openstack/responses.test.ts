@@ -1,0 +1,170 @@
+import { describe, expect, test } from 'vitest'
+import { quotaOf } from '../../../src/drivers/openstack/catalog.ts'
+import { chooseServices, serviceRoot } from '../../../src/drivers/openstack/keystone.ts'
+import { chooseMicroversion } from '../../../src/drivers/openstack/openstack-client.ts'
+import { failureOf, refusalOf } from '../../../src/drivers/openstack/openstack-error.ts'
+import { chooseNetwork, choosePublicNetwork } from '../../../src/drivers/openstack/ports.ts'
+import { instanceOf } from '../../../src/drivers/openstack/servers.ts'
+
+const TAGS = { name: 'muster-abcdefghijklmnopqrst', agent: 'a1' }
+const SERVER = {
+  id: 'f9a1',
+  status: 'ACTIVE',
+  created: '2026-01-01T00:00:00Z',
+  tags: ['muster', 'muster-agent=a1', TAGS.name],
+  addresses: {
+    inside: [
+      {
+        addr: '198.51.100.7',
+        version: 4,
+        'OS-EXT-IPS:type': 'floating',
+        'OS-EXT-IPS-MAC:mac_addr': 'fa:16:3e:00:00:01',
+      },
+      { addr: '10.77.0.12', version: 4, 'OS-EXT-IPS:type': 'fixed', 'OS-EXT-IPS-MAC:mac_addr': 'fa:16:3e:00:00:01' },
+    ],
+  },
+  'OS-EXT-STS:task_state': null,
+}
+
+describe('a server of nova', () => {
+  test('is read with its mark, and with the address inside first', () => {
+    expect(instanceOf(SERVER)).toEqual({
+      id: 'f9a1',
+      tags: TAGS,
+      state: 'running',
+      failure: undefined,
+      addresses: ['10.77.0.12', '198.51.100.7'],
+      createdAt: Date.UTC(2026, 0, 1),
+    })
+  })
+
+  test('in a part of the cloud that does not answer has no more than its id', () => {
+    expect(instanceOf({ id: 'f9a1', status: 'UNKNOWN' })).toMatchObject({ state: 'unknown', tags: undefined })
+  })
+
+  test.each([
+    ['BUILD', null, 'starting'],
+    ['ACTIVE', 'deleting', 'ending'],
+    ['SOFT_DELETED', null, 'ending'],
+    ['SHUTOFF', null, 'stopped'],
+    ['SHELVED_OFFLOADED', null, 'stopped'],
+    ['HARD_REBOOT', 'reboot_started_hard', 'running'],
+  ])('with status %s and task %s is %s', (status, task, state) => {
+    expect(instanceOf({ ...SERVER, status, 'OS-EXT-STS:task_state': task }).state).toBe(state)
+  })
+
+  test.each([
+    [{ code: 413, message: 'Quota exceeded for cores' }, 'quota'],
+    [{ code: 500, message: 'No valid host was found. There are not enough hosts available.' }, 'capacity'],
+    [{ code: 500, message: 'Build of instance f9a1 aborted' }, 'unavailable'],
+    [undefined, 'unavailable'],
+  ])('that has failed with %j is a matter of %s', (fault, code) => {
+    expect(failureOf(fault).code).toBe(code)
+  })
+})
+
+describe('a refusal', () => {
+  const refuse = (status: number, body: unknown, isRepeatable = false, headers = {}) =>
+    refusalOf(
+      { status, headers, text: typeof body === 'string' ? body : JSON.stringify(body) },
+      { service: 'compute', isRepeatable, secrets: [] },
+    )
+
+  test.each([
+    [
+      403,
+      { forbidden: { message: 'Quota exceeded for instances: Requested 1, but already used 10 of 10 instances' } },
+      'quota',
+    ],
+    [403, { forbidden: { message: "Policy doesn't allow os_compute_api:servers:create to be performed." } }, 'denied'],
+    [403, { forbidden: { message: 'Only volume-backed servers are allowed for flavors with zero disk.' } }, 'invalid'],
+    [
+      409,
+      { NeutronError: { type: 'OverQuota', message: "Quota exceeded for resources: ['port'].", detail: '' } },
+      'quota',
+    ],
+    [
+      409,
+      { NeutronError: { type: 'IpAddressGenerationFailure', message: 'No more IP addresses available on network x.' } },
+      'capacity',
+    ],
+    [409, { conflictingRequest: { message: 'Port 1 is still in use.' } }, 'conflict'],
+    [429, { overLimit: { message: 'This request was rate-limited.' } }, 'throttled'],
+    [400, { badRequest: { message: 'Invalid imageRef provided.' } }, 'invalid'],
+    [503, '<html><h1>503 Service Unavailable</h1></html>', 'ambiguous'],
+  ])('of a new server with %i and %j is %s', (status, body, code) => {
+    expect(refuse(status, body).code).toBe(code)
+  })
+
+  test('of a request that may be repeated is never ambiguous', () => {
+    expect(refuse(503, 'x', true).code).toBe('unavailable')
+    expect(refuse(409, 'x', true).code).toBe('unavailable')
+  })
+
+  test('repeats no user-data, not even a part', () => {
+    const data = Buffer.from('#cloud-config with a token that nobody may read').toString('base64')
+    const message = `Invalid input for field/attribute user_data. Value: ${data.slice(0, 50)}...`
+    expect(refuse(400, { badRequest: { message } }).message).toBe(
+      'compute answered 400: Invalid input for field/attribute user_data. Value: …...',
+    )
+  })
+})
+
+describe('the catalog', () => {
+  const endpoint = (type: string, region: string, url: string) => ({
+    type,
+    endpoints: [{ interface: 'public', region, region_id: region, url }],
+  })
+  const catalog = ['one', 'two'].flatMap((region) => [
+    endpoint('compute', region, `https://${region}/compute/v2.1/0123456789abcdef0123456789abcdef`),
+    endpoint('network', region, `https://${region}:9696/`),
+    endpoint('image', region, `https://${region}/image`),
+  ])
+
+  test('gives the services of the chosen region with their versions', () => {
+    expect(chooseServices(catalog, { region: 'two', interface: 'public' })).toEqual({
+      region: 'two',
+      services: {
+        compute: 'https://two/compute/v2.1',
+        network: 'https://two:9696/v2.0',
+        image: 'https://two/image/v2',
+      },
+    })
+    expect(serviceRoot('compute', 'https://x/v2/abc')).toBe('https://x/v2.1')
+  })
+
+  test('with several regions asks for one of them', () => {
+    const choose = () => chooseServices(catalog, { region: undefined, interface: 'public' })
+    expect(choose).toThrow(expect.objectContaining({ code: 'invalid', hint: 'Set region to one of: one, two.' }))
+  })
+})
+
+test('the newest microversion that both know is used', () => {
+  expect(chooseMicroversion({ version: { version: '2.95' } })).toBe('2.90')
+  expect(chooseMicroversion({ version: { version: '2.60' } })).toBe('2.60')
+  expect(() => chooseMicroversion({ version: { version: '' } })).toThrow('knows version 2.0 only')
+})
+
+test('the only network that can be meant is taken, else its name is asked for', () => {
+  const inside = { id: '1', name: 'inside', 'router:external': false }
+  const outside = { id: '2', name: 'outside', 'router:external': true }
+  expect(chooseNetwork([inside, outside], undefined)).toBe(inside)
+  expect(chooseNetwork([outside], undefined)).toBe(outside)
+  expect(chooseNetwork([inside, outside], 'outside')).toBe(outside)
+  expect(choosePublicNetwork([inside, outside], undefined)).toBe(outside)
+  expect(() => chooseNetwork([inside, { ...inside, id: '3', name: 'other' }], undefined)).toThrow(
+    expect.objectContaining({ hint: 'Set network to one of: inside, other.' }),
+  )
+})
+
+test('limits below zero are none', () => {
+  const absolute = {
+    maxTotalInstances: 10,
+    totalInstancesUsed: 4,
+    maxTotalCores: -1,
+    totalCoresUsed: 4,
+    maxTotalRAMSize: 1024,
+    totalRAMUsed: 2048,
+  }
+  expect(quotaOf({ limits: { rate: [], absolute } })).toEqual({ instances: 6, cpus: undefined, memoryMiB: 0 })
+})

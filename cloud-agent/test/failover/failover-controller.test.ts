@@ -1,0 +1,320 @@
+import { currentMachines } from '@muster/clusters/failover/failovers.ts'
+import { withFormerClouds } from '@muster/clusters/failover/single-instance.ts'
+import { digestText } from '@muster/contexts/context/digest.ts'
+import { signDefinition } from '@muster/mesh/trust/definition.ts'
+import { signDeployment } from '@muster/mesh/trust/deployment.ts'
+import { createIdentity } from '@muster/mesh/trust/identity.ts'
+import { Secret } from '@muster/protocol/secret.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { DeployedMachines, DeploymentRequest } from '@muster/protocol/wire/clusters/deployments.ts'
+import { createNotifier } from '@muster/runtime/async/notifier.ts'
+import { silentLog } from '@muster/runtime/logging/log.ts'
+import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { type Deployments, openDeployments } from '../../src/deployments/deployments.ts'
+import { firstGeneration, machinesHere } from '../../src/deployments/desired-state.ts'
+import { departureStatus } from '../../src/failover/departure-status.ts'
+import { createFailoverController } from '../../src/failover/failover-controller.ts'
+import { createFailoverFence } from '../../src/failover/failover-fence.ts'
+import { capacityFor } from '../../src/failover/singleton-capacity.ts'
+import { EMPTY_STATE } from '../../src/lifecycle/agent-state.ts'
+import type { InstanceRecord } from '../../src/lifecycle/instance-record.ts'
+import { DEFAULT_LIMITS } from '../../src/lifecycle/limits.ts'
+import type { SendToPeer } from '../../src/mesh/peer-agents.ts'
+import { whySuspended } from '../../src/provisioning/suspension.ts'
+import { SAMPLE_CLUSTER as CLUSTER, SAMPLE_SIZE, sampleRecord } from '../lifecycle/sample-record.ts'
+import { createMemoryFacts } from '../scaling/memory-facts.ts'
+
+const CLOUDS = ['a', 'b', 'c']
+const identityOf = (number: number) => createIdentity(new Uint8Array(32).fill(number))
+const coordinator = identityOf(9)
+const definition: ClusterDefinition = {
+  services: [
+    { name: 'head', kind: 'singleton' },
+    { name: 'worker', kind: 'scalable' },
+  ],
+  clouds: CLOUDS.map((name, index) => ({ name, agents: [{ peer: identityOf(index).peer, addresses: [] }] })),
+}
+const document = JSON.stringify({ apiVersion: 'muster/v1', kind: 'Cluster', metadata: { name: 'farm' }, ...definition })
+
+/** Three clouds with their real agents, as far as they decide where the head is. Each may close, or be full of a worker. */
+async function createWorld() {
+  const clock = createVirtualClock()
+  const [silent, closed, crowded] = [new Set<string>(), new Set<string>(), new Set<string>()]
+  const events: string[] = []
+  /** Deployments on their way to an agent. */
+  const coming = new Set<Promise<unknown>>()
+  const generations: number[] = []
+
+  const createAgent = async (cloud: string, index: number) => {
+    const identity = identityOf(index)
+    const [journal, changed] = [createMemoryFacts(), createNotifier()]
+    const recipient = { coordinator: coordinator.peer, self: identity.peer, sealingSecret: new Secret('') }
+    const users = { refusalOf: () => undefined }
+    const open = () => openDeployments({ journal, recipient, users, log: silentLog, onChange: changed.notify })
+    let record: InstanceRecord | undefined
+    let last = 0
+    let running: Awaited<ReturnType<typeof run>>
+    const deployment = () => running.deployments.all().get(CLUSTER)
+    const state = () => ({
+      ...{ ...EMPTY_STATE, orphans: new Map(), generations: new Map([[`${CLUSTER}/head/0`, last]]) },
+      records: new Map(
+        [record, crowded.has(cloud) ? WORKER : undefined].flatMap((one) =>
+          one === undefined ? [] : [[one.name, one]],
+        ),
+      ),
+    })
+    const verified = () => {
+      const found = deployment()
+      return found && whySuspended(found, 'head', undefined, { ...running, budgets: { refusalOf: () => undefined } })
+    }
+    const limits = () => ({ ...DEFAULT_LIMITS, machines: closed.has(cloud) ? 0 : 1, suspensionOf: verified })
+    const run = async () => {
+      const stop = new AbortController()
+      const deployments: Deployments = await open()
+      const reported = { add: ({ text }: { readonly text: string }) => void events.push(`${cloud}: ${text}`) }
+      const shared = { clock, changed, sendToPeer, journal, deployments, events: reported }
+      const failoverFence = createFailoverFence(shared)
+      const fullCloud = createFailoverController({ ...shared, identity, reconciler: { state }, limits })
+      for (const service of [failoverFence.service, fullCloud]) {
+        void service.run({ signal: stop.signal, ready: () => undefined })
+      }
+      return { deployments, failoverFence, stop: () => stop.abort() }
+    }
+    running = await run()
+    return {
+      deployment,
+      state,
+      accept: (order: DeploymentRequest) => running.deployments.accept(order, 'agent'),
+      failover: (...given: Parameters<Deployments['failover']>) => running.deployments.failover(...given),
+      hasHead: () => record?.phase === 'joined',
+      capacityFor(service: string) {
+        const found = deployment()
+        const facts = { state: state(), limits: limits(), now: clock.now() }
+        return found && capacityFor(found, service, facts, { quota: QUOTA, flavors: [SAMPLE_SIZE] })
+      },
+      /** What its keeper would do now. */
+      act() {
+        const found = deployment()
+        if (found === undefined || (machinesHere(found, 'head')?.count ?? 0) === 0) record = undefined
+        else if (record === undefined) {
+          last = Math.max(last, firstGeneration(found, 'head')) + 1
+          record = sampleRecord({ slot: { service: 'head', cloud, generation: last } })
+          changed.notify()
+        } else if (
+          record.phase === 'pending' &&
+          verified() === undefined &&
+          !closed.has(cloud) &&
+          !crowded.has(cloud)
+        ) {
+          record = { ...record, phase: 'joined' }
+          generations.push(last)
+        }
+      },
+      /** Its cloud says that the machine is gone. */
+      lose() {
+        record = undefined
+        changed.notify()
+      },
+      async restart() {
+        running.stop()
+        running = await run()
+      },
+      stop: () => running.stop(),
+    }
+  }
+
+  const sendToPeer: SendToPeer = async (_cluster, { cloud }, request) => {
+    const agent = agents.get(cloud)
+    const deployment = agent?.deployment()
+    if (agent === undefined || silent.has(cloud)) return undefined
+    if (request.type === 'deployment') {
+      const taken = agent.accept(request.order)
+      coming.add(taken)
+      await taken
+    }
+    if (deployment === undefined) return undefined
+    const response = () => {
+      if (request.type === 'left') return departureStatus(deployment, request, agent.state())
+      if (request.type === 'capacity') {
+        const quota = agent.capacityFor(request.service)
+        const isFollowed = deployment.revision >= request.revision
+        return { isFollowed, hasCapacity: quota === 'free', canPreempt: quota === 'after-workers' }
+      }
+      return request.type === 'failover' ? { isFollowed: agent.failover(CLUSTER, request.failover) } : undefined
+    }
+    return response() as never
+  }
+  const agents = new Map<string, Awaited<ReturnType<typeof createAgent>>>()
+  for (const [index, cloud] of CLOUDS.entries()) agents.set(cloud, await createAgent(cloud, index))
+
+  let newest: { readonly revision: number; readonly machines: readonly DeployedMachines[]; order?: DeploymentRequest }
+  newest = { revision: 0, machines: [] }
+  const publish = async (machines: readonly DeployedMachines[]) => {
+    const revision = newest.revision + 1
+    const shared = { cluster: CLUSTER, issuedAt: 0 }
+    const services = [{ name: 'head', kind: 'singleton', ownsDemand: false }] as const
+    const clouds = definition.clouds.map(({ name, agents: own = [] }) => ({ name, agents: own }))
+    const named = { ...shared, name: 'farm', version: 1, clouds, services, document: digestText(document) }
+    const { token } = await signDefinition(named, coordinator)
+    const content = { ...shared, owner: 'acc_1', login: 'alice', revision, definition: 1, isEnding: false }
+    const order = await signDeployment({ ...content, machines: [...machines] }, coordinator)
+    newest = { revision, machines, order: { cluster: CLUSTER, revision, order, definition: token, document } }
+  }
+  const machinesFor = (cloud: string) =>
+    CLOUDS.map((name) => ({ service: 'head', cloud: name, count: name === cloud ? 1 : 0, flavor: 'small', image: 'i' }))
+  const world = {
+    ...{ clock, silent, closed, crowded, events, agents, generations },
+    heads: () => CLOUDS.filter((cloud) => agents.get(cloud)?.hasHead()),
+    deploy: (cloud: string) => publish(withFormerClouds({ ...newest, definition }, machinesFor(cloud))),
+    receive: (cloud: string) => newest.order && agents.get(cloud)?.accept(newest.order),
+    /** An agent tells the coordinator what was handed over. */
+    async report(cloud: string) {
+      const known = agents.get(cloud)?.deployment()?.failovers ?? []
+      const machines = currentMachines({ ...newest, definition }, known)
+      if (machines !== newest.machines) await publish(machines)
+    },
+    async later(ms = 15_000) {
+      for (let left = ms; left > 0; left -= 5_000) {
+        for (const agent of agents.values()) agent.act()
+        await clock.advance(Math.min(left, 5_000))
+        await Promise.all(coming)
+        coming.clear()
+        await clock.advance(0)
+      }
+      for (const agent of agents.values()) agent.act()
+    },
+    stop() {
+      for (const agent of agents.values()) agent.stop()
+    },
+  }
+  await world.deploy('a')
+  for (const cloud of CLOUDS) await world.receive(cloud)
+  await world.later()
+  return world
+}
+
+const QUOTA = { instances: undefined, cpus: undefined, memoryMiB: undefined }
+
+const WORKER = sampleRecord({ phase: 'joined' })
+
+type World = Awaited<ReturnType<typeof createWorld>>
+
+test('a head that is lost in a full cloud comes back in another one, and the next deployment knows it', async () => {
+  const world = await createWorld()
+  expect(world.heads()).toEqual(['a'])
+  world.closed.add('a').add('b')
+  world.agents.get('a')?.lose()
+  await world.later(25_000)
+  expect(world.heads()).toEqual([])
+  await world.later(25_000)
+  expect(world.heads()).toEqual(['c'])
+  expect(world.events).toEqual([expect.stringMatching(/^a: head goes to c, as it does not start here: the owner of/)])
+  // Whoever has seen nothing of it deploys again.
+  await world.deploy('a')
+  world.closed.clear()
+  for (const cloud of CLOUDS) await world.receive(cloud)
+  await world.later(60_000)
+  expect(world.heads()).toEqual(['c'])
+  await world.report('b')
+  for (const cloud of CLOUDS) await world.receive(cloud)
+  expect(world.agents.get('b')?.deployment()?.failovers).toEqual([])
+  await world.deploy('b')
+  for (const cloud of CLOUDS) await world.receive(cloud)
+  await world.later(60_000)
+  expect(world.heads()).toEqual(['b'])
+  world.stop()
+})
+
+test('a deployment by somebody who does not know where the head is waits until it has left from there', async () => {
+  const world = await createWorld()
+  world.silent.add('b')
+  world.closed.add('a')
+  world.agents.get('a')?.lose()
+  await world.later(60_000)
+  expect(world.heads()).toEqual(['c'])
+  await world.deploy('b')
+  world.silent.clear()
+  world.silent.add('c')
+  for (const cloud of ['a', 'b']) await world.receive(cloud)
+  await world.later(5_000)
+  expect(world.heads()).toEqual(['c'])
+  await world.later(120_000)
+  expect(world.heads()).toEqual(['c'])
+  world.silent.clear()
+  await world.later(30_000)
+  expect(world.heads()).toEqual(['b'])
+  world.stop()
+})
+
+test('a head goes where a worker has to leave for it only if there is no room anywhere', async () => {
+  const world = await createWorld()
+  const loseHead = async () => {
+    const [cloud = ''] = world.heads()
+    world.agents.get(cloud)?.lose()
+    await world.later(60_000)
+    return world.events.splice(0).map((text) => text.split(',')[0])
+  }
+  world.closed.add('a')
+  world.crowded.add('b')
+  expect(await loseHead()).toEqual(['a: head goes to c'])
+  world.closed.add('c')
+  expect(await loseHead()).toEqual(['c: head goes to b'])
+  expect(world.heads()).toEqual([])
+  world.crowded.clear()
+  await world.later()
+  expect(world.heads()).toEqual(['b'])
+  // In its own cloud a worker would leave, too.
+  world.crowded.add('b').add('c')
+  world.closed.delete('c')
+  expect(await loseHead()).toEqual([])
+  world.stop()
+})
+
+/** What may happen, in any order. */
+const STEPS: readonly ((world: World, cloud: string) => unknown)[] = [
+  (world, cloud) => world.agents.get(cloud)?.lose(),
+  (world, cloud) => {
+    world.closed.add(cloud)
+    world.agents.get(cloud)?.lose()
+  },
+  async (world) => {
+    const [cloud = ''] = world.heads()
+    world.closed.add(cloud)
+    world.agents.get(cloud)?.lose()
+    await world.later(60_000)
+  },
+  (world, cloud) => world.closed.delete(cloud),
+  (world, cloud) => world.silent.add(cloud),
+  (world, cloud) => world.silent.delete(cloud),
+  (world, cloud) => world.deploy(cloud),
+  (world, cloud) => world.receive(cloud),
+  (world, cloud) => world.report(cloud),
+  (world, cloud) => world.agents.get(cloud)?.restart(),
+  (world) => world.later(),
+  (world) => world.later(60_000),
+]
+
+test('whatever is lost, closed, silent or deployed anew: never two heads, and one in the end', async () => {
+  const step = fc.tuple(fc.constantFrom(...STEPS), fc.constantFrom(...CLOUDS))
+  await fc.assert(
+    fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 40 }), async (steps) => {
+      const world = await createWorld()
+      for (const [perform, cloud] of steps) {
+        await perform(world, cloud)
+        for (const agent of world.agents.values()) agent.act()
+        expect(world.heads().length).toBeLessThan(2)
+      }
+      world.silent.clear()
+      world.closed.clear()
+      for (const cloud of CLOUDS) await world.receive(cloud)
+      await world.later(120_000)
+      expect(world.heads()).toHaveLength(1)
+      // By its generation, members know the head that counts.
+      expect(world.generations).toEqual([...new Set(world.generations)].toSorted((one, other) => one - other))
+      world.stop()
+    }),
+    { numRuns: 25 },
+  )
+}, 120_000)

@@ -1,0 +1,191 @@
+import { replaceLostMachine, withFormerClouds } from '@muster/clusters/failover/single-instance.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
+import { createNotifier } from '@muster/runtime/async/notifier.ts'
+import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { clusterTag } from '../../src/cloud/instance-name.ts'
+import type { Deployment } from '../../src/deployments/open-deployment.ts'
+import { departureStatus } from '../../src/failover/departure-status.ts'
+import { createFailoverFence } from '../../src/failover/failover-fence.ts'
+import type { SurplusInstance } from '../../src/lifecycle/garbage-collection.ts'
+import type { InstanceRecord } from '../../src/lifecycle/instance-record.ts'
+import type { SendToPeer } from '../../src/mesh/peer-agents.ts'
+import { sampleDeployment } from '../deployments/sample-deployment.ts'
+import { sampleRecord } from '../lifecycle/sample-record.ts'
+
+const CLOUDS = ['a', 'b', 'c']
+const definition: ClusterDefinition = {
+  services: [{ name: 'head', kind: 'singleton' }],
+  clouds: CLOUDS.map((name) => ({ name, agents: [{ peer: name, addresses: [] }] })),
+}
+
+/** Agents of three clouds, which carry out what they may. The test says who hears of what, and who is away. */
+function createWorld() {
+  const clock = createVirtualClock()
+  const silent = new Set<string>()
+  /** They answer, and cannot write down what they are told: a full disk. */
+  const full = new Set<string>()
+  const events: string[] = []
+  let newest: Deployment = sampleDeployment({ definition, revision: 0, cloud: '' })
+  const orders = new Map<number, Deployment>()
+
+  const createAgent = (cloud: string) => {
+    const facts = new Map<string, unknown>()
+    const changed = createNotifier()
+    let deployment: Deployment | undefined
+    let record: InstanceRecord | undefined
+    const state = () => ({ orphans: new Map(), records: new Map(record === undefined ? [] : [[record.name, record]]) })
+    const all = () => new Map(deployment === undefined ? [] : [[deployment.cluster, deployment]])
+    const apply = (revision: number) => {
+      const order = orders.get(revision)
+      if (order === undefined || order.revision <= (deployment?.revision ?? 0)) return
+      deployment = { ...order, cloud }
+      changed.notify()
+    }
+    const run = () => {
+      const stop = new AbortController()
+      const failoverFence = createFailoverFence({
+        ...{ clock, changed, sendToPeer },
+        journal: {
+          factOf: (name) => facts.get(name),
+          factNames: () => [...facts.keys()],
+          saveFact: (name, value) => void facts.set(name, structuredClone(value)),
+          removeFact: (name) => void facts.delete(name),
+        },
+        deployments: { all, rawRequestOf: () => deployment && ({ revision: deployment.revision } as never) },
+        events: { add: ({ text }) => void events.push(`${cloud}: ${text}`) },
+      })
+      void failoverFence.service.run({ signal: stop.signal, ready: () => undefined })
+      return { failoverFence, stop: () => stop.abort() }
+    }
+    let running = run()
+    return {
+      apply,
+      state,
+      deployment: () => deployment,
+      hasHead: () => record !== undefined,
+      /** What its keeper would do now. */
+      act() {
+        const own = deployment?.machines.find((one) => one.cloud === cloud)
+        const isDesired = (own?.count ?? 0) > 0
+        if (!isDesired) record = undefined
+        else if (deployment && running.failoverFence.whySuspended(deployment, 'head') === undefined) {
+          record ??= sampleRecord({ cluster: deployment.cluster, slot: { service: 'head', cloud } })
+        }
+      },
+      restart() {
+        running.stop()
+        running = run()
+      },
+      stop: () => running.stop(),
+    }
+  }
+
+  const sendToPeer: SendToPeer = async (_cluster, { peer }, request) => {
+    const agent = agents.get(peer)
+    const deployment = agent?.deployment()
+    if (agent === undefined || deployment === undefined || silent.has(peer)) return undefined
+    if (request.type === 'deployment' && !full.has(peer)) agent.apply(request.order.revision)
+    return request.type === 'left' ? (departureStatus(deployment, request, agent.state()) as never) : undefined
+  }
+  const agents = new Map(CLOUDS.map((cloud) => [cloud, createAgent(cloud)]))
+
+  const publish = (machines: readonly DeployedMachines[]) => {
+    newest = { ...newest, revision: newest.revision + 1, machines }
+    orders.set(newest.revision, newest)
+  }
+  const machinesFor = (cloud: string) =>
+    CLOUDS.map((name) => ({ service: 'head', cloud: name, count: name === cloud ? 1 : 0, flavor: 'f', image: 'i' }))
+  return {
+    ...{ clock, silent, full, events, agents },
+    deploy: (cloud: string) => publish(withFormerClouds(newest, machinesFor(cloud))),
+    replace: () => publish(replaceLostMachine(newest, { service: 'head' })),
+    receive: (cloud: string) => agents.get(cloud)?.apply(newest.revision),
+    heads: () => CLOUDS.filter((cloud) => agents.get(cloud)?.hasHead()),
+    desiredCount: () => newest.machines.filter(({ count }) => count > 0).map(({ cloud }) => cloud),
+    async later(ms = 15_000) {
+      for (const agent of agents.values()) agent.act()
+      await clock.advance(ms)
+      for (const agent of agents.values()) agent.act()
+    },
+  }
+}
+
+type World = ReturnType<typeof createWorld>
+
+/** What may happen, in any order. */
+const STEPS: readonly ((world: World, cloud: string) => unknown)[] = [
+  (world, cloud) => world.deploy(cloud),
+  (world, cloud) => {
+    world.deploy(cloud)
+    world.receive(cloud)
+  },
+  (world, cloud) => world.receive(cloud),
+  (world, cloud) => world.silent.add(cloud),
+  (world, cloud) => world.silent.delete(cloud),
+  (world, cloud) => world.full.add(cloud),
+  (world, cloud) => world.full.delete(cloud),
+  (world, cloud) => world.agents.get(cloud)?.restart(),
+  (world) => world.later(),
+]
+
+test('whoever hears of what, is away or starts again: never two heads, and one in the end', async () => {
+  const step = fc.tuple(fc.constantFrom(...STEPS), fc.constantFrom(...CLOUDS))
+  await fc.assert(
+    fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 40 }), async (steps) => {
+      const world = createWorld()
+      world.deploy('a')
+      world.receive('a')
+      for (const [perform, cloud] of steps) {
+        await perform(world, cloud)
+        for (const agent of world.agents.values()) agent.act()
+        expect(world.heads().length).toBeLessThan(2)
+      }
+      world.silent.clear()
+      world.full.clear()
+      for (const name of CLOUDS) world.receive(name)
+      for (let round = 0; round < 4; round += 1) await world.later()
+      expect(world.heads()).toEqual(world.desiredCount())
+      for (const agent of world.agents.values()) agent.stop()
+    }),
+    { numRuns: 150 },
+  )
+}, 60_000)
+
+test('while the former agent is silent, the owner is told once, and his word counts', async () => {
+  const world = createWorld()
+  world.deploy('a')
+  for (const name of CLOUDS) world.receive(name)
+  await world.later()
+  expect(world.heads()).toEqual(['a'])
+  world.silent.add('a')
+  world.deploy('b')
+  world.receive('b')
+  await world.later(50_000)
+  expect(world.events).toEqual([])
+  await world.later(300_000)
+  expect(world.events).toEqual([expect.stringMatching(/^b: head does not start here: the agent of a does not answer/)])
+  expect(world.heads()).toEqual(['a'])
+  world.replace()
+  world.receive('b')
+  await world.later()
+  expect(world.heads()).toEqual(['a', 'b'])
+  world.silent.clear()
+  await world.later()
+  await world.later()
+  expect(world.heads()).toEqual(['b'])
+  for (const agent of world.agents.values()) agent.stop()
+})
+
+test('after a lost journal a service has left only when no machine of the former agent is there', () => {
+  const deployment = sampleDeployment({ definition, revision: 2, cloud: 'a', machines: [] })
+  const request = { type: 'left', cluster: deployment.cluster, service: 'head', revision: 2, amendment: 0 } as const
+  const isLeft = (machines: readonly SurplusInstance[]) => {
+    const former = new Map([[clusterTag(deployment.cluster), { machines, generation: 1, since: 0 }]])
+    return departureStatus(deployment, request, { records: new Map(), orphans: former }).isLeft
+  }
+  expect(isLeft([])).toBe(true)
+  expect(isLeft([{ id: 'i-1', name: 'head-1', isEnding: false, createdAt: undefined }])).toBe(false)
+})

@@ -1,0 +1,29 @@
+import { expect, test } from 'vitest'
+import { DRAIN_HEARTBEAT_TIMEOUT_MS, whyDrainTimedOut } from '../../src/health/drain-timeout.ts'
+import { sampleRecord } from '../lifecycle/sample-record.ts'
+
+const RECORD = sampleRecord({ phase: 'draining', since: 1000 })
+const HOUR = 3_600_000
+const after = (ms: number) => ({ lastSeenAt: ms, now: 1000 + ms })
+
+test.each([
+  ['was told a moment ago', { now: 2000 }, undefined],
+  ['never spoke', { now: 1000 + DRAIN_HEARTBEAT_TIMEOUT_MS }, 'it was unreachable for 10 min while draining'],
+  [
+    'could not speak, since the agent was away',
+    { agentSince: 5000, now: 1000 + DRAIN_HEARTBEAT_TIMEOUT_MS },
+    undefined,
+  ],
+  ['still works, and says so', after(23 * HOUR), undefined],
+  ['works for more than a day', after(24 * HOUR), 'it has not finished its work within 24 h'],
+  ['has three days for its work', { ...after(71 * HOUR), service: { drainSeconds: 72 * 3600 } }, undefined],
+  [
+    'has an hour for it',
+    { ...after(HOUR), service: { drainSeconds: 3600 } },
+    'it has not finished its work within 60 min',
+  ],
+])('a machine that %s', (_, some, why) => {
+  const facts = { service: undefined, lastSeenAt: undefined, agentSince: 0, ...some }
+  expect(whyDrainTimedOut(RECORD, facts)?.split(';')[0]).toBe(why)
+  expect(whyDrainTimedOut({ ...RECORD, phase: 'joined' }, facts)).toBeUndefined()
+})

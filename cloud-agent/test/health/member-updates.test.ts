@@ -1,0 +1,77 @@
+import type { MemberView } from '@muster/mesh/mesh.ts'
+import { expect, test } from 'vitest'
+import { memberUpdates } from '../../src/health/member-updates.ts'
+import { createSilenceWatch } from '../../src/health/silence-watch.ts'
+import type { InstanceRecord } from '../../src/lifecycle/instance-record.ts'
+import { sampleRecord } from '../lifecycle/sample-record.ts'
+
+const RECORD = sampleRecord({ slot: { slot: 3, generation: 2 } })
+const { slot: SLOT } = RECORD
+const member = (change: Partial<MemberView>) =>
+  ({ peer: 'peer', slot: SLOT, status: 'alive', address: '10.0.0.7', ...change }) as MemberView
+const isWorker = () => true
+const updatesOf = (record: Partial<InstanceRecord>, one: Partial<MemberView>, silent: readonly string[] = []) =>
+  memberUpdates([member(one)], [{ ...RECORD, ...record }], new Set(silent), isWorker).updates.map(({ event }) => event)
+const JOINED = { type: 'joined', peer: 'peer', address: '10.0.0.7', isWorker: true }
+
+test('a member that holds a place has joined, once', () => {
+  expect(updatesOf({ phase: 'booting', instance: 'vm' }, {})).toEqual([JOINED])
+  const joined = { phase: 'joined', instance: 'vm', peer: 'peer' } as const
+  expect(updatesOf({ ...joined, address: '10.0.0.7' }, {})).toEqual([])
+  expect(updatesOf(joined, { address: undefined })).toEqual([])
+  // It knows its address a moment later.
+  expect(updatesOf(joined, {})).toEqual([JOINED])
+  expect(updatesOf({}, { slot: { ...SLOT, generation: 1 } })).toEqual([])
+})
+
+test('its address is waited for while nobody knows which instance it is', () => {
+  expect(updatesOf({ phase: 'ambiguous' }, { address: undefined })).toEqual([])
+  expect(updatesOf({ phase: 'ambiguous' }, {})).toEqual([JOINED])
+})
+
+test('one that falls silent is looked for at the cloud, once', () => {
+  const joined = { phase: 'joined', instance: 'vm', peer: 'peer', address: '10.0.0.7' } as const
+  expect(updatesOf(joined, { status: 'gone' })).toEqual([{ type: 'unlisted' }])
+  expect(updatesOf(joined, { status: 'gone' }, [RECORD.name])).toEqual([])
+  expect(updatesOf(joined, { status: 'suspect' })).toEqual([])
+})
+
+test('a machine that has joined is heard or not, whether the mesh remembers it or not', () => {
+  const unreachable = (members: readonly MemberView[], phase: InstanceRecord['phase'] = 'joined') =>
+    memberUpdates(members, [{ ...RECORD, phase, peer: 'peer' }], new Set(), isWorker).unreachable
+  expect(unreachable([member({})])).toEqual([])
+  const coordinator = member({ peer: 'coordinator' })
+  expect(unreachable([member({ status: 'gone' }), coordinator])).toEqual([RECORD.name])
+  expect(unreachable([coordinator])).toEqual([RECORD.name])
+  expect(unreachable([coordinator], 'draining')).toEqual([])
+})
+
+test('its silence is doubted while the mesh only suspects it, or hears nobody at all', () => {
+  const missed = (...members: readonly MemberView[]) => {
+    const all = [member({ peer: 'self', isSelf: true }), ...members]
+    const { unreachable, suspected } = memberUpdates(
+      all,
+      [{ ...RECORD, phase: 'joined', peer: 'peer' }],
+      new Set(),
+      isWorker,
+    )
+    return { unreachable, suspected }
+  }
+  const suspected = { unreachable: [], suspected: [RECORD.name] }
+  expect(missed(member({ status: 'suspect' }), member({ peer: 'coordinator' }))).toEqual(suspected)
+  expect(missed(member({ status: 'gone' }))).toEqual(suspected)
+  expect(missed(member({ status: 'gone' }), member({ peer: 'far', status: 'suspect' }))).toEqual(suspected)
+})
+
+test('silence counts from its begin, and anew when the agent itself was asleep', () => {
+  const watch = createSilenceWatch()
+  const silenceOf = (unreachable: readonly string[], now: number) => watch({ unreachable, suspected: [] }, now).silent
+  expect(silenceOf(['a'], 1_000)).toEqual(new Map([['a', 1_000]]))
+  const later = new Map([
+    ['a', 1_000],
+    ['b', 11_000],
+  ])
+  expect(silenceOf(['a', 'b'], 11_000)).toEqual(later)
+  expect(silenceOf(['b'], 21_000)).toEqual(new Map([['b', 11_000]]))
+  expect(silenceOf(['b'], 3_600_000)).toEqual(new Map([['b', 3_600_000]]))
+})

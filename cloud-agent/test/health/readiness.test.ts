@@ -1,0 +1,64 @@
+import type { Endpoint, MemberView } from '@muster/mesh/mesh.ts'
+import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
+import { describe, expect, test } from 'vitest'
+import type { Deployment } from '../../src/deployments/open-deployment.ts'
+import { isServiceReady, type MemberFacts } from '../../src/health/readiness.ts'
+import { sampleDeployment } from '../deployments/sample-deployment.ts'
+import { machines } from '../deployments/signed-deployment.ts'
+
+const PROBED: Partial<ClusterService> = { provides: [{ name: 'http', port: 80, probe: { type: 'tcp' } }] }
+
+function deploymentOf(service: Partial<ClusterService>, counts: Readonly<Record<string, number>>): Deployment {
+  return sampleDeployment({
+    definition: { services: [{ name: 'proxy', kind: 'per-cloud', ...service }], clouds: [] },
+    machines: Object.entries(counts).map(([cloud, count]) => machines('proxy', count, cloud)),
+  })
+}
+
+const response = (cloud: string, health: Endpoint['health'], status: Endpoint['status'] = 'alive') => ({
+  cloud,
+  health,
+  status,
+})
+const member = (peer: string, cloud = 'here', status: MemberView['status'] = 'alive') =>
+  ({ peer, status, slot: { service: 'proxy', cloud, slot: 0, generation: 1 } }) as MemberView
+const factsOf = (facts: Partial<MemberFacts>): MemberFacts => ({
+  members: [],
+  resolve: () => [],
+  isUnfinished: () => false,
+  ...facts,
+})
+
+describe('a service with probes', () => {
+  const isReady = (counts: Record<string, number>, ...responses: ReturnType<typeof response>[]) =>
+    isServiceReady(deploymentOf(PROBED, counts), 'proxy', factsOf({ resolve: () => responses }))
+
+  test('is ready when as many as wanted in this cloud state that they pass', () => {
+    expect(isReady({ here: 2 }, response('here', 'passing'), response('there', 'passing'))).toBe(false)
+    expect(isReady({ here: 2 }, response('here', 'passing'), response('here', 'unknown'))).toBe(false)
+    expect(isReady({ here: 2 }, response('here', 'passing'), response('here', 'passing', 'gone'))).toBe(false)
+    expect(isReady({ here: 2 }, response('here', 'passing'), response('here', 'passing', 'suspect'))).toBe(true)
+  })
+
+  test('a singleton may be in another cloud', () => {
+    const deployment = deploymentOf({ ...PROBED, kind: 'singleton' }, { there: 1 })
+    const resolve = () => [response('there', 'passing')]
+    expect(isServiceReady(deployment, 'proxy', factsOf({ resolve }))).toBe(true)
+    expect(isServiceReady(deployment, 'proxy', factsOf({}))).toBe(false)
+  })
+})
+
+test('without probes its machines have to be there, with their context applied', () => {
+  const members = [member('a')]
+  const isUnfinished = () => true
+  const ready = (service: Partial<ClusterService>, facts: Partial<MemberFacts>) =>
+    isServiceReady(deploymentOf(service, { here: 1 }), 'proxy', factsOf(facts))
+  expect(ready({ context: 'proxy@1' }, { members })).toBe(true)
+  expect(ready({ context: 'proxy@1' }, { members, isUnfinished })).toBe(false)
+  expect(ready({}, { members, isUnfinished })).toBe(true)
+  expect(ready({}, { members: [member('a', 'here', 'left')] })).toBe(false)
+})
+
+test('a service that the definition does not have is never ready', () => {
+  expect(isServiceReady(deploymentOf({}, { here: 1 }), 'other', factsOf({ members: [member('a')] }))).toBe(false)
+})

@@ -1,0 +1,111 @@
+import { expect, test } from 'vitest'
+import { problemsOf } from '../../simulator/chaos-run.ts'
+import type { MissingProtection } from '../../simulator/missing-protection.ts'
+import { World } from '../../simulator/world.ts'
+
+/** Of 10,000 in `npm run bench -- lifecycle`. */
+const SEEDS = 200
+const RELIABLE = { lostResponses: 0, refusals: 0, listDelayMs: 0, omissions: 0, badBoots: 0 }
+/** One hour in steps of 5 s. */
+const HOUR = 720
+const MINUTE = HOUR / 60
+
+test('an honest cloud gives what is wanted, the head first, and nothing else', () => {
+  const world = new World(1, RELIABLE)
+  world.desired(8)
+  world.run(HOUR / 3)
+  expect([world.serving('head'), world.serving('worker')]).toEqual([1, 8])
+  expect(world.cloud.machines.size).toBe(9)
+  world.desired(2)
+  world.run(HOUR / 6)
+  expect([world.serving('worker'), world.cloud.living(world.now).length]).toEqual([2, 3])
+  world.desired(0)
+  world.run(HOUR / 6)
+  expect([world.state.records.size, world.cloud.living(world.now).length]).toEqual([0, 0])
+})
+
+test(`whatever a cloud loses or hides and whenever the agent dies, the end is what was wanted (${SEEDS} seeds)`, () => {
+  for (let seed = 0; seed < SEEDS; seed += 1) expect(problemsOf(seed), `seed ${seed}`).toEqual([])
+})
+
+test('a silent machine is replaced after three minutes and deleted after ten, the only one of its kind in turn', () => {
+  const world = new World(2, RELIABLE)
+  world.desired(8)
+  world.run(HOUR / 3)
+  const silent = [...world.state.records.values()].filter(({ slot }) => slot.slot === 0)
+  for (const { name } of silent) world.mute(Infinity, name)
+  const zeros = () =>
+    Array.from(world.state.records.values(), ({ slot }) => slot)
+      .filter(({ slot }) => slot === 0)
+      .map(({ service, generation }) => `${service} ${generation}`)
+  world.run(MINUTE * 4)
+  expect(zeros()).toEqual(['head 1', 'worker 1', 'worker 2'])
+  world.run(MINUTE * 8)
+  expect(zeros()).toEqual(['worker 2', 'head 2'])
+  world.run(HOUR / 3)
+  expect([world.serving('head'), world.serving('worker'), world.violations]).toEqual([1, 8, []])
+  expect(world.cloud.living(world.now)).toHaveLength(9)
+})
+
+test('an agent that hears nobody any more does nothing, and goes on when it hears them again', () => {
+  const world = new World(2, RELIABLE)
+  world.desired(8)
+  world.run(HOUR / 3)
+  const before = new Set(world.state.records.keys())
+  world.isCutOff = true
+  world.run(HOUR)
+  expect(world.state.alarm?.reason).toBe('many-silent')
+  expect(new Set(world.state.records.keys())).toEqual(before)
+  world.isCutOff = false
+  world.desired(9)
+  world.run(HOUR / 3)
+  expect([world.state.alarm, world.serving('worker')]).toEqual([undefined, 9])
+  expect(before.isSubsetOf(new Set(world.state.records.keys()))).toBe(true)
+})
+
+test('two agents with one key stop making and ending machines; else they would fight over them', () => {
+  const machinesAfter = (isNoticed: boolean) => {
+    const one = new World(1, RELIABLE)
+    one.desired(4)
+    one.run(HOUR / 3)
+    const agents = [one, new World(3, RELIABLE, undefined, one)]
+    for (const agent of agents) {
+      if (isNoticed) agent.noticeDuplicateAgent()
+      agent.desired(8)
+    }
+    for (let step = 0; step < HOUR / 6; step += 1) for (const agent of agents) agent.run(1)
+    return one.cloud.machines.size
+  }
+  expect(machinesAfter(true)).toBe(5)
+  expect(machinesAfter(false)).toBeGreaterThan(9)
+})
+
+test('steps in which an agent would hear nothing new are left out, and nothing else becomes of it', () => {
+  const runOf = (isAlwaysStepped: boolean) => {
+    const world = new World(4, {
+      lostResponses: 0.3,
+      refusals: 0.1,
+      listDelayMs: 240_000,
+      omissions: 0.1,
+      badBoots: 0.1,
+    })
+    for (const workers of [6, 2, 7, 0, 3]) {
+      world.desired(workers)
+      for (let step = 0; step < HOUR / 4; step += 1) {
+        // Other wishes, though they say the same.
+        if (isAlwaysStepped) world.desired(workers)
+        world.run(1, 0.1)
+      }
+    }
+    return [world.state, [...world.cloud.machines.values()], world.deaths, world.random.integer(1000)]
+  }
+  expect(runOf(false)).toEqual(runOf(true))
+})
+
+test.each<MissingProtection>(['journal', 'lock', 'by-id'])(
+  'without the protection "%s" it would go wrong',
+  (missing) => {
+    const seeds = Array.from({ length: SEEDS }, (_, seed) => seed)
+    expect(seeds.some((seed) => problemsOf(seed, missing).length > 0)).toBe(true)
+  },
+)

@@ -1,0 +1,251 @@
+import type { Slot } from '@muster/mesh/mesh.ts'
+import { describe, expect, test } from 'vitest'
+import { clusterTag, instanceName } from '../../src/cloud/instance-name.ts'
+import { type AgentState, EMPTY_STATE, nextState, type StateEvent } from '../../src/lifecycle/agent-state.ts'
+import { type InstanceRecord, terminationOf } from '../../src/lifecycle/instance-record.ts'
+import { DEFAULT_LIMITS } from '../../src/lifecycle/limits.ts'
+import { nextRecord, type RecordEvent } from '../../src/lifecycle/next-record.ts'
+import { SAMPLE_SERVICE, sampleRecord } from './sample-record.ts'
+
+const RULES = {
+  now: 1000,
+  randomness: 0,
+  bootTimeoutMs: 900_000,
+  livenessTimeoutMs: 180_000,
+  isCreateRepeatable: true,
+  agent: 'me',
+  limits: DEFAULT_LIMITS,
+}
+
+const INSTANCE = {
+  id: 'vm',
+  tags: undefined,
+  state: 'running',
+  failure: undefined,
+  addresses: [],
+  createdAt: 0,
+} as const
+
+test('a machine that is to go is asked again in time, however often it is listed', () => {
+  const termination = terminationOf('scale-down')
+  const record = sampleRecord({ phase: 'deleting', instance: 'vm', termination, dueAt: 5000, tries: 4 })
+  const rules = { ...RULES, now: 4000 }
+  const listed = nextRecord(record, { type: 'seen', instance: INSTANCE }, rules).record
+  expect(nextRecord(listed, { type: 'due' }, { ...rules, now: 5000 }).effects).toEqual(['delete'])
+})
+
+test('a list that shows nothing new changes no place, so that none is written to the disk again', () => {
+  const record = sampleRecord({ phase: 'joined', peer: 'a', instance: 'vm' })
+  const state = { ...EMPTY_STATE, records: new Map([[record.name, record]]) }
+  const instance = { ...INSTANCE, tags: { name: record.name, agent: RULES.agent } }
+  const step = nextState(state, { type: 'listed', instances: [instance] }, RULES)
+  expect(step.changes).toEqual([])
+  expect(step.state.records).toBe(state.records)
+})
+
+/** Scopes that wait after the cloud has shown the machine of a place as broken. */
+function backoffsAfterFailure(record: Partial<InstanceRecord>): readonly string[] {
+  const broken = sampleRecord({ instance: 'vm', ...record })
+  const failure = { code: 'unavailable', message: 'its host has died' } as const
+  const instance = { ...INSTANCE, state: 'failed', failure } as const
+  const event: StateEvent = { type: 'record', update: { record: broken.name, event: { type: 'seen', instance } } }
+  const { state } = nextState({ ...EMPTY_STATE, records: new Map([[broken.name, broken]]) }, event, RULES)
+  expect(state.records.get(broken.name)?.phase).toBe('deleting')
+  return [...state.backoffs.keys()]
+}
+
+test('a machine that breaks on its way makes others wait; one that had worked is replaced at once', () => {
+  expect(backoffsAfterFailure({ phase: 'booting' })).toEqual(['cloud'])
+  expect(backoffsAfterFailure({ phase: 'joined', peer: 'peer' })).toEqual([])
+})
+
+test('in a full account, a silent machine makes room for the next one at once', () => {
+  const [silent, reachable] = [0, 1].map((slot) =>
+    sampleRecord({ slot: { slot }, phase: 'joined', peer: 'a', instance: 'vm' }),
+  )
+  const backoff = { since: 0, until: 900_000, failures: 1, code: 'quota', message: 'full' } as const
+  const records = new Map(
+    [silent, reachable].flatMap((record) => (record === undefined ? [] : [[record.name, record] as const])),
+  )
+  const name = silent?.name ?? ''
+  const rules = { ...RULES, now: 200_000 }
+  const receive = (backoffs: AgentState['backoffs']) =>
+    nextState(
+      { ...EMPTY_STATE, records, backoffs },
+      { type: 'silence', silent: new Map([[name, 10_000]]), suspected: new Map() },
+      rules,
+    ).state
+  expect(receive(new Map()).records.get(name)?.phase).toBe('joined')
+  const full = receive(new Map([['quota', backoff]]))
+  expect(full.records.get(name)?.phase).toBe('deleting')
+  const gone: StateEvent = {
+    type: 'record',
+    update: { record: name, event: { type: 'confirmed-gone', instance: 'vm' } },
+  }
+  expect(nextState(full, gone, rules).state.backoffs.get('quota')?.until).toBe(rules.now)
+})
+
+/** An agent with ten members that is told at each minute how many of them it has missed since the begin. */
+function afterSilence(minutes: readonly (readonly [minute: number, silent: number, suspected: number])[]) {
+  const members = Array.from({ length: 10 }, (_, slot) =>
+    sampleRecord({ slot: { slot }, phase: 'joined', peer: `peer ${slot}`, instance: `vm ${slot}` }),
+  )
+  const since = (from: number, count: number) => new Map(members.slice(from, from + count).map(({ name }) => [name, 0]))
+  let state: AgentState = { ...EMPTY_STATE, records: new Map(members.map((record) => [record.name, record])) }
+  for (const [minute, silent, suspected] of minutes) {
+    const event = { type: 'silence', silent: since(0, silent), suspected: since(silent, suspected) } as const
+    state = nextState(state, event, { ...RULES, now: minute * 60_000 }).state
+  }
+  return [state.alarm?.reason, [...state.records.values()].filter(({ phase }) => phase === 'deleting').length]
+}
+
+test('machines that the mesh only suspects count for the alarm, and are never ended for it', () => {
+  expect(afterSilence([[15, 1, 0]])).toEqual([undefined, 1])
+  expect(afterSilence([[15, 1, 9]])).toEqual(['many-silent', 0])
+  expect(afterSilence([[15, 0, 3]])).toEqual([undefined, 0])
+})
+
+test('after an alarm, machines have their whole time to be heard again', () => {
+  const comeBack = [
+    [2, 10, 0],
+    [15, 10, 0],
+    [16, 3, 0],
+    [25, 3, 0],
+  ] as const
+  expect(afterSilence(comeBack)).toEqual([undefined, 0])
+  expect(afterSilence([...comeBack, [26, 3, 0]])).toEqual([undefined, 3])
+})
+
+/** Follows events in order, and gives what is deleted without a place. */
+function follow(events: readonly StateEvent[], from: AgentState = EMPTY_STATE) {
+  let state = from
+  const removed: string[] = []
+  const reported: string[] = []
+  for (const event of events) {
+    const step = nextState(state, event, RULES)
+    state = step.state
+    for (const effect of step.effects) if (effect.type === 'delete-surplus') removed.push(effect.instance)
+    for (const effect of step.effects) if (effect.type === 'report-strays') reported.push(...effect.instances)
+  }
+  return { state, removed, reported }
+}
+
+/** Machines as an agent without its journal finds them, by the name of their place. */
+function found(cluster: string, slots: readonly Partial<Slot>[]) {
+  return slots.map((slot, index) => {
+    const at = { service: 'worker', cloud: 'here', slot: 0, generation: 7, ...slot }
+    return { ...INSTANCE, id: `${cluster} ${index}`, tags: { name: instanceName(cluster, at), agent: 'me' } }
+  })
+}
+const desiredFor = (cluster: string, count: number): StateEvent => ({
+  type: 'desired-state',
+  desired: { cluster, cloud: 'here', services: [{ ...SAMPLE_SERVICE, count }], drained: new Set<string>() },
+  facts: { isReady: () => true },
+})
+
+test('an agent that has lost its journal takes over the machines of clusters that are deployed, and touches no others', () => {
+  const instances = [...found('clu_a', [{}, { slot: 3, generation: 2 }, { service: 'gone' }]), ...found('clu_b', [{}])]
+  const listed = { type: 'listed', instances } as const
+  const first = follow([listed, { type: 'deployed', cluster: 'clu_a' }, listed])
+  expect([first.removed, first.state.records.size]).toEqual([[], 0])
+  const second = follow([desiredFor('clu_a', 2), desiredFor('clu_a', 2)], first.state)
+  expect([second.reported, second.removed]).toEqual([['clu_a 2'], []])
+  const records = [...second.state.records.values()]
+  expect(records.map(({ instance, phase, slot }) => [instance, phase, slot.slot, slot.generation])).toEqual([
+    ['clu_a 0', 'joined', 0, 7],
+    ['clu_a 1', 'joined', 3, 2],
+  ])
+  // Only what its owner was told of is deleted.
+  const third = follow([listed, desiredFor('clu_a', 3)], second.state)
+  expect([third.removed, third.state.records.size]).toEqual([['clu_a 2'], 3])
+  // The word that the other one is over is as good as a deployment.
+  expect(follow([{ type: 'ended', cluster: 'clu_b' }, listed], third.state).removed).toContain('clu_b 0')
+})
+
+test('a machine that was found finishes its work before it goes, though its member was not known yet', () => {
+  const listed = { type: 'listed', instances: found('clu_a', [{}]) } as const
+  const { state } = follow([listed, desiredFor('clu_a', 1), desiredFor('clu_a', 0)])
+  const [record] = state.records.values()
+  expect(record).toMatchObject({ phase: 'draining', peer: undefined })
+  const joined = { type: 'joined', peer: 'peer', address: undefined, isWorker: true } as const
+  expect(record && nextRecord(record, joined, RULES)).toMatchObject({
+    record: { phase: 'draining', peer: 'peer' },
+    effects: ['drain'],
+  })
+})
+
+test('the cloud is asked at once for the addresses of a machine to which people log in, and not for those of each worker', () => {
+  const record = sampleRecord({ phase: 'booting', instance: 'vm' })
+  const joined = { type: 'joined', peer: 'peer', address: undefined } as const
+  expect(nextRecord(record, { ...joined, isWorker: false }, RULES).effects).toEqual(['get'])
+  expect(nextRecord(record, { ...joined, isWorker: true }, RULES).effects).toEqual([])
+})
+
+test('a cloud that lists its machines takes the credentials again, whatever it has refused before', () => {
+  const backoff = { since: 0, until: 3_600_000, failures: 1, message: '' } as const
+  const backoffs = new Map([
+    ['cloud', { ...backoff, code: 'auth' }],
+    ['quota', { ...backoff, code: 'quota' }],
+  ] as const)
+  const { state } = follow([{ type: 'listed', instances: [] }], { ...EMPTY_STATE, backoffs })
+  expect([...state.backoffs.keys()]).toEqual(['quota'])
+})
+
+describe('of two machines for one place', () => {
+  const joined = sampleRecord({
+    phase: 'joined',
+    peer: 'peer',
+    instance: 'vm-1',
+    address: '10.0.0.2',
+    requestedAt: -600_000,
+  })
+  const tags = { name: joined.name, agent: 'me' }
+  const machine = (number: number) => ({ ...INSTANCE, id: `vm-${number}`, tags, addresses: [`10.0.0.${number}`] })
+  const listed = { type: 'listed', instances: [machine(1), machine(2)] } as const
+  const deployed = new Set([clusterTag(joined.cluster)])
+  const from = { ...EMPTY_STATE, deployed, records: new Map([[joined.name, joined]]) }
+  const unlisted = [1, 2, 3, 4].map((slot) => ({ ...joined, name: `place-${slot}`, instance: `unlisted-${slot}` }))
+  const crowded = { ...from, records: new Map([joined, ...unlisted].map((record) => [record.name, record])) }
+
+  test('the member stays, though the journal has found the other one first; one list is enough', () => {
+    const { state, removed } = follow([listed], from)
+    expect([state.records.get(joined.name)?.instance, removed]).toEqual(['vm-2', ['vm-1']])
+  })
+
+  test.each<RecordEvent>([
+    { type: 'seen', instance: { ...machine(1), state: 'ending' } },
+    { type: 'confirmed-gone', instance: 'vm-1' },
+  ])('the member goes on after the late answer $type about the other one', (event) => {
+    const { state } = follow([listed, { type: 'record', update: { record: joined.name, event } }], from)
+    expect(state.records.get(joined.name)).toMatchObject({ instance: 'vm-2', phase: 'joined' })
+  })
+
+  test('one goes also while the list leaves out many others, and nothing else does', () => {
+    const stray = {
+      ...machine(3),
+      tags: { name: instanceName(joined.cluster, { ...joined.slot, slot: 9 }), agent: 'me' },
+    }
+    const { state, removed } = follow([{ ...listed, instances: [...listed.instances, stray] }], crowded)
+    expect(state.alarm?.reason).toBe('many-missing')
+    expect([state.records.get(joined.name)?.instance, removed]).toEqual(['vm-2', ['vm-1']])
+  })
+
+  test('both stay while such a list does not tell which one the member is', () => {
+    const instances = listed.instances.map((instance) => ({ ...instance, addresses: [] }))
+    expect(follow([{ ...listed, instances }], crowded).removed).toEqual([])
+  })
+
+  test.each(['other-account', 'other-agent'] as const)('both stay during the alarm %s', (reason) => {
+    const alarm = { reason, since: 0 }
+    expect([from, crowded].flatMap((state) => follow([listed], { ...state, alarm }).removed)).toEqual([])
+  })
+})
+
+test('generations of a cluster that has ended are forgotten', () => {
+  const generations = new Map([
+    ['clu_a/worker/0', 3],
+    ['clu_b/worker/0', 2],
+  ])
+  const { state } = follow([{ type: 'ended', cluster: 'clu_a' }], { ...EMPTY_STATE, generations })
+  expect([...state.generations.keys()]).toEqual(['clu_b/worker/0'])
+})

@@ -1,0 +1,61 @@
+import { expect, test } from 'vitest'
+import {
+  type Backoffs,
+  backOffAfter,
+  backoffOf,
+  type LaunchKey,
+  resumeCreated,
+  resumeRepaired,
+} from '../../src/lifecycle/backoffs.ts'
+
+test.each([
+  ['not-admitted', false],
+  ['unavailable', true],
+] as const)('after "%s", machines of another cluster wait: %s', (code, isWaiting) => {
+  const failed = { service: 'a/worker', flavor: 'small' }
+  const backoffs = backOffAfter(new Map(), { ...failed, code, message: '' }, 0, 0.5)
+  expect(backoffOf(backoffs, failed, new Set(), 1)).toBeDefined()
+  expect(backoffOf(backoffs, { ...failed, service: 'b/worker' }, new Set(), 1) !== undefined).toBe(isWaiting)
+})
+
+test('what waits for people is tried again once they may have set it right; what waits for the cloud is not', () => {
+  const launchKey = { service: 'a/worker', flavor: 'small', message: '' }
+  const codes = ['auth', 'quota', 'invalid', 'not-joined', 'capacity', 'throttled'] as const
+  const left = codes.filter((code) => resumeRepaired(backOffAfter(new Map(), { ...launchKey, code }, 0, 0.5)).size > 0)
+  expect(left).toEqual(['capacity', 'throttled'])
+})
+
+test('spot machines that cannot be had keep no ordinary ones waiting, and the other way round', () => {
+  const [ordinary, spot] = [false, true].map((isSpot) => ({ service: 'a/worker', flavor: 'small', isSpot })) as [
+    LaunchKey,
+    LaunchKey,
+  ]
+  for (const code of ['capacity', 'quota'] as const) {
+    for (const [refused, other] of [
+      [ordinary, spot],
+      [spot, ordinary],
+    ] as const) {
+      const backoffs = backOffAfter(new Map(), { ...refused, code, message: '' }, 0, 0.5)
+      expect(backoffOf(backoffs, refused, new Set(), 1)).toBeDefined()
+      expect(backoffOf(backoffs, other, new Set(), 1)).toBeUndefined()
+      expect(resumeCreated(backoffs, refused, 1).size).toBe(0)
+    }
+  }
+})
+
+const WORKER = { service: 'a/worker', flavor: 'small' }
+const FULL = { ...WORKER, code: 'quota', message: '' } as const
+
+test('requests that fail together count as one; the pause doubles when the next try fails', () => {
+  const after = (...times: readonly number[]) =>
+    times.reduce((backoffs, now) => backOffAfter(backoffs, FULL, now, 0.5), new Map() as Backoffs).get('quota')?.until
+  expect(after(0, 0, 200, 900)).toBe(180_000)
+  expect(after(0, 0, 180_000)).toBe(180_000 + 360_000)
+})
+
+test('a machine that was asked for before the cloud was full does not end the pause', () => {
+  const full = backOffAfter(new Map(), FULL, 5_000, 0.5)
+  expect([4_000, 5_000, 5_001].map((requestedAt) => resumeCreated(full, WORKER, requestedAt).size)).toEqual([1, 1, 0])
+  const down = backOffAfter(new Map(), { ...FULL, code: 'unavailable' }, 5_000, 0.5)
+  expect(resumeCreated(down, WORKER, 4_000).size).toBe(0)
+})

@@ -1,0 +1,119 @@
+import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
+import { describe, expect, test } from 'vitest'
+import { type AgentState, EMPTY_STATE, nextState, type StateEvent } from '../../src/lifecycle/agent-state.ts'
+import { type InstanceRecord, terminationOf } from '../../src/lifecycle/instance-record.ts'
+import { type Allowance, type CloudLimits, DEFAULT_LIMITS, NO_LIMIT } from '../../src/lifecycle/limits.ts'
+import { moneySpent } from '../../src/lifecycle/monthly-spending.ts'
+import { usageOf } from '../../src/lifecycle/usage.ts'
+import { whyPending } from '../../src/lifecycle/why-pending.ts'
+import { SAMPLE_CLUSTER, SAMPLE_SIZE, sampleRecord } from './sample-record.ts'
+
+const HOUR = 60 * 60_000
+const NOW = Date.parse('2026-01-31T12:00:00Z')
+const SIZE = { ...SAMPLE_SIZE, price: { amount: 2, currency: 'EUR' } }
+
+const stateOf = (...records: readonly InstanceRecord[]): AgentState => ({
+  ...EMPTY_STATE,
+  orphans: new Map(),
+  records: new Map(records.map((record) => [record.name, record])),
+})
+
+/** A machine that has worked for some hours. */
+const worked = (slot: number, hours: number, change: Partial<Omit<InstanceRecord, 'slot'>> = {}) =>
+  sampleRecord({
+    slot: { slot },
+    phase: 'joined',
+    instance: `vm-${slot}`,
+    requestedAt: NOW - hours * HOUR,
+    size: SIZE,
+    ...change,
+  })
+
+/** The clusters of alice with limits of their own; all others belong to the owner of the cloud. */
+const limitsOf = (allowance: Partial<Allowance> | undefined): CloudLimits => ({
+  ...DEFAULT_LIMITS,
+  userOf: (cluster) =>
+    cluster === SAMPLE_CLUSTER
+      ? { account: 'alice', allowance: allowance && { ...NO_LIMIT, ...allowance } }
+      : { account: 'bob', allowance: NO_LIMIT },
+})
+
+const why = (state: AgentState, limits: CloudLimits, next = sampleRecord({ slot: { slot: 9 }, size: SIZE })) =>
+  whyPending(state, usageOf(state, NOW, limits.userOf), next, { limits, now: NOW })
+
+describe('limits of one account', () => {
+  const state = stateOf(worked(0, 1), worked(1, 1, { cluster: 'clu_of_bob' }))
+
+  test.each([
+    [{ machines: 1 }, 'the owner of this cloud allows you 1 machine'],
+    [{ cpus: 3 }, 'the owner of this cloud allows you 3 CPUs'],
+    [{ memoryMiB: 2047 }, 'the owner of this cloud allows you 2 GiB of memory'],
+    [
+      { moneyPerMonth: { amount: 2, currency: 'EUR' } },
+      'the owner of this cloud allows you 2.00 EUR a month, and that limit has been reached',
+    ],
+    [{ moneyPerMonth: { amount: 9, currency: 'USD' } }, 'the price of small in USD is not known'],
+    [undefined, 'the owner of this cloud has revoked your access'],
+  ] as const)('%j keep its next machine waiting', (allowance, message) => {
+    expect(why(state, limitsOf(allowance))).toContain(message)
+  })
+
+  test('count its own machines, and no others', () => {
+    const enough = { machines: 2, cpus: 4, memoryMiB: 2048, moneyPerMonth: { amount: 2.01, currency: 'EUR' } }
+    expect(why(state, limitsOf(enough))).toBeUndefined()
+    const ofBob = sampleRecord({ cluster: 'clu_of_bob', size: SIZE })
+    expect(why(state, limitsOf({ machines: 0 }), ofBob)).toBeUndefined()
+  })
+
+  test('add to those of the whole cloud', () => {
+    const limits = { ...limitsOf({ machines: 5 }), machines: 2 }
+    expect(why(state, limits)).toBe('the owner of this cloud allows 2 machines')
+  })
+})
+
+describe('money', () => {
+  const common = { now: NOW, randomness: 0, bootTimeoutMs: 1, livenessTimeoutMs: 180_000 }
+  const rulesWith = (limits: CloudLimits) => ({ ...common, isCreateRepeatable: true, agent: 'me', limits })
+  const spentIn = ({ records, spending }: AgentState, now = NOW): readonly Price[] =>
+    moneySpent(spending.values(), records.values(), now)
+
+  test('of machines that are gone is kept until the month is over', () => {
+    const record = worked(0, 3, { phase: 'deleting', termination: terminationOf('scale-down') })
+    const gone: StateEvent = {
+      type: 'record',
+      update: { record: record.name, event: { type: 'confirmed-gone', instance: record.instance ?? '' } },
+    }
+    const rules = rulesWith(limitsOf({}))
+    const { state } = nextState(stateOf(record), gone, rules)
+    expect(spentIn(state)).toEqual([{ amount: 6, currency: 'EUR' }])
+    expect(state.spending.get('alice')).toMatchObject({ month: '2026-01' })
+    expect(spentIn(state, NOW + 12 * HOUR)).toEqual([])
+  })
+
+  test('counts from the first of the month, and not for what the cloud has not made', () => {
+    const first = Date.parse('2026-01-01T01:00:00Z')
+    const old = worked(0, 0, { requestedAt: first - 100 * HOUR })
+    expect(spentIn(stateOf(old, worked(1, 5, { instance: undefined })), first)).toEqual([
+      { amount: 2, currency: 'EUR' },
+    ])
+  })
+
+  test('that is spent lets workers finish and go, while fixed machines stay', () => {
+    const records = [sampleRecord({ ...worked(0, 1), slot: { service: 'head' }, name: 'head' }), worked(0, 1)]
+    const service = { count: 1, dependsOn: [], specHash: '', size: SIZE, isSingle: false, awaited: 0 }
+    const services = [
+      { ...service, service: 'head', isFixed: true },
+      { ...service, service: 'worker', isFixed: false },
+    ]
+    const phases = (amount: number) => {
+      const limits = limitsOf({ moneyPerMonth: { amount, currency: 'EUR' } })
+      const desired = { cluster: SAMPLE_CLUSTER, cloud: 'here', services, drained: new Set<string>() }
+      const rules = rulesWith(limits)
+      const event: StateEvent = { type: 'desired-state', desired, facts: { isReady: () => true } }
+      const { state } = nextState(stateOf(...records), event, rules)
+      return Array.from(state.records.values(), ({ slot, phase }) => `${slot.service} ${phase}`)
+    }
+    expect(phases(5)).toEqual(['head joined', 'worker joined'])
+    expect(phases(4)).toEqual(['head joined', 'worker draining'])
+  })
+})

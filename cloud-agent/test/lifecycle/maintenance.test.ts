@@ -1,0 +1,88 @@
+import { describe, expect, test } from 'vitest'
+import { type DesiredState, diffDesiredState, type ServiceSpec } from '../../src/lifecycle/diff-desired-state.ts'
+import { type InstanceRecord, terminationOf } from '../../src/lifecycle/instance-record.ts'
+import { nextRecord, type RecordEvent } from '../../src/lifecycle/next-record.ts'
+import { SAMPLE_CLUSTER, SAMPLE_FACTS, SAMPLE_SERVICE, sampleRecord } from './sample-record.ts'
+
+const RULES = { now: 1000, bootTimeoutMs: 900_000, isCreateRepeatable: true }
+const worker = (slot: number, change: Partial<Omit<InstanceRecord, 'slot'>> = {}) =>
+  sampleRecord({ slot: { slot }, phase: 'joined', peer: `peer-${slot}`, instance: `vm-${slot}`, ...change })
+const after = (record: InstanceRecord, ...events: readonly RecordEvent[]) =>
+  events.reduce((before, event) => nextRecord(before, event, RULES).record, record)
+const seen = (state: 'stopped' | 'running'): RecordEvent => ({
+  type: 'seen',
+  instance: { id: 'vm-0', tags: undefined, state, failure: undefined, addresses: [], createdAt: 0 },
+})
+
+describe('a machine that its owner has drained', () => {
+  const drained = after(worker(0), { type: 'maintain', isDesired: true }, { type: 'drained' })
+
+  test('stays when it has no more work, where one that is to end goes', () => {
+    expect(drained).toMatchObject({ phase: 'joined', maintenance: 'drained', termination: undefined })
+    const leaving = after(worker(0), { type: 'drain', termination: terminationOf('scale-down') }, { type: 'drained' })
+    expect(leaving.phase).toBe('deleting')
+  })
+
+  test('may be switched off for days; one that works may not', () => {
+    const daysLater = { ...RULES, now: RULES.now + 3 * 86_400_000 }
+    const stopped = (record: InstanceRecord) =>
+      nextRecord(after(record, seen('stopped')), seen('stopped'), daysLater).record.phase
+    expect([stopped(drained), stopped(worker(0))]).toEqual(['joined', 'deleting'])
+  })
+
+  test('goes at once when fewer are wanted, since nothing runs there', () => {
+    expect(after(drained, { type: 'drain', termination: terminationOf('scale-down') }).phase).toBe('deleting')
+  })
+
+  test('works again when it is resumed', () => {
+    const { record, effects } = nextRecord(drained, { type: 'maintain', isDesired: false }, RULES)
+    expect([record.phase, record.maintenance, effects]).toEqual(['joined', undefined, ['resume']])
+  })
+})
+
+describe('a cluster with drained machines', () => {
+  const records = [worker(0), worker(1), worker(2)]
+  const changes = (
+    count: number,
+    drained: readonly number[],
+    change: Partial<ServiceSpec> = {},
+    own = records,
+    facts = SAMPLE_FACTS,
+  ) => {
+    const service = { ...SAMPLE_SERVICE, count, ...change }
+    const names = new Set(drained.map((slot) => worker(slot).name))
+    const desired: DesiredState = { cluster: SAMPLE_CLUSTER, cloud: 'here', services: [service], drained: names }
+    const { added, updates } = diffDesiredState(desired, own, facts)
+    const slotOf = (name: string) => own.find((record) => record.name === name)?.slot.slot
+    return { added: added.length, updates: updates.map(({ record, event }) => [slotOf(record), event.type]) }
+  }
+
+  test('starts none in their place', () => {
+    expect(changes(3, [1])).toEqual({ added: 0, updates: [[1, 'maintain']] })
+  })
+
+  test('gives them up first when fewer are wanted', () => {
+    const own = [worker(0, { maintenance: 'drained' }), worker(1), worker(2)]
+    expect(changes(2, [0], {}, own).updates).toEqual([[0, 'drain']])
+    // A queue that is shorter says nothing about the work on a machine.
+    expect(changes(2, [0], { idle: new Set([1]) }, own).updates).toEqual([[1, 'drain']])
+  })
+
+  test('misses none that is silent, since it may be switched off', () => {
+    const own = [worker(0, { maintenance: 'drained' }), worker(1)]
+    const isLost = ({ slot }: InstanceRecord) => slot.slot === 0
+    expect(changes(2, [0], {}, own, { ...SAMPLE_FACTS, isLost })).toEqual({ added: 0, updates: [] })
+    expect(changes(2, [], {}, own, { ...SAMPLE_FACTS, isLost }).added).toBe(1)
+  })
+
+  test('keeps them when another flavor or image is deployed, until they are resumed', () => {
+    const own = [worker(0, { maintenance: 'drained' })]
+    expect(changes(1, [0], { specHash: 'other' }, own)).toEqual({ added: 0, updates: [] })
+    expect(changes(1, [], { specHash: 'other' }, own)).toEqual({ added: 1, updates: [[0, 'maintain']] })
+  })
+
+  test('replaces one that is gone by one that works', () => {
+    const own = [worker(0, { maintenance: 'drained', phase: 'deleting', termination: terminationOf('deleted') })]
+    expect(changes(1, [0], {}, own)).toEqual({ added: 1, updates: [] })
+  })
+})

@@ -1,0 +1,95 @@
+import { expect, test } from 'vitest'
+import { clusterTag } from '../../src/cloud/instance-name.ts'
+import { type AgentState, EMPTY_STATE, nextState, type StateRules } from '../../src/lifecycle/agent-state.ts'
+import type { BackoffScope } from '../../src/lifecycle/backoffs.ts'
+import { type InstanceRecord, terminationOf } from '../../src/lifecycle/instance-record.ts'
+import { DEFAULT_LIMITS } from '../../src/lifecycle/limits.ts'
+import { SAMPLE_CLUSTER, SAMPLE_SERVICE, sampleRecord } from './sample-record.ts'
+
+const NOW = 10_000_000
+const LATE = NOW - 90_000
+const MINUTE = 60_000
+
+const head = (since: number) => sampleRecord({ slot: { service: 'head' }, phase: 'pending', since })
+const worker = (slot: number, change: Partial<InstanceRecord> = {}) =>
+  sampleRecord({ slot: { slot }, phase: 'joined', instance: `vm-${slot}`, peer: `peer ${slot}`, ...change })
+
+/** The phases of the workers after the agent has looked at the wishes of the cluster, in a cloud with room for three machines. */
+function check(records: readonly InstanceRecord[], change: Partial<StateRules> = {}, state: Partial<AgentState> = {}) {
+  const services = [
+    { ...SAMPLE_SERVICE, service: 'head', isFixed: true, isSingle: true, count: 1 },
+    { ...SAMPLE_SERVICE, count: 5, idle: new Set([1]) },
+  ]
+  const before = {
+    ...{ ...EMPTY_STATE, orphans: new Map(), deployed: new Set([clusterTag(SAMPLE_CLUSTER)]), ...state },
+    records: new Map(records.map((record) => [record.name, record])),
+  }
+  const desired = { cluster: SAMPLE_CLUSTER, cloud: 'here', services, drained: new Set<string>() }
+  const step = nextState(
+    before,
+    { type: 'desired-state', desired, facts: { isReady: () => true } },
+    {
+      ...{
+        now: NOW,
+        bootTimeoutMs: 900_000,
+        isCreateRepeatable: true,
+        agent: 'agent',
+        livenessTimeoutMs: 180_000,
+        randomness: 0,
+      },
+      ...{ limits: { ...DEFAULT_LIMITS, machines: 3 }, ...change },
+    },
+  )
+  const workers = [...step.state.records.values()].filter(({ slot }) => slot.service === 'worker')
+  return workers.map(({ slot, phase }) => `${slot.slot} ${phase}`)
+}
+
+test('an idle worker leaves for a head that finds no room, and those that wait are given up', () => {
+  const waiting = worker(3, { phase: 'pending', instance: undefined, peer: undefined })
+  expect(check([waiting, worker(0), worker(1), worker(2), head(LATE)])).toEqual(['0 joined', '1 draining', '2 joined'])
+})
+
+test('another cloud may take the head first', () => {
+  const workers = [worker(0), worker(1), worker(2)]
+  expect(check([...workers, head(LATE + 1)])).toEqual(['0 joined', '1 joined', '2 joined', '3 wanted', '4 wanted'])
+})
+
+test('no second worker leaves while the first one ends its jobs, for ten minutes', () => {
+  const leavingSince = (since: number) =>
+    worker(1, { phase: 'draining', since, termination: terminationOf('preempted') })
+  const others = [worker(0), worker(2), head(LATE)]
+  expect(check([leavingSince(NOW - 9 * MINUTE), ...others])).toEqual(['1 draining', '0 joined', '2 joined'])
+  expect(check([leavingSince(NOW - 10 * MINUTE), ...others])).toEqual(['1 deleting', '0 joined', '2 joined'])
+  // Once there is room, it has all the time that it needs.
+  const limits = { ...DEFAULT_LIMITS, machines: 4 }
+  expect(check([leavingSince(NOW - 10 * MINUTE), ...others], { limits })).toEqual([
+    '1 draining',
+    '0 joined',
+    '2 joined',
+  ])
+})
+
+test('where account or cloud is full, one worker leaves; where something else is wrong, none', () => {
+  const workers = [worker(0), worker(1), worker(2)]
+  const after = (code: 'quota' | 'capacity' | 'invalid', scope: BackoffScope) => {
+    const backoff = { since: LATE, until: NOW + MINUTE, failures: 1, code, message: '' }
+    return check([...workers, head(LATE)], { limits: DEFAULT_LIMITS }, { backoffs: new Map([[scope, backoff]]) })
+  }
+  expect(after('quota', 'quota')).toEqual(['0 joined', '1 draining', '2 joined'])
+  expect(after('capacity', 'flavor small')).toEqual(['0 joined', '1 draining', '2 joined'])
+  expect(after('invalid', `service ${SAMPLE_CLUSTER}/head`)).toEqual([
+    '0 joined',
+    '1 joined',
+    '2 joined',
+    '3 wanted',
+    '4 wanted',
+  ])
+})
+
+test('as many workers leave as the head is large, and none if that is not enough', () => {
+  const size = { flavor: 'large', cpus: 4, memoryMiB: 1024 }
+  const records = [worker(0), worker(1), worker(2), { ...head(LATE), size }]
+  const limitsOf = (cpus: number) => ({ limits: { ...DEFAULT_LIMITS, cpus } })
+  expect(check(records, limitsOf(6))).toEqual(['0 joined', '1 draining', '2 draining'])
+  expect(check(records, limitsOf(3))).toEqual(['0 joined', '1 joined', '2 joined', '3 wanted', '4 wanted'])
+})

@@ -1,0 +1,30 @@
+import { expect, test } from 'vitest'
+import { type InstanceRecord, terminationOf } from '../../src/lifecycle/instance-record.ts'
+import { evictionEvent } from '../../src/lifecycle/spot-eviction.ts'
+import { sampleRecord } from './sample-record.ts'
+
+const NOTICE = { from: 'EC2', endsAt: '2026-01-02T03:04:05.000Z' }
+const evicted = {
+  reason: 'evicted',
+  message: 'EC2 announced its termination at 2026-01-02T03:04:05.000Z',
+  code: undefined,
+}
+const draining = (termination: InstanceRecord['termination']) => sampleRecord({ phase: 'draining', termination })
+
+test('the first notice drains a machine, and the same one again changes nothing', () => {
+  expect(evictionEvent(sampleRecord({ phase: 'joined' }), NOTICE)).toEqual({ type: 'drain', termination: evicted })
+  expect(evictionEvent(draining({ ...evicted, reason: 'evicted' }), NOTICE)).toBeUndefined()
+  // One that only fewer are wanted of must not be taken back for growth any more.
+  expect(evictionEvent(draining(terminationOf('scale-down')), NOTICE)).toEqual({ type: 'drain', termination: evicted })
+})
+
+test('only a machine that was given up for a notice works again when there is none', () => {
+  expect(evictionEvent(draining({ ...evicted, reason: 'evicted' }), null)).toEqual({ type: 'resume' })
+  expect(evictionEvent(draining({ ...evicted, reason: 'evicted' }), undefined)).toBeUndefined()
+  expect(evictionEvent(draining(terminationOf('scale-down')), null)).toBeUndefined()
+  expect(evictionEvent(sampleRecord({ phase: 'joined' }), null)).toBeUndefined()
+})
+
+test('a machine that its owner works on is left to him', () => {
+  expect(evictionEvent(sampleRecord({ phase: 'joined', maintenance: 'drained' }), NOTICE)).toBeUndefined()
+})

@@ -1,0 +1,112 @@
+import type { SpotSpec } from '@muster/protocol/wire/clusters/clusters.ts'
+import { expect, test } from 'vitest'
+import type { CloudErrorCode } from '../../src/cloud/cloud-error.ts'
+import { type AgentState, EMPTY_STATE, nextState, type StateEvent } from '../../src/lifecycle/agent-state.ts'
+import type { CapacityType, InstanceRecord } from '../../src/lifecycle/instance-record.ts'
+import { DEFAULT_LIMITS } from '../../src/lifecycle/limits.ts'
+import type { RecordEvent } from '../../src/lifecycle/next-record.ts'
+import { SAMPLE_CLUSTER, SAMPLE_SERVICE } from './sample-record.ts'
+
+/** The ledger of an agent that makes workers, a millisecond at a time. */
+class Workers {
+  /** The cloud has listed its machines: there are none. */
+  state: AgentState = { ...EMPTY_STATE, orphans: new Map() }
+  now = 1000
+
+  /** Asks for so many workers, and starts what may start. */
+  want(count: number, spot: SpotSpec | undefined): this {
+    const services = [{ ...SAMPLE_SERVICE, count, ...(spot === undefined ? {} : { spot }) }]
+    const desired = { cluster: SAMPLE_CLUSTER, cloud: 'here', services, drained: new Set<string>() }
+    return this.dispatch({ type: 'desired-state', desired, facts: { isReady: () => true } }).dispatch({ type: 'due' })
+  }
+
+  dispatch(event: StateEvent): this {
+    this.now += 1
+    const rules = {
+      now: this.now,
+      randomness: 0.5,
+      bootTimeoutMs: 900_000,
+      isCreateRepeatable: true,
+      livenessTimeoutMs: 180_000,
+      agent: 'me',
+    }
+    this.state = nextState(this.state, event, { ...rules, limits: DEFAULT_LIMITS }).state
+    return this
+  }
+
+  /** Tells places in a phase, at most so many. */
+  dispatchFor(phase: InstanceRecord['phase'], event: RecordEvent, most = Infinity): this {
+    const names = this.records(phase).map(({ name }) => name)
+    for (const record of names.slice(0, most)) this.dispatch({ type: 'record', update: { record, event } })
+    return this
+  }
+
+  records(phase?: InstanceRecord['phase']): readonly InstanceRecord[] {
+    return [...this.state.records.values()].filter((record) => phase === undefined || record.phase === phase)
+  }
+
+  capacityTypes(phase?: InstanceRecord['phase']): readonly CapacityType[] {
+    return this.records(phase)
+      .map(({ capacityType }) => capacityType)
+      .sort()
+  }
+}
+
+const refused = (code: CloudErrorCode): RecordEvent => ({ type: 'refused', failure: { code, message: 'none left' } })
+
+test.each([
+  [undefined, 4, 0],
+  [{ share: 0 }, 4, 0],
+  [{ share: 0.8 }, 1, 0],
+  [{ share: 0.8 }, 4, 3],
+  [{ share: 0.8 }, 5, 4],
+  // 0.29 · 100 is a little less than 29 in floating point.
+  [{ share: 0.29 }, 100, 29],
+  [{ share: 1 }, 4, 4],
+])('of %j, %i workers have %i on spot', (spot, count, expected) => {
+  const workers = new Workers().want(count, spot)
+  expect(workers.records().filter(({ capacityType }) => capacityType === 'spot')).toHaveLength(expected)
+  // One by one, it comes to the same.
+  const slow = new Workers()
+  for (let next = 1; next <= count; next += 1) slow.want(next, spot)
+  expect(slow.records().filter(({ capacityType }) => capacityType === 'spot')).toHaveLength(expected)
+})
+
+test.each(['capacity', 'quota'] as const)(
+  'without spot machines (%s), ordinary ones take over where allowed',
+  (code) => {
+    const spot = { share: 1, fallback: true }
+    const workers = new Workers().want(8, spot)
+    expect(workers.capacityTypes('requested')).toEqual(Array.from({ length: 5 }, () => 'spot-first'))
+    workers.dispatchFor('requested', refused(code), 1).dispatchFor('deleting', { type: 'released' }).want(8, spot)
+    // The four that were asked for before the refusal go on; those that waited are asked for in the other market.
+    expect(workers.capacityTypes('requested')).toEqual([
+      'on-demand',
+      'spot-first',
+      'spot-first',
+      'spot-first',
+      'spot-first',
+    ])
+    workers.dispatchFor('requested', { type: 'created', instance: 'vm' }).want(8, spot)
+    expect(workers.records()).toHaveLength(8)
+  },
+)
+
+test('where nothing else is allowed, workers wait for spot machines, and the ordinary part does not', () => {
+  const spot = { share: 0.5 }
+  const workers = new Workers().want(2, spot)
+  // Those on spot come first.
+  workers.dispatchFor('requested', refused('capacity'), 1).dispatchFor('deleting', { type: 'released' }).want(2, spot)
+  expect([workers.capacityTypes('pending'), workers.capacityTypes('requested')]).toEqual([['spot'], ['on-demand']])
+  workers.now += 30 * 60_000
+  expect(workers.dispatch({ type: 'due' }).capacityTypes('requested')).toEqual(['on-demand', 'spot'])
+})
+
+test('a spot machine that worked and was taken back is replaced at once', () => {
+  const workers = new Workers().want(1, { share: 1 }).dispatchFor('requested', { type: 'created', instance: 'vm' })
+  workers.dispatchFor('booting', { type: 'joined', peer: 'peer', address: undefined, isWorker: true })
+  const failure = { code: 'capacity', message: 'Server.SpotInstanceTermination' } as const
+  const instance = { id: 'vm', tags: undefined, state: 'failed', failure, addresses: [], createdAt: 0 } as const
+  workers.dispatchFor('joined', { type: 'seen', instance }).want(1, { share: 1 })
+  expect(workers.capacityTypes('requested')).toEqual(['spot'])
+})

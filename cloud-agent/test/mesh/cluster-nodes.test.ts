@@ -1,0 +1,99 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { createSimulatedHosts } from '@muster/mesh/simulator/hosts.ts'
+import { createIdentity } from '@muster/mesh/trust/identity.ts'
+import { createNotifier } from '@muster/runtime/async/notifier.ts'
+import { silentLog } from '@muster/runtime/logging/log.ts'
+import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
+import { createSeededRandom } from '@muster/runtime/time/random.ts'
+import { expect, test } from 'vitest'
+import { type Deployment, openDeployment } from '../../src/deployments/open-deployment.ts'
+import { createClusterNodes } from '../../src/mesh/cluster-nodes.ts'
+import { CLUSTER, drawParties, signOrder } from '../deployments/signed-deployment.ts'
+
+/** An agent that takes part in one deployed cluster; `nextError` resolves with what it complains of next. */
+async function startClusters(folder: string, stack: AsyncDisposableStack) {
+  const parties = await drawParties()
+  const deployment = await openDeployment(await signOrder(parties), parties.recipient)
+  const deployments = new Map<string, Deployment>([[CLUSTER, deployment]])
+  const { seed, coordinator } = parties
+  const identity = createIdentity(seed)
+  const clock = createVirtualClock()
+  const random = createSeededRandom(1)
+  const changed = createNotifier()
+  const errors = new Set<(message: string) => void>()
+  const log = {
+    ...silentLog,
+    error(_: object, text: string) {
+      for (const receive of errors) receive(text)
+    },
+    child: () => log,
+  }
+  const opened: string[] = []
+  const clusters = createClusterNodes({
+    clock,
+    random,
+    log,
+    identity,
+    seed,
+    coordinator: coordinator.peer,
+    coordinatorAddresses: () => [],
+    folder,
+    mayJoin: () => true,
+    relays: () => [],
+    openHost: async () => createSimulatedHosts(clock, random).start(identity.peer),
+    deployments: () => deployments,
+    changed,
+    onOpen: ({ mesh }) => opened.push(mesh.cluster),
+    onMeshChange: () => undefined,
+  })
+  const nextError = () => new Promise<string>((resolve) => errors.add(resolve))
+  const begin = () => {
+    const stop = new AbortController()
+    const ready = Promise.withResolvers<void>()
+    const ended = clusters.service.run({ signal: stop.signal, ready: ready.resolve })
+    stack.defer(async () => {
+      stop.abort()
+      await ended
+    })
+    return ready.promise
+  }
+  return { clusters, deployments, changed, clock, opened, nextError, begin }
+}
+
+function temporaryFolder(stack: AsyncDisposableStack): string {
+  const folder = mkdtempSync(join(tmpdir(), 'muster-clusters-'))
+  stack.defer(() => rmSync(folder, { recursive: true, force: true }))
+  return folder
+}
+
+test('a cluster whose mesh cannot be opened admits nobody, and says why', async () => {
+  await using stack = new AsyncDisposableStack()
+  const folder = temporaryFolder(stack)
+  // Where a file of the issuer is to be.
+  mkdirSync(join(folder, 'mesh', CLUSTER, 'issuer-journal'), { recursive: true, mode: 0o700 })
+  const { clusters, opened, begin } = await startClusters(folder, stack)
+  await begin()
+  expect([clusters.nodeOf(CLUSTER), opened]).toEqual([undefined, []])
+  expect(clusters.problemOf(CLUSTER)).toContain('issuer-journal')
+})
+
+test('files of an ended cluster that cannot be deleted are tried again, and nothing else stops', async () => {
+  await using stack = new AsyncDisposableStack()
+  const folder = temporaryFolder(stack)
+  const { clusters, deployments, changed, begin, nextError } = await startClusters(folder, stack)
+  await begin()
+  expect(clusters.nodeOf(CLUSTER)).toBeDefined()
+  // No folder can be looked into below a file.
+  rmSync(join(folder, 'mesh'), { recursive: true })
+  writeFileSync(join(folder, 'mesh'), '')
+  deployments.clear()
+  const complaint = nextError()
+  changed.notify()
+  expect(await complaint).toContain('cannot delete the files')
+  expect([clusters.nodeOf(CLUSTER), clusters.problemOf(CLUSTER)]).toEqual([
+    undefined,
+    expect.stringContaining('ENOTDIR'),
+  ])
+})

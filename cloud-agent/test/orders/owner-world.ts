@@ -1,0 +1,179 @@
+import { type AgentClient, createAgentClient } from '@muster/clusters/operations/agent-client.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { signKeyring } from '@muster/protocol/orders/keyring.ts'
+import { generateParty, openParty, type Party } from '@muster/protocol/orders/party.ts'
+import type { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
+import { PeerResponse } from '@muster/protocol/wire/clusters/peer-agents.ts'
+import { createNotifier } from '@muster/runtime/async/notifier.ts'
+import { silentLog } from '@muster/runtime/logging/log.ts'
+import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
+import { createSeededRandom } from '@muster/runtime/time/random.ts'
+import { type OwnerKeyrings, openOwnerKeyrings } from '../../src/access/owner-keyrings.ts'
+import { openDeployments } from '../../src/deployments/deployments.ts'
+import { openEventLog } from '../../src/events/event-log.ts'
+import type { SendToPeer } from '../../src/mesh/peer-agents.ts'
+import { createOrderHandler, type OrderHandler } from '../../src/orders/order-handler.ts'
+import { createOrderService } from '../../src/orders/order-service.ts'
+import { CLUSTER, drawParties, machines, signOrder } from '../deployments/signed-deployment.ts'
+
+export const OWNER = 'acc_01jd0000000000000000000000'
+const random = createSeededRandom(21)
+const WORK = { service: 'worker', seconds: 3600, idleSeconds: 0, unpricedSeconds: 0 }
+/** What each cloud has taken today. */
+const TODAY = { day: '2026-01-31', services: [{ ...WORK, money: [{ amount: 0.5, currency: 'EUR' }] }] }
+
+/** A browser or command line with its own keys. */
+export async function drawClient(): Promise<Party> {
+  return openParty(await generateParty(random))
+}
+
+/** A version of who may give orders. */
+export function keyringOf(version: number, clients: readonly Party[], accountId = OWNER): Keyring {
+  const addedAt = '2026-01-31T12:00:00Z'
+  return {
+    accountId,
+    version,
+    clients: clients.map(({ keys }, index) => ({ ...keys, name: `laptop ${index}`, addedAt })),
+  }
+}
+
+/** An agent with its own journal, which can be closed and opened again. */
+export interface TestAgent {
+  readonly peer: string
+  readonly orderHandler: OrderHandler
+  readonly deployments: Awaited<ReturnType<typeof openDeployments>>
+  readonly keyrings: OwnerKeyrings
+  readonly events: ReturnType<typeof openEventLog>
+  /** Passes amendments on until the signal aborts. */
+  run(signal: AbortSignal): Promise<void>
+}
+
+/** Whose a cluster is, with the client that has deployed it. */
+export interface TestOwner {
+  readonly cluster: string
+  readonly account: string
+  readonly by: Party
+}
+
+/** The agents of the clouds `here` and `there`, whose cluster has a head and two workers here, and a worker there. */
+export async function createOwnerWorld() {
+  const clock = createVirtualClock()
+  const coordinator = await drawParties()
+  const [here, there] = [coordinator, { ...(await drawParties()), coordinator: coordinator.coordinator }]
+  const client = await drawClient()
+  const agents = new Map<string, TestAgent>()
+  const silent = new Set<string>()
+  const sendToPeer: SendToPeer = async (cluster, peerAgent, request) => {
+    const sent = new TextEncoder().encode(JSON.stringify(request))
+    const requesting = [...agents.keys()].find((peer) => peer !== peerAgent.peer) ?? ''
+    if (silent.has(peerAgent.peer)) return undefined
+    const response = await agents
+      .get(peerAgent.peer)
+      ?.orderHandler.handlePeerRequest(cluster, sent, requesting, new AbortController().signal)
+    return (response && decodeJson(PeerResponse, response)) as Awaited<ReturnType<typeof sendToPeer>> as never
+  }
+
+  const openAgent = async (parties: typeof here, facts: Map<string, unknown>): Promise<TestAgent> => {
+    const changed = createNotifier()
+    const journal = {
+      factNames: (prefix: string) => [...facts.keys()].filter((name) => name.startsWith(prefix)),
+      factOf: (name: string) => facts.get(name),
+      saveFact: (name: string, value: unknown) => void facts.set(name, structuredClone(value)),
+      removeFact: (name: string) => void facts.delete(name),
+    }
+    const recipient = { ...parties.recipient, coordinator: coordinator.recipient.coordinator }
+    const keyrings = openOwnerKeyrings(journal, clock, () => OWNER)
+    const deployments = await openDeployments({
+      ...{ journal, recipient, log: silentLog, onChange: changed.notify },
+      users: { refusalOf: () => undefined },
+    })
+    // What was told of clusters is not looked at after a restart.
+    const noStore = {
+      all: () => [],
+      last: () => 0,
+      add: () => undefined,
+      remove: () => undefined,
+      removeTo: () => undefined,
+    }
+    const events = openEventLog(noStore, (error) => {
+      throw error
+    })
+    const { self } = recipient
+    const orderHandler = createOrderHandler({
+      ...{ clock, journal, log: silentLog, self, keyrings, deployments, events, sendToPeer },
+      coordinator: recipient.coordinator,
+      now: () => clock.now(),
+      peerReports: new Map(),
+      state: () => ({ records: new Map(), orphans: new Map() }),
+      handleConsole: async (request) => `${request}-of-${self.slice(-4)}`,
+      capacityFor: () => 'none',
+      costsOf: () => [{ day: '2026-01-30', services: [] }, TODAY],
+      reportOf: ({ cluster, revision }) => ({ cluster, revision, machines: [] }),
+    })
+    const service = createOrderService({
+      clock,
+      changed,
+      clusters: { network: () => undefined },
+      deployments,
+      orderHandler,
+      sendToPeer,
+    })
+    const agent: TestAgent = {
+      ...{ peer: self, orderHandler, deployments, keyrings, events },
+      run: (signal) => service.run({ signal, ready: () => undefined }),
+    }
+    agents.set(self, agent)
+    return agent
+  }
+
+  const journals = { here: new Map<string, unknown>(), there: new Map<string, unknown>() }
+  const desired = [machines('head', 1), machines('worker', 2), machines('worker', 1, 'there')]
+  const deploy = async (
+    revision: number,
+    to: readonly TestAgent[] = [...agents.values()],
+    isEnding = false,
+    { cluster, account, by }: TestOwner = { cluster: CLUSTER, account: OWNER, by: client },
+  ) => {
+    const keyring = signKeyring(keyringOf(1, [by], account), by.signer)
+    const [one, other] = [here.recipient.self, there.recipient.self]
+    const order = await signOrder(coordinator, {
+      ...{ revision, isEnding, machines: desired, cluster, owner: account, keyring, agent: one, peerAgent: other },
+      recipients: [here.sealing, there.sealing],
+    })
+    for (const { deployments, keyrings } of to) {
+      await deployments.accept(order)
+      keyrings.importFrom(deployments.all().get(cluster))
+    }
+  }
+  const speak = (agent: TestAgent, by = client, account = OWNER, skewMs = 0): AgentClient =>
+    createAgentClient({
+      ...{ signer: by.signer, account, agent: agent.peer, cluster: 'farm' },
+      send: (order) => agent.orderHandler.response(order, new AbortController().signal),
+      now: () => clock.now() + skewMs,
+    })
+  return {
+    ...{ clock, client, silent, deploy, speak },
+    openHere: () => openAgent(here, journals.here),
+    openThere: () => openAgent(there, journals.there),
+    /** Machines that an agent follows, in the order of the deployment. */
+    countsAt: ({ deployments }: TestAgent) =>
+      deployments
+        .all()
+        .get(CLUSTER)
+        ?.machines.map(({ count }) => count),
+  }
+}
+
+/** Numbers of workers, as an order names them. */
+export function desiredWorkers(here: number, there: number, head = 1) {
+  const machinesOf = (service: string, cloud: string, count: number) => ({ service, cloud, count })
+  return {
+    type: 'machines' as const,
+    machines: [
+      machinesOf('head', 'here', head),
+      machinesOf('worker', 'here', here),
+      machinesOf('worker', 'there', there),
+    ],
+    drained: [],
+  }
+}

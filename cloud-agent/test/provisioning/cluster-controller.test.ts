@@ -1,0 +1,129 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { MeshNode } from '@muster/mesh/mesh.ts'
+import { Secret } from '@muster/protocol/secret.ts'
+import { createNotifier } from '@muster/runtime/async/notifier.ts'
+import { runServices } from '@muster/runtime/lifecycle/service.ts'
+import { silentLog } from '@muster/runtime/logging/log.ts'
+import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
+import type { Clock } from '@muster/runtime/time/clock.ts'
+import { createSeededRandom } from '@muster/runtime/time/random.ts'
+import { expect, onTestFinished, test } from 'vitest'
+import { memoryCloud } from '../../simulator/memory-cloud.ts'
+import { createInstanceCache } from '../../src/cloud/instance-cache.ts'
+import { openJournal } from '../../src/journal/journal.ts'
+import { DEFAULT_LIMITS } from '../../src/lifecycle/limits.ts'
+import { createClusterController } from '../../src/provisioning/cluster-controller.ts'
+import { createReconciler } from '../../src/reconciler/reconciler.ts'
+import { openScalingTargets } from '../../src/scaling/scaling-targets.ts'
+import { sampleDeployment } from '../deployments/sample-deployment.ts'
+import { machines } from '../deployments/signed-deployment.ts'
+import { SAMPLE_SIZE } from '../lifecycle/sample-record.ts'
+
+const MINUTE = 60_000
+const deploymentOf = (workers: number) =>
+  sampleDeployment({
+    definition: {
+      services: [{ name: 'worker', kind: 'scalable', max: 9, drainSeconds: 15 * 60 }],
+      clouds: [{ name: 'here' }],
+    },
+    machines: [machines('worker', workers)],
+  })
+
+function openReconciler(clock: Clock) {
+  const folder = mkdtempSync(join(tmpdir(), 'muster-steering-'))
+  const journal = openJournal(join(folder, 'journal.db'))
+  onTestFinished(() => {
+    journal.close()
+    rmSync(folder, { recursive: true })
+  })
+  const { cloud, instances } = memoryCloud()
+  const request = { flavor: 'small', image: 'debian', userData: new Secret('token'), isPublic: false, isSpot: false }
+  const ignore = () => undefined
+  const reconciler = createReconciler({
+    ...{ cloud, journal, clock, random: createSeededRandom(1), log: silentLog, agent: 'tester' },
+    ...{ listIntervalMs: MINUTE, livenessTimeoutMs: 3 * MINUTE, limits: () => DEFAULT_LIMITS },
+    hooks: {
+      launchSpecFor: async () => request,
+      notifyMachine: ignore,
+      onStrays: ignore,
+      onChange: ignore,
+      onConsole: ignore,
+    },
+  })
+  return {
+    reconciler,
+    instances,
+    instanceCache: createInstanceCache(cloud, ignore),
+    scaling: openScalingTargets(journal),
+  }
+}
+
+/** An agent whose machines join at once, and never finish their work. All but the first always answer. */
+function startAgent() {
+  const clock = createVirtualClock()
+  const { instances, ...parts } = openReconciler(clock)
+  const records = () => [...parts.reconciler.state().records.values()]
+  const desired = { workers: 2 }
+  const first = { status: 'alive', health: 'passing' }
+  const events: unknown[] = []
+  const members = () =>
+    records().flatMap(({ name, slot, instance }) =>
+      instance ? [{ peer: name, slot, status: slot.slot === 0 ? first.status : 'alive' }] : [],
+    )
+  const resolve = () => [{ owner: records()[0]?.name, health: first.health }]
+  const node = { mesh: { members, resolve }, publish: () => undefined } as unknown as MeshNode
+  const controller = createClusterController({
+    ...{ ...parts, clock, changed: createNotifier() },
+    clusters: { nodeOf: () => node },
+    assignments: { statusOf: () => ({ at: clock.now(), context: undefined, summary: undefined }) },
+    catalogPoller: { flavors: () => [SAMPLE_SIZE], current: () => undefined },
+    events: { add: (event) => void events.push(event) },
+    elsewhere: { count: () => 0 },
+    deployments: { all: () => new Map([['clu_1', deploymentOf(desired.workers)]]), endOverdue: () => [] },
+  })
+  const stop = new AbortController()
+  const options = { signal: stop.signal, stopTimeoutMs: 1000, clock, log: silentLog }
+  const ended = runServices([parts.reconciler.service, controller], options)
+  onTestFinished(async () => {
+    stop.abort()
+    await ended
+  })
+  return { clock, desiredCount: desired, first, events, instances, phases: () => records().map(({ phase }) => phase) }
+}
+
+test('a busy machine is deleted at the drain deadline of its service, not before, and its owner is told', async () => {
+  const { clock, desiredCount: desired, events, instances, phases } = startAgent()
+  await clock.advance(MINUTE)
+  expect(phases()).toEqual(['joined', 'joined'])
+  desired.workers = 1
+  await clock.advance(15 * MINUTE)
+  expect([phases(), instances.size, events]).toEqual([['joined', 'draining'], 2, []])
+  await clock.advance(MINUTE)
+  expect([phases(), instances.size]).toEqual([['joined'], 1])
+  const text = expect.stringContaining('is being deleted: it has not finished its work within 15 min')
+  expect(events).toMatchObject([{ cluster: 'clu_1', machine: 'worker-1', text, isProblem: true }])
+})
+
+test.each([
+  [{ health: 'failing' }, 'its service is failing its probe'],
+  [{ status: 'gone' }, 'it does not answer'],
+])('the owner is told once of a machine with %o for a minute, and when it works again', async (fault, message) => {
+  const { clock, first, events } = startAgent()
+  const well = { ...first }
+  const lasting = async (state: Partial<typeof first>, minutes: number) => {
+    Object.assign(first, state)
+    await clock.advance(minutes * MINUTE)
+  }
+  await lasting(well, 1)
+  await lasting(fault, 0.5)
+  await lasting(well, 1)
+  expect(events).toEqual([])
+  await lasting(fault, 2)
+  await lasting(well, 1)
+  expect(events).toMatchObject([
+    { machine: 'worker-0', text: `does not work: ${message}`, isProblem: true },
+    { machine: 'worker-0', text: 'works again', isProblem: false },
+  ])
+})

@@ -1,0 +1,25 @@
+import { expect, test } from 'vitest'
+import { whySuspended } from '../../src/provisioning/suspension.ts'
+import { sampleDeployment } from '../deployments/sample-deployment.ts'
+
+test('a pause keeps back all machines, a spent budget only workers', () => {
+  const definition = {
+    services: [
+      { name: 'head', kind: 'singleton' },
+      { name: 'worker', kind: 'scalable' },
+    ],
+    clouds: [],
+  } as const
+  const verified = (isPaused: boolean, budget?: string) =>
+    ['head', 'worker'].map((service) =>
+      whySuspended(
+        sampleDeployment({ isPaused, definition: { ...definition, services: [...definition.services], clouds: [] } }),
+        service,
+        undefined,
+        { budgets: { refusalOf: () => budget }, failoverFence: { whySuspended: () => undefined } },
+      ),
+    )
+  expect(verified(false)).toEqual([undefined, undefined])
+  expect(verified(false, 'spent')).toEqual([undefined, 'spent'])
+  expect(verified(true, 'spent')).toEqual(Array(2).fill('the cluster is paused'))
+})

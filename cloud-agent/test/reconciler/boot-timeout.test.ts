@@ -1,0 +1,64 @@
+import { expect, test } from 'vitest'
+import type { Phase } from '../../src/lifecycle/instance-record.ts'
+import { type BootTimes, createBootTimes } from '../../src/reconciler/boot-timeout.ts'
+import { sampleRecord } from '../lifecycle/sample-record.ts'
+
+const MINUTE = 60_000
+const LEAST_MS = 15 * MINUTE
+
+/** A journal with one fact. */
+function journalWith(first?: unknown) {
+  const written = [first]
+  return { written, factOf: () => written.at(-1), saveFact: (_: string, value: unknown) => void written.push(value) }
+}
+
+const recordIn = (phase: Phase) => sampleRecord({ phase, requestedAt: MINUTE })
+
+function boot(times: BootTimes, minutes: number, count = 1): void {
+  const change = { before: recordIn('booting'), after: recordIn('joined') }
+  for (let index = 0; index < count; index += 1) times.learn(change, (1 + minutes) * MINUTE)
+}
+
+test('slow boots give later machines more time, also after a restart, until fifty fast ones have followed', () => {
+  const journal = journalWith()
+  boot(createBootTimes(journal), 12, 50)
+  const restarted = createBootTimes(journal)
+  expect(restarted.limitMs()).toBe(36 * MINUTE)
+  boot(restarted, 12, 50)
+  boot(restarted, 1, 50)
+  expect([restarted.limitMs(), createBootTimes(journal).limitMs()]).toEqual([LEAST_MS, LEAST_MS])
+})
+
+test('the slowest of a burst, which join last, do not set the limit', () => {
+  const times = createBootTimes(journalWith())
+  const numbers = Array.from({ length: 200 }, (_, number) => number)
+  const minutesOf = (number: number) => (number % 20 === 0 ? 14 : 6)
+  for (const requestedAt of numbers.toSorted((one, other) => minutesOf(one) - minutesOf(other))) {
+    const change = { before: recordIn('booting'), after: sampleRecord({ phase: 'joined', requestedAt }) }
+    times.learn(change, requestedAt + minutesOf(requestedAt) * MINUTE)
+  }
+  expect(times.limitMs()).toBe(18 * MINUTE)
+})
+
+test('boots that leave the limit as it is are not written', () => {
+  const journal = journalWith()
+  boot(createBootTimes(journal), 1, 100)
+  expect(journal.written).toEqual([undefined])
+})
+
+test.each([
+  { what: 'was found without the journal', before: undefined, after: recordIn('joined') },
+  { what: 'has joined before', before: recordIn('joined'), after: recordIn('joined') },
+  { what: 'is taken back from draining', before: recordIn('draining'), after: recordIn('joined') },
+  { what: 'never joins', before: recordIn('booting'), after: recordIn('deleting') },
+  { what: 'was asked for at an unknown time', before: recordIn('booting'), after: sampleRecord({ phase: 'joined' }) },
+])('a machine that $what tells nothing about boots', (change) => {
+  const times = createBootTimes(journalWith())
+  times.learn(change, 600 * MINUTE)
+  expect(times.limitMs()).toBe(LEAST_MS)
+})
+
+test('what is no time in the journal is left out', () => {
+  expect(createBootTimes(journalWith({ boots: 1 })).limitMs()).toBe(LEAST_MS)
+  expect(createBootTimes(journalWith([10 * MINUTE, 'long', null])).limitMs()).toBe(30 * MINUTE)
+})

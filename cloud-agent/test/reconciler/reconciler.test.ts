@@ -1,0 +1,238 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { Secret } from '@muster/protocol/secret.ts'
+import { runServices } from '@muster/runtime/lifecycle/service.ts'
+import { silentLog } from '@muster/runtime/logging/log.ts'
+import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
+import { createSeededRandom } from '@muster/runtime/time/random.ts'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { memoryCloud } from '../../simulator/memory-cloud.ts'
+import type { Cloud } from '../../src/cloud/cloud.ts'
+import { CloudError } from '../../src/cloud/cloud-error.ts'
+import { instanceName } from '../../src/cloud/instance-name.ts'
+import { type Journal, openJournal } from '../../src/journal/journal.ts'
+import { DEFAULT_LIMITS } from '../../src/lifecycle/limits.ts'
+import { createReconciler, type Reconciler } from '../../src/reconciler/reconciler.ts'
+
+let folder: string
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'muster-keeper-'))
+})
+afterEach(() => rmSync(folder, { recursive: true, force: true }))
+
+const SIZE = { flavor: 'small', cpus: 1, memoryMiB: 512 }
+
+async function startReconciler(cloud: Cloud, journal: Journal) {
+  const clock = createVirtualClock()
+  const stop = new AbortController()
+  const consoles: string[] = []
+  const reconciler = createReconciler({
+    cloud,
+    journal,
+    clock,
+    random: createSeededRandom(1),
+    log: silentLog,
+    agent: 'tester',
+    listIntervalMs: 60_000,
+    livenessTimeoutMs: 180_000,
+    limits: () => DEFAULT_LIMITS,
+    hooks: {
+      launchSpecFor: async ({ name }) => ({
+        flavor: 'small',
+        image: 'debian',
+        userData: new Secret(`token of ${name}`),
+        isPublic: false,
+        isSpot: false,
+      }),
+      notifyMachine: () => undefined,
+      onStrays: () => undefined,
+      onChange: () => undefined,
+      onConsole: (_, lines) => consoles.push(lines),
+    },
+  })
+  const ended = runServices([reconciler.service], { signal: stop.signal, stopTimeoutMs: 1000, clock, log: silentLog })
+  const end = async () => {
+    stop.abort()
+    await ended
+  }
+  // The first list.
+  await clock.advance(0)
+  return { reconciler, clock, consoles, stop: end }
+}
+
+function desired(reconciler: Reconciler, count: number): void {
+  const services = [
+    {
+      service: 'worker',
+      isFixed: false,
+      isSingle: false,
+      awaited: 0,
+      count,
+      dependsOn: [],
+      specHash: 'one',
+      size: SIZE,
+    },
+  ]
+  reconciler.dispatch({
+    type: 'desired-state',
+    desired: { cluster: 'clu_1', cloud: 'here', services, drained: new Set() },
+    facts: { isReady: () => true },
+  })
+}
+
+const phases = (reconciler: Reconciler) => [...reconciler.state().records.values()].map(({ phase }) => phase)
+
+test('asks for what is wanted, keeps its requests, and deletes what is not wanted any more', async () => {
+  const { cloud, created, instances } = memoryCloud()
+  const journal = openJournal(join(folder, 'journal.db'))
+  const { reconciler, clock, stop } = await startReconciler(cloud, journal)
+  desired(reconciler, 3)
+  await clock.advance(10_000)
+  expect(phases(reconciler)).toEqual(['booting', 'booting', 'booting'])
+  const [order] = created
+  expect(order?.userData.reveal()).toBe(`token of ${order?.tags.name}`)
+  expect(journal.requestOf(order?.tags.name ?? '')).toContain('token of')
+  desired(reconciler, 0)
+  await clock.advance(60_000)
+  expect([reconciler.state().records.size, instances.size]).toEqual([0, 0])
+  await stop()
+  journal.close()
+})
+
+test('after a restart it repeats the journalled request to the byte, and only where its answer is missing', async () => {
+  const { cloud, created, instances } = memoryCloud()
+  const path = join(folder, 'journal.db')
+  const lost = new CloudError('ambiguous', 'the connection broke')
+  const silent: Cloud = {
+    ...cloud,
+    create: async (order) => {
+      created.push(order)
+      throw lost
+    },
+  }
+  const journal = openJournal(path)
+  const first = await startReconciler(silent, journal)
+  desired(first.reconciler, 1)
+  await first.clock.advance(1000)
+  expect(phases(first.reconciler)).toEqual(['ambiguous'])
+  await first.stop()
+  journal.close()
+
+  const reopened = openJournal(path)
+  const second = await startReconciler(cloud, reopened)
+  await second.clock.advance(60_000)
+  expect(phases(second.reconciler)).toEqual(['booting'])
+  expect(created.length).toBeGreaterThan(1)
+  expect(new Set(created.map(({ userData }) => userData.reveal())).size).toBe(1)
+  expect(instances.size).toBe(1)
+  await second.stop()
+  reopened.close()
+})
+
+test('creates nothing while the journal cannot be written, and goes on afterwards', async () => {
+  const { cloud, created } = memoryCloud()
+  const journal = openJournal(join(folder, 'journal.db'))
+  let isFull = true
+  const full: Journal = {
+    ...journal,
+    save(before, after) {
+      if (isFull) throw new Error('database or disk is full')
+      journal.save(before, after)
+    },
+  }
+  const { reconciler, clock, stop } = await startReconciler(cloud, full)
+  desired(reconciler, 1)
+  await clock.advance(30_000)
+  expect(created).toEqual([])
+  isFull = false
+  desired(reconciler, 1)
+  await clock.advance(600_000)
+  desired(reconciler, 1)
+  await clock.advance(60_000)
+  expect(phases(reconciler)).toEqual(['booting'])
+  await stop()
+  journal.close()
+})
+
+test('ends at once, though the cloud has never listed its machines', async () => {
+  const { cloud } = memoryCloud()
+  const journal = openJournal(join(folder, 'journal.db'))
+  const list = () => Promise.reject(new CloudError('unavailable', 'it is down'))
+  const { clock, stop } = await startReconciler({ ...cloud, list }, journal)
+  await clock.advance(60_000)
+  await stop()
+  journal.close()
+})
+
+test('asks for nothing before the cloud has listed what an agent before it has left, and then keeps that', async () => {
+  const { cloud, created, instances } = memoryCloud()
+  const slot = { service: 'worker', cloud: 'here', slot: 0, generation: 4 }
+  const tags = { name: instanceName('clu_1', slot), agent: 'tester' }
+  const former = { id: 'former', tags, state: 'running', failure: undefined, addresses: [], createdAt: 0 } as const
+  instances.set(former.id, former)
+  const journal = openJournal(join(folder, 'journal.db'))
+  let isDown = true
+  const list = async () => {
+    if (isDown) throw new CloudError('unavailable', 'it is down')
+    return [...instances.values()]
+  }
+  const { reconciler, clock, stop } = await startReconciler({ ...cloud, list }, journal)
+  reconciler.dispatch({ type: 'deployed', cluster: 'clu_1' })
+  desired(reconciler, 1)
+  await clock.advance(60_000)
+  expect([created.length, reconciler.state().records.size]).toEqual([0, 0])
+  isDown = false
+  await clock.advance(10_000)
+  desired(reconciler, 1)
+  await clock.advance(120_000)
+  expect([...instances.values()].map(({ id }) => id)).toEqual([former.id])
+  expect(reconciler.state().records.get(tags.name)).toMatchObject({ phase: 'joined', instance: former.id, slot })
+  await stop()
+  journal.close()
+})
+
+test('replaces a machine that was deleted by hand, and keeps one whose mark was taken away until it is not wanted', async () => {
+  const { cloud, created, instances } = memoryCloud()
+  const journal = openJournal(join(folder, 'journal.db'))
+  const { reconciler, clock, stop } = await startReconciler(cloud, journal)
+  desired(reconciler, 2)
+  await clock.advance(150_000)
+  const [deleted = '', [untagged, instance] = []] = [[...instances.keys()][0], [...instances][1]]
+  if (untagged !== undefined && instance !== undefined) instances.set(untagged, { ...instance, tags: undefined })
+  instances.delete(deleted)
+  await clock.advance(70_000)
+  desired(reconciler, 2)
+  await clock.advance(10_000)
+  expect(created).toHaveLength(3)
+  expect([...instances.keys()]).toEqual([untagged, `vm of ${created[2]?.tags.name}`])
+  expect(phases(reconciler)).toEqual(['booting', 'booting'])
+  desired(reconciler, 0)
+  await clock.advance(60_000)
+  expect([reconciler.state().records.size, instances.size]).toEqual([0, 0])
+  await stop()
+  journal.close()
+})
+
+test('started with the credentials of another account, it takes no machine for lost', async () => {
+  const { cloud, created } = memoryCloud()
+  const path = join(folder, 'journal.db')
+  const journal = openJournal(path)
+  const first = await startReconciler(cloud, journal)
+  desired(first.reconciler, 2)
+  await first.clock.advance(150_000)
+  await first.stop()
+  journal.close()
+
+  const reopened = openJournal(path)
+  const other = memoryCloud()
+  const account = async () => ({ id: 'somebody else', region: undefined })
+  const second = await startReconciler({ ...other.cloud, account }, reopened)
+  await second.clock.advance(600_000)
+  desired(second.reconciler, 2)
+  await second.clock.advance(60_000)
+  expect([created.length, other.created.length, second.reconciler.state().records.size]).toEqual([2, 0, 2])
+  expect(second.reconciler.state().alarm?.reason).toBe('other-account')
+  await second.stop()
+  reopened.close()
+})

@@ -1,0 +1,55 @@
+import type { MoveRequest } from '@muster/protocol/wire/clusters/assignments.ts'
+import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
+import { expect, test } from 'vitest'
+import type { InstanceRecord } from '../../src/lifecycle/instance-record.ts'
+import { moveResponseFor } from '../../src/scaling/move-response.ts'
+import { openScalingTargets } from '../../src/scaling/scaling-targets.ts'
+import { SAMPLE_CLUSTER, sampleRecord } from '../lifecycle/sample-record.ts'
+import { createMemoryFacts } from './memory-facts.ts'
+
+const WORKER: ClusterService = { name: 'worker', kind: 'scalable' }
+const HEAD: ClusterService = { name: 'head', kind: 'singleton', demand: { source: 'slurm' } }
+const worker = (slot: number, phase: InstanceRecord['phase'] = 'joined') => sampleRecord({ slot: { slot }, phase })
+
+function open(...services: readonly ClusterService[]) {
+  const scaling = openScalingTargets(createMemoryFacts())
+  const records = [worker(0), worker(1), worker(2)]
+  const report = (slot: number, desired: MoveRequest | undefined) =>
+    scaling.moveRequests.process(worker(slot), desired, { service: () => services[0], records: () => records, now: 0 })
+  const response = (slot: number, now = 0) =>
+    moveResponseFor(worker(slot), { scaling, services, records: () => records, now })
+  return { scaling, records, report, respond: response }
+}
+
+test('a worker is told what the head has said of its replacement, for as long as that is fresh', () => {
+  const { scaling, report, respond: response } = open(WORKER, HEAD)
+  for (const slot of [0, 1, 2]) report(slot, {})
+  const requests = { replacing: [0], noCapacity: [1] }
+  scaling.apply(SAMPLE_CLUSTER, {
+    generation: 0,
+    at: 0,
+    targets: [{ service: 'worker', count: 3, idle: [], requests, why: [] }],
+  })
+  expect([0, 1, 2].map((slot) => response(slot)?.state)).toEqual(['replacing', 'no-capacity', 'accepted'])
+  expect(response(0, 600_000)).toEqual({ state: 'accepted' })
+  report(0, undefined)
+  expect(response(0)).toBeUndefined()
+})
+
+test('without a queue, its replacement is on its way once a machine boots here', () => {
+  const { records, report, respond: response } = open(WORKER)
+  report(0, {})
+  records.push(worker(3, 'pending'))
+  expect(response(0)).toEqual({ state: 'accepted' })
+  records.push(worker(4, 'booting'))
+  expect(response(0)).toEqual({ state: 'replacing' })
+})
+
+test('one that has to wait, or is refused, is told why', () => {
+  const { report, respond: response } = open(WORKER)
+  for (const slot of [3, 4, 5, 6, 7, 0]) report(slot, {})
+  expect(response(0)).toEqual({ state: 'deferred', why: expect.stringContaining('too many workers') })
+  const pilots = open({ ...WORKER, vacuum: true })
+  pilots.report(0, {})
+  expect(pilots.respond(0)).toEqual({ state: 'refused', why: 'vacuum workers shut themselves down instead' })
+})

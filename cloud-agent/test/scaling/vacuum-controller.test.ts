@@ -1,0 +1,81 @@
+import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
+import { expect, test } from 'vitest'
+import { type AgentState, EMPTY_STATE, type StateEvent } from '../../src/lifecycle/agent-state.ts'
+import { type InstanceRecord, terminationOf } from '../../src/lifecycle/instance-record.ts'
+import { openScalingTargets } from '../../src/scaling/scaling-targets.ts'
+import { scaleVacuumServices, shareOf } from '../../src/scaling/vacuum-controller.ts'
+import { sampleDeployment } from '../deployments/sample-deployment.ts'
+import { sampleRecord } from '../lifecycle/sample-record.ts'
+import { createMemoryFacts } from './memory-facts.ts'
+
+const PILOT = { name: 'worker', kind: 'scalable', max: 20, vacuum: true, fizzleSeconds: 60 } as const
+const CLUSTER = 'clu_1'
+
+function createCloud(journal = createMemoryFacts()) {
+  const clock = createVirtualClock()
+  const scaling = openScalingTargets(journal)
+  const reported: StateEvent[] = []
+  const events: string[] = []
+  let state: AgentState = EMPTY_STATE
+  return {
+    clock,
+    reported,
+    events,
+    /** Lets the agent decide. @returns the number that it wants */
+    fill(records: readonly InstanceRecord[], change: Parameters<typeof sampleDeployment>[0] = {}) {
+      state = { ...EMPTY_STATE, records: new Map(records.map((record) => [record.name, record])) }
+      const definition = { services: [PILOT], clouds: [{ name: 'here' }] }
+      scaleVacuumServices(sampleDeployment({ definition, ...change }), {
+        clock,
+        scaling,
+        reconciler: { state: () => state, isLost: () => false, dispatch: (event) => void reported.push(event) },
+        catalogPoller: { current: () => undefined },
+        events: { add: ({ text }) => void events.push(text) },
+      })
+      return scaling.of(CLUSTER)?.targets[0]?.count
+    },
+    end(before: InstanceRecord, services: readonly (typeof PILOT)[] = [PILOT]) {
+      const after = { ...before, phase: 'deleting', termination: terminationOf('stopped') } as const
+      scaling.fizzles.learn({ before, after }, services, clock.now())
+    },
+    forget: () => scaling.retryNow(CLUSTER),
+  }
+}
+
+const worker = (change: Partial<InstanceRecord> = {}) => sampleRecord({ cluster: CLUSTER, phase: 'joined', ...change })
+
+test('a pause after machines without work outlives the agent, and ends when the cluster is changed', () => {
+  const journal = createMemoryFacts()
+  const before = createCloud(journal)
+  expect(before.fill([])).toBe(2)
+  expect(before.events).toEqual([
+    '2 of worker here instead of 0: the first machines are checking for work; more launch once one stays busy for 60 s',
+  ])
+  before.end(worker({ since: before.clock.now() }))
+  const after = createCloud(journal)
+  expect(after.fill([])).toBe(0)
+  after.forget()
+  expect(after.fill([])).toBe(2)
+})
+
+test('a machine that powered off is deleted at once', () => {
+  const cloud = createCloud()
+  const off = worker({ stoppedSince: 1 })
+  cloud.fill([off, worker({ name: 'other' })])
+  const event = { type: 'end', termination: terminationOf('stopped') }
+  expect(cloud.reported).toEqual([{ type: 'record', update: { record: off.name, event } }])
+})
+
+test('a cloud that its owner leaves has no such machines', () => {
+  expect(createCloud().fill([worker()], { leaving: ['here'] })).toBe(0)
+})
+
+test('all clouds together never have more than the most, by their weights', () => {
+  const clouds = [{ name: 'a', weight: 3 }, { name: 'b' }, { name: 'off', max: 0 }, { name: 'c', weight: 3 }]
+  const sharesOf = (max: number, leaving: readonly string[] = []) =>
+    clouds.map(({ name }) => shareOf({ max }, { definition: { services: [], clouds }, cloud: name, leaving }))
+  expect(sharesOf(70)).toEqual([30, 10, 0, 30])
+  expect(sharesOf(1)).toEqual([1, 0, 0, 0])
+  expect(sharesOf(40, ['a'])).toEqual([0, 10, 0, 30])
+  for (let max = 0; max < 50; max += 1) expect(sharesOf(max).reduce((sum, one) => sum + one)).toBe(max)
+})

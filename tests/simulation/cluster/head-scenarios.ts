@@ -1,0 +1,229 @@
+import { workersOf } from './invariants.ts'
+import {
+  atMost,
+  clusterWith,
+  MINUTE,
+  made,
+  neverBooted,
+  RELIABLE,
+  runUntil,
+  type Scenario,
+  SECOND,
+  SLOTS,
+  scenario,
+  submit,
+} from './scenario.ts'
+import type { SimulatedCluster } from './simulated-cluster.ts'
+
+const burst = scenario({
+  name: 'many jobs at once, and some machines never boot: no more are made than are needed',
+  faults: { ...RELIABLE, badBoots: 0.05 },
+  async play(cluster) {
+    submit(cluster, 50)
+  },
+  judge(cluster) {
+    // One that replaces a machine which never booted may come when its jobs are done: nobody knows when others end theirs.
+    const late = Math.max(1, neverBooted(cluster))
+    return [
+      ...atMost(52, made(cluster), 'workers made'),
+      ...atMost(late, made(cluster) - cluster.queue.used.size, 'never used'),
+    ]
+  },
+})
+
+const largeBurst = scenario({
+  name: '400 jobs of an hour at once, and some machines never boot: at most one in a hundred is never used',
+  // The limit must not be what stops it.
+  definition: clusterWith({ max: 200 }),
+  faults: { ...RELIABLE, badBoots: 0.05 },
+  async play(cluster) {
+    submit(cluster, 100, 60)
+  },
+  judge: (cluster) => [
+    ...atMost(105, made(cluster), 'workers made'),
+    ...atMost(1, made(cluster) - cluster.queue.used.size, 'never used'),
+  ],
+})
+
+/** Submits jobs for twenty workers, and starts the head again five times while they boot. */
+async function restartWhileBooting(cluster: SimulatedCluster): Promise<undefined> {
+  submit(cluster, 20)
+  for (let restart = 0; restart < 5; restart += 1) {
+    await cluster.run((10 + cluster.random.integer(60)) * SECOND)
+    cluster.restartHead()
+  }
+}
+
+const headRestarts = scenario({
+  name: 'the head starts again while machines boot: nothing is asked for twice',
+  play: restartWhileBooting,
+  judge: (cluster) => atMost(20, made(cluster), 'workers made'),
+})
+
+const lossyHead = scenario({
+  name: 'a fifth of all messages is lost, and the head starts again while machines boot: nothing is asked for twice',
+  travel: { lost: 0.2, repeated: 0, late: 0 },
+  play: restartWhileBooting,
+  judge: (cluster) => atMost(20, made(cluster), 'workers made'),
+})
+
+const lateCloud = scenario({
+  name: 'the head starts again, and one cloud answers only after minutes: its machines are not made elsewhere',
+  async play(cluster) {
+    submit(cluster, 20, 16)
+    await cluster.run(MINUTE)
+    cluster.network.cut('cern', 'torino')
+    cluster.restartHead()
+    await cluster.run(10 * MINUTE)
+  },
+  judge: (cluster) => atMost(20, made(cluster), 'workers made'),
+})
+
+const wrongClock = (agentAheadMs: number) =>
+  scenario({
+    name: 'the clock of one agent is two minutes off, and the head starts again: its cloud does its part, and nothing is asked for twice',
+    agentAheadMs,
+    play: restartWhileBooting,
+    judge: (cluster) => [
+      ...atMost(20, made(cluster), 'workers made'),
+      ...atMost(0, cluster.queue.lost, 'jobs lost'),
+      ...cluster.sites.flatMap(({ name, world }) =>
+        world.cloud.machines.size >= 10 ? [] : `${name} has made too few`,
+      ),
+    ],
+  })
+
+const [clockAhead, clockBehind] = [wrongClock(2 * MINUTE), wrongClock(-2 * MINUTE)]
+
+const agentClock: Scenario = {
+  name: clockAhead.name,
+  run: (seed, variant) => (seed % 2 === 0 ? clockAhead : clockBehind).run(seed, variant),
+}
+
+const move = scenario({
+  name: 'the workers of a cloud are moved elsewhere while agents and head start again: each ends its jobs first, and others take over',
+  async play(cluster) {
+    submit(cluster, 30, 16)
+    await cluster.run(8 * MINUTE)
+    const torino = cluster.site('torino')
+    torino.leave()
+    submit(cluster, 30)
+    cluster.agentDeaths = cluster.random.fraction() < 0.5 ? 0.02 : 0
+    await cluster.run(cluster.random.integer(5 * MINUTE))
+    cluster.restartHead()
+    await cluster.run(25 * MINUTE)
+    return [...atMost(0, torino.world.serving('worker'), 'workers stay'), ...atMost(0, cluster.queue.lost, 'jobs lost')]
+  },
+})
+
+const moveRequests = scenario({
+  name: 'workers ask to be moved while agents and head start again: each is replaced once, and no job is lost',
+  definition: clusterWith({ max: 10 }),
+  surge: 1,
+  travel: { lost: 0.1, repeated: 0.1, late: 0 },
+  async play(cluster) {
+    submit(cluster, 100, 4)
+    await cluster.run(7 * MINUTE)
+    const torino = cluster.site('torino')
+    const requesting = workersOf(torino)
+      .filter(({ phase }) => phase === 'joined')
+      .slice(0, 2)
+    for (const record of requesting) torino.requestMove(record, {})
+    cluster.agentDeaths = 0.02
+    await cluster.run(cluster.random.integer(5 * MINUTE))
+    cluster.restartHead()
+    const staying = () => requesting.filter(({ name }) => torino.world.state.records.has(name)).length
+    await runUntil(cluster, 28 * MINUTE, () => staying() === 0)
+    return [...atMost(0, staying(), 'workers stay'), ...atMost(12, made(cluster), 'workers made')]
+  },
+  judge: (cluster) => atMost(0, cluster.queue.lost, 'jobs lost'),
+})
+
+const lostTogether = scenario({
+  name: 'workers are lost together with the head: the next one has their jobs begun again at once',
+  async play(cluster) {
+    submit(cluster, 20, 36)
+    await cluster.run(10 * MINUTE)
+    const workers = cluster.sites.flatMap(({ world }) => {
+      const some = world.members('worker').slice(0, 2)
+      for (const record of [...some, ...world.members('head')]) world.evictions.announce(record, world.now, false)
+      return some
+    })
+    await cluster.run(15 * MINUTE)
+    return atMost(0, workers.length * SLOTS - cluster.queue.lost, 'jobs still wait for machines that are gone')
+  },
+})
+
+const crowdedOut = scenario({
+  name: 'the head is lost while workers fill all clouds, and somebody takes its room: one of them leaves for it, and no other',
+  async play(cluster) {
+    for (const { world } of cluster.sites) world.cloud.quota = 10
+    submit(cluster, 40, 44)
+    await cluster.run(8 * MINUTE)
+    const { world } = cluster.site('cern')
+    for (const record of world.members('head')) world.evictions.announce(record, world.now, false)
+    world.cloud.quota -= 1
+    // A worker may finish its jobs for ten minutes, and then the head has to boot.
+    await cluster.run(24 * MINUTE)
+    const heads = world.members('head').length
+    const workers = cluster.sites.reduce((sum, site) => sum + site.world.serving('worker'), 0)
+    for (const site of cluster.sites) site.world.cloud.quota = Infinity
+    return [
+      ...(heads === 1 ? [] : ['there is no head']),
+      ...(workers === 18 ? [] : [`${workers} workers are left of 18`]),
+      ...atMost(SLOTS, cluster.queue.lost, 'jobs lost'),
+    ]
+  },
+})
+
+const blackHole = scenario({
+  name: 'all jobs fail at once in one cloud: it gets no more of them, and the others do the work',
+  async play(cluster) {
+    cluster.blackHoles.add('torino')
+    submit(cluster, 60)
+    await cluster.run(15 * MINUTE)
+    const { failed } = cluster.queue
+    await cluster.run(30 * MINUTE)
+    // Five workers show what they are, up to ten others have joined by then, and each fails ten jobs before it leaves.
+    return [...atMost(150, failed, 'jobs failed'), ...atMost(20, cluster.queue.failed - failed, 'more jobs failed')]
+  },
+})
+
+const holesInTurn = scenario({
+  name: 'all jobs fail at once on one worker after the other: their cloud is closed after five',
+  definition: clusterWith({ max: 1 }),
+  async play(cluster) {
+    const { cloud } = cluster.site('torino').world
+    // The head fills it.
+    cluster.site('cern').world.cloud.quota = 1
+    cluster.blackHoles.add('torino')
+    submit(cluster, 100)
+    await runUntil(cluster, 90 * MINUTE, () => cluster.queue.used.size >= 5)
+    // After half an hour one more is tried.
+    await cluster.run(25 * MINUTE)
+    const { waiting, used } = cluster.queue
+    cluster.queue.cancel()
+    return [
+      ...(used.size === 5 ? [] : [`${used.size} workers get jobs, not five`]),
+      // One more is asked for when the fifth leaves, and ended before it boots.
+      ...atMost(6, cloud.machines.size, 'workers made'),
+      ...(waiting > 0 ? [] : ['the queue is eaten']),
+    ]
+  },
+})
+
+/** The head's decisions: bursts, restarts, moves, black holes, and the loss of the head itself. */
+export const HEAD_SCENARIOS = {
+  burst,
+  largeBurst,
+  headRestarts,
+  lossyHead,
+  lateCloud,
+  agentClock,
+  move,
+  moveRequests,
+  lostTogether,
+  crowdedOut,
+  blackHole,
+  holesInTurn,
+} as const

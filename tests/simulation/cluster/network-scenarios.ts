@@ -1,0 +1,156 @@
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import { atMost, clusterWith, FAULTY, HOUR, MINUTE, made, SECOND, scenario, submit, TWO_CLOUDS } from './scenario.ts'
+
+/** The same on three clouds, and with fewer workers than jobs could use. */
+const SMALL_CLUSTER: ClusterDefinition = {
+  ...clusterWith({ max: 40 }),
+  clouds: [...TWO_CLOUDS.clouds, { name: 'geneva' }],
+}
+
+const badWay = scenario({
+  name: 'words of the head are lost, repeated, and come minutes late: old ones change nothing',
+  travel: { lost: 0.1, repeated: 0.5, late: 0.1 },
+  async play(cluster) {
+    for (const workers of [20, 5, 15]) {
+      submit(cluster, workers)
+      await cluster.run(15 * MINUTE)
+    }
+  },
+  judge: (cluster) => atMost(50, made(cluster), 'workers made'),
+})
+
+const partition = scenario({
+  name: 'a cloud that is half filled is cut off for ten minutes: its workers go on, and few others are made',
+  async play(cluster) {
+    submit(cluster, 50, 16)
+    await cluster.run((1 + cluster.random.integer(3)) * MINUTE)
+    const ways = [
+      ['cern', 'torino'],
+      ['torino', 'cern'],
+    ] as const
+    // One way may be enough.
+    const cut = ways.filter(() => cluster.random.fraction() < 0.7)
+    for (const [from, to] of cut.length === 0 ? ways : cut) cluster.network.cut(from, to)
+    await cluster.run(10 * MINUTE)
+  },
+  judge: (cluster) => atMost(62, made(cluster), 'workers made'),
+})
+
+const longPartition = scenario({
+  name: 'a cloud is cut off for long: it makes no machine on old words, and afterwards there is one cluster',
+  async play(cluster) {
+    submit(cluster, 30, 20)
+    await cluster.run(8 * MINUTE)
+    cluster.network.cut('cern', 'torino')
+    cluster.network.cut('torino', 'cern')
+    await cluster.run(5 * MINUTE)
+    const { world } = cluster.site('torino')
+    const before = world.cloud.machines.size
+    for (const record of world.members('worker').slice(0, 3)) world.evictions.announce(record, world.now, false)
+    await cluster.run(12 * MINUTE)
+    submit(cluster, 10)
+    await cluster.run(12 * MINUTE)
+    return atMost(before, world.cloud.machines.size, 'machines made where nobody knows whether they are needed')
+  },
+})
+
+const heal = scenario({
+  name: 'a cloud that is half filled is cut off for ten minutes: a minute after the heal, the head hears its workers and its agent follows',
+  async play(cluster) {
+    const { network, random, mesh } = cluster
+    submit(cluster, 12, 24)
+    await cluster.run(3 * MINUTE)
+    const way = random.integer(3)
+    if (way !== 0) network.cut('cern', 'torino')
+    if (way !== 1) network.cut('torino', 'cern')
+    await cluster.run(10 * MINUTE + random.integer(MINUTE))
+    const torino = cluster.site('torino')
+    const healedAt = torino.world.now
+    network.heal()
+    await cluster.run(60 * SECOND)
+    const alive = new Set(mesh.viewOfHead().flatMap(({ peer, status }) => (status === 'alive' ? peer : [])))
+    const missed = torino.members().filter(({ peer }) => !alive.has(peer))
+    return [
+      ...atMost(0, missed.length, 'workers are not heard by the head'),
+      ...((torino.lastHeadRequestAt() ?? 0) > healedAt ? [] : ['the agent has no new word of the head']),
+    ]
+  },
+  judge: (cluster) => [...atMost(15, made(cluster), 'workers made'), ...atMost(0, cluster.queue.lost, 'jobs lost')],
+})
+
+const lossyHour = scenario({
+  name: 'a quarter of all that is sent is lost for more than an hour: no machine is ended or replaced',
+  travel: { lost: 0.25, repeated: 0, late: 0 },
+  async play(cluster) {
+    submit(cluster, 12, 80)
+  },
+  judge: (cluster) => [...atMost(12, made(cluster), 'workers made'), ...atMost(0, cluster.queue.lost, 'jobs lost')],
+})
+
+const frozen = scenario({
+  name: 'a sixth of the workers stands still again and again, for seconds: none is replaced',
+  async play(cluster) {
+    submit(cluster, 30, 32)
+    await cluster.run(8 * MINUTE)
+    const workers = cluster.sites.flatMap((site) => site.world.members('worker').map((record) => ({ site, record })))
+    const chosen = workers.filter((_, index) => index % 6 === 0)
+    for (let minute = 0; minute < 15; minute += 1) {
+      for (const { site, record } of chosen) site.world.mute(16 * SECOND, record)
+      await cluster.run(MINUTE)
+    }
+  },
+  judge: (cluster) => atMost(30, made(cluster), 'workers made'),
+})
+
+const storm = scenario({
+  name: 'all faults at once: there are never more workers than the cluster may have',
+  definition: SMALL_CLUSTER,
+  faults: FAULTY,
+  travel: { lost: 0.2, repeated: 0.3, late: 0.2 },
+  async play(cluster) {
+    const { random, network, sites } = cluster
+    cluster.agentDeaths = 0.05
+    const ways = sites.flatMap(({ name: from }) => sites.map(({ name: to }) => [from, to] as const))
+    for (let round = 0; round < 12; round += 1) {
+      submit(cluster, random.integer(40))
+      if (random.fraction() < 0.4) cluster.restartHead()
+      for (const { world } of sites) world.cloud.quota = 5 + random.integer(40)
+      network.heal()
+      for (const [from, to] of ways) if (from !== to && random.fraction() < 0.2) network.cut(from, to)
+      await cluster.run(random.integer(7 * MINUTE))
+    }
+    for (const { world } of sites) world.cloud.quota = Infinity
+  },
+})
+
+/** It takes half as long as all other scenarios together, and has a benchmark of its own. */
+export const dayApart = scenario({
+  name: 'a cloud is cut off for 26 hours, one way or both: its jobs go on, and a minute after the heal there is one cluster',
+  async play(cluster) {
+    const { network, random, mesh, sites } = cluster
+    submit(cluster, 4, 40 * 60)
+    await cluster.run(10 * MINUTE)
+    const { cloud } = cluster.site('torino').world
+    const before = cloud.changes
+    const way = random.integer(3)
+    if (way !== 0) network.cut('cern', 'torino')
+    if (way !== 1) network.cut('torino', 'cern')
+    await cluster.run(26 * HOUR)
+    network.heal()
+    await cluster.run(60 * SECOND)
+    const alive = new Set(mesh.viewOfHead().flatMap(({ peer, status }) => (status === 'alive' ? peer : [])))
+    const missed = sites
+      .flatMap((site) => site.members())
+      .filter(({ role, peer }) => role === 'worker' && !alive.has(peer))
+    const changes = cloud.changes - before
+    cluster.queue.cancel()
+    return [
+      ...atMost(0, changes, 'machines made or ended behind the cut'),
+      ...atMost(0, missed.length, 'workers are not heard by the head'),
+    ]
+  },
+  judge: (cluster) => atMost(0, cluster.queue.lost, 'jobs lost'),
+})
+
+/** Lost and late messages, partitions, and all faults at once. */
+export const NETWORK_SCENARIOS = { badWay, partition, longPartition, heal, lossyHour, frozen, storm } as const

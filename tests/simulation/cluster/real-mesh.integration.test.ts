@@ -1,0 +1,8 @@
+import { expect, test } from 'vitest'
+import { createRealMesh } from './real-mesh.ts'
+import { SCENARIOS } from './scenarios.ts'
+
+// `npm run bench -- mesh-scenarios` has all of them. With seed 3 the coordinator is dead, and the head's clock two minutes behind.
+test.each([SCENARIOS.lateCloud, SCENARIOS.blindAgent])('with the real mesh core: $name', async ({ run }) => {
+  expect(await run(3, { createMesh: createRealMesh })).toEqual([])
+})

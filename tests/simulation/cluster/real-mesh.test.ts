@@ -1,9 +1,0 @@
-import { expect, test } from 'vitest'
-import { MORE_SCENARIOS } from './more-scenarios.ts'
-import { createRealMesh } from './real-mesh.ts'
-import { SCENARIOS } from './scenarios.ts'
-
-// `npm run bench -- mesh-scenarios` has all of them. With seed 3 the coordinator is dead, and the head's clock two minutes behind.
-test.each([MORE_SCENARIOS.lateCloud, SCENARIOS.blindAgent])('with the real mesh core: $name', async ({ run }) => {
-  expect(await run(3, { createMesh: createRealMesh })).toEqual([])
-})
