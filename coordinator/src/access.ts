@@ -1,50 +1,50 @@
-import { RIGHTS, type Right } from '@muster/protocol/wire/sharing.ts'
-import { GROUP_PROOF_MS } from './store/provider-groups.ts'
+import { RIGHTS, type Right } from '@muster/protocol/wire/accounts/sharing.ts'
+import { GROUP_PROOF_MS } from './store/accounts/provider-groups.ts'
 
-/** Who asks, and when. */
-export interface Asker {
+/** The account that makes a request, and the time of the request. */
+export interface Caller {
   readonly accountId: string
   /** Epoch ms. */
-  readonly askedAt: number
+  readonly requestedAt: number
 }
 
-/** Somebody with the groups that may give her rights, as shares name them. */
-export interface Person extends Asker {
+/** A caller with the groups through which it can receive shares. */
+export interface Person extends Caller {
   readonly groups: readonly Membership[]
 }
 
-/** A group in which somebody is. */
+/** Membership in one group. */
 export interface Membership {
   readonly group: string
-  /** When an identity provider has proven it; left out for groups that people make here. */
+  /** When an identity provider last asserted the membership; absent for groups created in Muster. */
   readonly provenAt?: number
 }
 
-/** Answer to "what may this account reach"; queries take it and find nothing else. */
+/** The resources that an account can access. Store queries take this as a filter and return nothing outside it. */
 export interface Access {
-  /** Account whose own things it reaches. */
+  /** The account whose own resources are included. */
   readonly owner: string
-  /** With whom things of others have to be shared to be in reach; empty when only own ones are. */
+  /** Account and group ids whose incoming shares are included; empty for own resources only. */
   readonly audiences: readonly string[]
-  /** Shares with one of these rights count. */
+  /** Only shares that grant one of these rights count. */
   readonly rights: readonly Right[]
 }
 
-/** What somebody wants to do with a thing; `manage` is to rename, share and delete it, which is for its owner alone. */
-export type Wanted = Right | 'manage'
+/** The permission that an action requires. `manage` (rename, share, delete) is reserved for the owner. */
+export type Permission = Right | 'manage'
 
 /**
- * Decides what an account may do with things: the only place that does. Quotas and names are not its business: they go by the
- * owner of a thing.
+ * Computes what an account can access with a permission. This is the only place that makes that decision. Quotas and
+ * unique names are checked elsewhere, against the resource's owner.
  */
-export function decideAccess({ accountId, askedAt, groups }: Person, wanted: Wanted): Access {
-  if (wanted === 'manage') return accessOf(accountId)
-  const counting = groups.filter(({ provenAt = askedAt }) => askedAt - provenAt <= GROUP_PROOF_MS)
+export function decideAccess({ accountId, requestedAt, groups }: Person, permission: Permission): Access {
+  if (permission === 'manage') return accessOf(accountId)
+  const counting = groups.filter(({ provenAt = requestedAt }) => requestedAt - provenAt <= GROUP_PROOF_MS)
   const audiences = [accountId, ...counting.map(({ group }) => group)]
-  return { owner: accountId, audiences, rights: RIGHTS.slice(RIGHTS.indexOf(wanted)) }
+  return { owner: accountId, audiences, rights: RIGHTS.slice(RIGHTS.indexOf(permission)) }
 }
 
-/** Access to the own things alone. */
+/** Access to the account's own resources only. */
 export function accessOf(accountId: string): Access {
   return { owner: accountId, audiences: [], rights: [] }
 }

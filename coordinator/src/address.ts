@@ -1,8 +1,8 @@
 import { isIPv4, isIPv6 } from 'node:net'
 
 /**
- * The address alone: without port, brackets and quotes, as proxies write them, and without a zone. IPv4 inside of IPv6
- * (mapped, or translated by NAT64) is IPv4. Text that is no address stays as it is.
+ * Normalizes an IP address by removing the port, brackets, quotes and zone that proxies add. IPv4-mapped and NAT64
+ * addresses become IPv4. Other text is returned unchanged.
  */
 export function plainAddress(text: string): string {
   const bare = text.trim().replace(/^"(.*)"$/, '$1')
@@ -16,8 +16,8 @@ export function plainAddress(text: string): string {
 }
 
 /**
- * The network of an address for counting tries: /24 of IPv4, /48 of IPv6, which is what a site or the homes of one street
- * have. Text that is no address is its own network.
+ * Returns an address's network for rate limiting: the IPv4 /24 or IPv6 /48, roughly one site or one street. Text that
+ * is not an address is its own network.
  */
 export function networkOf(address: string): string {
   const plain = plainAddress(address)
@@ -25,7 +25,7 @@ export function networkOf(address: string): string {
   return isIPv6(plain) ? `${expandGroups(plain).slice(0, 3).join(':')}::/48` : plain
 }
 
-/** One line or machine within a network: the address of IPv4, /64 of IPv6, since a machine has many addresses there. */
+/** Returns the key of one host: the IPv4 address, or the IPv6 /64, because one IPv6 host has many addresses. */
 export function hostOf(address: string): string {
   const plain = plainAddress(address)
   return isIPv6(plain) ? `${expandGroups(plain).slice(0, 4).join(':')}::/64` : plain
@@ -54,7 +54,7 @@ function expandGroups(address: string): readonly string[] {
   return [...left, ...Array.from({ length: missing }, () => '0'), ...right].map(shorten)
 }
 
-/** A dotted end as two groups. */
+/** Converts a trailing dotted quad to two hex groups. */
 function hexTail(address: string): string {
   return address.replace(/(\d+)\.(\d+)\.(\d+)\.(\d+)$/, (_all, ...bytes: string[]) => {
     const [a = 0, b = 0, c = 0, d = 0] = bytes.slice(0, 4).map(Number)

@@ -6,25 +6,25 @@ import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import Fastify, { type FastifyReply, type FastifyRequest } from 'fastify'
-import { createPasswordTurns } from './accounts/password-turns.ts'
+import { createPasswordQueue } from './accounts/password-queue.ts'
 import { plainAddress } from './address.ts'
 import type { ClusterMeshes } from './clusters/mesh/meshes.ts'
 import { type AllowedMethods, rememberRoutes } from './http/allowed-methods.ts'
-import { ApiError, notFound } from './http/api-error.ts'
-import { compressAnswers } from './http/compression.ts'
-import { boundConnections, closeUnusedConnections } from './http/connections.ts'
-import { createFairWrites } from './http/fair-writes.ts'
-import { createGuards } from './http/guard.ts'
-import { addJsonParser } from './http/json-body.ts'
+import { createGuards } from './http/auth/guard.ts'
+import { compressResponses } from './http/compression.ts'
+import { ApiError, notFound } from './http/errors/api-error.ts'
+import { sendProblem } from './http/errors/problem.ts'
 import { describeApi } from './http/openapi.ts'
 import { createPaginate } from './http/pagination.ts'
-import { sendProblem } from './http/problem.ts'
-import { createRateLimits } from './http/rate-limit.ts'
 import { setSecurityHeaders } from './http/security-headers.ts'
 import { createSharedSerializers } from './http/serializers.ts'
-import { createTraffic } from './http/traffic.ts'
-import { compileValidator } from './http/validate.ts'
-import { servePages, wantsPage } from './http/web-pages.ts'
+import { boundConnections, closeUnusedConnections } from './http/throttling/connections.ts'
+import { createFairWrites } from './http/throttling/fair-writes.ts'
+import { createRateLimits } from './http/throttling/rate-limit.ts'
+import { createTraffic } from './http/throttling/traffic.ts'
+import { addJsonParser } from './http/validation/json-body.ts'
+import { compileValidator } from './http/validation/validate.ts'
+import { isPageRequest, servePages } from './http/web-pages.ts'
 import { type CreateId, createIds } from './ids.ts'
 import { DEFAULT_LIMITS, type Limits } from './limits.ts'
 import { createHealthCheck } from './operator/health.ts'
@@ -36,72 +36,72 @@ import type { PasswordHasher } from './password.ts'
 import { createProviderClient } from './providers/client.ts'
 import type { ProviderConfig } from './providers/config.ts'
 import type { ReleaseFolder } from './releases/release-folder.ts'
-import { registerAccountRoutes } from './routes/accounts.ts'
-import { registerAdministrationRoutes } from './routes/administration.ts'
-import { registerCloudAccessRoutes } from './routes/cloud-access.ts'
-import { registerCloudRoutes } from './routes/clouds.ts'
-import { registerClusterMachineRoutes } from './routes/cluster-machines.ts'
-import { registerClusterVersionRoutes } from './routes/cluster-versions.ts'
-import { registerClusterRoutes } from './routes/clusters.ts'
+import { registerAccountRoutes } from './routes/accounts/accounts.ts'
+import { registerAdministrationRoutes } from './routes/accounts/administration.ts'
+import { registerDeviceRoutes } from './routes/accounts/devices.ts'
+import { registerProviderRoutes } from './routes/accounts/providers.ts'
+import { registerSessionRoutes } from './routes/accounts/sessions.ts'
+import { registerTokenRoutes } from './routes/accounts/tokens.ts'
+import { registerCloudAccessRoutes } from './routes/clouds/cloud-access.ts'
+import { registerCloudRoutes } from './routes/clouds/clouds.ts'
+import { registerClusterMachineRoutes } from './routes/clusters/cluster-machines.ts'
+import { registerClusterVersionRoutes } from './routes/clusters/cluster-versions.ts'
+import { registerClusterRoutes } from './routes/clusters/clusters.ts'
+import { registerDeploymentRoutes } from './routes/clusters/deployments.ts'
+import { registerUsageRoutes } from './routes/clusters/usage.ts'
 import { registerContextRoutes } from './routes/contexts.ts'
-import { registerDeploymentRoutes } from './routes/deployments.ts'
-import { registerDeviceRoutes } from './routes/devices.ts'
-import { registerDistRoutes } from './routes/dist.ts'
 import { registerEventRoutes } from './routes/events.ts'
-import { registerGroupRoutes } from './routes/groups.ts'
-import { registerMachineAccessRoutes } from './routes/machine-access.ts'
-import { registerMachineRoutes } from './routes/machines.ts'
-import { registerMarketRoutes } from './routes/market.ts'
-import { registerMarketOpinionRoutes } from './routes/market-opinions.ts'
-import { registerOrderRoutes } from './routes/orders.ts'
-import { registerOriginRoutes } from './routes/origins.ts'
-import { registerPairingRoutes } from './routes/pairings.ts'
-import { registerProviderRoutes } from './routes/providers.ts'
-import { registerPublicationRoutes } from './routes/publications.ts'
-import { registerReleaseRoutes } from './routes/releases.ts'
-import { registerSessionRoutes } from './routes/sessions.ts'
-import { registerShareRoutes } from './routes/shares.ts'
+import { registerMachineAccessRoutes } from './routes/machines/machine-access.ts'
+import { registerMachineRoutes } from './routes/machines/machines.ts'
+import { registerOrderRoutes } from './routes/machines/orders.ts'
+import { registerPairingRoutes } from './routes/machines/pairings.ts'
+import { registerMarketRoutes } from './routes/market/market.ts'
+import { registerMarketFeedbackRoutes } from './routes/market/market-feedback.ts'
+import { registerOriginRoutes } from './routes/market/origins.ts'
+import { registerPublicationRoutes } from './routes/market/publications.ts'
+import { registerDistRoutes } from './routes/releases/dist.ts'
+import { registerReleaseRoutes } from './routes/releases/releases.ts'
+import { registerGroupRoutes } from './routes/sharing/groups.ts'
+import { registerShareRoutes } from './routes/sharing/shares.ts'
 import { registerProblemPages, registerSystemRoutes } from './routes/system.ts'
-import { registerTokenRoutes } from './routes/tokens.ts'
-import { registerUsageRoutes } from './routes/usage.ts'
 import type { Store } from './store/store.ts'
 import { createWakeups } from './wakeups.ts'
 
-/** What the server stands on. The store is migrated and stays open; the caller closes it after the server. */
+/** The server's dependencies. The store must be migrated and open; the caller closes it after the server. */
 export interface AppDeps {
   readonly store: Store
   readonly clock: Clock
   readonly random: Random
   readonly log: Log
   readonly passwordHasher: PasswordHasher
-  /** @default none: clusters can be read and deleted only */
+  /** @default none: clusters can only be read and deleted */
   readonly meshes?: ClusterMeshes
   /** @default none: no agents are served */
   readonly releases?: ReleaseFolder
 }
 
-/** How the server behaves. */
+/** The server's options. */
 export interface AppOptions {
-  /** Origin under which people reach it. @default the address it listens at */
+  /** The public origin. @default the listen address */
   readonly publicUrl?: string
-  /** Folder of the built pages. @default none, the API alone */
+  /** Folder of the built web UI. @default none: only the API is served */
   readonly webRoot?: string
-  /** Whether people may create accounts. @default true */
+  /** Whether anyone can create an account. @default true */
   readonly isRegistrationOpen?: boolean
-  /** Identity providers with which people sign in. @default none */
+  /** Identity providers for single sign-on. @default none */
   readonly providers?: readonly ProviderConfig[]
-  /** Addresses or networks of proxies whose X-Forwarded-For is believed. @default none */
+  /** Addresses or networks of proxies whose X-Forwarded-For header is trusted. @default none */
   readonly trustedProxies?: readonly string[]
   /** @default DEFAULT_LIMITS */
   readonly limits?: Partial<Limits>
-  /** Adds memory, processor and event-loop numbers to `/metrics`. @default false */
+  /** Adds memory, CPU and event-loop metrics to `/metrics`. @default false */
   readonly hasProcessMetrics?: boolean
 }
 
 /**
  * Builds the server without listening.
  *
- * @throws {StoreError} when the store does not answer
+ * @throws {StoreError} if the store is unavailable
  */
 export async function buildApp(deps: AppDeps, options: AppOptions = {}): Promise<App> {
   const ids = createIds(deps)
@@ -136,7 +136,7 @@ export async function buildApp(deps: AppDeps, options: AppOptions = {}): Promise
   observeRequests(app, parts)
   app.setErrorHandler((error, request, reply) => sendProblem(error, request, reply, deps.log))
   await app.register(fastifyCookie)
-  await compressAnswers(app)
+  await compressResponses(app)
   await describeApi(app)
   const hasPages = await servePages(app, options.webRoot)
   setNotFound(app, hasPages, allowed, deps.log)
@@ -153,12 +153,12 @@ export async function buildApp(deps: AppDeps, options: AppOptions = {}): Promise
   return app
 }
 
-/** Bounds what is received and sent at one time; guards come before, so that a wrong token costs no memory. */
+/** Limits the bytes in flight in both directions. Guards run first, so a request with a bad token uses no memory. */
 function boundTraffic(app: App, { traffic, stopping }: Parts): void {
   app.addHook('preParsing', async (request, reply) => traffic.receive(request, reply))
   app.addHook('preValidation', async (request) => traffic.received(request))
   app.addHook('onSend', async (request, reply, payload) => {
-    // A connection on which a request was under way when the server stopped listening would be kept for the next one.
+    // Otherwise a connection that was busy when the server stopped listening would stay open for another request.
     if (stopping.aborted) reply.header('connection', 'close')
     if (typeof payload === 'string' || Buffer.isBuffer(payload)) traffic.send(request, reply, payload.length)
   })
@@ -175,7 +175,7 @@ function registerApi(api: App, parts: Parts): void {
   registerOriginRoutes(api, parts)
   registerMarketRoutes(api, parts)
   registerPublicationRoutes(api, parts)
-  registerMarketOpinionRoutes(api, parts)
+  registerMarketFeedbackRoutes(api, parts)
   registerGroupRoutes(api, parts)
   registerAdministrationRoutes(api, parts)
   registerPairingRoutes(api, parts)
@@ -221,7 +221,7 @@ async function createParts(
     rateLimits: createRateLimits({ clock, ids, store, stopping: stopping.signal }),
     traffic: createTraffic({ clock, limits, metrics }),
     guards: createGuards({ store, clock, limits }),
-    hasherFor: createPasswordTurns(deps.passwordHasher, clock),
+    hasherFor: createPasswordQueue(deps.passwordHasher, clock),
     paginate: createPaginate(await store.write((tx) => tx.settings.getOrCreate('cursor-key', cursorKey))),
     metrics,
     meshes: deps.meshes,
@@ -232,7 +232,7 @@ async function createParts(
   }
 }
 
-/** Where the server listens; before that, where it would by default. */
+/** Returns the origin on which the server listens, or a default before it does. */
 function listeningOrigin(app: App): string {
   const address = app.server.address()
   if (address === null || typeof address === 'string') return 'http://localhost'
@@ -243,25 +243,25 @@ function listeningOrigin(app: App): string {
 
 function setNotFound(app: App, hasPages: boolean, allowed: AllowedMethods, log: Log): void {
   app.setNotFoundHandler((request: FastifyRequest, reply: FastifyReply) => {
-    if (hasPages && wantsPage(request)) return reply.header('cache-control', 'no-cache').sendFile('index.html')
+    if (hasPages && isPageRequest(request)) return reply.header('cache-control', 'no-cache').sendFile('index.html')
     return sendProblem(unknownRoute(allowed, request), request, reply, log)
   })
 }
 
-/** 405 with the methods that the path has, else 404. */
+/** Returns 405 with the path's allowed methods, or 404 if the path does not exist. */
 function unknownRoute(allowed: AllowedMethods, request: FastifyRequest): ApiError {
   const methods = allowed(request.url.split('?')[0] ?? '/')
   if (methods.length === 0) return notFound()
   return new ApiError('method-not-allowed', undefined, { headers: { allow: methods.join(', ') } })
 }
 
-/** Some proxies write ports and brackets into X-Forwarded-For: without them one address is one address. */
+/** Strips the ports and brackets that some proxies put in X-Forwarded-For, so that each address has one spelling. */
 function plainForwarded({ headers }: IncomingMessage): void {
   const forwarded = headers['x-forwarded-for']
   if (typeof forwarded === 'string') headers['x-forwarded-for'] = forwarded.split(',').map(plainAddress).join(', ')
 }
 
-/** An id that a proxy gave, if it is harmless. */
+/** Returns the request id set by a proxy, if it is well-formed. */
 function requestId(header: string | string[] | undefined): string | undefined {
   return typeof header === 'string' && /^[A-Za-z0-9_-]{8,64}$/.test(header) ? header : undefined
 }

@@ -3,36 +3,36 @@ import { createLog } from '@muster/runtime/logging/log.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 import { Command } from 'commander'
-import { type CommandWorld, withStore, withStoreOptions } from './command-world.ts'
+import { type CommandEnvironment, withStore, withStoreOptions } from './command-environment.ts'
 import { type CommandOptions, type CoordinatorConfig, readConfig } from './config.ts'
 import type { Finding } from './operator/doctor.ts'
-import { lockForServing } from './store/serving-lock.ts'
+import { lockForServing } from './store/database/serving-lock.ts'
 import { openStore } from './store/store.ts'
 import { StoreError } from './store/store-error.ts'
 import { addUserCommands } from './user-commands.ts'
 import { VERSION } from './version.ts'
 
-/** Builds the command line; `setExit` is told the code of a command that ended without an error. */
-export function createCommands(world: CommandWorld, setExit: (code: ExitCode) => void): Command {
+/** Builds the CLI. `setExit` receives the exit code of a command that did not throw. */
+export function createCommands(world: CommandEnvironment, setExit: (code: ExitCode) => void): Command {
   const program = new Command('muster-coordinator')
-    .description('Web API, pages and store of Muster')
+    .description('The Muster coordinator: API, web UI and database')
     .version(VERSION)
     .showHelpAfterError('(see --help)')
 
   withStoreOptions(program.command('serve'))
     .description('run the coordinator')
-    .option('--listen <host:port>', 'where to listen; port 0 takes a free one (default: 127.0.0.1:8080)')
-    .option('--public-url <url>', 'address under which people reach it (default: where it listens)')
-    .option('--dist-dir <folder>', 'folder of releases, from which machines fetch the agent (default: none)')
+    .option('--listen <host:port>', 'address to listen on; port 0 picks a free port (default: 127.0.0.1:8080)')
+    .option('--public-url <url>', 'URL at which users reach the coordinator (default: the listen address)')
+    .option('--dist-dir <folder>', 'release folder from which machines download the agent (default: none)')
     .option(
       '--mesh-listen <multiaddr>',
-      'where members of clusters are met; off to take no part (default: /ip4/0.0.0.0/tcp/4001)',
+      'address for connections from cluster members, or "off" (default: /ip4/0.0.0.0/tcp/4001)',
     )
     .action((options: CommandOptions) => runServe(world, options))
 
   withStoreOptions(program.command('migrate'))
-    .description('bring the store forward to this program')
-    .option('--dry-run', 'only say what would be applied; exit code 2 when something would')
+    .description('apply pending database migrations')
+    .option('--dry-run', 'list pending migrations without applying them; exit code 2 if there are any')
     .action(async (options: CommandOptions & { readonly dryRun?: boolean }) =>
       setExit(await runMigrate(world, options)),
     )
@@ -40,18 +40,18 @@ export function createCommands(world: CommandWorld, setExit: (code: ExitCode) =>
   addUserCommands(program, world)
 
   withStoreOptions(program.command('backup'))
-    .description('copy the store, which may be in use, to a file')
+    .description('back up the store to a file; safe while the coordinator is running')
     .argument('<file>')
     .action((file: string, options: CommandOptions) => runBackup(world, file, options))
 
   withStoreOptions(program.command('restore'))
-    .description('put a backup into an empty data folder')
+    .description('restore a backup into an empty data folder')
     .argument('<file>')
-    .option('--without-mesh-key', 'leave the key of the mesh out: members of all clusters have to join anew')
+    .option('--without-mesh-key', 'do not restore the mesh key; members of all clusters must rejoin')
     .action((file: string, options: RestoreCommandOptions) => runRestore(world, file, options))
 
   withStoreOptions(program.command('doctor'))
-    .description('look for what is wrong with store and configuration')
+    .description('check the store and configuration for problems')
     .option('--json', 'print JSON')
     .action(async (options: CommandOptions & { readonly json?: boolean }) => setExit(await runDoctor(world, options)))
   return program
@@ -61,14 +61,14 @@ interface RestoreCommandOptions extends CommandOptions {
   readonly withoutMeshKey?: boolean
 }
 
-async function runServe(world: CommandWorld, options: CommandOptions): Promise<void> {
+async function runServe(world: CommandEnvironment, options: CommandOptions): Promise<void> {
   const config = await readConfig(options, world.facts)
   const log = createLog(config.log)
   const store = await openStore(config.store)
-  // Held until the end: a lock that nothing refers to would be collected, and the folder free.
+  // Keep a reference until the end: otherwise the lock would be garbage-collected and released.
   const unlock = config.store.kind === 'sqlite' ? await lockForServing(config.store.folder) : undefined
   try {
-    // The server's libraries take most of the start; the other commands do without.
+    // Loaded lazily: the server's libraries dominate startup time, and the other commands do not need them.
     const { serve } = await import('./serve.ts')
     await serve(config, {
       store,
@@ -84,7 +84,7 @@ async function runServe(world: CommandWorld, options: CommandOptions): Promise<v
 }
 
 async function runMigrate(
-  world: CommandWorld,
+  world: CommandEnvironment,
   options: CommandOptions & { readonly dryRun?: boolean },
 ): Promise<ExitCode> {
   return withStore(world, { ...options, mustExist: options.dryRun === true }, async (store) => {
@@ -98,17 +98,18 @@ async function runMigrate(
   })
 }
 
-async function runBackup(world: CommandWorld, file: string, options: CommandOptions): Promise<void> {
+async function runBackup(world: CommandEnvironment, file: string, options: CommandOptions): Promise<void> {
   const { mesh } = await readConfig(options, world.facts)
   const { backup, keyBeside } = await import('./operator/backup.ts')
   await withStore(world, { ...options, mustExist: true }, async (store) => {
     const { sizeBytes, sha256, meshKeySha256 } = await backup(store, file, systemClock.now(), mesh?.keyFile)
     world.print(`${file}: ${sizeBytes} bytes, sha256 ${sha256}`)
-    if (meshKeySha256 !== undefined) world.print(`${keyBeside(file)}: signs for every cluster; keep it apart`)
+    if (meshKeySha256 !== undefined)
+      world.print(`${keyBeside(file)}: this key signs for every cluster; store it separately`)
   })
 }
 
-async function runRestore(world: CommandWorld, file: string, options: RestoreCommandOptions): Promise<void> {
+async function runRestore(world: CommandEnvironment, file: string, options: RestoreCommandOptions): Promise<void> {
   const config = await readConfig(options, world.facts)
   const { folder } = sqliteLocation(config)
   const { restore } = await import('./operator/backup.ts')
@@ -116,11 +117,11 @@ async function runRestore(world: CommandWorld, file: string, options: RestoreCom
     isKeyLeftOut: options.withoutMeshKey === true,
     ...(config.mesh === undefined ? {} : { keyFile: config.mesh.keyFile }),
   })
-  world.print(`${folder}: as of ${createdAt}, made by ${program}`)
+  world.print(`${folder}: restored the backup from ${createdAt}, created by ${program}`)
 }
 
 async function runDoctor(
-  world: CommandWorld,
+  world: CommandEnvironment,
   options: CommandOptions & { readonly json?: boolean },
 ): Promise<ExitCode> {
   const config = await readConfig(options, world.facts)
@@ -139,7 +140,7 @@ function lineOf({ severity, check, detail, fix }: Finding): string {
 
 function sqliteLocation({ store }: CoordinatorConfig): { readonly folder: string } {
   if (store.kind === 'sqlite') return store
-  throw new StoreError('unusable', 'a PostgreSQL store is restored with the tools of the server', {
+  throw new StoreError('unusable', 'a PostgreSQL store must be restored with PostgreSQL’s own tools', {
     hint: 'Use pg_restore, or unset DATABASE_URL.',
   })
 }

@@ -17,9 +17,9 @@ import type { ListenAddress } from './service.ts'
 import type { StoreLocation } from './store/store.ts'
 
 const DEFAULT_LISTEN = '127.0.0.1:8080'
-/** The port that libp2p programs commonly use. */
+/** Uses libp2p's conventional port. */
 const DEFAULT_MESH_LISTEN = '/ip4/0.0.0.0/tcp/4001'
-/** Used by `serve` of a system account; a checkout has its own folder. */
+/** Default data folder when running as root. Other users get `LOCAL_DATA` in the working directory. */
 const SYSTEM_DATA = '/var/lib/muster-coordinator'
 const LOCAL_DATA = 'muster-data'
 
@@ -46,39 +46,39 @@ const FIELDS = {
   'mesh-key-file': { decode: text, default: '' },
 } as const satisfies Fields
 
-/** What the operator decided. */
+/** The coordinator's resolved configuration. */
 export interface CoordinatorConfig {
   readonly listen: ListenAddress
   readonly store: StoreLocation
   readonly publicUrl: string | undefined
   readonly webRoot: string
-  /** Folder of the contexts and definitions that come with Muster. */
+  /** Folder of the built-in contexts and definitions. */
   readonly readyTexts: string
   /** Undefined when no agents are served. */
   readonly releases: ReleaseConfig | undefined
   readonly isRegistrationOpen: boolean
   /** Identity providers, in the order of the file. */
   readonly providers: readonly ProviderConfig[]
-  /** API tokens of accounts without a password work for this long after their last sign-in. */
+  /** How long after the last sign-in the API tokens of a passwordless account keep working. */
   readonly providerTokenMs: number
-  /** What one account may store. */
+  /** Storage quota per account. */
   readonly accountQuotaBytes: number
   readonly trustedProxies: readonly string[]
   readonly log: { readonly level: 'debug' | 'info' | 'warn' | 'error' | 'silent'; readonly format: 'json' | 'human' }
   readonly stopTimeoutMs: number
   readonly hasProcessMetrics: boolean
-  /** Undefined when this coordinator takes no part in any mesh. */
+  /** Undefined if the mesh is off. */
   readonly mesh: MeshConfig | undefined
 }
 
-/** Where the releases are. */
+/** The location of the agent releases. */
 export interface ReleaseConfig {
   readonly folder: string
-  /** File with the keys whose releases are believed; undefined: those that signed what is in the folder. */
+  /** File of trusted release keys; undefined trusts whichever keys signed the folder's contents. */
   readonly keysFile: string | undefined
 }
 
-/** Options of the command line; they win over the file. */
+/** Command-line options, which override the configuration file. */
 export interface CommandOptions {
   readonly listen?: string
   readonly data?: string
@@ -89,21 +89,21 @@ export interface CommandOptions {
   readonly config?: string
 }
 
-/** What the process was started in. */
+/** The environment in which the process was started. */
 export interface ProcessFacts {
   readonly databaseUrl: string | undefined
   /** MUSTER_MESH_KEY_FILE */
   readonly meshKeyFile: string | undefined
   readonly isRoot: boolean
   readonly folder: string
-  /** Where a checkout has its built pages. */
+  /** Default folder of the built web UI. */
   readonly builtPages: string
-  /** Where a checkout has its contexts and definitions to start from. */
+  /** Default folder of the built-in contexts and definitions. */
   readonly readyTexts: string
 }
 
 /**
- * Puts the configuration together: command line, then file, then defaults.
+ * Resolves the configuration. Precedence: command line, file, defaults.
  *
  * @throws {ConfigError} missing, invalid, unreadable
  */
@@ -135,7 +135,7 @@ export async function readConfig(options: CommandOptions, facts: ProcessFacts): 
 }
 
 function releasesOf(folder: string, keysFile: string): ReleaseConfig | undefined {
-  if (folder === '' && keysFile !== '') throw invalid('release-keys is of no use without dist-dir')
+  if (folder === '' && keysFile !== '') throw invalid('release-keys requires dist-dir')
   return folder === '' ? undefined : { folder, keysFile: keysFile || undefined }
 }
 
@@ -173,7 +173,7 @@ function decodeListen(value: string): ListenAddress {
 
 function httpUrl(value: string): { readonly value: string } | { readonly problem: string } {
   if (!URL.canParse(value) || !/^https?:$/.test(new URL(value).protocol)) {
-    return { problem: 'must be an http or https address' }
+    return { problem: 'must be an http or https URL' }
   }
   const { pathname, search } = new URL(value)
   return pathname === '/' && search === '' ? { value } : { problem: 'must be an origin, without a path' }

@@ -4,12 +4,12 @@ import type { Random } from '@muster/runtime/time/random.ts'
 /** Crockford's base 32 in lower case: no i, l, o, u. */
 const ALPHABET = '0123456789abcdefghjkmnpqrstvwxyz'
 
-/** 80 bits, five in each. */
+/** 80 bits at 5 bits per digit. */
 const RANDOM_DIGITS = 16
-/** Ids whose randomness is drawn at once: each draw is a call into the system's library. */
+/** Number of ids whose randomness is fetched at once, to reduce calls to the system's generator. */
 const DRAWN_IDS = 64
 
-/** Prefixes of the identifiers that the coordinator gives. */
+/** The prefixes of the coordinator's ids. */
 export type IdPrefix =
   | 'acc'
   | 'idn'
@@ -26,12 +26,12 @@ export type IdPrefix =
   | 'ord'
   | 'req'
 
-/** Gives a new identifier of a kind, such as `ctx_01j…`. */
+/** Returns a new id with a prefix, such as `ctx_01j…`. */
 export type CreateId = (prefix: IdPrefix) => string
 
 /**
- * Creates the generator of identifiers: 48 bits of time, then 80 random bits. Those of one process sort in the order in
- * which they were made: within one millisecond, or when the clock goes back, the last one is counted up.
+ * Creates the id generator: 48 bits of time, then 80 random bits. Ids from one process sort in creation order: within a
+ * millisecond, or if the clock goes back, the previous id is incremented.
  *
  * @see https://github.com/ulid/spec
  */
@@ -51,7 +51,7 @@ export function createIds(deps: { readonly clock: Clock; readonly random: Random
   }
 }
 
-/** Digits of base 32, most significant first, plus one; wraps around, which takes 2^80 ids in a millisecond. */
+/** Increments base-32 digits, most significant first. It wraps around only after 2^80 ids in one millisecond. */
 function countUp(digits: readonly number[]): number[] {
   const next = [...digits]
   for (let index = next.length - 1; index >= 0; index -= 1) {

@@ -7,101 +7,109 @@ export interface Limit {
 }
 
 /**
- * A limit that many people share. Above it nobody is refused; those who are new take turns, one each `turnMs`, and those who
- * were right before go on as ever.
+ * A limit shared by many users. Above it, new clients are admitted one every `turnMs` instead of being rejected, and
+ * known clients are unaffected.
  */
 export interface SharedLimit extends Limit {
   readonly turnMs: number
 }
 
-/** Every bound of the coordinator that an operator or a test may want to move. */
+/** All limits of the coordinator that an operator or a test may need to change. */
 export interface Limits {
-  /** Wrong sign-ins of one name from one host before each further one waits, twice as long each time. */
+  /** Failed sign-ins for one login from one host before exponential backoff starts. */
   readonly signInPerLogin: Limit
-  /** The same from anywhere: a spread attack slows down, and its victim only in places where she never signed in. */
+  /**
+   * Failed sign-ins for one login from anywhere. This slows a distributed attack, and affects the user only in new
+   * locations.
+   */
   readonly signInPerLoginAnywhere: SharedLimit
   readonly signInPerNetwork: SharedLimit
   readonly newAccountsPerNetwork: SharedLimit
   readonly newDevicesPerNetwork: SharedLimit
-  /** Replies of identity providers: each is a question to the provider, which has limits of its own. */
+  /** Identity provider callbacks. Each causes a request to the provider, which has its own limits. */
   readonly providerRepliesPerNetwork: SharedLimit
-  /** Programs that wait to be approved; the oldest one makes room for the next. */
+  /** Pending device sign-ins. At the limit, the oldest is evicted. */
   readonly waitingDevices: number
   readonly wrongUserCodesPerAccount: Limit
-  /** Wrong PINs; lower stops guessing sooner, higher forgives more typing. */
+  /** Wrong PINs per account. A lower value stops guessing sooner; a higher one tolerates more typos. */
   readonly wrongClaimsPerAccount: Limit
   readonly wrongClaimsPerNetwork: SharedLimit
-  /** Wrong PINs of all together: with L live PINs, each try hits one with L / 160,000. */
+  /** Wrong PINs across all accounts. With L live PINs, a guess hits one with probability L / 160,000. */
   readonly wrongClaimsInAll: SharedLimit
-  /** Claims, right or wrong, of one account. */
+  /** Claims per account, successful or not. */
   readonly claimsPerAccount: Limit
   readonly livePairings: number
   readonly livePairingsPerNetwork: number
   readonly newPairingsPerNetwork: SharedLimit
   readonly contextsPerAccount: number
-  /** All versions of contexts and clusters; the operator sets it as `account-quota-mb`. */
+  /** Storage quota for all versions of contexts and clusters; set by `account-quota-mb`. */
   readonly storedBytesPerAccount: number
-  /** Changes with an Idempotency-Key in a day: their answers are kept for that long. */
+  /** Requests with an Idempotency-Key per day, which is how long their responses are stored. */
   readonly keyedChangesPerDay: number
-  /** What one account's pairings may hold at one time, beside that: a full account can still pair. */
+  /**
+   * Total size of an account's pairing mailboxes. It is separate from the quota, so that a full account can still pair.
+   */
   readonly mailboxBytesPerAccount: number
-  /** PINs that a page may ask one machine for; the machine has a limit of its own. */
+  /** PIN requests per machine. The machine also enforces its own limit. */
   readonly pinRequestsPerMachine: Limit
-  /** Times that one account may ask to be let in to one machine, whose owner may have said no. */
+  /** Access requests by one account for one machine, whose owner may have declined. */
   readonly accessRequestsPerGuest: Limit
-  /** Consoles of machines that one account looks at. */
+  /** Console requests per account. */
   readonly consolesPerAccount: Limit
   readonly tokensPerAccount: number
-  /** People and groups with whom one thing is shared. */
-  readonly sharesPerThing: number
-  /** That one account has made, and in which it may be. */
+  /** Users and groups with which one resource can be shared. */
+  readonly sharesPerResource: number
+  /** Groups that one account can own or belong to. */
   readonly groupsPerAccount: number
   readonly membersPerGroup: number
   readonly invitationsPerGroup: number
-  /** Names that do not exist, when somebody shares a thing: each answer tells whether an account exists. */
+  /** Unknown names entered when sharing. Each attempt reveals whether an account exists. */
   readonly wrongNamesPerAccount: Limit
-  /** API tokens of accounts without a password work for so long after the last sign-in; set as `provider-token-days`. */
+  /**
+   * How long after the last sign-in the API tokens of a passwordless account keep working; set by
+   * `provider-token-days`.
+   */
   readonly tokenProofMs: number
   readonly machinesPerAccount: number
   readonly clustersPerAccount: number
-  /** That an account has in one cloud of somebody else; its agent serves a limited number, and others need room too. */
+  /** Clusters that one guest can have in another user's cloud, whose agent serves a limited number in total. */
   readonly clustersPerGuest: number
   readonly cloudsPerAccount: number
-  /** Machines of one cluster that were authorized and have not joined yet. */
+  /** Machines per cluster that have a join token but have not joined yet. */
   readonly awaitedPerCluster: number
-  /** Event streams in all; the oldest of the network with most ends for another one, and is opened again by its page. */
+  /** Total event streams. At the limit, the busiest network's oldest stream is closed, and its page reconnects. */
   readonly streams: number
   readonly streamsPerAccount: number
-  /** Requests of pairings that wait for news. */
+  /** Total long polls of pairings. */
   readonly waitingRequests: number
-  /** Of them, those of one agent, or of one account for one machine. */
+  /** Long polls per pairing agent, or per account and machine. */
   readonly waitingRequestsPerParty: number
-  /** Open connections, used or not. */
+  /** Open connections, including idle ones. */
   readonly connections: number
-  /** A request has arrived by then, with its body, in milliseconds; how long the answer takes is another matter. */
+  /** Timeout for receiving a request with its body. It does not limit the response. */
   readonly requestMs: number
-  /** Bytes of requests that are received and handled at one time. */
+  /** Total bytes of requests being received or processed. */
   readonly receivedBytes: number
-  /** Of them, those of one account, machine or pairing. */
+  /** The share of `receivedBytes` for one account, machine or pairing. */
   readonly receivedBytesPerParty: number
-  /** Bytes of large answers that wait to be taken by their readers. */
+  /** Total bytes of large responses that clients have not read yet. */
   readonly sentBytes: number
   readonly sentBytesPerParty: number
-  /** Exchanges of paired machines that wait for orders; strangers have no part in them. */
+  /** Long polls of paired machines. Anonymous clients cannot use these slots. */
   readonly waitingMachines: number
-  /** The same of cloud agents. */
+  /** Long polls of cloud agents. */
   readonly waitingCloudAgents: number
-  /** Orders with their answers that one account may have at one time. */
+  /** Total size of an account's orders and their responses. */
   readonly orderBytesPerAccount: number
-  /** Files of releases that are sent at one time. */
+  /** Concurrent release downloads. */
   readonly downloads: number
-  /** Missed events that are replayed; further back, a client must read the lists again. */
+  /** Maximum missed events that are replayed. A client that is further behind must reload its lists. */
   readonly replayedEvents: number
   /** How long events are kept, in milliseconds. */
   readonly eventRetentionMs: number
 }
 
-/** Limits for a coordinator of a group or an experiment. */
+/** Default limits, sized for a research group or an experiment. */
 export const DEFAULT_LIMITS: Limits = {
   signInPerLogin: { count: 5, windowMs: 15 * MINUTE_MS },
   signInPerLoginAnywhere: { count: 50, windowMs: 15 * MINUTE_MS, turnMs: 5000 },
@@ -126,7 +134,7 @@ export const DEFAULT_LIMITS: Limits = {
   accessRequestsPerGuest: { count: 2, windowMs: 24 * 60 * MINUTE_MS },
   consolesPerAccount: { count: 60, windowMs: 10 * MINUTE_MS },
   tokensPerAccount: 100,
-  sharesPerThing: 100,
+  sharesPerResource: 100,
   groupsPerAccount: 100,
   membersPerGroup: 500,
   invitationsPerGroup: 50,

@@ -6,9 +6,9 @@ import { stopSignals } from '@muster/runtime/lifecycle/signals.ts'
 import { type Command, CommanderError } from 'commander'
 import { createCommands } from './commands.ts'
 import { exitCodeOf } from './exit-code.ts'
-import { failureWords } from './failure-words.ts'
+import { formatFailure } from './format-failure.ts'
 
-/** As the checkout has it; the single executable unpacks its files alike. */
+/** This file's folder. The single executable unpacks its files in the same layout as a checkout. */
 const here = dirname(fileURLToPath(import.meta.url))
 const { drain, now } = stopSignals()
 now.addEventListener('abort', () => process.exit(EXIT.failed))
@@ -33,7 +33,7 @@ const program = createCommands(
   },
 )
 
-// Not awaited at the top level: the single executable holds CommonJS, which has no such await.
+// The single executable is CommonJS, which has no top-level await.
 void run()
 
 async function run(): Promise<void> {
@@ -41,7 +41,7 @@ async function run(): Promise<void> {
     await throwInsteadOfExit(program).parseAsync(process.argv)
   } catch (error) {
     exitCode = exitCodeOf(error)
-    // Commander has said what is wrong by itself.
+    // Commander has already printed its own errors.
     if (!(error instanceof CommanderError)) report(error)
   }
   process.exitCode = exitCode
@@ -53,6 +53,6 @@ function throwInsteadOfExit(command: Command): Command {
 }
 
 function report(error: unknown): void {
-  const { message, hint } = failureWords(error)
+  const { message, hint } = formatFailure(error)
   process.stderr.write(`muster-coordinator: ${message}${hint === undefined ? '' : `\n${hint}`}\n`)
 }

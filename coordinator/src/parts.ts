@@ -4,13 +4,13 @@ import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import type { FastifyBaseLogger, FastifyInstance, RawServerDefault } from 'fastify'
-import type { HasherFor } from './accounts/password-turns.ts'
+import type { HasherFor } from './accounts/password-queue.ts'
 import type { ClusterMeshes } from './clusters/mesh/meshes.ts'
-import type { FairWrites } from './http/fair-writes.ts'
-import type { Guards } from './http/guard.ts'
+import type { Guards } from './http/auth/guard.ts'
 import type { Paginate } from './http/pagination.ts'
-import type { RateLimits } from './http/rate-limit.ts'
-import type { Traffic } from './http/traffic.ts'
+import type { FairWrites } from './http/throttling/fair-writes.ts'
+import type { RateLimits } from './http/throttling/rate-limit.ts'
+import type { Traffic } from './http/throttling/traffic.ts'
 import type { CreateId } from './ids.ts'
 import type { Limits } from './limits.ts'
 import type { Metrics } from './operator/metrics.ts'
@@ -20,7 +20,7 @@ import type { ReleaseFolder } from './releases/release-folder.ts'
 import type { Store } from './store/store.ts'
 import type { Wakeups } from './wakeups.ts'
 
-/** What the routes are built from. */
+/** The services that the routes depend on. */
 export interface Parts {
   readonly store: Store
   readonly writeAs: FairWrites['writeAs']
@@ -29,7 +29,7 @@ export interface Parts {
   readonly ids: CreateId
   readonly log: Log
   readonly passwordHasher: PasswordHasher
-  /** The hasher in turns; requests use this one. */
+  /** The fairly queued hasher. Request handlers must use this one. */
   readonly hasherFor: HasherFor
   readonly limits: Limits
   readonly rateLimits: RateLimits
@@ -41,13 +41,13 @@ export interface Parts {
   readonly isRegistrationOpen: boolean
   /** In the order of the configuration file. */
   readonly providers: readonly ProviderClient[]
-  /** Absent when the operator has switched the mesh off. */
+  /** Undefined if the mesh is off. */
   readonly meshes: ClusterMeshes | undefined
-  /** Absent when the operator has named no folder of releases. */
+  /** Undefined if no release folder is configured. */
   readonly releases: ReleaseFolder | undefined
-  /** Origin under which people reach this coordinator, without a slash at its end. */
+  /** The coordinator's public origin, without a trailing slash. */
   publicUrl(): string
-  /** Aborts when the server stops: streams and waiting requests end. */
+  /** Aborts on shutdown, which ends streams and long polls. */
   readonly stopping: AbortSignal
 }
 

@@ -1,10 +1,10 @@
 import { argon2, timingSafeEqual } from 'node:crypto'
 import type { Random } from '@muster/runtime/time/random.ts'
 
-/** Turns passwords into what the store keeps, slowly on purpose. */
+/** Hashes and verifies passwords with a deliberately slow function. */
 export interface PasswordHasher {
   hash(password: string): Promise<string>
-  /** False too for a stored text that is not a hash. */
+  /** Also returns false if `stored` is not a valid hash. */
   verify(password: string, stored: string): Promise<boolean>
 }
 

@@ -7,21 +7,21 @@ import { openKeyFile } from './clusters/mesh/key-file.ts'
 import { openMeshes } from './clusters/mesh/open-meshes.ts'
 import type { CoordinatorConfig } from './config.ts'
 import { createIds } from './ids.ts'
-import { createReadyPublisher } from './market/ready-publisher.ts'
+import { createBuiltInPublisher } from './market/built-in-publisher.ts'
 import { createSweeper } from './operator/sweep.ts'
 import { createArgon2Hasher } from './password.ts'
 import { openReleases } from './releases/open-releases.ts'
 import { createCoordinatorService, createFollower, createStoreService } from './service.ts'
 import type { Store } from './store/store.ts'
 
-/** What a running coordinator needs. */
+/** The dependencies of a running coordinator. */
 export interface ServeDeps {
   readonly store: Store
   readonly clock: Clock
   readonly random: Random
   readonly log: Log
   readonly signal: AbortSignal
-  /** Told where it listens, once it does. */
+  /** Called with the origin once the server is listening. */
   readonly onListening: (origin: string) => void
 }
 
@@ -34,7 +34,7 @@ export async function serve(config: CoordinatorConfig, deps: ServeDeps): Promise
     config.mesh === undefined
       ? undefined
       : openMeshes(await openKeyFile(config.mesh.keyFile, random), config.mesh, { store, clock, random, log })
-  if (mesh === undefined) log.info({}, 'the mesh is off')
+  if (mesh === undefined) log.info({}, 'mesh disabled')
   const releases = config.releases === undefined ? undefined : await openReleases(config.releases)
   const app = await buildApp(
     {
@@ -65,7 +65,7 @@ export async function serve(config: CoordinatorConfig, deps: ServeDeps): Promise
       log.info({ origin, publicUrl: config.publicUrl ?? origin }, 'listening')
       deps.onListening(origin)
     }),
-    createReadyPublisher(config.readyTexts, { store, clock, random, log, ids: createIds({ clock, random }) }),
+    createBuiltInPublisher(config.readyTexts, { store, clock, random, log, ids: createIds({ clock, random }) }),
   ]
   await runServices(services, { signal, stopTimeoutMs: config.stopTimeoutMs, clock, log })
   log.info({}, 'stopped')

@@ -7,17 +7,17 @@ import { repeat } from '@muster/runtime/time/repeat.ts'
 import type { App } from './parts.ts'
 import type { Store } from './store/store.ts'
 
-/** Where to listen; port 0 takes a free one. */
+/** The listen address; port 0 picks a free port. */
 export interface ListenAddress {
   readonly host: string
   readonly port: number
 }
 
 /**
- * The server as a part of the daemon: ready once it listens; when it stops, streams and waiting requests end, and
- * requests that were begun are answered.
+ * Runs the HTTP server as a service, which is ready once it listens. On shutdown, streams and long polls end, and
+ * requests in progress are completed.
  *
- * @param onListening - told the origin that it listens at
+ * @param onListening - called with the origin
  */
 export function createCoordinatorService(
   app: App,
@@ -39,7 +39,7 @@ export function createCoordinatorService(
   }
 }
 
-/** Closes the store when everything that uses it has ended; comes first in the list of services. */
+/** Closes the store after all other services have stopped. It must be first in the list of services. */
 export function createStoreService(store: Store): Service {
   return {
     name: 'store',
@@ -51,12 +51,12 @@ export function createStoreService(store: Store): Service {
   }
 }
 
-/** After the connection was lost, it is made anew so soon. */
+/** Delay before reconnecting after a lost connection. */
 const FOLLOW_AGAIN_MS = 2000
 
 /**
- * Hears what other replicas commit, so that requests that wait here are answered at once. Without it they are answered
- * late, when they look again: so a lost connection is logged and made anew.
+ * Subscribes to other replicas' commits, so that long polls here return immediately instead of at their next check. A
+ * lost connection is logged and reopened.
  */
 export function createFollower(
   follow: NonNullable<Store['follow']>,
@@ -68,10 +68,10 @@ export function createFollower(
       ready()
       const round = async () => {
         await follow(signal).catch((error: unknown) => {
-          if (!signal.aborted) deps.log.warn({ error }, 'changes of other replicas are not heard')
+          if (!signal.aborted) deps.log.warn({ error }, 'lost change notifications from other replicas; reconnecting')
         })
       }
-      await repeat(round, { everyMs: FOLLOW_AGAIN_MS, jitter: 0.2, signal, ...deps })
+      await repeat(round, { intervalMs: FOLLOW_AGAIN_MS, jitter: 0.2, signal, ...deps })
     },
   }
 }

@@ -1,28 +1,28 @@
 import { HOUR_MS } from '@muster/protocol/time/units.ts'
-import { ApiError, slowDown } from './http/api-error.ts'
+import { ApiError, slowDown } from './http/errors/api-error.ts'
 import type { Parts } from './parts.ts'
 import type { Repositories } from './store/repositories.ts'
 
-/** Changes up to this size, and those that cannot wait, may use the first half of the disk's reserve. */
+/** Writes up to this size, and urgent ones, can use the first half of the disk reserve. */
 const SMALL_BYTES = 4096
 const MB = 1_000_000
 
-/** What an account has stored, and may store. */
+/** An account's storage usage and quota. */
 export interface StorageUse {
   readonly usedBytes: number
   readonly quotaBytes: number
 }
 
-/** The storage of an account. */
+/** Returns an account's storage usage and quota. */
 export async function storageOf(parts: Parts, read: Repositories, accountId: string): Promise<StorageUse> {
   return { usedBytes: await read.storedBytes.kept(accountId), quotaBytes: parts.limits.storedBytesPerAccount }
 }
 
 /**
- * Refuses what would take an account above its quota or the disk into its reserve. Each change that stores something for
- * good asks here first, within its transaction.
+ * Rejects a write that would exceed the account's quota or use the disk reserve. Every write of permanent data calls
+ * this first, in its transaction.
  *
- * @param actorId - who stores it. @default the owner
+ * @param actorId - the account that writes. @default the owner
  * @throws {ApiError} quota-exceeded, storage-full, slow-down
  */
 export async function requireStorage(
@@ -33,30 +33,30 @@ export async function requireStorage(
   actorId = ownerId,
 ) {
   if ((await read.replies.count(actorId)) >= parts.limits.keyedChangesPerDay) {
-    throw slowDown(HOUR_MS, 'This account has changed more in one day than is kept.')
+    throw slowDown(HOUR_MS, 'This account has reached its daily limit of changes.')
   }
   const { usedBytes, quotaBytes } = await storageOf(parts, read, ownerId)
   if (usedBytes + bytes > quotaBytes) {
-    if (actorId !== ownerId) throw new ApiError('quota-exceeded', 'The storage of its owner is full.')
+    if (actorId !== ownerId) throw new ApiError('quota-exceeded', 'The owner’s storage is full.')
     throw new ApiError(
       'quota-exceeded',
-      `You have ${inMb(usedBytes)} of ${inMb(quotaBytes)} MB stored; this needs ${inMb(bytes)} MB more.`,
+      `You are using ${inMb(usedBytes)} of ${inMb(quotaBytes)} MB; this needs ${inMb(bytes)} MB more.`,
     )
   }
-  requireRoom(parts, bytes)
+  requireDiskSpace(parts, bytes)
 }
 
 /**
- * Refuses what would take the disk into its reserve, which is for deleting and signing in.
+ * Rejects a write that would use the disk reserve, which is for deletions and sign-ins.
  *
  * @throws {ApiError} storage-full
  */
-export function requireRoom({ store }: Pick<Parts, 'store'>, bytes: number): void {
-  if (!hasRoom({ store }, bytes)) throw new ApiError('storage-full')
+export function requireDiskSpace({ store }: Pick<Parts, 'store'>, bytes: number): void {
+  if (!hasDiskSpace({ store }, bytes)) throw new ApiError('storage-full')
 }
 
-/** Whether the disk takes so much without its reserve. */
-export function hasRoom({ store }: Pick<Parts, 'store'>, bytes: number, isUrgent = bytes <= SMALL_BYTES): boolean {
+/** Whether the disk has space for this many bytes outside its reserve. */
+export function hasDiskSpace({ store }: Pick<Parts, 'store'>, bytes: number, isUrgent = bytes <= SMALL_BYTES): boolean {
   const space = store.diskSpace()
   if (space === undefined) return true
   return space.freeBytes - bytes >= (isUrgent ? space.reservedBytes / 2 : space.reservedBytes)

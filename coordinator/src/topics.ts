@@ -1,8 +1,6 @@
-/*
- * What requests wait for: a transaction notifies a topic, and `wakeups.ts` wakes those who have subscribed to it.
- */
+/* The topics that long polls wait for. A transaction notifies a topic, and `wakeups.ts` wakes its subscribers. */
 
-/** Notified when an order is taken, answered or ends. */
+/** Notified when an order is fetched, gets a response, or ends. */
 export function orderTopic(orderId: string): string {
   return `order:${orderId}`
 }
@@ -22,12 +20,12 @@ export function pairingTopic(pairingId: string): string {
   return `pairing:${pairingId}`
 }
 
-/** Notified when there is something for the agent of a cloud, or it is no longer believed. */
+/** Notified when a cloud's agent has pending work or is revoked. */
 export function cloudTopic(cloudId: string): string {
   return `cloud:${cloudId}`
 }
 
-/** Notified when a question has its answer. */
-export function questionTopic(id: string): string {
+/** Notified when a console request has its response. */
+export function consoleRequestTopic(id: string): string {
   return `question:${id}`
 }

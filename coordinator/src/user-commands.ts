@@ -1,4 +1,4 @@
-import { Credentials } from '@muster/protocol/wire/accounts.ts'
+import { Credentials } from '@muster/protocol/wire/accounts/accounts.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 import { Argument, type Command } from 'commander'
@@ -6,42 +6,42 @@ import { Value } from 'typebox/value'
 import { plainCode } from './accounts/devices.ts'
 import { createAccount } from './accounts/sign-in.ts'
 import { appointOperator, dismissOperator } from './administration/operators.ts'
-import { type CommandWorld, withStore, withStoreOptions } from './command-world.ts'
+import { type CommandEnvironment, withStore, withStoreOptions } from './command-environment.ts'
 import type { CommandOptions } from './config.ts'
-import { ApiError } from './http/api-error.ts'
+import { ApiError } from './http/errors/api-error.ts'
 import { createIds } from './ids.ts'
-import { drawLetters } from './pairing/locator.ts'
+import { randomLetters } from './pairing/locator.ts'
 import { createArgon2Hasher } from './password.ts'
-import type { StoredAccount } from './store/accounts.ts'
+import type { StoredAccount } from './store/accounts/accounts.ts'
 import type { Repositories } from './store/repositories.ts'
 
-/** Who acts where the coordinator runs, in the log of events. */
+/** The actor recorded in events caused by this CLI. */
 const OPERATOR = 'operator'
 
-/** Adds `user`: accounts, and the way back into one. */
-export function addUserCommands(program: Command, world: CommandWorld): void {
+/** Adds the `user` commands for managing and recovering accounts. */
+export function addUserCommands(program: Command, world: CommandEnvironment): void {
   const user = program.command('user').description('accounts')
   withStoreOptions(user.command('add'))
-    .description('make an account; the password is read from standard input, or made up and printed')
+    .description('create an account; the password is read from standard input, or generated and printed')
     .argument('<login>')
     .action((login: string, options: CommandOptions) => runAdd(world, login, options))
   withStoreOptions(user.command('password'))
-    .description('give an account another password, as in "add", and end its sessions; tokens stay')
+    .description('reset an account’s password (as in "add") and end its sessions; API tokens stay valid')
     .argument('<login>')
     .action((login: string, options: CommandOptions) => runPassword(world, login, options))
   withStoreOptions(user.command('role'))
-    .description('make an account an operator, who sees how all accounts and machines do, or a plain user again')
+    .description('grant or revoke the operator role, which can see the status of all accounts and machines')
     .argument('<login>')
     .addArgument(new Argument('<role>').choices(['operator', 'user']))
     .action((login: string, role: string, options: CommandOptions) => runRole(world, login, role, options))
   withStoreOptions(user.command('approve'))
-    .description('sign somebody in by the code that "Sign in with another device" or "muster login" shows her')
+    .description('approve a user’s sign-in code from "Sign in with another device" or "muster login"')
     .argument('<login>')
     .argument('<code>')
     .action((login: string, code: string, options: CommandOptions) => runApprove(world, login, code, options))
 }
 
-async function runAdd(world: CommandWorld, login: string, options: CommandOptions): Promise<void> {
+async function runAdd(world: CommandEnvironment, login: string, options: CommandOptions): Promise<void> {
   const { password, isMadeUp } = await choosePassword(world, login)
   await withStore(world, options, async (store) => {
     await store.migrate()
@@ -57,7 +57,7 @@ async function runAdd(world: CommandWorld, login: string, options: CommandOption
   })
 }
 
-async function runPassword(world: CommandWorld, login: string, options: CommandOptions): Promise<void> {
+async function runPassword(world: CommandEnvironment, login: string, options: CommandOptions): Promise<void> {
   const { password, isMadeUp } = await choosePassword(world, login)
   const passwordHash = await createArgon2Hasher(systemRandom).hash(password)
   await withStore(world, { ...options, mustExist: true }, async (store) => {
@@ -79,18 +79,23 @@ async function runPassword(world: CommandWorld, login: string, options: CommandO
   })
 }
 
-async function runRole(world: CommandWorld, login: string, role: string, options: CommandOptions): Promise<void> {
+async function runRole(world: CommandEnvironment, login: string, role: string, options: CommandOptions): Promise<void> {
   await withStore(world, { ...options, mustExist: true }, async (store) => {
     const change = { actor: OPERATOR, at: systemClock.now() }
     await store.write(async (tx) => {
       const { id } = await findAccount(tx, login)
       await (role === 'operator' ? appointOperator(tx, id, change) : dismissOperator(tx, id, change))
     })
-    world.print(role === 'operator' ? `${login} is an operator` : `${login} is no operator`)
+    world.print(role === 'operator' ? `${login} is an operator` : `${login} is not an operator`)
   })
 }
 
-async function runApprove(world: CommandWorld, login: string, code: string, options: CommandOptions): Promise<void> {
+async function runApprove(
+  world: CommandEnvironment,
+  login: string,
+  code: string,
+  options: CommandOptions,
+): Promise<void> {
   await withStore(world, { ...options, mustExist: true }, async (store) => {
     const now = systemClock.now()
     const device = await store.write(async (tx) => {
@@ -100,18 +105,18 @@ async function runApprove(world: CommandWorld, login: string, code: string, opti
       await tx.devices.approve(pending.userCode, id, now)
       return pending
     })
-    world.print(`${login} is signed in: ${device.clientName}, asked from ${device.requestedFrom}`)
+    world.print(`${login} is signed in: ${device.clientName}, requested from ${device.requestedFrom}`)
   })
 }
 
-/** The password that was given, else one that is to be printed. */
-async function choosePassword(world: CommandWorld, login: string) {
+/** Returns the password from standard input, or generates one to print. */
+async function choosePassword(world: CommandEnvironment, login: string) {
   const given = (await world.readInput()).replace(/\r?\n$/, '')
   const password = given === '' ? makePassword() : given
   if (!Value.Check(Credentials, { login, password })) {
     throw new ApiError(
       'invalid-request',
-      'A name has 2 to 40 lower-case letters, digits, dots or dashes and begins with a letter; a password has 10 to 200 characters.',
+      'A name must have 2 to 40 lowercase letters, digits, dots or dashes and start with a letter. A password must have 10 to 200 characters.',
       { hint: 'Choose another name or password.' },
     )
   }
@@ -120,7 +125,7 @@ async function choosePassword(world: CommandWorld, login: string) {
 
 /** Four groups of four letters: 69 bits. */
 function makePassword(): string {
-  return Array.from({ length: 4 }, () => drawLetters(4, systemRandom).toLowerCase()).join('-')
+  return Array.from({ length: 4 }, () => randomLetters(4, systemRandom).toLowerCase()).join('-')
 }
 
 async function findAccount(tx: Repositories, login: string): Promise<StoredAccount> {

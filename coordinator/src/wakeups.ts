@@ -2,34 +2,37 @@ import { EVERY_TOPIC } from './store/store.ts'
 
 /** One waiter's view of its topics. */
 export interface Subscription {
-  /** Resolves at once when a topic was notified since the last `wait`, else at the next notice or abort. Never rejects. */
+  /**
+   * Resolves immediately if a topic was notified since the last `wait`, otherwise at the next notification or abort.
+   * Never rejects.
+   */
   wait(signal: AbortSignal): Promise<void>
   close(): void
 }
 
-/** Notices of this process, for those of its requests that wait for a change. */
+/** In-process notifications for requests that wait for a change. */
 export interface Wakeups {
-  /** Notices of any of the topics count from now on, so that what is committed between reading and waiting is not missed. */
+  /** Subscribes to topics. Subscribe before reading, so that a commit between the read and the wait is not missed. */
   subscribe(...topics: readonly string[]): Subscription
   /** @param topic - EVERY_TOPIC wakes all */
   notify(topic: string): void
-  /** Subscriptions that are open. */
+  /** Number of open subscriptions. */
   readonly size: number
 }
 
-/** Creates the notices of one process. */
+/** Creates the notifier of one process. */
 export function createWakeups(): Wakeups {
   const topics = new Map<string, Set<() => void>>()
   let size = 0
 
-  function subscribe(...wanted: readonly string[]): Subscription {
+  function subscribe(...requested: readonly string[]): Subscription {
     let isNotified = false
     let wake: () => void = () => undefined
     const listener = () => {
       isNotified = true
       wake()
     }
-    for (const topic of wanted) topics.set(topic, (topics.get(topic) ?? new Set()).add(listener))
+    for (const topic of requested) topics.set(topic, (topics.get(topic) ?? new Set()).add(listener))
     size += 1
     let isOpen = true
     return {
@@ -47,7 +50,7 @@ export function createWakeups(): Wakeups {
         if (!isOpen) return
         isOpen = false
         size -= 1
-        for (const topic of wanted) {
+        for (const topic of requested) {
           const listeners = topics.get(topic)
           listeners?.delete(listener)
           if (listeners?.size === 0) topics.delete(topic)

@@ -1,4 +1,4 @@
-import { ContextId } from '@muster/protocol/wire/contexts.ts'
+import { ContextId } from '@muster/protocol/wire/contexts/contexts.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { Compile } from 'typebox/compile'

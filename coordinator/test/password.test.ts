@@ -31,9 +31,9 @@ describe('password hashes', () => {
   test('many at once are all answered, each in its turn', async () => {
     const hasher = createArgon2Hasher(createSeededRandom(1), cheap)
     const stored = await hasher.hash('a password')
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       Array.from({ length: 20 }, (_, index) => hasher.verify(index % 2 === 0 ? 'a password' : 'another', stored)),
     )
-    expect(answers).toEqual(Array.from({ length: 20 }, (_, index) => index % 2 === 0))
+    expect(responses).toEqual(Array.from({ length: 20 }, (_, index) => index % 2 === 0))
   })
 })

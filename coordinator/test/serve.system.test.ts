@@ -34,7 +34,7 @@ describe('serve', () => {
   test('killed in the middle of writes loses nothing that it acknowledged, and no change is there twice', async () => {
     const folder = await testFolder()
     const acknowledged: string[] = []
-    let wished = 0
+    let desired = 0
     for (let round = 0; round < 3; round += 1) {
       const server = await startServing(folder)
       const { cookie } = await signIn(server, round === 0 ? '/api/v2/accounts' : '/api/v2/sessions')
@@ -42,8 +42,8 @@ describe('serve', () => {
       const target = acknowledged.length + 25
       const writer = async () => {
         for (;;) {
-          wished += 1
-          const name = `context-${wished}`
+          desired += 1
+          const name = `context-${desired}`
           const headers = { cookie, 'idempotency-key': name }
           const made = await call(server, '/api/v2/contexts', { name, format: 'plain', body: name }, headers)
           if (made.status !== 201) throw new Error(`status ${made.status}`)
@@ -168,15 +168,15 @@ describe('the commands', () => {
     const code = String(begun.body['userCode'])
     expect((await runCommand(['user', 'approve', 'nobody', code, '--data', data])).exitCode).toBe(1)
     const approved = await runCommand(['user', 'approve', 'alice', code, '--data', data])
-    expect(approved.output).toBe('alice is signed in: Firefox, asked from 127.0.0.1\n')
+    expect(approved.output).toBe('alice is signed in: Firefox, requested from 127.0.0.1\n')
     const deviceCode = begun.body['deviceCode']
     expect((await call(server, '/api/v2/device-authorizations/session', { deviceCode })).status).toBe(201)
-    const role = async (login: string, wish: string) =>
-      (await runCommand(['user', 'role', login, wish, '--data', data])).output
+    const role = async (login: string, input: string) =>
+      (await runCommand(['user', 'role', login, input, '--data', data])).output
     expect(await role('alice', 'operator')).toBe('alice is an operator\n')
     expect((await signIn(server)).body['isOperator']).toBe(true)
     expect(await role('bob', 'operator')).toBe('bob is an operator\n')
-    expect(await role('alice', 'user')).toBe('alice is no operator\n')
+    expect(await role('alice', 'user')).toBe('alice is not an operator\n')
     expect((await signIn(server)).body['isOperator']).toBe(false)
     const changed = await runCommand(['user', 'password', 'alice', '--data', data], 'another good password')
     expect(changed.output).toBe('alice has a new password and is signed out everywhere\n')

@@ -22,7 +22,7 @@ export interface SseClient {
 export async function openStream(url: string, headers: Readonly<Record<string, string>>): Promise<SseClient> {
   const outgoing = request(url, { headers })
   onTestFinished(() => void outgoing.destroy())
-  const response = await answerOf(outgoing)
+  const response = await responseOf(outgoing)
   const blocks = readBlocks(response)
   return {
     response,
@@ -34,7 +34,7 @@ export async function openStream(url: string, headers: Readonly<Record<string, s
   }
 }
 
-function answerOf(outgoing: ClientRequest): Promise<IncomingMessage> {
+function responseOf(outgoing: ClientRequest): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     outgoing.once('response', resolve)
     outgoing.once('error', reject)

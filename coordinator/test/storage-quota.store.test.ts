@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { MAX_EVENTS_PER_ACCOUNT } from '../src/store/events.ts'
+import { MAX_EVENTS_PER_ACCOUNT } from '../src/store/system/events.ts'
 import { runSql } from './store/test-database.ts'
 import { createTestApp, pick, type TestPerson, textAt } from './test-app.ts'
 import { DEFINITION, silentMeshes } from './test-meshes.ts'

@@ -31,7 +31,7 @@ export interface CallOptions {
 }
 
 /** An answer, its body decoded when it is JSON. */
-export interface Answer {
+export interface TestResponse {
   readonly status: number
   readonly headers: Readonly<Record<string, string>>
   readonly text: string
@@ -40,8 +40,8 @@ export interface Answer {
 }
 
 /** The value at a dotted path of an answer's body; undefined when there is none. */
-export function pick(answer: Answer, path: string): unknown {
-  let value: unknown = answer.json
+export function pick(response: TestResponse, path: string): unknown {
+  let value: unknown = response.json
   for (const name of path.split('.')) {
     value = typeof value === 'object' && value !== null ? Reflect.get(value, name) : undefined
   }
@@ -49,21 +49,21 @@ export function pick(answer: Answer, path: string): unknown {
 }
 
 /** The text at a dotted path of an answer's body; fails the test when there is none. */
-export function textAt(answer: Answer, path: string): string {
-  const value = pick(answer, path)
-  if (typeof value !== 'string') throw new Error(`no text at ${path} of ${answer.text}`)
+export function textAt(response: TestResponse, path: string): string {
+  const value = pick(response, path)
+  if (typeof value !== 'string') throw new Error(`no text at ${path} of ${response.text}`)
   return value
 }
 
 /** The list at a dotted path of an answer's body; fails the test when there is none. */
-export function listAt(answer: Answer, path: string): readonly Readonly<Record<string, unknown>>[] {
-  const value = pick(answer, path)
-  if (!Array.isArray(value)) throw new Error(`no list at ${path} of ${answer.text}`)
+export function listAt(response: TestResponse, path: string): readonly Readonly<Record<string, unknown>>[] {
+  const value = pick(response, path)
+  if (!Array.isArray(value)) throw new Error(`no list at ${path} of ${response.text}`)
   return value
 }
 
 /** Calls the server as somebody. */
-export type Call = (method: Method, path: string, options?: CallOptions) => Promise<Answer>
+export type Call = (method: Method, path: string, options?: CallOptions) => Promise<TestResponse>
 
 /** A server on a store of its own and a clock that stands still until it is moved. */
 export interface TestApp {
@@ -113,7 +113,7 @@ export async function createTestApp(options: TestAppOptions = {}): Promise<TestA
   const clock = options.clock ?? createVirtualClock(START_MS)
   const random = createSeededRandom(options.folder === undefined ? 1 : 2)
   const known = options.location ?? locations.get(folder)
-  const location = known ?? (options.folder === undefined ? await createStorePlace(folder) : sqliteIn(folder))
+  const location = known ?? (options.folder === undefined ? await createStoreLocation(folder) : sqliteIn(folder))
   const store = await openStore(location)
   const lines: string[] = []
   const destination = new Writable({
@@ -173,7 +173,7 @@ function sqliteIn(folder: string): StoreLocation {
 const locations = new Map<string, StoreLocation>()
 
 /** Makes the store of a new folder; it is removed at the test's end, after the server that uses it is closed. */
-async function createStorePlace(folder: string): Promise<StoreLocation> {
+async function createStoreLocation(folder: string): Promise<StoreLocation> {
   const { location, remove } = await createMigratedDatabase(folder)
   locations.set(folder, location)
   onTestFinished(async () => {
@@ -226,8 +226,8 @@ async function signUp(app: App, call: Call, login: string, from?: string): Promi
 }
 
 /** The cookie of an answer as a browser would send it back. */
-export function cookieOf(answer: Answer): string {
-  return String(answer.headers['set-cookie']).split(';')[0] ?? ''
+export function cookieOf(response: TestResponse): string {
+  return String(response.headers['set-cookie']).split(';')[0] ?? ''
 }
 
 /** Calls with a bearer token. */

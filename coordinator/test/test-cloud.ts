@@ -2,7 +2,7 @@ import { createIdentity, type Identity } from '@muster/mesh/trust/identity.ts'
 import { generateParty, openParty } from '@muster/protocol/orders/party.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { expect } from 'vitest'
-import { type Answer, bearer, type Call, listAt, type TestApp, type TestPerson, textAt } from './test-app.ts'
+import { bearer, type Call, listAt, type TestApp, type TestPerson, type TestResponse, textAt } from './test-app.ts'
 
 /** A cloud, and the agent that serves it. */
 export interface TestCloud {
@@ -31,12 +31,12 @@ export async function drawAgent() {
 }
 
 /** A person makes a cloud known. */
-export function addCloud(person: Pick<TestPerson, 'call'>, name: string): Promise<Answer> {
+export function addCloud(person: Pick<TestPerson, 'call'>, name: string): Promise<TestResponse> {
   return person.call('POST', '/api/v2/clouds', { body: { name }, headers: onceKey() })
 }
 
 /** Shows a right to enroll, once. */
-export function enroll({ app }: TestApp, token: string, keys: object): Promise<Answer> {
+export function enroll({ app }: TestApp, token: string, keys: object): Promise<TestResponse> {
   return bearer(app, token)('POST', '/api/v2/clouds/enroll', { body: keys })
 }
 
@@ -62,7 +62,7 @@ export const REPORT = {
   problems: [],
   machines: 0,
 }
-export const OFFER = {
+export const CATALOG = {
   flavors: [{ id: 'small', name: 'Small', cpus: 1, memoryMiB: 1024, tags: [] }],
   images: [{ id: 'debian', name: 'Debian', tags: [] }],
   quota: { instances: 10 },
@@ -70,10 +70,10 @@ export const OFFER = {
 }
 
 /** An agent tells what the change says, and asks what there is to do. */
-export function tell(
+export function sendReport(
   { call }: Pick<TestCloud, 'call'>,
   change: Readonly<Record<string, unknown>> = {},
-): Promise<Answer> {
+): Promise<TestResponse> {
   const body = { report: REPORT, clusters: [], events: [], received: [], waitMs: 0, ...change }
   return call('POST', '/api/v2/clouds/self/exchange', { body })
 }
@@ -118,11 +118,11 @@ export function deploy(
   person: Pick<TestPerson, 'call'>,
   clusterId: string,
   body: Readonly<Record<string, unknown>>,
-): Promise<Answer> {
+): Promise<TestResponse> {
   return person.call('PUT', `/api/v2/clusters/${clusterId}/deployment`, { body: { after: 0, machines: [], ...body } })
 }
 
 /** What an agent was given: the orders by cluster. */
-export function ordersOf(answer: Answer): ReadonlyMap<unknown, Readonly<Record<string, unknown>>> {
-  return new Map(listAt(answer, 'deployments').map((order) => [order['cluster'], order]))
+export function ordersOf(response: TestResponse): ReadonlyMap<unknown, Readonly<Record<string, unknown>>> {
+  return new Map(listAt(response, 'deployments').map((order) => [order['cluster'], order]))
 }

@@ -1,4 +1,4 @@
-import { MeshError } from '@muster/mesh/fault.ts'
+import { MeshError } from '@muster/mesh/mesh-error.ts'
 import { createIdentity } from '@muster/mesh/trust/identity.ts'
 import type { AppDeps } from '../src/app.ts'
 import { createClusterMeshes, type RunningMeshes } from '../src/clusters/mesh/cluster-meshes.ts'

@@ -3,30 +3,30 @@ import {
   type DeviceAuthorization,
   type DeviceKind,
   type IssuedToken,
-} from '@muster/protocol/wire/accounts.ts'
+} from '@muster/protocol/wire/accounts/accounts.ts'
 import { networkOf } from '../address.ts'
 import { groupsOf } from '../fairness/groups.ts'
-import { ApiError, slowDown } from '../http/api-error.ts'
-import type { AccountPrincipal } from '../http/principal.ts'
-import { drawLetters } from '../pairing/locator.ts'
+import type { AccountPrincipal } from '../http/auth/principal.ts'
+import { ApiError, slowDown } from '../http/errors/api-error.ts'
+import { randomLetters } from '../pairing/locator.ts'
 import type { Parts } from '../parts.ts'
-import type { StoredDevice } from '../store/device-authorizations.ts'
+import type { StoredDevice } from '../store/accounts/device-authorizations.ts'
 import type { Repositories } from '../store/repositories.ts'
 import { hashToken, issueToken } from '../token.ts'
 import { wireTime } from '../wire-time.ts'
-import type { Visitor } from './familiar-places.ts'
+import type { Visitor } from './known-locations.ts'
 import { requireConfirmed, type StartedSession, startSession } from './sessions.ts'
 import { issueApiToken } from './tokens.ts'
 
-const LIFE_MS = 15 * 60_000
+const CODE_TTL_MS = 15 * 60_000
 const INTERVAL_MS = 5000
-/** What a poll that comes too early adds to the interval (RFC 8628, 3.5). */
+/** Added to the polling interval when a client polls too early (RFC 8628, 3.5). */
 const SLOW_DOWN_MS = 5000
 const TOKEN_DAYS = 90
 
 /**
- * Sign-in by a code that is approved where its owner is signed in (RFC 8628): of programs, which have no browser, and of
- * browsers in a new place, where strangers who guess the password may take all turns.
+ * Device authorization (RFC 8628): sign-in with a code that the user approves in an existing session. Programs without
+ * a browser use it, as do browsers in a new location while password guessers saturate the rate limit.
  */
 export interface Devices {
   /** @throws {ApiError} slow-down */
@@ -35,13 +35,21 @@ export interface Devices {
   pending(userCode: string, by: AccountPrincipal): Promise<StoredDevice>
   /** @throws {ApiError} device-code-expired, slow-down; confirmation-needed for a command */
   approve(userCode: string, by: AccountPrincipal): Promise<void>
-  /** The token of a program. @throws {ApiError} authorization-pending, slow-down, device-code-expired */
+  /**
+   * Redeems an approved code for an API token.
+   *
+   * @throws {ApiError} authorization-pending, slow-down, device-code-expired
+   */
   fetchToken(deviceCode: string): Promise<IssuedToken>
-  /** The session of a browser or a command. @throws {ApiError} authorization-pending, slow-down, device-code-expired */
+  /**
+   * Redeems an approved code for a browser or command session.
+   *
+   * @throws {ApiError} authorization-pending, slow-down, device-code-expired
+   */
   startSession(deviceCode: string, from: Visitor): Promise<StartedSession>
 }
 
-/** Creates the sign-in by code. */
+/** Creates the device authorization service. */
 export function createDevices(parts: Parts): Devices {
   const { store, clock, random, limits, rateLimits } = parts
 
@@ -57,7 +65,7 @@ export function createDevices(parts: Parts): Devices {
     return found
   }
 
-  /** Gives what was approved, once. */
+  /** Redeems an approved code. A code can be redeemed only once. */
   async function redeem<T>(
     kinds: readonly DeviceKind[],
     deviceCode: string,
@@ -73,7 +81,7 @@ export function createDevices(parts: Parts): Devices {
         return give(tx, device.approvedBy, device)
       }
       const sinceLast = now - (device.lastPolledAt ?? Number.NEGATIVE_INFINITY)
-      // A last time in the future is of a clock that was wrong.
+      // A last poll in the future means that the clock was wrong.
       const isEarly = sinceLast >= 0 && sinceLast < device.intervalMs
       const intervalMs = device.intervalMs + (isEarly ? SLOW_DOWN_MS : 0)
       await tx.devices.polled(hash, now, intervalMs)
@@ -89,11 +97,11 @@ export function createDevices(parts: Parts): Devices {
       const buckets = [{ name: `device:${networkOf(address)}`, limit: limits.newDevicesPerNetwork }]
       await rateLimits.pass(buckets, groupsOf(address, false))
       const { userCode, expiresAt } = await store.write(async (tx) => {
-        await tx.devices.makeRoom(limits.waitingDevices)
-        const expiresAt = clock.now() + LIFE_MS
+        await tx.devices.evictForNewcomer(limits.waitingDevices)
+        const expiresAt = clock.now() + CODE_TTL_MS
         const device = {
           deviceCodeHash: hashToken(deviceCode),
-          userCode: drawLetters(8, random),
+          userCode: randomLetters(8, random),
           kind,
           clientName,
           requestedFrom: address,
@@ -136,14 +144,14 @@ export function createDevices(parts: Parts): Devices {
         const account = await tx.accounts.byId(accountId)
         if (account === undefined) return new ApiError('device-code-expired')
         const started = await startSession(parts, tx, account, from)
-        // Whoever has approved it was confirmed.
+        // The session that approved the code had just reauthenticated.
         if (kind === 'command') await tx.sessions.confirm(started.principal.credential, clock.now())
         return started
       }),
   }
 }
 
-/** As typed by a person: case, dash and spaces do not matter. */
+/** Normalizes a code as typed by a user: case, dashes and spaces are ignored. */
 export function plainCode(userCode: string): string {
   return userCode.toUpperCase().replace(/[^A-Z]/g, '')
 }

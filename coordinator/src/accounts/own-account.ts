@@ -1,31 +1,35 @@
-import type { PasswordChange } from '@muster/protocol/wire/accounts.ts'
+import type { PasswordChange } from '@muster/protocol/wire/accounts/accounts.ts'
 import { groupsOf } from '../fairness/groups.ts'
-import { ApiError } from '../http/api-error.ts'
-import type { AccountPrincipal } from '../http/principal.ts'
+import type { AccountPrincipal } from '../http/auth/principal.ts'
+import { ApiError } from '../http/errors/api-error.ts'
 import { endClaim } from '../pairing/expiry.ts'
 import type { Parts } from '../parts.ts'
 import type { Transaction } from '../store/store.ts'
 import { pairingTopic } from '../topics.ts'
-import type { Visitor } from './familiar-places.ts'
+import type { Visitor } from './known-locations.ts'
 import type { CheckPassword } from './password-check.ts'
 import { requireConfirmed } from './sessions.ts'
 
-/** What people do to their own account; each needs the present password, or a confirmation. */
+/** Self-service account changes. Each requires the current password or a recent reauthentication. */
 export interface OwnAccount {
-  /** Ends all other sessions; tokens stay. @throws {ApiError} wrong-password, slow-down */
+  /**
+   * Changes the password and ends all other sessions. API tokens stay valid.
+   *
+   * @throws {ApiError} wrong-password, slow-down
+   */
   changePassword(change: PasswordChange, by: AccountPrincipal, visitor: Visitor): Promise<void>
-  /** Notes that it is still the owner who asks. @throws {ApiError} wrong-password, slow-down */
+  /** Reauthenticates the current session. @throws {ApiError} wrong-password, slow-down */
   confirm(password: string, by: AccountPrincipal, visitor: Visitor): Promise<void>
   /**
-   * Deletes the account with all it owns; its events stay.
+   * Deletes the account and everything it owns, except its events.
    *
-   * @param password - undefined when the session was confirmed
+   * @param password - undefined if the session has reauthenticated
    * @throws {ApiError} wrong-password, slow-down, confirmation-needed, cluster-deployed
    */
   remove(password: string | undefined, by: AccountPrincipal, visitor: Visitor): Promise<void>
 }
 
-/** Creates what people do to their own account. */
+/** Creates the self-service account operations. */
 export function createOwnAccount(parts: Parts, checkPassword: CheckPassword): OwnAccount {
   const { store, clock, hasherFor } = parts
 
@@ -76,12 +80,12 @@ export function createOwnAccount(parts: Parts, checkPassword: CheckPassword): Ow
 
 async function deleteAccount(tx: Transaction, { accountId, login }: AccountPrincipal, at: number): Promise<void> {
   const deployed = await tx.deployments.liveOf(accountId)
-  // Nobody could end their machines any more.
+  // Otherwise no one could delete their machines.
   if (deployed.length > 0) throw new ApiError('cluster-deployed', `Clusters with machines: ${deployed.join(', ')}.`)
   await tx.sessions.removeOfAccount(accountId)
   await tx.apiTokens.removeOfAccount(accountId)
   await tx.devices.removeApprovedBy(accountId)
-  await tx.familiar.removeOfAccount(accountId)
+  await tx.knownLocations.removeOfAccount(accountId)
   await tx.operators.remove(accountId)
   await tx.replies.removeOfAccount(accountId)
   await tx.shares.removeOfAccount(accountId)
@@ -101,7 +105,7 @@ async function deleteAccount(tx: Transaction, { accountId, login }: AccountPrinc
   })
 }
 
-/** A machine that is only claimed waits for somebody else; what was completed or has ended goes. */
+/** Releases machines that the account has only claimed, and deletes its completed and ended pairings. */
 async function leavePairings(tx: Transaction, accountId: string): Promise<void> {
   for (const pairing of await tx.pairings.claimedBy(accountId)) {
     if (pairing.state === 'claimed') {

@@ -1,44 +1,44 @@
 import { backoffMs } from '@muster/protocol/time/backoff.ts'
 import { hostOf, networkOf } from '../address.ts'
 import { groupsOf } from '../fairness/groups.ts'
-import { ApiError, slowDown } from '../http/api-error.ts'
-import type { Bucket, SharedBucket } from '../http/rate-limit.ts'
+import { ApiError, slowDown } from '../http/errors/api-error.ts'
+import type { Bucket, SharedBucket } from '../http/throttling/rate-limit.ts'
 import type { Parts } from '../parts.ts'
-import type { StoredAccount } from '../store/accounts.ts'
+import type { StoredAccount } from '../store/accounts/accounts.ts'
 import type { Repositories } from '../store/repositories.ts'
 import { issueToken } from '../token.ts'
-import { listPlaces, placesOf, type Visitor } from './familiar-places.ts'
+import { listLocations, locationsOf, type Visitor } from './known-locations.ts'
 
-/** First wait after too many wrong passwords; doubles with each further one. */
+/** Initial lockout after too many wrong passwords. It doubles with each further failure. */
 const FIRST_WAIT_MS = 1000
 
-/** A right password. */
+/** The result of a successful password check. */
 export interface CheckedPassword {
   readonly account: StoredAccount
   /**
-   * Takes the try back; call it in the transaction that acts on the password.
+   * Refunds the attempt to the rate limits. Call it in the transaction that relies on the password.
    *
-   * @returns false when the password was changed or the account deleted meanwhile
+   * @returns false if the password was changed or the account deleted in the meantime
    */
   confirm(tx: Repositories): Promise<boolean>
 }
 
 /**
- * Compares a password, slowly on purpose and with limited tries: those at sign-in and those of a signed-in person count
- * together.
+ * Verifies a password with a slow hash and rate limits. Sign-ins and reauthentications share the same limits.
  *
- * Wrong ones for one name from one host, or from one browser of its owner, make that host or browser wait. What others do to
- * the name or in the network slows strangers down, and never those who were right before from this browser or network.
+ * Failures for one login from one host (or from one of the user's browsers) lock out only that host or browser.
+ * Failures from elsewhere throttle unknown locations, but never a browser or network where the user has signed in
+ * before.
  *
- * @returns undefined when name or password is wrong
+ * @returns undefined if the login or password is wrong
  * @throws {ApiError} slow-down
  */
 export type CheckPassword = (login: string, password: string, visitor: Visitor) => Promise<CheckedPassword | undefined>
 
-/** Creates the comparison. */
+/** Creates the password check. */
 export function createPasswordCheck(parts: Parts): CheckPassword {
   const { store, rateLimits, hasherFor, metrics } = parts
-  // For names that do not exist or have no password, so that the time of an answer does not tell.
+  // Verified for unknown logins and accounts without a password, so that response time does not reveal them.
   let decoy: Promise<string> | undefined
   const decoyHash = () => {
     decoy ??= parts.passwordHasher.hash(issueToken('mss', parts.random))
@@ -48,11 +48,12 @@ export function createPasswordCheck(parts: Parts): CheckPassword {
   return async (login, password, visitor) => {
     const account = await store.read.accounts.byLogin(login)
     const passwordHash = account && (await store.read.identities.passwordHash(account.id))
-    const places = placesOf(visitor)
-    const familiar = account === undefined ? [] : await store.read.familiar.among(account.id, listPlaces(places))
-    const isOwnBrowser = places.browser !== undefined && familiar.includes(places.browser)
-    const { own, shared } = bucketsOf(parts, login, visitor, isOwnBrowser ? places.browser : undefined)
-    const isKnown = isOwnBrowser || familiar.includes(places.host)
+    const locations = locationsOf(visitor)
+    const familiar =
+      account === undefined ? [] : await store.read.knownLocations.among(account.id, listLocations(locations))
+    const isOwnBrowser = locations.browser !== undefined && familiar.includes(locations.browser)
+    const { own, shared } = bucketsOf(parts, login, visitor, isOwnBrowser ? locations.browser : undefined)
+    const isKnown = isOwnBrowser || familiar.includes(locations.host)
     const groups = groupsOf(visitor.address, isKnown, familiar.length > 0)
     parts.writeAs(groups)
     const tryId = await store.write(async (tx) => {
@@ -83,7 +84,7 @@ export function createPasswordCheck(parts: Parts): CheckPassword {
   }
 }
 
-/** `own` is one name from one host, or from a browser of its owner, where waits grow. */
+/** Returns the rate-limit buckets. `own` covers one login from one host or known browser, with exponential backoff. */
 function bucketsOf({ limits }: Parts, login: string, visitor: Visitor, ownBrowser = hostOf(visitor.address)) {
   const own: Bucket = { name: `sign-in:${login}@${ownBrowser}`, limit: limits.signInPerLogin }
   const shared: readonly SharedBucket[] = [

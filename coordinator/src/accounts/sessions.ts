@@ -1,23 +1,23 @@
-import { ALL_SCOPES, type SessionInfo } from '@muster/protocol/wire/accounts.ts'
-import { ApiError } from '../http/api-error.ts'
-import { SESSION_IDLE_MS } from '../http/guard.ts'
-import type { AccountPrincipal } from '../http/principal.ts'
+import { ALL_SCOPES, type SessionInfo } from '@muster/protocol/wire/accounts/accounts.ts'
+import { SESSION_IDLE_MS } from '../http/auth/guard.ts'
+import type { AccountPrincipal } from '../http/auth/principal.ts'
+import { ApiError } from '../http/errors/api-error.ts'
 import type { Parts } from '../parts.ts'
-import type { StoredAccount } from '../store/accounts.ts'
+import type { StoredAccount } from '../store/accounts/accounts.ts'
+import type { SessionStore, StoredSession } from '../store/accounts/sessions.ts'
 import type { Repositories } from '../store/repositories.ts'
-import type { SessionStore, StoredSession } from '../store/sessions.ts'
 import { hashToken, issueToken } from '../token.ts'
 import { wireTime } from '../wire-time.ts'
-import { browserTokenFor, listPlaces, placesOf, type Visitor } from './familiar-places.ts'
+import { browserTokenFor, listLocations, locationsOf, type Visitor } from './known-locations.ts'
 import { describeUserAgent } from './user-agent.ts'
 
-/** A session that has just begun; `token` goes into the cookie and nowhere else. */
+/** A new session. `token` goes into the cookie and nowhere else. */
 export interface StartedSession {
   readonly token: string
   readonly principal: AccountPrincipal
 }
 
-/** Begins a session of an account whose owner was recognized, with its event. */
+/** Starts a session for an authenticated account and records the event. */
 export async function startSession(
   parts: Parts,
   tx: Repositories,
@@ -36,10 +36,10 @@ export async function startSession(
     expiresAt: now + SESSION_IDLE_MS,
   }
   await tx.sessions.insert(session)
-  // Programs keep no cookie: each sign-in would be another browser, and push out those that the owner has.
+  // Programs keep no cookies, so each of their sign-ins would count as a new browser and evict the user's real ones.
   const isBrowser = from.userAgent?.startsWith('Mozilla/') === true
   const visitor = isBrowser ? { ...from, browserToken: browserTokenFor(token, from) } : from
-  await tx.familiar.note(account.id, listPlaces(placesOf(visitor)), now)
+  await tx.knownLocations.note(account.id, listLocations(locationsOf(visitor)), now)
   await tx.events.append({
     accountId: account.id,
     at: now,
@@ -55,7 +55,7 @@ export async function startSession(
       login: account.login,
       accountCreatedAt: account.createdAt,
       isOperator: (await tx.operators.all()).some(({ accountId }) => accountId === account.id),
-      askedAt: now,
+      requestedAt: now,
       scopes: ALL_SCOPES,
       expiresAt: session.expiresAt,
       credential: session.tokenHash,
@@ -63,19 +63,19 @@ export async function startSession(
   }
 }
 
-/** How long a session counts as confirmed. */
+/** How long a reauthentication stays valid. */
 const CONFIRMED_MS = 10 * 60_000
 
-/** Writes down that a session was ended by its owner. */
+/** Records the event for a session that its user ended. */
 export async function noteSessionEnd(parts: Parts, tx: Repositories, accountId: string, id: string): Promise<void> {
   const at = parts.clock.now()
   await tx.events.append({ accountId, at, type: 'session-ended', subject: id, actor: accountId })
 }
 
 /**
- * Ends one session of an account, with its event.
+ * Ends one session of an account and records the event.
  *
- * @returns whether it was the one that asks; undefined when the account has no such session
+ * @returns whether it was the caller's current session; undefined if the account has no such session
  */
 export async function endSession(
   parts: Parts,
@@ -89,7 +89,7 @@ export async function endSession(
   return { isCurrent: removed.tokenHash === credential }
 }
 
-/** Whether the owner of a session has lately shown that it is still her. */
+/** Whether the session has reauthenticated recently. */
 export function isConfirmed(
   { clock }: Pick<Parts, 'clock'>,
   sessions: SessionStore,
@@ -99,7 +99,7 @@ export function isConfirmed(
 }
 
 /**
- * Call it before anything that a stranger at an open browser must not do.
+ * Requires a recent reauthentication. Call it before any action that someone at an unattended browser must not perform.
  *
  * @throws {ApiError} confirmation-needed
  */
@@ -107,7 +107,7 @@ export async function requireConfirmed(...args: Parameters<typeof isConfirmed>):
   if (!(await isConfirmed(...args))) throw new ApiError('confirmation-needed')
 }
 
-/** A session as listed to the one who asks. */
+/** Converts a session to its API representation. */
 export function presentSessionInfo(session: StoredSession, by: AccountPrincipal): SessionInfo {
   return {
     id: session.id,

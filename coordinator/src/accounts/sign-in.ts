@@ -1,10 +1,10 @@
-import type { Credentials } from '@muster/protocol/wire/accounts.ts'
+import type { Credentials } from '@muster/protocol/wire/accounts/accounts.ts'
 import { networkOf } from '../address.ts'
 import { groupsOf } from '../fairness/groups.ts'
-import { ApiError } from '../http/api-error.ts'
+import { ApiError } from '../http/errors/api-error.ts'
 import type { Parts } from '../parts.ts'
-import type { StoredAccount } from '../store/accounts.ts'
-import type { Visitor } from './familiar-places.ts'
+import type { StoredAccount } from '../store/accounts/accounts.ts'
+import type { Visitor } from './known-locations.ts'
 import type { CheckPassword } from './password-check.ts'
 import { type StartedSession, startSession } from './sessions.ts'
 
@@ -16,7 +16,7 @@ export interface SignIn {
   signIn(credentials: Credentials, from: Visitor): Promise<StartedSession>
 }
 
-/** Creates registration and sign-in. */
+/** Creates the registration and sign-in service. */
 export function createSignIn(parts: Parts, checkPassword: CheckPassword): SignIn {
   const { store, limits, rateLimits, metrics } = parts
 
@@ -44,7 +44,7 @@ export function createSignIn(parts: Parts, checkPassword: CheckPassword): SignIn
 }
 
 /**
- * Makes an account, with its event.
+ * Creates an account and records the event.
  *
  * @throws {ApiError} login-taken
  */

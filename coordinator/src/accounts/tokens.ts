@@ -1,22 +1,22 @@
 import { DAY_MS } from '@muster/protocol/time/units.ts'
-import type { ApiToken, IssuedToken, Scope } from '@muster/protocol/wire/accounts.ts'
-import { ApiError } from '../http/api-error.ts'
-import type { AccountPrincipal } from '../http/principal.ts'
+import type { ApiToken, IssuedToken, Scope } from '@muster/protocol/wire/accounts/accounts.ts'
+import type { AccountPrincipal } from '../http/auth/principal.ts'
+import { ApiError } from '../http/errors/api-error.ts'
 import type { Parts } from '../parts.ts'
-import type { StoredApiToken } from '../store/api-tokens.ts'
+import type { StoredApiToken } from '../store/accounts/api-tokens.ts'
 import type { Repositories } from '../store/repositories.ts'
 import { hashToken, issueToken } from '../token.ts'
 import { wireTime } from '../wire-time.ts'
 
-/** What a new token shall be. */
-export interface TokenWish {
+/** The properties of a new API token. */
+export interface TokenSpec {
   readonly name: string
   readonly scopes: readonly Scope[]
   readonly expiresInDays: number
 }
 
 /**
- * Makes an API token for an account, with its event.
+ * Creates an API token for an account and records the event.
  *
  * @throws {ApiError} too-many
  */
@@ -24,12 +24,12 @@ export async function issueApiToken(
   parts: Parts,
   tx: Repositories,
   accountId: string,
-  wish: TokenWish,
+  input: TokenSpec,
 ): Promise<IssuedToken> {
   if ((await tx.apiTokens.count(accountId)) >= parts.limits.tokensPerAccount) throw new ApiError('too-many')
   const now = parts.clock.now()
   const token = issueToken('mst', parts.random)
-  const { name, scopes, expiresInDays } = wish
+  const { name, scopes, expiresInDays } = input
   const stored: StoredApiToken = {
     id: parts.ids('tok'),
     accountId,
@@ -52,9 +52,9 @@ export async function issueApiToken(
 }
 
 /**
- * Takes a token back, with its event.
+ * Revokes a token and records the event.
  *
- * @returns false when the account has no such token
+ * @returns false if the account has no such token
  */
 export async function revokeApiToken(parts: Parts, tx: Repositories, accountId: string, id: string): Promise<boolean> {
   const removed = await tx.apiTokens.remove(accountId, id)
@@ -70,7 +70,7 @@ export async function revokeApiToken(parts: Parts, tx: Repositories, accountId: 
   return true
 }
 
-/** A token as listed to the one who asks. */
+/** Converts a token to its API representation. */
 export function presentToken(token: StoredApiToken, by: AccountPrincipal | undefined): ApiToken {
   return {
     id: token.id,

@@ -1,7 +1,7 @@
-/** Longest description of a browser that is kept. */
+/** Maximum stored length of a user agent. */
 const MAX_LENGTH = 200
 
-/** What a browser calls itself, made safe to keep and to show: printable ASCII, bounded, empty when it says nothing. */
+/** Sanitizes a User-Agent header for storage and display: printable ASCII, bounded in length, empty if absent. */
 export function describeUserAgent(header: string | undefined): string {
   return (header ?? '')
     .replace(/[^\x20-\x7e]+/g, ' ')

@@ -1,27 +1,27 @@
-import { ApiError } from '../http/api-error.ts'
-import type { StoredOperator } from '../store/operators.ts'
-import { GROUP_PROOF_MS } from '../store/provider-groups.ts'
+import { ApiError } from '../http/errors/api-error.ts'
+import type { StoredOperator } from '../store/accounts/operators.ts'
+import { GROUP_PROOF_MS } from '../store/accounts/provider-groups.ts'
 import type { Repositories } from '../store/repositories.ts'
 
-/** Who changes something, and when. */
+/** The actor and time of a change. */
 export interface Change {
-  /** Account that does it, or `operator` for the command line of the coordinator. */
+  /** The acting account, or `operator` for the coordinator's CLI. */
   readonly actor: string
   /** Epoch ms. */
   readonly at: number
 }
 
-/** What becomes of an operator. */
+/** The new operator status of an account. */
 type Outcome = StoredOperator | { readonly accountId: string; readonly basis: 'none' }
 
-/** Makes somebody an operator, by the word of another one or of who has the machine of the coordinator. */
+/** Grants the operator role, on behalf of another operator or the coordinator's CLI. */
 export async function appointOperator(tx: Repositories, accountId: string, change: Change): Promise<void> {
   const former = (await tx.operators.all()).find((one) => one.accountId === accountId)
   if (former?.basis === 'appointed') return
   await settle(tx, { accountId, basis: 'appointed', provenAt: former?.provenAt ?? null }, change)
 }
 
-/** Ends that. @throws {ApiError} last-operator */
+/** Revokes the operator role. @throws {ApiError} last-operator */
 export async function dismissOperator(tx: Repositories, accountId: string, change: Change): Promise<void> {
   const all = await tx.operators.all()
   if (!all.some((one) => one.accountId === accountId)) return
@@ -30,9 +30,9 @@ export async function dismissOperator(tx: Repositories, accountId: string, chang
 }
 
 /**
- * Follows what an identity provider says at a sign-in about one whose groups make operators. Whoever was appointed here stays one.
+ * Updates the operator role from an identity provider's groups at sign-in. Appointed operators keep the role.
  *
- * @returns why the account is an operator now, `none` when it is not
+ * @returns the basis of the account's operator role, or `none`
  */
 export async function followProvider(
   tx: Repositories,
@@ -53,7 +53,10 @@ export async function followProvider(
   return outcome.basis
 }
 
-/** Ends the role of those whose provider has not said so for a week, or no longer does; one stays if nobody else would. */
+/**
+ * Revokes the role of operators whose provider has stopped asserting it, or has not asserted it for a week. The last
+ * operator always keeps it.
+ */
 export async function endLapsedOperators(tx: Repositories, at: number): Promise<void> {
   const all = await tx.operators.all()
   let left = all.length
@@ -70,7 +73,7 @@ function endOrKeep(former: StoredOperator, count: number): Outcome {
   return count === 1 ? { ...former, basis: 'kept' } : { accountId: former.accountId, basis: 'none' }
 }
 
-/** Writes it down, with an event when it is news. */
+/** Stores the role, and records an event if it changed. */
 async function settle(tx: Repositories, next: Outcome, { actor, at }: Change, former?: StoredOperator): Promise<void> {
   const { accountId, basis } = next
   if (next.basis === 'none') await tx.operators.remove(accountId)

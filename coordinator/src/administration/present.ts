@@ -1,16 +1,16 @@
+import type { Group } from '@muster/protocol/wire/accounts/groups.ts'
 import type {
   AdministeredAccount,
   AdministeredMachine,
   AdministeredProvider,
-} from '@muster/protocol/wire/administration.ts'
-import type { Group } from '@muster/protocol/wire/groups.ts'
-import { MACHINE_SILENT_AFTER_MS } from '@muster/protocol/wire/machines.ts'
+} from '@muster/protocol/wire/coordinator/administration.ts'
+import { MACHINE_SILENT_AFTER_MS } from '@muster/protocol/wire/machines/machines.ts'
 import type { Parts } from '../parts.ts'
 import { examineProvider } from '../providers/examine.ts'
-import type { AnybodysGroup, AnybodysMachine, CountedAccount } from '../store/administration.ts'
+import type { AdminGroup, AdminMachine, CountedAccount } from '../store/accounts/administration.ts'
 import { wireTime } from '../wire-time.ts'
 
-/** Accounts as operators see them. */
+/** Converts accounts to the operators' view. */
 export function presentAccounts(
   { store: { read }, providers }: Parts,
   accounts: readonly CountedAccount[],
@@ -29,8 +29,8 @@ export function presentAccounts(
   )
 }
 
-/** A machine without what its owner calls it, and without what is on it. */
-export function presentAnybodysMachine(machine: AnybodysMachine, now: number): AdministeredMachine {
+/** Converts a machine to the operators' view, which omits its name and context. */
+export function presentAdminMachine(machine: AdminMachine, now: number): AdministeredMachine {
   const { id, owner, pairedAt, lastSeenAt, status } = machine
   return {
     id,
@@ -44,11 +44,11 @@ export function presentAnybodysMachine(machine: AnybodysMachine, now: number): A
   }
 }
 
-export function presentAnybodysGroup(group: AnybodysGroup): Group {
+export function presentAdminGroup(group: AdminGroup): Group {
   return { ...group, createdAt: wireTime(group.createdAt) }
 }
 
-/** The identity providers, each asked whether it works. */
+/** Lists the identity providers, with a live check of each. */
 export function presentProviders(parts: Parts): Promise<AdministeredProvider[]> {
   const { store, clock, providers } = parts
   return Promise.all(

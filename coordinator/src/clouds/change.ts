@@ -1,39 +1,39 @@
-import type { Cloud, CloudChange, EnrollmentToken, NewCloud } from '@muster/protocol/wire/cloud-agents.ts'
-import type { EventType } from '@muster/protocol/wire/events.ts'
-import { ApiError } from '../http/api-error.ts'
-import type { KeyedAnswer } from '../http/idempotency.ts'
+import type { Cloud, CloudChange, EnrollmentToken, NewCloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import type { EventType } from '@muster/protocol/wire/coordinator/events.ts'
+import { ApiError } from '../http/errors/api-error.ts'
+import type { IdempotentResponse } from '../http/idempotency.ts'
 import type { Parts } from '../parts.ts'
-import { requireRoom } from '../storage-quota.ts'
-import type { StoredCloud } from '../store/clouds.ts'
+import { requireDiskSpace } from '../storage-quota.ts'
+import type { StoredCloud } from '../store/clouds/clouds.ts'
 import type { Transaction } from '../store/store.ts'
 import { hashToken, issueToken } from '../token.ts'
 import { cloudTopic } from '../topics.ts'
 import { wireTime } from '../wire-time.ts'
 import { presentCloud } from './present.ts'
 
-/** Time in which an agent can be enrolled. */
+/** How long an enrollment token is valid. */
 const ENROLLMENT_MS = 24 * 60 * 60_000
-/** A cloud without what its agent tells. */
+/** Estimated size of a cloud's row, without the agent's reports. */
 const ROW_BYTES = 1024
 
-/** Makes a cloud known, without the right to enroll an agent. @throws {ApiError} cloud-name-taken, too-many, storage-full */
+/** Creates a cloud, without an enrollment token. @throws {ApiError} cloud-name-taken, too-many, storage-full */
 export async function createCloud(
   parts: Parts,
   tx: Transaction,
   ownerId: string,
   { name }: NewCloud,
-): Promise<KeyedAnswer<Cloud>> {
+): Promise<IdempotentResponse<Cloud>> {
   if ((await tx.clouds.count(ownerId)) >= parts.limits.cloudsPerAccount) throw new ApiError('too-many')
-  requireRoom(parts, ROW_BYTES)
+  requireDiskSpace(parts, ROW_BYTES)
   const createdAt = parts.clock.now()
   const id = parts.ids('cld')
   const cloud: StoredCloud = { id, ownerId, name, createdAt, disabledAt: null, enrollment: null, agent: null }
   if (!(await tx.clouds.insert(cloud))) throw new ApiError('cloud-name-taken')
-  await tellOfCloud(tx, cloud, { type: 'cloud-created', at: createdAt })
+  await emitCloudEvent(tx, cloud, { type: 'cloud-created', at: createdAt })
   return { status: 201, headers: { location: `/api/v2/clouds/${id}` }, body: presentCloud(cloud, createdAt) }
 }
 
-/** Gives the right to enroll an agent, once. The former right and the former agent end. */
+/** Issues a single-use enrollment token, and revokes the previous token and agent. */
 export async function issueEnrollment(parts: Parts, tx: Transaction, cloud: StoredCloud): Promise<EnrollmentToken> {
   const now = parts.clock.now()
   const token = issueToken('mse', parts.random)
@@ -43,12 +43,12 @@ export async function issueEnrollment(parts: Parts, tx: Transaction, cloud: Stor
   await tx.shares.endAll(cloud.id)
   if (cloud.agent !== null) {
     tx.notify(cloudTopic(cloud.id))
-    await tellOfCloud(tx, cloud, { type: 'cloud-changed', at: now })
+    await emitCloudEvent(tx, cloud, { type: 'cloud-changed', at: now })
   }
   return { cloud: presentCloud(renewed, now), token, expiresAt: wireTime(expiresAt) }
 }
 
-/** Switches a cloud on or off; its agent hears of it at once. */
+/** Enables or disables a cloud, and notifies its agent. */
 export async function changeCloud(
   parts: Parts,
   tx: Transaction,
@@ -60,23 +60,23 @@ export async function changeCloud(
   const changed = { ...cloud, disabledAt: isEnabled ? null : now }
   await tx.clouds.update(changed)
   tx.notify(cloudTopic(cloud.id))
-  await tellOfCloud(tx, cloud, { type: 'cloud-changed', at: now })
+  await emitCloudEvent(tx, cloud, { type: 'cloud-changed', at: now })
   return changed
 }
 
-/** Forgets a cloud, whose agent is no longer believed. @throws {ApiError} cloud-in-use */
+/** Deletes a cloud and revokes its agent. @throws {ApiError} cloud-in-use */
 export async function removeCloud(parts: Parts, tx: Transaction, cloud: StoredCloud): Promise<void> {
   const clusters = await tx.deployedClouds.usersOf(cloud.id)
   if (clusters.length > 0)
-    throw new ApiError('cloud-in-use', `Clusters that may have machines: ${clusters.join(', ')}.`)
+    throw new ApiError('cloud-in-use', `Clusters that may still have machines there: ${clusters.join(', ')}.`)
   await tx.shares.endAll(cloud.id)
   await tx.clouds.remove(cloud.id)
   tx.notify(cloudTopic(cloud.id))
-  await tellOfCloud(tx, cloud, { type: 'cloud-deleted', at: parts.clock.now() })
+  await emitCloudEvent(tx, cloud, { type: 'cloud-deleted', at: parts.clock.now() })
 }
 
-/** Writes an event about a cloud. @param event - `actor` is its owner when it names nobody */
-export async function tellOfCloud(
+/** Records an event about a cloud. @param event - `actor` defaults to the cloud's owner */
+export async function emitCloudEvent(
   tx: Transaction,
   { id, ownerId, name }: StoredCloud,
   event: { readonly type: EventType; readonly at: number; readonly actor?: string },

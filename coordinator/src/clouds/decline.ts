@@ -1,46 +1,47 @@
-import { ApiError } from '../http/api-error.ts'
-import type { AccountPrincipal } from '../http/principal.ts'
+import type { AccountPrincipal } from '../http/auth/principal.ts'
+import { ApiError } from '../http/errors/api-error.ts'
 import type { Parts } from '../parts.ts'
 import { explainGroupShare } from '../sharing/group-share.ts'
-import type { DeclinedRight } from '../store/cloud-access.ts'
-import type { StoredCloud } from '../store/clouds.ts'
+import type { DeclinedRight } from '../store/clouds/cloud-access.ts'
+import type { StoredCloud } from '../store/clouds/clouds.ts'
 import type { Transaction } from '../store/store.ts'
 import { shareWithUsers } from './share-with-users.ts'
 
 /**
- * Gives a cloud back that somebody else shares with the account; an offer to take it over ends, too. Its owner sees that, and can offer it
- * anew.
+ * Gives up access to a cloud that is shared with the account, including any pending ownership transfer. The owner sees
+ * this and can share it again.
  *
- * @throws {ApiError} cloud-in-use - clusters of the account may have machines there; invalid-request - it comes from a group
+ * @throws {ApiError} cloud-in-use - the account's clusters may have machines there; invalid-request - the access comes
+ * from a group
  */
-export async function giveCloudBack(
+export async function leaveSharedCloud(
   parts: Parts,
   tx: Transaction,
   cloud: StoredCloud,
   by: AccountPrincipal,
 ): Promise<void> {
-  if (cloud.ownerId === by.accountId) throw new ApiError('invalid-request', 'It is yours. You can remove it.')
+  if (cloud.ownerId === by.accountId) throw new ApiError('invalid-request', 'You own this cloud. Remove it instead.')
   const isShared = (await tx.shares.of(cloud.id)).some(({ audience }) => audience === by.accountId)
   if (!isShared) throw await explainGroupShare(tx, by, cloud.id)
   const clusters = await tx.deployedClouds.usersOf(cloud.id, by.accountId)
   if (clusters.length > 0) {
-    throw new ApiError('cloud-in-use', `Your clusters that may have machines there: ${clusters.join(', ')}.`)
+    throw new ApiError('cloud-in-use', `Your clusters that may still have machines there: ${clusters.join(', ')}.`)
   }
   await decline(parts, tx, cloud, { by, rights: ['use', 'own'] })
 }
 
-/** Says no to the offer to take a cloud over. Whoever may use it still does. */
-export async function declineCloudOffer(
+/** Declines an ownership transfer of a cloud. Existing access is not affected. */
+export async function declineCloudTransfer(
   parts: Parts,
   tx: Transaction,
   cloud: StoredCloud,
   by: AccountPrincipal,
 ): Promise<void> {
-  if (cloud.ownerId === by.accountId) throw new ApiError('invalid-request', 'It is yours already.')
+  if (cloud.ownerId === by.accountId) throw new ApiError('invalid-request', 'You already own it.')
   await decline(parts, tx, cloud, { by, rights: ['own'] })
 }
 
-/** What was not offered is forgotten at once: see `shareWithUsers`. */
+/** Declining a right that was never granted has no lasting effect: see `shareWithUsers`. */
 async function decline(
   { clock }: Parts,
   tx: Transaction,

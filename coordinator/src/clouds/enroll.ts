@@ -1,18 +1,18 @@
 import { isPeerId } from '@muster/mesh/trust/peer-id.ts'
-import type { EnrolledAgent, Enrollment } from '@muster/protocol/wire/cloud-agents.ts'
+import type { EnrolledAgent, Enrollment } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { accessOf } from '../access.ts'
 import { requireMeshes } from '../clusters/change.ts'
-import { ApiError } from '../http/api-error.ts'
+import { ApiError } from '../http/errors/api-error.ts'
 import type { Parts } from '../parts.ts'
-import type { StoredCloud } from '../store/clouds.ts'
+import type { StoredCloud } from '../store/clouds/clouds.ts'
 import type { Transaction } from '../store/store.ts'
 import { hashToken, issueToken } from '../token.ts'
-import { tellOfCloud } from './change.ts'
+import { emitCloudEvent } from './change.ts'
 
 /**
- * Lets an agent serve the cloud whose right to enroll it has shown; the right is used up.
+ * Enrolls an agent for the cloud whose enrollment token it presented, and consumes the token.
  *
- * @throws {ApiError} not-signed-in - another agent was faster; agent-taken, invalid-request, mesh-off
+ * @throws {ApiError} not-signed-in - another agent used the token first; agent-taken, invalid-request, mesh-off
  */
 export async function enrollAgent(
   parts: Parts,
@@ -30,7 +30,7 @@ export async function enrollAgent(
     throw new ApiError('invalid-request', undefined, { errors })
   }
   const [other] = await tx.clouds.byPeers(accessOf(cloud.ownerId), [peer])
-  if (other !== undefined) throw new ApiError('agent-taken', `This agent serves the cloud ${other.name}.`)
+  if (other !== undefined) throw new ApiError('agent-taken', `This agent already serves the cloud ${other.name}.`)
   const token = issueToken('msc', parts.random)
   const agent = {
     tokenHash: hashToken(token),
@@ -42,6 +42,6 @@ export async function enrollAgent(
     eventNumber: 0,
   }
   await tx.clouds.update({ ...cloud, enrollment: null, agent })
-  await tellOfCloud(tx, cloud, { type: 'cloud-enrolled', at: now, actor: cloud.id })
+  await emitCloudEvent(tx, cloud, { type: 'cloud-enrolled', at: now, actor: cloud.id })
   return { cloudId: cloud.id, name: cloud.name, owner: cloud.ownerId, token, coordinator: identity.peer }
 }

@@ -1,96 +1,104 @@
 import { isDeepStrictEqual } from 'node:util'
+import { MAX_KEYRING_VERSIONS } from '@muster/protocol/wire/accounts/keyring.ts'
 import {
   AgentExchange,
   type AgentExchangeResponse,
   MAX_NOTICES,
   type SeenKeyring,
   type VersionNotice,
-} from '@muster/protocol/wire/cloud-agents.ts'
-import type { DeploymentRequest } from '@muster/protocol/wire/deployments.ts'
-import { MAX_KEYRING_VERSIONS } from '@muster/protocol/wire/keyring.ts'
-import type { OwnershipTransfer } from '@muster/protocol/wire/machine-access.ts'
+} from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import type { DeploymentRequest } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { OwnershipTransfer } from '@muster/protocol/wire/machines/machine-access.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { Value } from 'typebox/value'
 import { isGone } from '../clusters/deployment/settle.ts'
-import { ApiError } from '../http/api-error.ts'
-import { fitAnswer } from '../http/fit-answer.ts'
-import { createOneOpenRequest } from '../http/one-open-request.ts'
-import { createSightings } from '../machines/sightings.ts'
+import { ApiError } from '../http/errors/api-error.ts'
+import { fitResponse } from '../http/fit-response.ts'
+import { createSingleLongPoll } from '../http/single-long-poll.ts'
+import { createLastSeenBatcher } from '../machines/last-seen.ts'
 import { readNotices } from '../market/notices.ts'
 import type { OpenRequest } from '../orders/exchange.ts'
 import type { Parts } from '../parts.ts'
-import type { EnrolledCloud } from '../store/clouds.ts'
-import type { CloudCluster } from '../store/deployed-clouds.ts'
+import type { EnrolledCloud } from '../store/clouds/clouds.ts'
+import type { CloudCluster } from '../store/clusters/deployed-clouds.ts'
 import type { Repositories } from '../store/repositories.ts'
 import { cloudTopic, keyringTopic } from '../topics.ts'
-import { handOverQuestions, lookForQuestions } from './ask-agent.ts'
+import { checkConsoleRequests, deliverConsoleRequests } from './console-requests.ts'
 import { isCloudOnline } from './present.ts'
-import { takeNews } from './take-news.ts'
+import { storeAgentReport } from './store-report.ts'
 
 /**
- * Takes what an agent tells, then waits until there is something for it to do, the time is over, or the same agent asks anew.
+ * Stores an agent's report, then long-polls until there is work for it, the timeout expires, or the same agent sends a
+ * new request.
  *
- * @throws {ApiError} not-signed-in, too-many-streams; what it tells is taken all the same in the latter case
+ * @throws {ApiError} not-signed-in; too-many-streams - the report is still stored
  */
 export type ExchangeWithAgent = (
   cloud: EnrolledCloud,
-  told: AgentExchange,
+  exchange: AgentExchange,
   request: OpenRequest,
 ) => Promise<AgentExchangeResponse>
 
-/** Creates the exchanges of one process. */
+/** Creates the handler for cloud agents' exchanges. */
 export function createAgentExchange(parts: Parts): ExchangeWithAgent {
   const { store, clock, limits } = parts
-  const openRequest = createOneOpenRequest(parts, limits.waitingCloudAgents)
-  const sightings = createSightings(parts, (tx, seen, at) => tx.clouds.seen(seen, at))
+  const openRequest = createSingleLongPoll(parts, limits.waitingCloudAgents)
+  const lastSeen = createLastSeenBatcher(parts, (tx, seen, at) => tx.clouds.seen(seen, at))
 
-  /** @returns whether there was room for all that it tells */
-  const hear = async (cloud: EnrolledCloud, told: AgentExchange): Promise<boolean> => {
-    const hasNews = !isCloudOnline(cloud, clock.now()) || !isSilent(cloud, told)
-    const isKept = hasNews && (await store.write((tx) => takeNews(parts, tx, cloud, told)))
-    if (!isKept) sightings.note(cloud.id)
-    return isKept || !hasNews
+  /** @returns whether the whole report fit on the disk */
+  const recordReport = async (cloud: EnrolledCloud, exchange: AgentExchange): Promise<boolean> => {
+    const hasUpdate = !isCloudOnline(cloud, clock.now()) || !isSilent(cloud, exchange)
+    const isKept = hasUpdate && (await store.write((tx) => storeAgentReport(parts, tx, cloud, exchange)))
+    if (!isKept) lastSeen.note(cloud.id)
+    return isKept || !hasUpdate
   }
 
-  return (cloud, told, request) => {
+  return (cloud, exchange, request) => {
     const { id, ownerId } = cloud
     return openRequest({ id, ownerId, closed: request.closed }, async (wait) => {
-      // A newer agent may tell more than is known here.
-      Value.Clean(AgentExchange, told)
-      const isKept = await hear(cloud, told)
-      const holding = new Map(told.received.map(({ cluster, revision }) => [cluster, revision]))
-      const known = { received: holding, keyrings: told.keyrings ?? [], access: told.access, owner: told.owner }
-      await letGo(parts, cloud, holding)
-      if (told.owner === ownerId) await noteFollowed(parts, cloud)
-      const { waitMs, isEnabled = cloud.disabledAt === null } = told
+      // A newer agent may send fields that this version does not know.
+      Value.Clean(AgentExchange, exchange)
+      const isKept = await recordReport(cloud, exchange)
+      const holding = new Map(exchange.received.map(({ cluster, revision }) => [cluster, revision]))
+      const known = {
+        received: holding,
+        keyrings: exchange.keyrings ?? [],
+        access: exchange.access,
+        owner: exchange.owner,
+      }
+      await forgetEndedClusters(parts, cloud, holding)
+      if (exchange.owner === ownerId) await confirmTransfer(parts, cloud)
+      const { waitMs, isEnabled = cloud.disabledAt === null } = exchange
       const former = aboutFormer(cloud, isKept)
-      forgetNews(told)
+      releaseReport(exchange)
       request.release()
 
-      const look = async () => {
-        const duty = await readDuty(store.read, cloud, known)
-        const asked = await lookForQuestions(parts, id)
-        const lists = [duty.fresh, duty.ended, duty.keyrings, duty.access ?? '', duty.newOwner?.accessList ?? '']
-        const hasDuty = lists.some(({ length }) => length > 0)
-        return { ...asked, isNews: asked.isNews || hasDuty || duty.isEnabled !== isEnabled }
+      const check = async () => {
+        const work = await readPendingWork(store.read, cloud, known)
+        const requested = await checkConsoleRequests(parts, id)
+        const lists = [work.fresh, work.ended, work.keyrings, work.access ?? '', work.newOwner?.accessList ?? '']
+        const hasWork = lists.some(({ length }) => length > 0)
+        return { ...requested, hasUpdate: requested.hasUpdate || hasWork || work.isEnabled !== isEnabled }
       }
       const topics = [cloudTopic(id), ...known.keyrings.map(({ account }) => keyringTopic(account))]
-      const isNews = await wait({ topics, waitMs, look })
-      const answer = isNews
-        ? await handOver(store.read, cloud, known, request)
+      const hasUpdate = await wait({ topics, waitMs, check })
+      const response = hasUpdate
+        ? await deliverWork(store.read, cloud, known, request)
         : { isEnabled, deployments: [], ended: [] }
       const notices = await readAgentNotices(store.read, cloud)
-      const questions = isNews ? await handOverQuestions(parts, id) : []
+      const consoleRequests = hasUpdate ? await deliverConsoleRequests(parts, id) : []
       return {
-        ...{ ...answer, ...former },
+        ...{ ...response, ...former },
         ...(notices.length === 0 ? {} : { notices }),
-        ...(questions.length === 0 ? {} : { consoleRequests: questions }),
+        ...(consoleRequests.length === 0 ? {} : { consoleRequests }),
       }
     })
   }
 }
 
-/** What there is to say about contexts of clusters in a cloud. Its owner is taken for theirs, who may be others. */
+/**
+ * Returns the market notices for the contexts in use in a cloud. The cloud's owner stands in for the clusters' owners.
+ */
 async function readAgentNotices(read: Repositories, { id, ownerId }: EnrolledCloud): Promise<VersionNotice[]> {
   const contexts = await read.deployedContexts.inCloud(id)
   const noticeFor = await readNotices(
@@ -104,24 +112,27 @@ async function readAgentNotices(read: Repositories, { id, ownerId }: EnrolledClo
   return notices.slice(0, MAX_NOTICES)
 }
 
-/** What an answer says about the requests of the agent: who sent the one before, and whether this one was kept. */
+/**
+ * Returns the response fields that identify the agent process behind the previous request, and flag a report that was
+ * not stored.
+ */
 function aboutFormer({ agent }: EnrolledCloud, isKept: boolean): Pick<AgentExchangeResponse, 'formerRun' | 'isFull'> {
   const formerRun = agent.report?.run
   return { ...(formerRun === undefined ? {} : { formerRun }), ...(isKept ? {} : { isFull: true }) }
 }
 
-/** Whether an agent only says that it is still there. */
-function isSilent({ agent }: EnrolledCloud, told: AgentExchange): boolean {
-  const { report, catalog, clusters, events, costs = [], amendments = [], failovers = [] } = told
-  const isNews =
+/** Whether the exchange is only a heartbeat. */
+function isSilent({ agent }: EnrolledCloud, exchange: AgentExchange): boolean {
+  const { report, catalog, clusters, events, costs = [], amendments = [], failovers = [] } = exchange
+  const hasUpdate =
     catalog !== undefined || [clusters, events, costs, amendments, failovers].some(({ length }) => length > 0)
-  return !isNews && isDeepStrictEqual(agent.report, report)
+  return !hasUpdate && isDeepStrictEqual(agent.report, report)
 }
 
 /**
- * Newer versions of who may give orders, as many as one answer carries.
+ * Returns newer keyring versions, up to the limit of one response.
  *
- * @param owners - of the cloud and its clusters: the clients of others are none of the agent's business
+ * @param owners - the owners of the cloud and its clusters; the agent must not see other accounts' keyrings
  */
 async function readKeyrings(
   read: Repositories,
@@ -136,53 +147,53 @@ async function readKeyrings(
   return newer.slice(0, MAX_KEYRING_VERSIONS)
 }
 
-/** They are stored, may be megabytes, and the exchange waits for a minute. */
-function forgetNews(told: AgentExchange): void {
-  Reflect.deleteProperty(told, 'catalog')
-  told.clusters.length = 0
-  told.events.length = 0
-  Reflect.deleteProperty(told, 'costs')
-  Reflect.deleteProperty(told, 'amendments')
-  Reflect.deleteProperty(told, 'failovers')
+/** Frees the stored parts of a report, which can be megabytes, before the minute-long poll. */
+function releaseReport(exchange: AgentExchange): void {
+  Reflect.deleteProperty(exchange, 'catalog')
+  exchange.clusters.length = 0
+  exchange.events.length = 0
+  Reflect.deleteProperty(exchange, 'costs')
+  Reflect.deleteProperty(exchange, 'amendments')
+  Reflect.deleteProperty(exchange, 'failovers')
 }
 
-/** What an agent has already. */
+/** The state that an agent already has. */
 interface KnownToAgent {
   /** Revisions by cluster. */
   readonly received: ReadonlyMap<string, number>
   readonly keyrings: readonly SeenKeyring[]
-  /** Version of who may use the cloud; undefined when it does not want to know. */
+  /** Version of the cloud's access list; undefined if the agent does not use one. */
   readonly access: number | undefined
-  /** The owner that it knows. */
+  /** The cloud's owner according to the agent. */
   readonly owner: string | undefined
 }
 
-/** What there is for an agent. */
-interface Duty {
+/** The updates that are waiting for an agent. */
+interface PendingWork {
   readonly isEnabled: boolean
-  /** Newer than those that it holds. */
+  /** Clusters with a newer revision than the agent has. */
   readonly fresh: readonly CloudCluster[]
   readonly ended: readonly string[]
   readonly keyrings: readonly string[]
-  /** A newer list of who may use the cloud. */
+  /** A newer access list. */
   readonly access: string | undefined
-  /** Proof that the cloud has another owner than the agent knows. */
+  /** Proof of an ownership transfer that the agent has not seen. */
   readonly newOwner: OwnershipTransfer | undefined
 }
 
-/** @throws {ApiError} not-signed-in - another agent is to take its place, or the cloud was forgotten */
-async function readDuty(
+/** @throws {ApiError} not-signed-in - the agent was revoked or the cloud was deleted */
+async function readPendingWork(
   read: Repositories,
   { id, agent }: EnrolledCloud,
   { received: holding, keyrings, access, owner }: KnownToAgent,
-): Promise<Duty> {
+): Promise<PendingWork> {
   const cloud = await read.clouds.byToken(agent.tokenHash)
   if (cloud === undefined) throw new ApiError('not-signed-in')
   const clusters = await read.deployedClouds.clustersOf(id, agent.peer)
   const isUnaware = owner !== undefined && owner !== cloud.ownerId
-  const handOver = isUnaware ? (await read.cloudAccess.of(id))?.handOver : null
-  // The signer of the offer may be new to the agent, too.
-  const owners = [cloud.ownerId, ...clusters.map(({ ownerId }) => ownerId), ...(handOver ? [handOver.from] : [])]
+  const transfer = isUnaware ? (await read.cloudAccess.of(id))?.transfer : null
+  // The agent may not know the client that signed the transfer either.
+  const owners = [cloud.ownerId, ...clusters.map(({ ownerId }) => ownerId), ...(transfer ? [transfer.from] : [])]
   return {
     isEnabled: cloud.disabledAt === null,
     fresh: clusters.filter((one) => !isGone(one, one.revision) && one.revision > (holding.get(one.clusterId) ?? 0)),
@@ -190,25 +201,25 @@ async function readDuty(
       .filter((one) => isGone(one, one.revision) && holding.has(one.clusterId))
       .map(({ clusterId }) => clusterId),
     keyrings: await readKeyrings(read, keyrings, new Set(owners)),
-    newOwner: handOver ? { accessList: handOver.accessList, takeOver: handOver.takeOver } : undefined,
+    newOwner: transfer ? { accessList: transfer.accessList, takeOver: transfer.takeOver } : undefined,
     access: access === undefined ? undefined : await read.cloudAccess.after(id, access),
   }
 }
 
-/** The agent knows this owner of its cloud. */
-async function noteFollowed({ store }: Parts, { id, ownerId, agent }: EnrolledCloud): Promise<void> {
-  if ((await store.read.cloudAccess.of(id))?.handOver?.isFollowed !== false) return
+/** Records that the agent has accepted the cloud's new owner. */
+async function confirmTransfer({ store }: Parts, { id, ownerId, agent }: EnrolledCloud): Promise<void> {
+  if ((await store.read.cloudAccess.of(id))?.transfer?.isFollowed !== false) return
   await store.write(async (tx) => {
-    // Meanwhile somebody else may have taken it over.
+    // The cloud may have been transferred again in the meantime.
     const isPresent = (await tx.clouds.byToken(agent.tokenHash))?.ownerId === ownerId
     const access = await tx.cloudAccess.of(id)
-    if (!isPresent || !access?.handOver) return
-    await tx.cloudAccess.set({ ...access, handOver: { ...access.handOver, isFollowed: true } })
+    if (!isPresent || !access?.transfer) return
+    await tx.cloudAccess.set({ ...access, transfer: { ...access.transfer, isFollowed: true } })
   })
 }
 
-/** Forgets the part of a cloud in clusters that its agent has forgotten as it was told. */
-async function letGo(
+/** Removes a cloud from the ended clusters that its agent has dropped. */
+async function forgetEndedClusters(
   { store }: Parts,
   { id, agent }: EnrolledCloud,
   holding: ReadonlyMap<string, number>,
@@ -221,15 +232,18 @@ async function letGo(
   })
 }
 
-/** Gives an agent what there is for it. An answer that gets lost is given again, as the agent does not hold it. */
-async function handOver(
+/**
+ * Builds the response with an agent's pending work. After a lost response the same work is sent again, because the
+ * agent still reports its old revisions.
+ */
+async function deliverWork(
   read: Repositories,
   cloud: EnrolledCloud,
   known: KnownToAgent,
   { reserve }: OpenRequest,
 ): Promise<AgentExchangeResponse> {
-  const { isEnabled, fresh, ended, keyrings, access, newOwner } = await readDuty(read, cloud, known)
-  const { items, bytes } = fitAnswer(fresh)
+  const { isEnabled, fresh, ended, keyrings, access, newOwner } = await readPendingWork(read, cloud, known)
+  const { items, bytes } = fitResponse(fresh)
   reserve(bytes)
   const deployments: DeploymentRequest[] = []
   for (const { clusterId } of items) {

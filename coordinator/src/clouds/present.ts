@@ -1,20 +1,23 @@
-import type { Cloud, CloudReport } from '@muster/protocol/wire/cloud-agents.ts'
-import { MACHINE_SILENT_AFTER_MS } from '@muster/protocol/wire/machines.ts'
-import type { Asker } from '../access.ts'
+import type { Cloud, CloudReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import { MACHINE_SILENT_AFTER_MS } from '@muster/protocol/wire/machines/machines.ts'
+import type { Caller } from '../access.ts'
 import { presentSharing } from '../sharing/present.ts'
-import type { StoredCloud } from '../store/clouds.ts'
+import type { StoredCloud } from '../store/clouds/clouds.ts'
 import type { Repositories } from '../store/repositories.ts'
 import { wireTime } from '../wire-time.ts'
 
-/** An agent that was not heard of for longer counts as offline: it keeps a request open, as machines do. */
+/**
+ * An agent that has not been seen for this long is offline. Cloud agents long-poll like machines, so the timeout is the
+ * same.
+ */
 export const AGENT_SILENT_AFTER_MS = MACHINE_SILENT_AFTER_MS
 
-/** Whether the agent of a cloud answers. @param now - epoch ms */
+/** Whether a cloud's agent is online. @param now - epoch ms */
 export function isCloudOnline({ agent }: StoredCloud, now: number): boolean {
   return agent !== null && agent.onlineSince !== null && now - agent.seenAt <= AGENT_SILENT_AFTER_MS
 }
 
-/** A cloud as its owner sees it. @param now - epoch ms, decides whether it is online */
+/** Converts a cloud to its owner's view. @param now - epoch ms, for the online status */
 export function presentCloud(cloud: StoredCloud, now: number): Cloud {
   const { id, name, createdAt, disabledAt, agent } = cloud
   const about = { id, name, createdAt: wireTime(createdAt), isEnabled: disabledAt === null }
@@ -31,45 +34,45 @@ export function presentCloud(cloud: StoredCloud, now: number): Cloud {
   }
 }
 
-/** Clouds as an account sees them: of those of others, only what it needs to use them. */
+/** Converts clouds to an account's view. Shared clouds include only what is needed to use them. */
 export async function presentClouds(
   read: Repositories,
   clouds: readonly StoredCloud[],
-  asker: Asker,
+  caller: Caller,
 ): Promise<readonly Cloud[]> {
-  const sharing = await presentSharing(read, asker, clouds)
-  const viewer = await read.accounts.byId(asker.accountId)
-  const offers = new Map<string, number>()
+  const sharing = await presentSharing(read, caller, clouds)
+  const viewer = await read.accounts.byId(caller.accountId)
+  const transfers = new Map<string, number>()
   for (const { id } of clouds) {
     const access = sharing.get(id)?.right === 'own' ? await read.cloudAccess.of(id) : undefined
-    if (access !== undefined) offers.set(id, access.list.version)
+    if (access !== undefined) transfers.set(id, access.list.version)
   }
   return clouds.flatMap((cloud) => {
-    const presented = presentCloud(cloud, asker.askedAt)
+    const presented = presentCloud(cloud, caller.requestedAt)
     const shared = sharing.get(cloud.id)
     if (viewer === undefined || shared === undefined) return []
     const { owner, through, right } = shared
     if (owner === undefined) return [presented]
     const { report, ...rest } = presented
     const names = through === undefined ? [viewer.id, viewer.login] : [through]
-    const offer = right === 'own' ? offers.get(cloud.id) : undefined
-    const offered = offer === undefined ? {} : { transferVersion: offer }
+    const transferVersion = right === 'own' ? transfers.get(cloud.id) : undefined
+    const transfer = transferVersion === undefined ? {} : { transferVersion }
     const group = through === undefined ? {} : { through }
     return [
-      { ...rest, owner, ...group, ...offered, ...(report === undefined ? {} : { report: reportFor(names, report) }) },
+      { ...rest, owner, ...group, ...transfer, ...(report === undefined ? {} : { report: reportFor(names, report) }) },
     ]
   })
 }
 
-/** The words of a cloud may name its account, and other users are nobody's business. */
+/** Redacts a report for a guest: provider messages can reveal the cloud account, and other users are private. */
 function reportFor(
   names: readonly string[],
-  { account: _account, access: _access, problems: trouble, users = [], ...rest }: CloudReport,
+  { account: _account, access: _access, problems: problem, users = [], ...rest }: CloudReport,
 ): CloudReport {
-  const message = 'Its agent cannot work as it should. The owner of the cloud sees why.'
+  const message = 'The cloud agent has a problem. Only the cloud’s owner can see the details.'
   return {
     ...rest,
-    problems: trouble.slice(0, 1).map(({ code, since }) => ({ code, since, message })),
+    problems: problem.slice(0, 1).map(({ code, since }) => ({ code, since, message })),
     users: users.filter(({ account }) => names.includes(account)),
   }
 }

@@ -1,18 +1,18 @@
-import type { CloudReport } from '@muster/protocol/wire/cloud-agents.ts'
-import type { CloudUser } from '@muster/protocol/wire/clouds.ts'
-import type { Right } from '@muster/protocol/wire/sharing.ts'
+import type { Right } from '@muster/protocol/wire/accounts/sharing.ts'
+import type { CloudReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import type { CloudUser } from '@muster/protocol/wire/clusters/clouds.ts'
 import { nameAudiences } from '../sharing/audience.ts'
-import { tellOfShare } from '../sharing/tell.ts'
-import type { DeclinedCloud, DeclinedRight } from '../store/cloud-access.ts'
-import type { StoredCloud } from '../store/clouds.ts'
+import { emitShareEvent } from '../sharing/events.ts'
+import type { DeclinedCloud, DeclinedRight } from '../store/clouds/cloud-access.ts'
+import type { StoredCloud } from '../store/clouds/clouds.ts'
 import type { Transaction } from '../store/store.ts'
 
 /**
- * Shares a cloud with those whom its agent lets use it, and with no others. Names are looked up each time: an account or group may
- * come later. Whom the owner has taken from the signed list counts no longer, also before the agent has heard of it; nor does whoever
- * has declined, until he is named no more.
+ * Syncs a cloud's shares with the users that its agent allows. Names are resolved every time, because an account or
+ * group may be created later. A user removed from the signed list loses access at once, even before the agent has the
+ * new list. A user who declined stays excluded until no longer listed.
  *
- * @param actor - who has caused the change; @default the cloud itself
+ * @param actor - the cause of the change; @default the cloud itself
  */
 export async function shareWithUsers(
   tx: Transaction,
@@ -21,23 +21,23 @@ export async function shareWithUsers(
   { at, actor = cloud.id }: { readonly at: number; readonly actor?: string },
 ): Promise<void> {
   const { id } = cloud
-  const wanted = await readWanted(tx, id, users)
+  const desired = await readDesiredShares(tx, id, users)
   const present = new Map((await tx.shares.of(id)).map(({ audience, right }) => [audience, right]))
-  const changed = [...new Set([...present.keys(), ...wanted.keys()])].filter(
-    (audience) => present.get(audience) !== wanted.get(audience),
+  const changed = [...new Set([...present.keys(), ...desired.keys()])].filter(
+    (audience) => present.get(audience) !== desired.get(audience),
   )
   const named = changed.length === 0 ? new Map<string, string>() : await nameAudiences(tx, changed)
   for (const audience of changed) {
-    const right = wanted.get(audience)
+    const right = desired.get(audience)
     if (right === undefined) await tx.shares.end(id, audience)
     else await tx.shares.set(id, { audience, right, sharedAt: at })
     const name = named.get(audience)
-    if (name !== undefined) await tellOfShare(tx, cloud, { at, actor, audience, with: name, right: right ?? null })
+    if (name !== undefined) await emitShareEvent(tx, cloud, { at, actor, audience, with: name, right: right ?? null })
   }
 }
 
-/** What the agent and the owner of a cloud let others do, but for what these have declined. */
-async function readWanted(
+/** Returns the rights that the agent and the owner grant, minus those that were declined. */
+async function readDesiredShares(
   tx: Transaction,
   cloudId: string,
   users: readonly CloudUser[],
@@ -49,30 +49,30 @@ async function readWanted(
   })
   const found = names.length === 0 ? [] : await findUsers(tx, names)
   const declined = await readDeclined(tx, cloudId, {
-    // An agent may name somebody later than the list does.
+    // The agent's report can lag behind the list.
     use: [...found, ...listed.map(({ id }) => id)],
     own: [heir?.accountId],
   })
-  const wants = (accountId: string, right: DeclinedRight) =>
+  const accepts = (accountId: string, right: DeclinedRight) =>
     !declined.some((one) => one.accountId === accountId && one.right === right)
-  const wanted = new Map<string, Right>(found.filter((id) => wants(id, 'use')).map((id) => [id, 'use']))
-  if (heir !== undefined && wants(heir.accountId, 'own')) wanted.set(heir.accountId, 'own')
-  return wanted
+  const desired = new Map<string, Right>(found.filter((id) => accepts(id, 'use')).map((id) => [id, 'use']))
+  if (heir !== undefined && accepts(heir.accountId, 'own')) desired.set(heir.accountId, 'own')
+  return desired
 }
 
-/** Who has declined something that is still offered; the rest is forgotten, so that it can be offered anew. */
+/** Returns the declined rights that are still granted, and deletes the rest so that they can be granted again. */
 async function readDeclined(
   tx: Transaction,
   cloudId: string,
-  offered: Readonly<Record<DeclinedRight, readonly (string | undefined)[]>>,
+  granted: Readonly<Record<DeclinedRight, readonly (string | undefined)[]>>,
 ): Promise<readonly DeclinedCloud[]> {
   const declined = await tx.cloudAccess.declined(cloudId)
-  const isOffered = ({ accountId, right }: DeclinedCloud) => offered[right].includes(accountId)
-  for (const one of declined) if (!isOffered(one)) await tx.cloudAccess.forgetDeclined(cloudId, one)
-  return declined.filter(isOffered)
+  const isProposed = ({ accountId, right }: DeclinedCloud) => granted[right].includes(accountId)
+  for (const one of declined) if (!isProposed(one)) await tx.cloudAccess.forgetDeclined(cloudId, one)
+  return declined.filter(isProposed)
 }
 
-/** Accounts by id or name, groups `OWNER/NAME`, and those of identity providers, `PROVIDER:NAME`. */
+/** Resolves accounts (by id or name), groups (`OWNER/NAME`) and identity provider groups (`PROVIDER:NAME`). */
 async function findUsers(tx: Transaction, names: readonly string[]): Promise<readonly string[]> {
   const accounts = await tx.accounts.idsOf(names.filter((name) => !/[/:]/.test(name)))
   const groups = await tx.groups.idsByName(names.filter((name) => name.includes('/') && !name.includes(':')))

@@ -1,29 +1,31 @@
 import { awaitedSlots, chooseSlot, SlotError, type SlotFacts } from '@muster/clusters/definition/slots.ts'
 import { renderAdmission } from '@muster/contexts/join/join-section.ts'
-import { MeshError } from '@muster/mesh/fault.ts'
-import { TOKEN_LIFE_MS } from '@muster/mesh/trust/join-token.ts'
-import type { AuthorizedMachine, ClusterSlot, NewClusterMachine } from '@muster/protocol/wire/clusters.ts'
+import { MeshError } from '@muster/mesh/mesh-error.ts'
+import { TOKEN_TTL_MS } from '@muster/mesh/trust/join-token.ts'
+import type { AuthorizedMachine, ClusterSlot, NewClusterMachine } from '@muster/protocol/wire/clusters/clusters.ts'
 import { createKeyedMutex } from '@muster/runtime/async/mutex.ts'
-import { ApiError } from '../http/api-error.ts'
+import { ApiError } from '../http/errors/api-error.ts'
 import type { Parts } from '../parts.ts'
-import type { StoredCluster } from '../store/clusters.ts'
+import type { StoredCluster } from '../store/clusters/clusters.ts'
 import { wireTime } from '../wire-time.ts'
 import { eventOf, requireMeshes, requireSameKey } from './change.ts'
 import { readOwnRevocations } from './revoke.ts'
 
-/** Addresses in a section; the best come first. */
+/** Maximum addresses in a join section. The best come first. */
 const MAX_ADDRESSES = 8
 
-/** Lets one machine of a cluster join. Calls for one cluster take turns, so that no two get one place. */
-export type AuthorizeMachine = (cluster: StoredCluster, wish: NewClusterMachine) => Promise<AuthorizedMachine>
+/**
+ * Issues a join token for one machine. Calls for the same cluster are serialized, so that no slot is assigned twice.
+ */
+export type AuthorizeMachine = (cluster: StoredCluster, input: NewClusterMachine) => Promise<AuthorizedMachine>
 
-/** Creates what authorizes machines. */
+/** Creates the function that issues join tokens. */
 export function createAuthorizeMachine(parts: Parts): AuthorizeMachine {
   const mutex = createKeyedMutex()
-  return (cluster, wish) => mutex(cluster.id, () => authorize(parts, cluster, wish))
+  return (cluster, input) => mutex(cluster.id, () => authorize(parts, cluster, input))
 }
 
-async function authorize(parts: Parts, cluster: StoredCluster, wish: NewClusterMachine): Promise<AuthorizedMachine> {
+async function authorize(parts: Parts, cluster: StoredCluster, input: NewClusterMachine): Promise<AuthorizedMachine> {
   const meshes = requireMeshes(parts)
   requireSameKey(cluster, meshes)
   const node = meshes.node(cluster.id)
@@ -35,7 +37,7 @@ async function authorize(parts: Parts, cluster: StoredCluster, wish: NewClusterM
   const now = parts.clock.now()
   const revoked = await readOwnRevocations(parts.store.read, cluster)
   if (awaitedSlots(issuer.entries(), now).length >= parts.limits.awaitedPerCluster) throw new ApiError('too-many')
-  const slot = slotFor(wish, {
+  const slot = slotFor(input, {
     definition: definition.content,
     entries: issuer.entries(),
     isRevoked: (peer) => revoked.peers.has(peer),
@@ -45,7 +47,7 @@ async function authorize(parts: Parts, cluster: StoredCluster, wish: NewClusterM
     if (!(cause instanceof MeshError)) throw cause
     throw new ApiError('unavailable', cause.message, { cause })
   })
-  const expiresAt = now + TOKEN_LIFE_MS
+  const expiresAt = now + TOKEN_TTL_MS
   await parts.store.write((tx) =>
     tx.events.append({
       ...eventOf(cluster, now),
@@ -63,10 +65,10 @@ async function authorize(parts: Parts, cluster: StoredCluster, wish: NewClusterM
   }
 }
 
-/** @throws {ApiError} no-such-place, no-free-place */
-function slotFor(wish: NewClusterMachine, facts: SlotFacts): ClusterSlot {
+/** @throws {ApiError} no-such-slot, no-free-slot */
+function slotFor(input: NewClusterMachine, facts: SlotFacts): ClusterSlot {
   try {
-    return chooseSlot(wish, facts)
+    return chooseSlot(input, facts)
   } catch (cause) {
     if (!(cause instanceof SlotError)) throw cause
     throw new ApiError(cause.code, cause.message, { cause })

@@ -1,30 +1,33 @@
-import type { Cluster, ClusterDefinition, NewCluster } from '@muster/protocol/wire/clusters.ts'
-import { ApiError } from '../http/api-error.ts'
+import type { Cluster, ClusterDefinition, NewCluster } from '@muster/protocol/wire/clusters/clusters.ts'
+import { ApiError } from '../http/errors/api-error.ts'
 import { etagOf } from '../http/etag.ts'
-import type { KeyedAnswer } from '../http/idempotency.ts'
+import type { IdempotentResponse } from '../http/idempotency.ts'
 import type { Parts } from '../parts.ts'
-import { tellOfThing } from '../sharing/tell.ts'
+import { emitResourceEvent } from '../sharing/events.ts'
 import { requireStorage } from '../storage-quota.ts'
-import type { StoredCluster } from '../store/clusters.ts'
+import type { StoredCluster } from '../store/clusters/clusters.ts'
 import type { Transaction } from '../store/store.ts'
 import type { ClusterMeshes } from './mesh/meshes.ts'
 import { presentCluster, withAgentsOf } from './present.ts'
 import { signCluster } from './sign-definition.ts'
 
-/** The meshes, for what needs them. @throws {ApiError} mesh-off */
+/** Returns the meshes. @throws {ApiError} mesh-off */
 export function requireMeshes(parts: Parts): ClusterMeshes {
   if (parts.meshes === undefined) throw new ApiError('mesh-off')
   return parts.meshes
 }
 
-/** Refuses to sign for members that trust another key. @throws {ApiError} key-changed */
+/** Requires that the cluster's members trust the coordinator's current key. @throws {ApiError} key-changed */
 export function requireSameKey(cluster: StoredCluster, meshes: ClusterMeshes): void {
   if (cluster.coordinator === meshes.identity.peer) return
-  throw new ApiError('key-changed', `Its members trust ${cluster.coordinator}, not ${meshes.identity.peer}.`)
+  throw new ApiError(
+    'key-changed',
+    `The cluster’s members trust the key ${cluster.coordinator}, not ${meshes.identity.peer}.`,
+  )
 }
 
 /**
- * Makes a cluster with the version 1 of its definition.
+ * Creates a cluster with version 1 of its definition.
  *
  * @throws {ApiError} mesh-off, invalid-cluster, cluster-name-taken, too-many, quota-exceeded, storage-full
  */
@@ -32,12 +35,12 @@ export async function createCluster(
   parts: Parts,
   tx: Transaction,
   ownerId: string,
-  wish: NewCluster,
-): Promise<KeyedAnswer<Cluster>> {
+  input: NewCluster,
+): Promise<IdempotentResponse<Cluster>> {
   const { identity } = requireMeshes(parts)
   if ((await tx.clusters.count(ownerId)) >= parts.limits.clustersPerAccount) throw new ApiError('too-many')
   const now = parts.clock.now()
-  const { name, ...definition } = wish
+  const { name, ...definition } = input
   const cluster: StoredCluster = {
     id: parts.ids('clu'),
     ownerId,
@@ -57,16 +60,17 @@ export async function createCluster(
 }
 
 /**
- * Publishes a further version of a cluster whose ETag was checked in this transaction. The agents that admit its members are
- * the owner's choice: from somebody else, they stay as they are.
+ * Saves a new version of a definition. The caller must have checked the ETag in this transaction. Only the owner can
+ * change the agents that admit members, and only the owner's versions are approved: see
+ * `ClusterStore.activeDefinition`.
  *
  * @throws {ApiError} mesh-off, key-changed, invalid-cluster, quota-exceeded, storage-full
  */
-export async function publishDefinition(
+export async function saveDefinition(
   parts: Parts,
   tx: Transaction,
   cluster: StoredCluster,
-  wished: ClusterDefinition,
+  desired: ClusterDefinition,
   accountId: string,
 ): Promise<StoredCluster> {
   const meshes = requireMeshes(parts)
@@ -76,20 +80,20 @@ export async function publishDefinition(
   const next = { ...cluster, version: cluster.version + 1, updatedAt: now }
   const former = await tx.clusters.latestDefinition(id)
   const isOwn = accountId === cluster.ownerId
-  const definition = isOwn ? wished : withAgentsOf(wished, former?.content.clouds ?? [])
-  const wish = { cluster: id, name, version: next.version, issuedAt: now, definition }
-  const token = await signCluster(wish, meshes.identity)
+  const definition = isOwn ? desired : withAgentsOf(desired, former?.content.clouds ?? [])
+  const input = { cluster: id, name, version: next.version, issuedAt: now, definition }
+  const token = await signCluster(input, meshes.identity)
   await requireStorage(parts, tx, cluster.ownerId, 2 * token.length, accountId)
   if (!(await tx.clusters.update(next, cluster.version))) throw new ApiError('precondition-failed')
   await tx.clusters.define({ clusterId: id, version: next.version, token, content: definition, createdAt: now })
   if (isOwn) await tx.clusters.approve(id, next.version)
   const data = { name, version: next.version }
-  await tellOfThing(tx, next, { at: now, type: 'cluster-changed', actor: accountId, data })
+  await emitResourceEvent(tx, next, { at: now, type: 'cluster-changed', actor: accountId, data })
   return next
 }
 
 /**
- * Deletes a cluster, with all that is kept for it, whose ETag was checked in this transaction.
+ * Deletes a cluster and all its data. The caller must have checked the ETag in this transaction.
  *
  * @throws {ApiError} cluster-deployed
  */
@@ -97,14 +101,14 @@ export async function deleteCluster(parts: Parts, tx: Transaction, cluster: Stor
   const deployment = await tx.deployments.find(cluster.id)
   if (deployment !== undefined && deployment.state !== 'ended') throw new ApiError('cluster-deployed')
   const event = { at: parts.clock.now(), actor: cluster.ownerId, data: { name: cluster.name } }
-  await tellOfThing(tx, cluster, { ...event, type: 'cluster-deleted' })
+  await emitResourceEvent(tx, cluster, { ...event, type: 'cluster-deleted' })
   await tx.shares.endAll(cluster.id)
   await tx.market.remove(cluster.id)
   await tx.clusters.remove(cluster.id)
   await tx.deployments.abandon(cluster.id)
 }
 
-/** The fields that every event of a cluster has when its owner caused it. */
+/** Returns the common fields of a cluster event caused by the owner. */
 export function eventOf(cluster: StoredCluster, at: number) {
   return { accountId: cluster.ownerId, at, subject: cluster.id, actor: cluster.ownerId }
 }

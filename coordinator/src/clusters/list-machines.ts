@@ -1,22 +1,22 @@
 import { type MachineState, stateOfMachine } from '@muster/clusters/status/deployment-progress.ts'
 import type { MemberView } from '@muster/mesh/mesh.ts'
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
-import type { ClusterMachine } from '@muster/protocol/wire/cluster-machines.ts'
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
-import type { DeployedCloud, Deployment, MachineReport } from '@muster/protocol/wire/deployments.ts'
+import type { ClusterMachine } from '@muster/protocol/wire/clusters/cluster-machines.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { DeployedCloud, Deployment, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
 
-/** What is known of the machines of one cluster. */
+/** The sources of a cluster's machine list. */
 export interface MachineSources {
   readonly definition: ClusterDefinition
   /** Undefined when the cluster was never deployed. */
   readonly deployment: Pick<Deployment, 'state' | 'changedAt' | 'clouds'> | undefined
-  /** Empty while the coordinator takes no part in the mesh. */
+  /** Empty while the coordinator is not connected to the mesh. */
   readonly members: readonly Member[]
 }
 
 type Member = Pick<MemberView, 'peer' | 'role' | 'slot' | 'status' | 'address'>
 
-/** Machines that clouds have started, and those that joined by themselves; each once. */
+/** Lists the machines launched by clouds and those that joined manually, without duplicates. */
 export function listMachines({ definition, deployment, members }: MachineSources): ClusterMachine[] {
   const byPeer = new Map(members.map((member) => [member.peer, member]))
   const clouds = deployment?.clouds ?? []
@@ -32,10 +32,10 @@ export function listMachines({ definition, deployment, members }: MachineSources
   const joined = members
     .filter((member) => isMachine(member) && !isReported(member, clouds))
     .map(({ slot, status, address }) => present(slot, status === 'gone' ? 'silent' : 'joined', address))
-  return [...started, ...joined].toSorted(byPlace)
+  return [...started, ...joined].toSorted(bySlot)
 }
 
-/** What an agent told last holds as long as it, or the machine itself, is heard. */
+/** The last reported state is valid as long as the agent or the machine itself is reachable. */
 function stateNow(
   state: MachineState,
   member: Member | undefined,
@@ -50,7 +50,7 @@ function isMachine({ role, status }: Member): boolean {
   return role !== 'coordinator' && role !== 'cloud-agent' && status !== 'left'
 }
 
-/** Whether the agent of its cloud tells of it, or has had it deleted. */
+/** Whether the cloud's agent reports this member, or has deleted it. */
 function isReported({ peer, slot, status }: Member, clouds: readonly DeployedCloud[]): boolean {
   const cloud = clouds.find(({ name }) => name === slot.cloud)
   return cloud !== undefined && (status === 'gone' || cloud.machines.some((machine) => machine.peer === peer))
@@ -68,7 +68,7 @@ function present(
   return { service, cloud, slot, generation, state, ...(address === undefined ? {} : { address }) }
 }
 
-function byPlace(a: ClusterMachine, b: ClusterMachine): number {
+function bySlot(a: ClusterMachine, b: ClusterMachine): number {
   return (
     compareStrings(a.service, b.service) ||
     a.slot - b.slot ||

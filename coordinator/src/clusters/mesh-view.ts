@@ -1,5 +1,5 @@
 import { awaitedSlots } from '@muster/clusters/definition/slots.ts'
-import type { Answer, ConnectionView, MemberView, MeshCounts, MeshNode } from '@muster/mesh/mesh.ts'
+import type { ConnectionView, Endpoint, MemberView, MeshCounts, MeshNode } from '@muster/mesh/mesh.ts'
 import type {
   ClusterMesh,
   MeshConnection,
@@ -7,13 +7,13 @@ import type {
   MeshLink,
   MeshMember,
   MeshNumbers,
-} from '@muster/protocol/wire/cluster-mesh.ts'
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+} from '@muster/protocol/wire/clusters/cluster-mesh.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { wireTime } from '../wire-time.ts'
 
-/** What is looked at for the view of one cluster. */
-export interface MeshSight {
+/** The input for one cluster's mesh view. */
+export interface MeshViewInput {
   readonly clusterId: string
   readonly definition: ClusterDefinition
   readonly node: MeshNode
@@ -21,8 +21,8 @@ export interface MeshSight {
   readonly now: number
 }
 
-/** The mesh of a cluster as the coordinator's own node sees it; nothing is asked of anybody. */
-export function presentMesh({ clusterId, definition, node, now }: MeshSight): ClusterMesh {
+/** Returns a cluster's mesh as seen by the coordinator's own node, without any network requests. */
+export function presentMesh({ clusterId, definition, node, now }: MeshViewInput): ClusterMesh {
   const { mesh } = node
   const members = mesh.members().map(presentMember)
   return {
@@ -34,8 +34,8 @@ export function presentMesh({ clusterId, definition, node, now }: MeshSight): Cl
     members,
     services: servicesOf(definition, node),
     links: linksOf(mesh.self, mesh.members()),
-    awaited: awaitedSlots(node.issuer()?.entries() ?? [], now).map(({ expiresAt, ...place }) => ({
-      ...place,
+    awaited: awaitedSlots(node.issuer()?.entries() ?? [], now).map(({ expiresAt, ...slot }) => ({
+      ...slot,
       expiresAt: wireTime(expiresAt),
     })),
     numbers: presentNumbers(mesh.counts()),
@@ -43,8 +43,7 @@ export function presentMesh({ clusterId, definition, node, now }: MeshSight): Cl
 }
 
 /**
- * What of a view makes an event: states, places and connections, but no ages and no numbers. Two equal fingerprints look
- * the same to people.
+ * Returns a fingerprint of the changes that deserve an event: states, slots and connections, but not ages or counters.
  */
 export function fingerprintOf(view: ClusterMesh): string {
   const members = view.members.map(({ peer, status, service, cloud, slot, generation, connection, address }) => [
@@ -54,11 +53,11 @@ export function fingerprintOf(view: ClusterMesh): string {
     connection?.address,
     address,
   ])
-  const services = view.services.map(({ name, answers }) => [
+  const services = view.services.map(({ name, endpoints: responses }) => [
     name,
-    answers.map(({ owner, address, ports, health, status }) => [owner, address, ports, health, status]),
+    responses.map(({ owner, address, ports, health, status }) => [owner, address, ports, health, status]),
   ])
-  const awaited = view.awaited.map(({ expiresAt, ...place }) => [place, expiresAt])
+  const awaited = view.awaited.map(({ expiresAt, ...slot }) => [slot, expiresAt])
   return JSON.stringify([view.phase, view.definitionVersion, members.toSorted(), services, awaited])
 }
 
@@ -87,17 +86,17 @@ function presentConnection({ address, direction, isRelayed, rttMs, openedAt }: C
   }
 }
 
-/** Those of the definition first, in its order, then others that somebody still offers. */
+/** Lists the definition's services in order, then any others that a member still announces. */
 function servicesOf(definition: ClusterDefinition, { mesh }: MeshNode): ClusterMesh['services'] {
   const kinds = new Map(definition.services.map(({ name, kind }) => [name, kind]))
   const names = [...new Set([...kinds.keys(), ...mesh.services()])]
   return names.map((name) => {
     const kind = kinds.get(name)
-    return { name, ...(kind === undefined ? {} : { kind }), answers: mesh.resolve(name).map(presentAnswer) }
+    return { name, ...(kind === undefined ? {} : { kind }), endpoints: mesh.resolve(name).map(presentEndpoint) }
   })
 }
 
-function presentAnswer({ owner, cloud, address, ports, health, status, ageMs }: Answer): MeshEndpoint {
+function presentEndpoint({ owner, cloud, address, ports, health, status, ageMs }: Endpoint): MeshEndpoint {
   return { owner, cloud, address, ports: ports.map(({ name, port }) => ({ name, port })), health, status, ageMs }
 }
 

@@ -1,7 +1,7 @@
-import type { Cluster, ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
-import type { Asker } from '../access.ts'
+import type { Cluster, ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { Caller } from '../access.ts'
 import { presentSharing } from '../sharing/present.ts'
-import type { StoredCluster } from '../store/clusters.ts'
+import type { StoredCluster } from '../store/clusters/clusters.ts'
 import type { Repositories } from '../store/repositories.ts'
 import { wireTime } from '../wire-time.ts'
 
@@ -19,24 +19,24 @@ export function presentCluster(cluster: StoredCluster, definition: ClusterDefini
   }
 }
 
-/** Clusters as an account sees them, in the given order. Those of others come without the addresses of their agents. */
+/** Converts clusters to an account's view, in the given order. Other users' clusters omit their agents. */
 export async function presentClusters(
   read: Repositories,
-  asker: Asker,
+  caller: Caller,
   clusters: readonly StoredCluster[],
 ): Promise<Cluster[]> {
   const definitions = new Map((await read.clusters.definitionsOf(clusters)).map((one) => [one.clusterId, one.content]))
-  const sharing = await presentSharing(read, asker, clusters)
+  const sharing = await presentSharing(read, caller, clusters)
   return clusters.flatMap((cluster) => {
     const [definition, shared] = [definitions.get(cluster.id), sharing.get(cluster.id)]
-    // Another request may have deleted it in between, or stopped sharing it.
+    // Another request may have deleted or unshared it in the meantime.
     if (definition === undefined || shared === undefined) return []
-    const shown = cluster.ownerId === asker.accountId ? definition : withAgentsOf(definition, [])
+    const shown = cluster.ownerId === caller.accountId ? definition : withAgentsOf(definition, [])
     return [{ ...presentCluster(cluster, shown), ...shared }]
   })
 }
 
-/** The definition with the agents that another one names for the same clouds, and no others. */
+/** Replaces the agents of each cloud in a definition with those of the same-named cloud in `known`, if any. */
 export function withAgentsOf(definition: ClusterDefinition, known: ClusterDefinition['clouds']): ClusterDefinition {
   const clouds = definition.clouds.map(({ agents: _, ...cloud }) => {
     const { agents } = known.find(({ name }) => name === cloud.name) ?? {}

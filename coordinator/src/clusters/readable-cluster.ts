@@ -1,32 +1,34 @@
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
-import { type Asker, decideAccess } from '../access.ts'
-import { notFound } from '../http/api-error.ts'
+import { withoutOwnerSettings } from '@muster/clusters/definition/cluster-settings.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import { type Caller, decideAccess } from '../access.ts'
+import { notFound } from '../http/errors/api-error.ts'
 import { readPerson } from '../sharing/person.ts'
-import type { StoredCluster } from '../store/clusters.ts'
-import { isListed } from '../store/market.ts'
+import type { StoredCluster } from '../store/clusters/clusters.ts'
+import { isListed } from '../store/market/market.ts'
 import type { Repositories } from '../store/repositories.ts'
 import { withAgentsOf } from './present.ts'
 
-/** A cluster, as far as an account may read the versions of its definition. */
+/** A cluster, and the definition versions that an account can read. */
 export interface ReadableCluster {
   readonly cluster: StoredCluster
-  /** The latest of them. */
+  /** The latest readable version. */
   readonly latest: number
-  /** @default all */
+  /** The readable versions. @default all */
   readonly versions?: readonly number[]
-  /** What the account sees of one. */
+  /** Redacts a version for the account. */
   show(definition: ClusterDefinition): ClusterDefinition
 }
 
 /**
- * Finds a cluster that is the account's own, shared with it, or in the market. Of another's, older versions are for those alone who
- * have copied them, unless they were published: they may hold what was taken out before it was shared.
+ * Finds a cluster that the account owns, that is shared with it, or that is in the market. Another user's older
+ * versions are readable only if they were published or the account copied them: they may contain data that was removed
+ * before sharing.
  *
- * @throws {ApiError} not-found, alike for one that it may not read and for none
+ * @throws {ApiError} not-found, whether it is missing or inaccessible
  */
-export async function findReadableCluster(read: Repositories, asker: Asker, id: string): Promise<ReadableCluster> {
-  const shared = await read.clusters.find(decideAccess(await readPerson(read, asker), 'read'), id)
-  if (shared?.ownerId === asker.accountId) {
+export async function findReadableCluster(read: Repositories, caller: Caller, id: string): Promise<ReadableCluster> {
+  const shared = await read.clusters.find(decideAccess(await readPerson(read, caller), 'read'), id)
+  if (shared?.ownerId === caller.accountId) {
     return { cluster: shared, latest: shared.version, show: (definition) => definition }
   }
   const entry = await read.market.find(id)
@@ -34,7 +36,7 @@ export async function findReadableCluster(read: Repositories, asker: Asker, id: 
   const cluster = shared ?? (isPublished ? await read.clusters.byId(id) : undefined)
   if (cluster === undefined) throw notFound()
   const published = isPublished ? (await read.market.versions(id)).filter(({ isWithdrawn }) => !isWithdrawn) : []
-  const copied = await read.clusters.copiedVersions(asker.accountId, id)
+  const copied = await read.clusters.copiedVersions(caller.accountId, id)
   const known = [
     ...published.map(({ version }) => version),
     ...copied,
@@ -45,12 +47,11 @@ export async function findReadableCluster(read: Repositories, asker: Asker, id: 
     cluster,
     latest: shared?.version ?? entry?.version ?? 0,
     versions,
-    show: (definition) => (shared === undefined ? forEverybody(definition) : withAgentsOf(definition, [])),
+    show: (definition) => (shared === undefined ? publicDefinition(definition) : withAgentsOf(definition, [])),
   }
 }
 
-/** A definition without what is its owner's business: who admits machines, when his own clusters end, and what they may cost. */
-export function forEverybody(definition: ClusterDefinition): ClusterDefinition {
-  const { endsAt: _end, budget: _budget, ...content } = withAgentsOf(definition, [])
-  return content
+/** Removes the owner's private settings from a definition: agents, end time and budget. */
+export function publicDefinition(definition: ClusterDefinition): ClusterDefinition {
+  return withoutOwnerSettings(withAgentsOf(definition, []))
 }

@@ -1,13 +1,13 @@
-import type { ClusterMesh, MeshMember } from '@muster/protocol/wire/cluster-mesh.ts'
-import type { StoredDeployedCloud } from '../store/deployed-clouds.ts'
+import type { ClusterMesh, MeshMember } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
+import type { StoredDeployedCloud } from '../store/clusters/deployed-clouds.ts'
 
 /**
- * The mesh as people understand it: a member that is gone, and whose machine its cloud agent no longer has, was removed or
- * replaced. It has left, and is nothing to worry about.
+ * Shows members as `left` instead of `gone` if their cloud agent no longer has the machine. They were deleted or
+ * replaced on purpose, so they should not look like failures.
  *
- * @param served - the clouds of the cluster, as their agents told last
+ * @param served - the cluster's clouds, with their agents' latest reports
  */
-export function markRemoved(
+export function labelRemovedMembers(
   mesh: ClusterMesh,
   served: readonly Pick<StoredDeployedCloud, 'name' | 'report'>[],
 ): ClusterMesh {

@@ -1,26 +1,26 @@
 import type { PeerId } from '@muster/mesh/mesh.ts'
 import { verifyDefinition } from '@muster/mesh/trust/definition.ts'
 import { MAX_REVOKED, signRevocations, verifyRevocations } from '@muster/mesh/trust/revocation.ts'
-import { ApiError } from '../http/api-error.ts'
+import { ApiError } from '../http/errors/api-error.ts'
 import type { Parts } from '../parts.ts'
-import type { StoredCluster } from '../store/clusters.ts'
+import type { StoredCluster } from '../store/clusters/clusters.ts'
 import type { Repositories } from '../store/repositories.ts'
 import type { Transaction } from '../store/store.ts'
 import { eventOf, requireMeshes, requireSameKey } from './change.ts'
 
-/** The coordinator's own list: which peers, in which version. */
+/** The coordinator's own revocation list. */
 export interface OwnRevocations {
   readonly version: number
   readonly peers: ReadonlySet<PeerId>
-  /** Compact JWS; undefined while nobody was revoked. */
+  /** Compact JWS; undefined until the first revocation. */
   readonly token: string | undefined
 }
 
-/** The list as it is stored, checked anew. @throws {MeshError} the store holds another signature */
+/** Reads and verifies the stored list. @throws {MeshError} if its signature is invalid */
 export async function readOwnRevocations(read: Repositories, cluster: StoredCluster): Promise<OwnRevocations> {
   const [definition, lists] = await Promise.all([
     read.clusters.activeDefinition(cluster.id),
-    read.clusterKeeping.revocations(cluster.id),
+    read.meshState.revocations(cluster.id),
   ])
   const own = lists.find(({ issuer }) => issuer === cluster.coordinator)
   if (own === undefined || definition === undefined) return { version: 0, peers: new Set(), token: undefined }
@@ -29,9 +29,9 @@ export async function readOwnRevocations(read: Repositories, cluster: StoredClus
 }
 
 /**
- * Puts a peer on the coordinator's list, for good; one that is on it already stays there.
+ * Permanently adds a peer to the coordinator's revocation list. Idempotent.
  *
- * @returns whether it was new
+ * @returns whether the peer was added
  * @throws {ApiError} mesh-off, key-changed, too-many-revoked
  */
 export async function revokeMember(
@@ -49,8 +49,8 @@ export async function revokeMember(
   const [version, peers] = [own.version + 1, [...own.peers, peer]]
   const token = await signRevocations({ cluster: cluster.id, version, now, peers }, meshes.identity)
   const list = { issuer: meshes.identity.peer, version, token }
-  // Only another program on the same store can have been faster.
-  if (!(await tx.clusterKeeping.saveRevocations(cluster.id, list))) throw new ApiError('unavailable')
+  // This fails only if another process on the same store wrote first.
+  if (!(await tx.meshState.saveRevocations(cluster.id, list))) throw new ApiError('unavailable')
   await tx.events.append({ ...eventOf(cluster, now), type: 'member-revoked', data: { name: cluster.name, peer } })
   return true
 }

@@ -1,10 +1,11 @@
 import { createHash } from 'node:crypto'
-import { findClusterProblems } from '@muster/clusters/definition/problems.ts'
-import { MeshError } from '@muster/mesh/fault.ts'
+import { signedDocumentOf } from '@muster/clusters/definition/signed-document.ts'
+import { findClusterProblems } from '@muster/clusters/definition/validate-definition.ts'
+import { MeshError } from '@muster/mesh/mesh-error.ts'
 import { type DefinitionContent, signDefinition } from '@muster/mesh/trust/definition.ts'
 import type { Identity } from '@muster/mesh/trust/identity.ts'
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
-import { ApiError } from '../http/api-error.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import { ApiError } from '../http/errors/api-error.ts'
 
 /** What is signed about one version of a cluster. */
 export interface DefinitionToSign {
@@ -22,8 +23,8 @@ export interface DefinitionToSign {
  * @returns the compact JWS
  * @throws {ApiError} invalid-cluster
  */
-export async function signCluster(wish: DefinitionToSign, coordinator: Identity): Promise<string> {
-  const problems = findClusterProblems(wish.definition)
+export async function signCluster(input: DefinitionToSign, coordinator: Identity): Promise<string> {
+  const problems = findClusterProblems(input.definition)
   if (problems.length > 0) {
     const errors = problems.map(({ path, message, hint }) => ({
       pointer: path.map((name) => `/${name}`).join(''),
@@ -32,19 +33,12 @@ export async function signCluster(wish: DefinitionToSign, coordinator: Identity)
     throw new ApiError('invalid-cluster', undefined, { errors })
   }
   try {
-    return (await signDefinition(contentOf(wish), coordinator)).token
+    return (await signDefinition(contentOf(input), coordinator)).token
   } catch (cause) {
     if (!(cause instanceof MeshError)) throw cause
     // What is left is what only the key can tell: an agent with the coordinator's own PeerId, or one that is no key.
     throw new ApiError('invalid-cluster', cause.message, { cause })
   }
-}
-
-/** The whole definition as members fetch it, JSON of the definition file; the signed document names its hash. */
-export function documentOf(name: string, definition: ClusterDefinition): string {
-  const { description, services, clouds, endsAt, budget } = definition
-  const metadata = { name, ...(description === undefined ? {} : { description }) }
-  return JSON.stringify({ apiVersion: 'muster/v1', kind: 'Cluster', metadata, services, clouds, endsAt, budget })
 }
 
 function contentOf({ cluster, name, version, issuedAt, definition }: DefinitionToSign): DefinitionContent {
@@ -60,6 +54,6 @@ function contentOf({ cluster, name, version, issuedAt, definition }: DefinitionT
       ownsDemand: demand !== undefined,
       ...(provides === undefined ? {} : { provides }),
     })),
-    document: createHash('sha256').update(documentOf(name, definition)).digest('hex'),
+    document: createHash('sha256').update(signedDocumentOf(name, definition)).digest('hex'),
   }
 }

@@ -1,41 +1,42 @@
 import { formatCount } from '@muster/protocol/format/count.ts'
-import type { Context, ContextChange, NewContext, NewContextVersion } from '@muster/protocol/wire/contexts.ts'
+import type { Context, ContextChange, NewContext, NewContextVersion } from '@muster/protocol/wire/contexts/contexts.ts'
 import { accessOf } from '../access.ts'
-import { ApiError } from '../http/api-error.ts'
+import { ApiError } from '../http/errors/api-error.ts'
 import { etagOf } from '../http/etag.ts'
-import type { KeyedAnswer } from '../http/idempotency.ts'
+import type { IdempotentResponse } from '../http/idempotency.ts'
 import { COPIED_CONTEXTS } from '../market/copied-kinds.ts'
 import { noteOrigin } from '../market/origins.ts'
 import type { Parts } from '../parts.ts'
-import { tellOfThing } from '../sharing/tell.ts'
+import { emitResourceEvent } from '../sharing/events.ts'
 import { requireStorage } from '../storage-quota.ts'
-import type { StoredContext } from '../store/contexts.ts'
+import type { StoredContext } from '../store/contexts/contexts.ts'
 import type { Transaction } from '../store/store.ts'
 import { inspectBody } from './body.ts'
 import { presentOne } from './present.ts'
 
-/** A machine that was not seen for so long uses nothing any more. */
+/** A machine that has not been seen for this long no longer counts as using a context. */
 const GONE_AFTER_MS = 30 * 86_400_000
 
 /**
- * Makes a context with its version 1.
+ * Creates a context with its first version.
  *
- * @throws {ApiError} not-found - what it was copied from; name-taken, too-many, quota-exceeded, storage-full, and what the body is refused for
+ * @throws {ApiError} not-found - the origin of a copy; name-taken, too-many, quota-exceeded, storage-full, and the
+ * errors of `inspectBody`
  */
 export async function createContext(
   parts: Parts,
   tx: Transaction,
   ownerId: string,
-  wish: NewContext,
-): Promise<KeyedAnswer<Context>> {
+  input: NewContext,
+): Promise<IdempotentResponse<Context>> {
   if ((await tx.contexts.count(ownerId)) >= parts.limits.contextsPerAccount) throw new ApiError('too-many')
   const now = parts.clock.now()
-  const { format, note, body, description } = wish
+  const { format, note, body, description } = input
   const latest = { version: 1, format, note, ...inspectBody(format, body), createdAt: now }
   const context: StoredContext = {
     id: parts.ids('ctx'),
     ownerId,
-    name: wish.name.normalize('NFC'),
+    name: input.name.normalize('NFC'),
     description,
     latest,
     revision: 1,
@@ -46,7 +47,7 @@ export async function createContext(
   if (!(await tx.contexts.insert(context))) throw new ApiError('name-taken')
   await tx.versions.insert(context.id, latest, body)
   const copy = { kind: COPIED_CONTEXTS, id: context.id }
-  if (wish.origin !== undefined) await noteOrigin(tx, { accountId: ownerId, askedAt: now }, copy, wish.origin)
+  if (input.origin !== undefined) await noteOrigin(tx, { accountId: ownerId, requestedAt: now }, copy, input.origin)
   await tx.events.append({
     accountId: ownerId,
     at: now,
@@ -58,23 +59,23 @@ export async function createContext(
   return {
     status: 201,
     headers: headersOf(context),
-    body: await presentOne(tx, { accountId: ownerId, askedAt: now }, context),
+    body: await presentOne(tx, { accountId: ownerId, requestedAt: now }, context),
   }
 }
 
 /**
- * Adds a version to a context whose ETag was checked in this transaction.
+ * Adds a version to a context. The caller must have checked the ETag in this transaction.
  *
- * @throws {ApiError} quota-exceeded, storage-full, and what the body is refused for
+ * @throws {ApiError} quota-exceeded, storage-full, and the errors of `inspectBody`
  */
-export async function publishVersion(
+export async function saveVersion(
   parts: Parts,
   tx: Transaction,
   accountId: string,
   context: StoredContext,
-  wish: NewContextVersion,
-): Promise<KeyedAnswer<Context>> {
-  const { format, note, body } = wish
+  input: NewContextVersion,
+): Promise<IdempotentResponse<Context>> {
+  const { format, note, body } = input
   const now = parts.clock.now()
   const version = context.latest.version + 1
   const latest = { version, format, note, ...inspectBody(format, body), createdAt: now }
@@ -83,11 +84,15 @@ export async function publishVersion(
   await updateOrFail(tx, next, context.revision)
   await tx.versions.insert(context.id, latest, body)
   const data = { name: context.name, version, format }
-  await tellOfThing(tx, context, { at: now, type: 'context-version-published', actor: accountId, data })
-  return { status: 201, headers: headersOf(next), body: await presentOne(tx, { accountId, askedAt: now }, next) }
+  await emitResourceEvent(tx, context, { at: now, type: 'context-version-published', actor: accountId, data })
+  return { status: 201, headers: headersOf(next), body: await presentOne(tx, { accountId, requestedAt: now }, next) }
 }
 
-/** Changes name or description of a context whose ETag was checked in this transaction. @throws {ApiError} name-taken, context-published */
+/**
+ * Updates a context's name or description. The caller must have checked the ETag in this transaction.
+ *
+ * @throws {ApiError} name-taken, context-published
+ */
 export async function changeContext(
   parts: Parts,
   tx: Transaction,
@@ -103,12 +108,12 @@ export async function changeContext(
   const at = parts.clock.now()
   const next = { ...context, name, description, revision: context.revision + 1, updatedAt: at }
   await updateOrFail(tx, next, context.revision)
-  await tellOfThing(tx, context, { at, type: 'context-changed', actor: accountId, data: { name } })
+  await emitResourceEvent(tx, context, { at, type: 'context-changed', actor: accountId, data: { name } })
   return next
 }
 
 /**
- * Deletes a context, with its versions, whose ETag was checked in this transaction.
+ * Deletes a context and its versions. The caller must have checked the ETag in this transaction.
  *
  * @throws {ApiError} context-in-use, context-published
  */
@@ -123,26 +128,33 @@ export async function deleteContext(
   if (machines > 0) throw new ApiError('context-in-use', `${machines} of your machines use this context.`)
   await requireUnpublished(tx, context)
   const [at, data] = [parts.clock.now(), { name: context.name }]
-  // Whoever uses a version that was withdrawn keeps it; machines that are gone for good use nothing.
+  // Users of a withdrawn version keep it, unless their machines are long gone.
   const isKnown = (await tx.market.find(context.id)) !== undefined
   const others = isKnown ? await tx.machines.countWith(context.id, at - GONE_AFTER_MS) : 0
   if (others > 0) {
     const machines = formatCount(others, 'machine')
-    throw new ApiError('context-in-use', `It was published, and ran on ${machines} of others in the last 30 days.`)
+    throw new ApiError(
+      'context-in-use',
+      `It was published and has run on ${machines} of other users in the last 30 days.`,
+    )
   }
-  await tellOfThing(tx, context, { at, type: 'context-deleted', actor: accountId, data })
+  await emitResourceEvent(tx, context, { at, type: 'context-deleted', actor: accountId, data })
   await tx.shares.endAll(context.id)
   await tx.market.remove(context.id)
   await tx.contexts.remove(context.id)
 }
 
-/** Others know it by its name as long as it is in the market. @throws {ApiError} context-published */
+/**
+ * Requires that the context is not in the market, where others refer to it by name.
+ *
+ * @throws {ApiError} context-published
+ */
 async function requireUnpublished(tx: Transaction, { id }: StoredContext): Promise<void> {
   const entry = await tx.market.find(id)
   if (entry !== undefined && entry.version > 0) throw new ApiError('context-published')
 }
 
-/** Only another replica's change in the same moment gets here with a stale revision. */
+/** The revision can be stale here only after a concurrent change by another replica. */
 async function updateOrFail(tx: Transaction, next: StoredContext, fromRevision: number): Promise<void> {
   if (!(await tx.contexts.update(next, fromRevision))) throw new ApiError('precondition-failed')
 }

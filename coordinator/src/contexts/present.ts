@@ -1,40 +1,43 @@
-import type { Context, ContextVersionInfo } from '@muster/protocol/wire/contexts.ts'
-import { type Asker, accessOf } from '../access.ts'
-import { notFound } from '../http/api-error.ts'
+import type { Context, ContextVersionInfo } from '@muster/protocol/wire/contexts/contexts.ts'
+import { accessOf, type Caller } from '../access.ts'
+import { notFound } from '../http/errors/api-error.ts'
 import { presentSharing } from '../sharing/present.ts'
-import type { StoredContext, StoredVersion } from '../store/contexts.ts'
-import type { VersionUse } from '../store/machines.ts'
+import type { StoredContext, StoredVersion } from '../store/contexts/contexts.ts'
+import type { VersionUse } from '../store/machines/machines.ts'
 import type { Repositories } from '../store/repositories.ts'
 import { wireTime } from '../wire-time.ts'
 
-/** Contexts as an account sees them, with its own machines that have them; without those that it has lost in this moment. */
+/**
+ * Converts contexts to an account's view, with counts of its own machines. Omits contexts to which it has just lost
+ * access.
+ */
 export async function presentContexts(
   read: Repositories,
-  asker: Asker,
+  caller: Caller,
   contexts: readonly StoredContext[],
 ): Promise<Context[]> {
   const uses = await read.machines.usesOf(
-    accessOf(asker.accountId),
+    accessOf(caller.accountId),
     contexts.map(({ id }) => id),
   )
-  const sharing = await presentSharing(read, asker, contexts)
+  const sharing = await presentSharing(read, caller, contexts)
   return contexts.flatMap((context) => {
     const shared = sharing.get(context.id)
     return shared === undefined ? [] : [{ ...presentContext(context, uses), ...shared }]
   })
 }
 
-/** One context. @throws {ApiError} not-found */
-export async function presentOne(read: Repositories, asker: Asker, context: StoredContext): Promise<Context> {
-  const [presented] = await presentContexts(read, asker, [context])
+/** Converts one context to an account's view. @throws {ApiError} not-found */
+export async function presentOne(read: Repositories, caller: Caller, context: StoredContext): Promise<Context> {
+  const [presented] = await presentContexts(read, caller, [context])
   if (presented === undefined) throw notFound()
   return presented
 }
 
-/** A context in the market, for somebody with whom it is not shared. */
+/** Converts a market context for an account that it is not shared with. */
 export async function presentPublished(
   read: Repositories,
-  { accountId }: Asker,
+  { accountId }: Caller,
   context: StoredContext,
   owner: string,
 ): Promise<Context> {
@@ -67,7 +70,7 @@ function presentContext(context: StoredContext, uses: readonly VersionUse[]): Co
     description: context.description,
     latest: presentVersion(context.id, context.latest, uses),
     uses: uses
-      // A machine that does not say which version it has counts for none.
+      // Ignore machines that do not report a version.
       .filter(({ contextId, version }) => contextId === context.id && version > 0)
       .map(({ version, machineCount }) => ({ version, machineCount }))
       .sort((left, right) => right.version - left.version),

@@ -1,20 +1,20 @@
 import { once } from 'node:events'
 import type { ServerResponse } from 'node:http'
-import type { Event } from '@muster/protocol/wire/events.ts'
+import type { Event } from '@muster/protocol/wire/coordinator/events.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
-import type { AccountPrincipal } from '../http/principal.ts'
+import type { AccountPrincipal } from '../http/auth/principal.ts'
 import type { Parts } from '../parts.ts'
 
-/** A comment is sent after so long without an event, so that proxies keep the connection. */
+/** Idle time after which a comment is sent, so that proxies keep the connection open. */
 const HEARTBEAT_MS = 15_000
-/** What clients are told to wait before they connect again. */
+/** The reconnection delay sent to clients. */
 const RETRY_MS = 2000
-/** Events read from the log and written at once; more are read only when the client has taken these. */
+/** Events per batch. The next batch is read only after the client has consumed this one. */
 const BATCH = 100
-/** A client that takes nothing for so long is let go; it can replay. */
+/** A client that reads nothing for this long is disconnected. It can replay the missed events. */
 const STALL_MS = 60_000
 
-/** What one stream follows. */
+/** The parameters of one event stream. */
 export interface StreamRequest {
   readonly principal: AccountPrincipal
   /** Last sequence the client has seen; absent: from now on. */
@@ -23,10 +23,10 @@ export interface StreamRequest {
 }
 
 /**
- * Writes an account's events to an open response until the signal aborts, the client stalls, or the session or token
- * that opened it has ended.
+ * Writes an account's events to an open response until the signal aborts, the client stalls, or its session or token
+ * ends.
  *
- * Holds at most one batch for a slow client: the log is the buffer.
+ * At most one batch is buffered for a slow client; the rest stays in the event log.
  */
 export async function streamEvents(parts: Parts, out: ServerResponse, request: StreamRequest): Promise<void> {
   const { principal, signal } = request
@@ -36,7 +36,7 @@ export async function streamEvents(parts: Parts, out: ServerResponse, request: S
     out.write(`retry: ${RETRY_MS}\n\n`)
     let position = await startOf(parts, out, request)
     while (!signal.aborted) {
-      // Asked before the events are read: the event that tells of the end is then among them.
+      // Check before reading, so that the sign-out event is still delivered.
       const isSignedIn = await parts.guards.isStillSignedIn(principal)
       const events = await parts.store.read.events.after(accountId, position, BATCH)
       for (const event of events) out.write(encodeEvent(event))
@@ -59,7 +59,7 @@ function encodeEvent(event: Event): string {
   return `id: ${event.sequence}\nevent: ${event.type}\ndata: ${JSON.stringify(event)}\n\n`
 }
 
-/** Where to begin; tells the client to resync when what it missed is not replayed. */
+/** Returns the start position, and sends `resync` if the missed events cannot be replayed. */
 async function startOf(
   parts: Parts,
   out: ServerResponse,
@@ -74,7 +74,7 @@ async function startOf(
   return latest
 }
 
-/** Waits until the client has taken what was written. @returns false when it has not in time or is gone */
+/** Waits for the response to drain. @returns false if the client timed out or disconnected */
 async function isDrained(parts: Parts, out: ServerResponse, signal: AbortSignal): Promise<boolean> {
   if (!out.writableNeedDrain) return true
   const patience = timeoutSignal(parts.clock, STALL_MS, signal)
@@ -82,7 +82,7 @@ async function isDrained(parts: Parts, out: ServerResponse, signal: AbortSignal)
     await once(out, 'drain', { signal: patience.signal })
     return true
   } catch {
-    // The client is gone, the server stops, or nothing was taken in time: the stream ends, the client replays.
+    // Disconnect, shutdown or timeout: end the stream, and the client replays.
     return false
   } finally {
     patience.cancel()

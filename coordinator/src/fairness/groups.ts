@@ -1,15 +1,15 @@
 import { hostOf, networkOf } from '../address.ts'
 
-/** Groups as `groupsOf` makes them. */
+/** The fairness groups of a request: see `groupsOf`. */
 export type SenderGroups = readonly [string, string, string]
 
 /**
- * Groups that share places and turns evenly, the widest first: those who were right before and those who are new, then the
- * networks of each, then the hosts of a network. So strangers, however many, leave half to the others; and one host leaves
- * its neighbors their part.
+ * Returns the groups among which slots and queues are shared evenly, widest first: known or new clients, then the
+ * network, then the host. Anonymous clients therefore never take more than their share from known ones, and one host
+ * cannot starve its neighbors.
  *
- * @param isKnown - whether the request is of somebody who was right before: signed in, paired, or with a claimed machine
- * @param isNear - whether somebody in the same network was; it may be a neighbor
+ * @param isKnown - whether the client is authenticated: signed in, paired, or a claimed machine
+ * @param isNear - whether a client in the same network has authenticated before
  */
 export function groupsOf(address: string, isKnown: boolean, isNear = false): SenderGroups {
   const standing = isNear ? 'near' : 'new'

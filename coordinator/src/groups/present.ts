@@ -1,6 +1,6 @@
-import type { Group, Invitation } from '@muster/protocol/wire/groups.ts'
-import type { StoredInvitation } from '../store/group-invitations.ts'
-import type { ListedGroup } from '../store/groups.ts'
+import type { Group, Invitation } from '@muster/protocol/wire/accounts/groups.ts'
+import type { StoredInvitation } from '../store/sharing/group-invitations.ts'
+import type { ListedGroup } from '../store/sharing/groups.ts'
 import { wireTime } from '../wire-time.ts'
 
 /** A group as its members see it. */

@@ -1,9 +1,9 @@
 import type { App } from '../parts.ts'
 
-/** Methods that a path takes; none when there is no such path. */
+/** Returns the methods that a path supports; empty for an unknown path. */
 export type AllowedMethods = (path: string) => readonly string[]
 
-/** Remembers every route that is registered after this, so that 405 can be told from 404. */
+/** Records every route registered afterward, to distinguish 405 from 404. */
 export function rememberRoutes(app: App): AllowedMethods {
   const routes: { readonly pattern: RegExp; readonly methods: readonly string[] }[] = []
   app.addHook('onRoute', ({ url, method }) => {

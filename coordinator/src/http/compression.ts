@@ -3,9 +3,9 @@ import { API_BASE } from '@muster/protocol/wire/common.ts'
 import type { App } from '../parts.ts'
 
 /**
- * Answers that are worth compressing and hold no secret. The length of a compressed answer tells whether two of its
- * parts are alike, so whoever can put words beside a secret could guess it (BREACH): texts of contexts, tokens, messages
- * and what machines report are never compressed here.
+ * Routes whose responses are worth compressing and contain no secrets. Compressed length reveals repeated content, so
+ * an attacker who can inject text next to a secret could guess it (BREACH). Context bodies, tokens, messages and
+ * machine reports are therefore never compressed.
  */
 const WITHOUT_SECRETS: readonly string[] = [
   `${API_BASE}/contexts`,
@@ -17,11 +17,11 @@ const WITHOUT_SECRETS: readonly string[] = [
   '/docs/static/*',
 ]
 
-/** Compresses some answers that are made when they are asked for; to be called before their routes are registered. */
-export async function compressAnswers(app: App): Promise<void> {
+/** Enables compression for selected dynamic routes. Call it before they are registered. */
+export async function compressResponses(app: App): Promise<void> {
   app.addHook('onRoute', (route) => {
     if (WITHOUT_SECRETS.includes(route.url)) route.compress = {}
   })
-  // Requests come as they are: one that grows when it is unpacked would get around the limits of bodies.
+  // Requests are not decompressed: that would bypass the body size limits.
   await app.register(fastifyCompress, { global: false, globalDecompression: false, encodings: ['br', 'gzip'] })
 }

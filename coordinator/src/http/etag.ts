@@ -1,15 +1,15 @@
 import type { FastifyRequest } from 'fastify'
-import { ApiError } from './api-error.ts'
+import { ApiError } from './errors/api-error.ts'
 
-/** The strong validator of a document at one revision. */
+/** Returns the strong ETag of a resource at one revision. */
 export function etagOf(id: string, revision: number): string {
   return `"${id}.${revision}"`
 }
 
 /**
- * Lets a change through only when it was made from the current state.
+ * Requires an If-Match header with the current ETag.
  *
- * @throws {ApiError} precondition-required without If-Match; precondition-failed, with the current ETag, when stale
+ * @throws {ApiError} precondition-required without If-Match; precondition-failed, with the current ETag, if stale
  */
 export function requireMatch(request: FastifyRequest, current: string): void {
   const header = request.headers['if-match']
@@ -17,7 +17,7 @@ export function requireMatch(request: FastifyRequest, current: string): void {
   checkMatch(header, current)
 }
 
-/** The same where If-Match is a choice of the client. @throws {ApiError} precondition-failed */
+/** Like `requireMatch`, but If-Match is optional. @throws {ApiError} precondition-failed */
 export function allowMatch(request: FastifyRequest, current: string): void {
   const header = request.headers['if-match']
   if (header !== undefined) checkMatch(header, current)

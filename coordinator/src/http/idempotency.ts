@@ -2,40 +2,40 @@ import { createHash } from 'node:crypto'
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { FastifyReply, FastifyRequest } from 'fastify'
-import type { ReplyKey, StoredReply } from '../store/idempotent-replies.ts'
 import type { Store, Transaction } from '../store/store.ts'
-import { ApiError } from './api-error.ts'
+import type { ReplyKey, StoredReply } from '../store/system/idempotent-replies.ts'
+import { ApiError } from './errors/api-error.ts'
 
-/** How long an answer is kept for repetitions. */
-export const IDEMPOTENCY_KEPT_MS = 24 * 60 * 60 * 1000
+/** How long a response is stored for retries. */
+export const IDEMPOTENCY_TTL_MS = 24 * 60 * 60 * 1000
 
-/** What a keyed request came to. */
-export interface KeyedAnswer<T> {
+/** The stored outcome of a request with an Idempotency-Key. */
+export interface IdempotentResponse<T> {
   readonly status: number
   readonly headers: Readonly<Record<string, string>>
   readonly body: T
 }
 
 /**
- * Runs a change once for one Idempotency-Key of one account.
+ * Runs a change at most once per account and Idempotency-Key.
  *
- * @param mayRead - throws when the account may no longer read what it was answered; asked before a stored answer is given again
+ * @param mayRead - called before a stored response is replayed; throws if the account can no longer read it
  */
-export type OnceByKey = <T>(
+export type RunIdempotent = <T>(
   request: FastifyRequest,
   reply: FastifyReply,
   accountId: string,
-  change: (tx: Transaction) => Promise<KeyedAnswer<T>>,
-  mayRead?: (tx: Transaction, answer: T) => Promise<unknown>,
+  change: (tx: Transaction) => Promise<IdempotentResponse<T>>,
+  mayRead?: (tx: Transaction, response: T) => Promise<unknown>,
 ) => Promise<T>
 
 /**
- * Creates the guard of repeated requests. The answer is stored in the transaction of the change, so that there is
- * never one without the other; a failed change stores nothing and may be repeated with the same key.
+ * Creates the idempotency guard. The response is stored in the same transaction as the change. A failed change stores
+ * nothing and can be retried with the same key.
  *
- * The key of one route template and the exact body and path make a request the same.
+ * Keys are scoped to a route template, and a retry must have the same path and body.
  */
-export function createOnceByKey(deps: { readonly store: Store; readonly clock: Clock }): OnceByKey {
+export function createIdempotencyGuard(deps: { readonly store: Store; readonly clock: Clock }): RunIdempotent {
   const inFlight = new Set<string>()
 
   return async (request, reply, accountId, change, mayRead) => {
@@ -47,7 +47,7 @@ export function createOnceByKey(deps: { readonly store: Store; readonly clock: C
     try {
       return await deps.store.write(async (tx) => {
         const now = deps.clock.now()
-        const stored = await tx.replies.find(key, now - IDEMPOTENCY_KEPT_MS)
+        const stored = await tx.replies.find(key, now - IDEMPOTENCY_TTL_MS)
         if (stored !== undefined) {
           requireSame(stored, requestDigest)
           const body = JSON.parse(stored.body)
@@ -55,17 +55,17 @@ export function createOnceByKey(deps: { readonly store: Store; readonly clock: C
           reply.code(stored.status).headers({ ...stored.headers, 'idempotency-replayed': 'true' })
           return body
         }
-        const answer = await change(tx)
-        const { status, headers } = answer
+        const response = await change(tx)
+        const { status, headers } = response
         await tx.replies.insert(key, {
           requestDigest,
           status,
           headers,
-          body: JSON.stringify(answer.body),
+          body: JSON.stringify(response.body),
           createdAt: now,
         })
         reply.code(status).headers({ ...headers })
-        return answer.body
+        return response.body
       })
     } finally {
       inFlight.delete(flight)
@@ -97,7 +97,7 @@ function digestOf(request: FastifyRequest): string {
   return createHash('sha256').update(parts).digest('hex')
 }
 
-/** The same value for the same fields in any order. */
+/** Sorts object keys recursively, so that field order does not affect the digest. */
 function canonical(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value
   if (Array.isArray(value)) return value.map(canonical)

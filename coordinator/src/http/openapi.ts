@@ -4,8 +4,8 @@ import { Problem } from '@muster/protocol/wire/common.ts'
 import type { App } from '../parts.ts'
 import { VERSION } from '../version.ts'
 
-/** The project's color in place of the bar with another product's name, and letters dark enough to be read. */
-const LOOKS = `
+/** Swagger UI overrides: Muster's colors, no third-party banner, and higher text contrast. */
+const THEME_CSS = `
 .swagger-ui .topbar { display: none }
 .swagger-ui, .swagger-ui .info .title, .swagger-ui .opblock-tag, .swagger-ui .opblock-tag small,
 .swagger-ui .opblock .opblock-summary-description, .swagger-ui .parameter__in, .swagger-ui .response-col_links {
@@ -22,7 +22,7 @@ const LOOKS = `
 .swagger-ui .opblock.opblock-delete .opblock-summary-method { background: #b3261e }
 `
 
-/** Describes every route that is registered after this, from its schemas, and shows the description at `/docs`. */
+/** Generates the OpenAPI document from the schemas of all routes registered afterward, and serves it at `/docs`. */
 export async function describeApi(app: App): Promise<void> {
   app.addSchema(Problem)
   await app.register(fastifySwagger, {
@@ -31,32 +31,32 @@ export async function describeApi(app: App): Promise<void> {
       info: {
         title: 'Muster coordinator',
         version: VERSION,
-        description: 'Contexts, pairing of machines, and what becomes of them. Errors are RFC 9457 problems.',
+        description: 'Manage contexts, machines, clusters and clouds. Errors are RFC 9457 problem documents.',
         license: { name: 'Apache-2.0', identifier: 'Apache-2.0' },
       },
       tags: [
         { name: 'accounts', description: 'Sign up, sign in, sign out' },
         { name: 'tokens', description: 'API tokens' },
-        { name: 'device-authorizations', description: 'Sign-in of command lines' },
+        { name: 'device-authorizations', description: 'Sign-in by device code' },
         { name: 'contexts', description: 'Contexts and their immutable versions' },
-        { name: 'sharing', description: 'What others may do with contexts and clusters' },
-        { name: 'groups', description: 'People with whom things are shared together' },
+        { name: 'sharing', description: 'Sharing of contexts and clusters' },
+        { name: 'groups', description: 'Groups of users to share with' },
         { name: 'pairings', description: 'PINs, claims and the mailbox' },
         { name: 'machines', description: 'Paired machines' },
         { name: 'orders', description: 'Sealed messages to machines' },
         { name: 'clusters', description: 'Clusters, their members and machines' },
-        { name: 'clouds', description: 'Clouds, and the agents that serve them' },
-        { name: 'releases', description: 'Agents to install, and user-data that installs them' },
+        { name: 'clouds', description: 'Clouds and their agents' },
+        { name: 'releases', description: 'Agent releases, and user-data that installs them' },
         { name: 'events', description: 'The event log' },
-        { name: 'system', description: 'For operators and programs' },
+        { name: 'system', description: 'Health, metrics and metadata' },
       ],
       components: {
         securitySchemes: {
           session: { type: 'apiKey', in: 'cookie', name: '__Host-muster', description: 'Browser session' },
           token: { type: 'http', scheme: 'bearer', description: 'API token, mst_…' },
-          agent: { type: 'http', scheme: 'bearer', description: 'Agent of one pairing, msa_…' },
-          cloudAgent: { type: 'http', scheme: 'bearer', description: 'Agent of a cloud, msc_…' },
-          enrollment: { type: 'http', scheme: 'bearer', description: 'Right to enroll an agent, once, mse_…' },
+          agent: { type: 'http', scheme: 'bearer', description: 'VM agent during pairing, msa_…' },
+          cloudAgent: { type: 'http', scheme: 'bearer', description: 'Cloud agent, msc_…' },
+          enrollment: { type: 'http', scheme: 'bearer', description: 'Single-use enrollment token, mse_…' },
           machine: { type: 'http', scheme: 'bearer', description: 'Paired machine, msm_…' },
         },
       },
@@ -69,6 +69,6 @@ export async function describeApi(app: App): Promise<void> {
     routePrefix: '/docs',
     // Deep links put a link inside each button, which a screen reader cannot reach.
     uiConfig: { validatorUrl: null, deepLinking: false },
-    theme: { title: 'API · Muster', css: [{ filename: 'muster.css', content: LOOKS }] },
+    theme: { title: 'API · Muster', css: [{ filename: 'muster.css', content: THEME_CSS }] },
   })
 }

@@ -1,17 +1,17 @@
 import { createHmac, hash, timingSafeEqual } from 'node:crypto'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { PageRequest } from '../store/query.ts'
-import { ApiError } from './api-error.ts'
+import { ApiError } from './errors/api-error.ts'
 
 /** Bytes of the signature that a cursor carries. */
 const SIGNATURE_BYTES = 12
 
-/** A list as its route asks for it. */
+/** Describes a paginated list. */
 export interface ListRequest<Row, Item> {
-  /** Names the list and what it is narrowed to; a cursor is good for this alone. */
+  /** Identifies the list and its filters. A cursor is valid only for the same scope. */
   readonly scope: readonly string[]
   readonly query: { readonly limit: number; readonly cursor?: string }
-  /** Reads one row more than the page shows, to know whether there is a next. */
+  /** Reads rows. The limit is one more than the page size, to detect a next page. */
   read(page: PageRequest): Promise<readonly Row[]>
   keyOf(row: Row): string
   present(rows: readonly Row[]): Promise<readonly Item[]> | readonly Item[]
@@ -25,9 +25,9 @@ export type Paginate = <Row, Item>(
 ) => Promise<{ items: Item[]; nextCursor?: string }>
 
 /**
- * Creates the reader of pages.
+ * Creates the paginator.
  *
- * @param secret - key under which cursors are signed, so that nobody can make them up
+ * @param secret - signs the cursors, so that they cannot be forged
  */
 export function createPaginate(secret: string): Paginate {
   const sign = (scope: string, key: string) =>

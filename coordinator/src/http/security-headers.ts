@@ -1,6 +1,6 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
 
-/** What pages may load: everything from here, nothing inline but styles, which the component library needs. */
+/** Pages may load only same-origin resources. Only styles may be inline, because the component library needs them. */
 const CONTENT_SECURITY_POLICY = [
   "default-src 'none'",
   "script-src 'self'",
@@ -24,7 +24,7 @@ const HEADERS: Readonly<Record<string, string>> = {
   'x-frame-options': 'DENY',
 }
 
-/** Sets the headers that every answer has; a route may replace them. */
+/** Sets the default headers of every response; a route can override them. */
 export function setSecurityHeaders(request: FastifyRequest, reply: FastifyReply): void {
   reply.headers({ ...HEADERS, 'x-request-id': request.id })
   if (request.publicOrigin().startsWith('https:')) reply.header('strict-transport-security', 'max-age=31536000')

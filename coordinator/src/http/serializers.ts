@@ -1,11 +1,11 @@
 import { type Serializer, type SerializerFactory, SerializerSelector } from '@fastify/fast-json-stringify-compiler'
 
-/** By the text of their schema: routes make theirs anew for each server, and all servers of a process write alike. */
+/** Compiled serializers by schema text, shared by all servers in the process. */
 const compiled = new Map<string, Serializer>()
 
 /**
- * Compiles the writers of answers, each schema once for the whole process and when it is first used: most answers are
- * never given, and to compile all of them takes longer than everything else at the start, and memory for ever.
+ * Compiles response serializers lazily, once per schema and process. Most are never used, and compiling them all would
+ * dominate startup time and waste memory.
  */
 export function createSharedSerializers(): SerializerFactory {
   const build = SerializerSelector()
@@ -19,9 +19,9 @@ export function createSharedSerializers(): SerializerFactory {
     }
     return (route) => {
       let write: Serializer | undefined
-      return (answer) => {
+      return (response) => {
         write ??= writerOf(route)
-        return write(answer)
+        return write(response)
       }
     }
   }

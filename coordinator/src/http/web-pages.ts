@@ -5,14 +5,14 @@ import fastifyStatic from '@fastify/static'
 import type { FastifyRequest } from 'fastify'
 import type { App } from '../parts.ts'
 
-/** Files under this path have a hash of their content in their name; some are there compressed too. */
+/** Matches assets with a content hash in their name, including precompressed ones. */
 const HASHED = /\/assets\/[^/]+-[A-Za-z0-9_-]{8,}\.[a-z0-9]+(\.br|\.gz)?$/
 
 /**
- * Serves the built pages.
+ * Serves the built web UI.
  *
- * @param webRoot - folder with `index.html`; when it is not there, only the API is served
- * @returns whether the pages are there
+ * @param webRoot - folder with `index.html`; if it is missing, only the API is served
+ * @returns whether the web UI is served
  */
 export async function servePages(app: App, webRoot: string | undefined): Promise<boolean> {
   if (webRoot === undefined || !existsSync(join(webRoot, 'index.html'))) return false
@@ -26,7 +26,7 @@ export async function servePages(app: App, webRoot: string | undefined): Promise
     },
   })
   const files = await pagesIn(webRoot)
-  // One route for all of them: each route takes some KiB, and there are hundreds of files.
+  // One wildcard route: each route costs a few KiB, and there are hundreds of files.
   app.get<{ Params: { readonly '*': string } }>('/*', { schema: { hide: true } }, ({ params }, reply) => {
     const path = params['*'].replace(/(?<=^|\/)$/, 'index.html')
     return files.has(path) ? reply.sendFile(path) : reply.callNotFound()
@@ -34,15 +34,15 @@ export async function servePages(app: App, webRoot: string | undefined): Promise
   return true
 }
 
-/** Paths of the files below a folder, without those that are there for browsers that take compressed ones. */
+/** Lists the files below a folder, except precompressed variants. */
 async function pagesIn(folder: string): Promise<ReadonlySet<string>> {
   const entries = await readdir(folder, { recursive: true, withFileTypes: true })
   const files = entries.filter((entry) => entry.isFile() && !/\.(br|gz)$/.test(entry.name))
   return new Set(files.map(({ parentPath, name }) => relative(folder, join(parentPath, name))))
 }
 
-/** Whether an unknown path is a page of the web application, which finds its way by itself. */
-export function wantsPage(request: FastifyRequest): boolean {
+/** Whether an unknown path belongs to the web UI's client-side router. */
+export function isPageRequest(request: FastifyRequest): boolean {
   const isRead = request.method === 'GET' || request.method === 'HEAD'
   // An identity provider may put its address into the query.
   const path = request.url.split('?', 1)[0] ?? ''

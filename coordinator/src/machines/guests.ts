@@ -1,31 +1,31 @@
 import { knowsClient } from '@muster/protocol/orders/keyring.ts'
+import { includesRight, isProvenGroup, RIGHTS } from '@muster/protocol/wire/accounts/sharing.ts'
 import {
   type AccessChange,
   MAX_GUESTS,
   MachineAccess,
   type StoredAccess,
-} from '@muster/protocol/wire/machine-access.ts'
-import { includesRight, isProvenGroup, RIGHTS } from '@muster/protocol/wire/sharing.ts'
-import { ApiError, notFound } from '../http/api-error.ts'
+} from '@muster/protocol/wire/machines/machine-access.ts'
+import { ApiError, notFound } from '../http/errors/api-error.ts'
 import { latestKeyring, readSigned } from '../orders/keyring.ts'
 import { requireNext } from '../orders/next-version.ts'
 import type { Parts } from '../parts.ts'
 import { accountsOf, nameAudiences } from '../sharing/audience.ts'
 import { requireStorage } from '../storage-quota.ts'
-import type { StoredMachine } from '../store/machines.ts'
-import { GROUP_PROOF_MS } from '../store/provider-groups.ts'
+import { GROUP_PROOF_MS } from '../store/accounts/provider-groups.ts'
+import type { StoredMachine } from '../store/machines/machines.ts'
 import type { Repositories } from '../store/repositories.ts'
 import type { Transaction } from '../store/store.ts'
 import { machineTopic } from '../topics.ts'
 
 type SeenMachine = Pick<StoredMachine, 'id' | 'accessSeen'>
 
-/** After a restore from a backup, the machine may have a later version than the store. */
+/** After a restore from backup, the machine may have a newer version than the store. */
 function latestOf({ accessSeen }: SeenMachine, list: MachineAccess | undefined): number {
   return Math.max(list?.version ?? 0, accessSeen)
 }
 
-/** Who may use a machine here, with the clients that each of them has now, and whom the machine was told to obey. */
+/** Returns the users who can use a machine, with their current clients, and the machine's signed access list. */
 export async function readAccess(read: Repositories, machine: SeenMachine, now: number): Promise<StoredAccess> {
   const stored = await read.machineAccess.of(machine.id)
   const users = await readUsers(read, machine.id, stored?.list, now)
@@ -40,7 +40,7 @@ async function readUsers(
 ): Promise<StoredAccess['users']> {
   const guests = new Set(list?.guests.map(({ accountId }) => accountId))
   const through = await usersOf(read, id, [...guests], now)
-  // Always the same ones, guests first: whoever is not among them loses her keys with the next list.
+  // Use a stable order with existing guests first: anyone who is cut off loses access with the next list.
   const rank = (accountId: string) => {
     if (guests.has(accountId)) return `0 ${accountId}`
     return `${through.get(accountId)?.isDeclined === true ? 2 : 1} ${accountId}`
@@ -57,8 +57,8 @@ async function readUsers(
 }
 
 /**
- * By machine, people who may use it with clients that it does not obey yet, but for those who were declined; machines without such
- * people are left out.
+ * Returns, by machine, the logins of users who have access but whose clients are not on its signed list yet. Declined
+ * users and machines with no such users are omitted.
  */
 export async function readWaiting(
   read: Repositories,
@@ -84,17 +84,17 @@ export async function readWaiting(
 }
 
 interface UserRight {
-  /** With whom the machine is shared: the person herself, or a group. */
+  /** The shares that grant the access: the user's own name, or group names. */
   readonly names: string[]
   readonly isHeir: boolean
   readonly isDeclined: boolean
 }
 
 /**
- * Accounts that may use a machine of somebody else. Of the group of an identity provider, which may have thousands, those count who have
- * asked to be let in, and for as long those who were declined.
+ * Returns the accounts that a machine is shared with for use. An identity provider's group can have thousands of
+ * members, so only those who requested access or were recently declined are included.
  *
- * @param guests - accounts that the machine obeys already
+ * @param guests - accounts that are already on the machine's signed list
  */
 async function usersOf(
   read: Repositories,
@@ -110,13 +110,13 @@ async function usersOf(
   const since = now - GROUP_PROOF_MS
   const requests = await read.machineAccess.requests(machineId, since, MAX_GUESTS)
   const declined = new Set(requests.flatMap(({ accountId, declinedAt }) => (declinedAt === null ? [] : [accountId])))
-  const asking = requests.flatMap(({ accountId, declinedAt }) => ((declinedAt ?? now) >= since ? [accountId] : []))
+  const requesting = requests.flatMap(({ accountId, declinedAt }) => ((declinedAt ?? now) >= since ? [accountId] : []))
   const users = new Map<string, UserRight>()
   for (const { audience, right } of shares) {
     const name = names.get(audience)
     if (name === undefined) continue
     const accounts = isProvenGroup(audience)
-      ? await read.groups.provenIn([audience], since, [...guests, ...asking])
+      ? await read.groups.provenIn([audience], since, [...guests, ...requesting])
       : await accountsOf(read, [audience], now)
     for (const accountId of accounts) {
       const before = users.get(accountId)
@@ -128,8 +128,8 @@ async function usersOf(
 }
 
 /**
- * Tells a machine whom to obey beside its owner. It believes only what a client of the owner has signed; anything else would be
- * in the way of later versions, so it is refused here.
+ * Stores a new list of guests for a machine. The machine accepts only lists signed by one of the owner's clients. Any
+ * other list would block later versions, so it is rejected here.
  *
  * @throws {ApiError} keyring-changed, wrong-statement, quota-exceeded
  */
@@ -142,13 +142,13 @@ export async function changeAccess(
   const { version, statement } = change
   const { id: machineId, ownerId } = machine
   const stored = await tx.machineAccess.of(machineId)
-  // Repeated, since the answer was lost.
+  // A retry after a lost response.
   if (stored?.statement === statement) return
   requireNext(latestOf(machine, stored?.list), change)
   const { by, value } = readSigned('machine-access', MachineAccess, statement)
   const isMeant = value.machineId === machineId && value.accountId === ownerId && value.version === version
   if (!isMeant || !knowsClient(await latestKeyring(tx, ownerId), by)) throw new ApiError('wrong-statement')
-  // A shorter list always finds room: it takes access away.
+  // A shorter list revokes access, so it is exempt from the quota.
   const added = statement.length - (stored?.statement.length ?? 0)
   if (added > 0) await requireStorage(parts, tx, ownerId, 2 * added)
   await tx.machineAccess.set({ statement, list: value })
@@ -171,10 +171,10 @@ export async function changeAccess(
 }
 
 /**
- * Notes that somebody who may use a machine wants to be let in. Its owner sees that for as long as groups of identity providers count,
- * or until he says no.
+ * Records an access request from a user with whom the machine is shared. The owner sees it until declining it, or for
+ * `GROUP_PROOF_MS`.
  *
- * @throws {ApiError} too-many - more wait than the owner sees; slow-down - the owner was asked again and again
+ * @throws {ApiError} too-many - too many requests are pending; slow-down - this user has requested access too often
  */
 export async function requestAccess(
   parts: Parts,
@@ -189,7 +189,7 @@ export async function requestAccess(
   const isWaiting = waiting.some((request) => request.accountId === accountId)
   if (!isWaiting) {
     if (waiting.length >= MAX_GUESTS) throw new ApiError('too-many')
-    const reason = 'You have asked the owner of this machine several times today.'
+    const reason = 'You have already requested access to this machine several times today.'
     const bucket = { name: `access-request:${id}:${accountId}`, limit: parts.limits.accessRequestsPerGuest, reason }
     await parts.rateLimits.check(tx, [bucket])
     await parts.rateLimits.count(tx, [bucket])
@@ -200,10 +200,10 @@ export async function requestAccess(
 }
 
 /**
- * Says no to somebody who waits to be let in: the owner is reminded no more, and she sees it. Clients that the machine obeys already
- * stay, and she may ask again.
+ * Declines an access request. The owner is no longer reminded, and the user sees the result and can request again.
+ * Clients already on the signed list stay.
  *
- * @throws {ApiError} not-found - she may not use the machine, or has not asked
+ * @throws {ApiError} not-found - the user has no access or has not requested it
  */
 export async function declineAccess(
   parts: Parts,

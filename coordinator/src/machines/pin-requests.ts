@@ -1,17 +1,16 @@
-import type { PinRequest } from '@muster/protocol/wire/machines.ts'
-import { ApiError } from '../http/api-error.ts'
+import type { PinRequest } from '@muster/protocol/wire/machines/machines.ts'
+import { ApiError } from '../http/errors/api-error.ts'
 import type { Parts } from '../parts.ts'
-import type { StoredMachine, StoredPinRequest } from '../store/machines.ts'
+import type { StoredMachine, StoredPinRequest } from '../store/machines/machines.ts'
 import type { Transaction } from '../store/store.ts'
 import { machineTopic } from '../topics.ts'
 import { wireTime } from '../wire-time.ts'
 
-/** A machine that does not fetch the request by then is off, and the person at the page has gone. */
+/** How long a PIN request stays valid. By then the machine is offline or the user has left. */
 const WAITING_MS = 2 * 60_000
 
 /**
- * Asks a machine for a PIN; the machine decides whether it shows one. Until it has answered, the same request is given
- * again.
+ * Requests that a machine show a PIN; the machine can refuse. While a request is pending, the same one is returned.
  *
  * @throws {ApiError} agent-outdated, slow-down
  */
@@ -37,7 +36,7 @@ export async function requestPin(parts: Parts, tx: Transaction, machine: StoredM
   return { id: pinRequest.id, expiresAt: wireTime(pinRequest.expiresAt) }
 }
 
-/** The request for a PIN that the machine has not answered. @param status - as it says now; @param now - epoch ms */
+/** Returns the machine's pending PIN request, if any. @param status - its current status @param now - epoch ms */
 export function openPinRequest(
   { pinRequest }: StoredMachine,
   { pinRequests }: StoredMachine['status'],

@@ -1,29 +1,29 @@
 import { isDeepStrictEqual } from 'node:util'
-import { MachineStatus } from '@muster/protocol/wire/machines.ts'
-import type { MachineExchange } from '@muster/protocol/wire/orders.ts'
+import { MachineStatus } from '@muster/protocol/wire/machines/machines.ts'
+import type { MachineExchange } from '@muster/protocol/wire/machines/orders.ts'
 import { Value } from 'typebox/value'
-import { ApiError } from '../http/api-error.ts'
+import { ApiError } from '../http/errors/api-error.ts'
 import type { Parts } from '../parts.ts'
-import type { StoredMachine } from '../store/machines.ts'
+import type { StoredMachine } from '../store/machines/machines.ts'
 import type { Transaction } from '../store/store.ts'
 
-/** What a machine says of itself when it asks for news. */
+/** The state that a machine reports in each exchange. */
 type Report = Pick<MachineExchange, 'status' | 'access' | 'owner'>
 
-/** Whether a machine says the same as before. */
+/** Whether a report matches the stored state. */
 export function isUnchanged(machine: StoredMachine, report: Report): boolean {
   return accessIn(machine, report) === machine.accessSeen && isDeepStrictEqual(machine.status, report.status)
 }
 
-/** A machine that does not know its present owner yet means the list of the former one. */
+/** A machine that has not seen its transfer yet reports the version of the previous owner's list, which is ignored. */
 function accessIn({ ownerId, accessSeen }: StoredMachine, { owner, access = accessSeen }: Report): number {
   return owner === ownerId ? access : accessSeen
 }
 
 /**
- * Takes down what a machine says of itself; an event tells when its status differs from before.
+ * Stores a machine's report, and records an event if its status changed.
  *
- * @throws {ApiError} not-signed-in — forgotten, or given a new token, meanwhile
+ * @throws {ApiError} not-signed-in - the machine was forgotten or got a new token in the meantime
  */
 export async function recordStatus(
   parts: Parts,
@@ -39,7 +39,7 @@ export async function recordStatus(
   await tx.machines.update({ ...machine, status, accessSeen: accessIn(machine, report), lastSeenAt: now })
   if (isDeepStrictEqual(machine.status, status)) return
   const { state, context, progress, lastApply } = status
-  // For the owner alone: there are many, and each would be a row for everybody who may see the machine.
+  // Owner only: these events are frequent, and each would need a row for every user who can see the machine.
   await tx.events.append({
     accountId: machine.ownerId,
     at: now,
@@ -56,7 +56,9 @@ export async function recordStatus(
   })
 }
 
-/** The others are dropped: an older agent sends a digest of its context, by which guesses of a secret could be tried. */
+/**
+ * Drops unknown fields. Older agents send a digest of their context, which could be used to brute-force a secret in it.
+ */
 function knownFields(reported: MachineStatus): MachineStatus {
   return Value.Clean(MachineStatus, structuredClone(reported)) as MachineStatus
 }

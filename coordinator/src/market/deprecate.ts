@@ -1,31 +1,35 @@
-import type { Deprecation, DeprecationRequest } from '@muster/protocol/wire/entry-notices.ts'
-import { ApiError, notFound } from '../http/api-error.ts'
-import type { Thing } from '../sharing/kind.ts'
-import { isListed, type StoredEntry } from '../store/market.ts'
+import type { Deprecation, DeprecationRequest } from '@muster/protocol/wire/contexts/entry-notices.ts'
+import { ApiError, notFound } from '../http/errors/api-error.ts'
+import type { Resource } from '../sharing/kind.ts'
+import { isListed, type StoredEntry } from '../store/market/market.ts'
 import type { Repositories } from '../store/repositories.ts'
 import type { Transaction } from '../store/store.ts'
 
 /**
- * Tells everybody who finds or uses a published context that there is something better; also those who run a withdrawn version.
+ * Deprecates a market entry. Everyone who finds or uses it sees the notice, including users of withdrawn versions.
  *
- * @param wish - undefined takes it back
- * @throws {ApiError} not-found - it was never published; invalid-request - the successor
+ * @param input - undefined removes the deprecation
+ * @throws {ApiError} not-found - it was never published; invalid-request - the successor is invalid
  */
-export async function deprecate(tx: Transaction, { id }: Thing, wish: DeprecationRequest | undefined): Promise<void> {
+export async function deprecate(
+  tx: Transaction,
+  { id }: Resource,
+  input: DeprecationRequest | undefined,
+): Promise<void> {
   if ((await tx.market.find(id)) === undefined) throw notFound()
-  const successor = wish?.successor
+  const successor = input?.successor
   if (successor !== undefined) {
     const found = await tx.market.find(successor)
     if (successor === id || found === undefined || !isListed(found)) {
-      throw new ApiError('invalid-request', 'The successor has to be another entry of the market.')
+      throw new ApiError('invalid-request', 'The successor must be another market entry.')
     }
   }
-  await tx.market.setDeprecation(id, wish)
+  await tx.market.setDeprecation(id, input)
 }
 
 /**
- * What is said about deprecated entries, by their ids; successors that are gone are left out. The owner of what operators have hidden says
- * nothing any more: it would go on to the consoles of all who use it.
+ * Returns deprecations by entry id, omitting successors that are no longer listed. Hidden entries have none: their
+ * owner's text would otherwise still reach every user's console.
  */
 export async function readDeprecations(
   { market }: Pick<Repositories, 'market'>,

@@ -1,19 +1,19 @@
-import type { EntryNotice } from '@muster/protocol/wire/entry-notices.ts'
+import type { EntryNotice } from '@muster/protocol/wire/contexts/entry-notices.ts'
 import type { Repositories } from '../store/repositories.ts'
 import { readDeprecations } from './deprecate.ts'
 
-/** A version of something that may be in the market, and who uses it. */
+/** One account's use of a version that may be in the market. */
 export interface Use {
   readonly id: string
-  /** Undefined: nobody knows which. */
+  /** Undefined if the version is unknown. */
   readonly version: number | undefined
   readonly accountId: string
 }
 
-/** What somebody should know about a version that he uses; undefined when there is nothing. */
+/** Returns the deprecation or withdrawal notice for a use, if any. */
 export type NoticeFor = (use: Use) => EntryNotice | undefined
 
-/** Reads what is to be told to those who use the things with these ids. */
+/** Loads the notices for these entry ids. */
 export async function readNotices(read: Pick<Repositories, 'market'>, ids: readonly string[]): Promise<NoticeFor> {
   const entries = await read.market.byIds([...new Set(ids)])
   if (entries.length === 0) return () => undefined
@@ -23,7 +23,7 @@ export async function readNotices(read: Pick<Repositories, 'market'>, ids: reado
     const entry = entries.find((one) => one.id === id)
     if (entry === undefined) return undefined
     const deprecation = deprecations.get(id)
-    // Whoever withdraws a version knows why, and may go on with it.
+    // The owner who withdrew a version needs no notice.
     const isWithdrawn = entry.ownerId !== accountId && withdrawn.some((one) => one.id === id && one.version === version)
     if (deprecation === undefined && !isWithdrawn) return undefined
     return {

@@ -1,13 +1,13 @@
-import type { MarketEntry } from '@muster/protocol/wire/market.ts'
-import type { StoredEntry } from '../store/market.ts'
+import type { MarketEntry } from '@muster/protocol/wire/contexts/market.ts'
+import type { StoredEntry } from '../store/market/market.ts'
 import type { Repositories } from '../store/repositories.ts'
 import { wireTime } from '../wire-time.ts'
 import { readDeprecations } from './deprecate.ts'
 
-/** Entries of the market for everybody. */
+/** Converts market entries to their public view. */
 export async function presentEntries(read: Repositories, entries: readonly StoredEntry[]): Promise<MarketEntry[]> {
   const deprecations = await readDeprecations(read, entries)
-  const stars = await read.marketOpinions.stars(entries.map(({ id }) => id))
+  const stars = await read.marketFeedback.stars(entries.map(({ id }) => id))
   return entries.map(({ id, owner, name, summary, tags, license, version, publishedAt, isOfficial }) => {
     const deprecation = deprecations.get(id)
     return {

@@ -1,15 +1,15 @@
-import type { Cluster } from '@muster/protocol/wire/clusters.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { presentCluster } from '../clusters/present.ts'
-import { forEverybody } from '../clusters/readable-cluster.ts'
-import { notFound } from '../http/api-error.ts'
-import { isListed } from '../store/market.ts'
+import { publicDefinition } from '../clusters/readable-cluster.ts'
+import { notFound } from '../http/errors/api-error.ts'
+import { isListed } from '../store/market/market.ts'
 import type { Repositories } from '../store/repositories.ts'
 import { wireTime } from '../wire-time.ts'
 
 /**
- * The published definition of somebody else's cluster. When its own clusters end and what they may cost is its owner's business.
+ * Returns another user's published definition, without the owner's private settings.
  *
- * @throws {ApiError} not-found, alike for an unpublished one and for none
+ * @throws {ApiError} not-found, whether it is missing or unpublished
  */
 export async function readPublishedCluster(read: Repositories, id: string): Promise<Cluster> {
   const entry = await read.market.find(id)
@@ -18,7 +18,7 @@ export async function readPublishedCluster(read: Repositories, id: string): Prom
   if (entry === undefined || cluster === undefined || definition === undefined) throw notFound()
   const publishedAt = wireTime(entry.publishedAt)
   return {
-    ...presentCluster({ ...cluster, version: entry.version }, forEverybody(definition.content)),
+    ...presentCluster({ ...cluster, version: entry.version }, publicDefinition(definition.content)),
     ...{ createdAt: publishedAt, updatedAt: publishedAt },
     ...{ owner: entry.owner, right: 'use', isPublished: true },
   }

@@ -1,23 +1,26 @@
 import { readContextName } from '@muster/contexts/context/find-context.ts'
-import { findPrivateInDefinition, privateInDefinitionWords } from '@muster/contexts/market/private-definition.ts'
-import { isCluster } from '@muster/protocol/wire/market.ts'
+import { findPrivateInDefinition, formatPrivateInDefinition } from '@muster/contexts/market/private-definition.ts'
+import { isCluster } from '@muster/protocol/wire/contexts/market.ts'
 import { SHARED_CLUSTERS } from '../clusters/shared-clusters.ts'
 import { SHARED_CONTEXTS } from '../contexts/shared-contexts.ts'
-import { ApiError, notFound } from '../http/api-error.ts'
-import type { AccountPrincipal } from '../http/principal.ts'
-import type { SharedKind, Thing } from '../sharing/kind.ts'
-import { isListed } from '../store/market.ts'
+import type { AccountPrincipal } from '../http/auth/principal.ts'
+import { ApiError, notFound } from '../http/errors/api-error.ts'
+import type { Resource, SharedKind } from '../sharing/kind.ts'
+import { isListed } from '../store/market/market.ts'
 import type { Repositories } from '../store/repositories.ts'
 
-/** Others wait meanwhile; whoever publishes a longer text looks through it before, as pages and command line do. */
-const MOST_EXAMINED_BYTES = 65_536
-const TOO_LONG = 'A text of more than 64 KiB is not looked through here.'
+/**
+ * Maximum size scanned for private values, because scanning blocks the event loop. Clients scan larger texts
+ * themselves, as the web UI and CLI do.
+ */
+const MAX_SCANNED_BYTES = 65_536
+const TOO_LONG = 'Texts larger than 64 KiB are not scanned by the coordinator.'
 
-/** One kind of things that can be published. */
-export interface PublishedKind extends Pick<SharedKind<Thing>, 'path' | 'idSchema' | 'scopes' | 'find'> {
-  /** @throws {ApiError} not-found; whatever others could not use it for */
-  requirePublishable(read: Repositories, by: AccountPrincipal, thing: Thing, version: number): Promise<void>
-  /** Where a version has passwords, keys or private addresses, in words; empty for a missing or sealed one. */
+/** A kind of resource that can be published. */
+export interface PublishedKind extends Pick<SharedKind<Resource>, 'path' | 'idSchema' | 'scopes' | 'find'> {
+  /** @throws {ApiError} not-found, or the reason why others could not use the version */
+  requirePublishable(read: Repositories, by: AccountPrincipal, resource: Resource, version: number): Promise<void>
+  /** Describes the passwords, keys and private addresses in a version; empty if it is missing or sealed. */
   findPrivate(read: Repositories, id: string, version: number): Promise<readonly string[]>
 }
 
@@ -27,16 +30,16 @@ export const PUBLISHED_CONTEXTS: PublishedKind = {
     const found = await read.versions.find(id, version)
     if (found === undefined) throw notFound()
     if (found.format === 'plain') return
-    throw new ApiError('sealed-context', 'A sealed version cannot be published: nobody else could read it.')
+    throw new ApiError('sealed-context', 'A sealed version cannot be published, because no one else could read it.')
   },
   async findPrivate(read, id, version) {
     const found = await read.versions.find(id, version)
     if (found?.format !== 'plain') return []
-    if (found.sizeBytes > MOST_EXAMINED_BYTES) return [TOO_LONG]
-    // Loaded when it is needed: nothing else here reads contexts.
-    const { checkPrivateValues } = await import('@muster/contexts/market/open-values.ts')
-    const { privateValueWords } = await import('@muster/contexts/market/private-values.ts')
-    return checkPrivateValues((await read.versions.body(id, version)) ?? '').map(privateValueWords)
+    if (found.sizeBytes > MAX_SCANNED_BYTES) return [TOO_LONG]
+    // Loaded lazily: nothing else in the coordinator parses contexts.
+    const { checkPrivateValues } = await import('@muster/contexts/market/parameterize-private-values.ts')
+    const { formatPrivateValue } = await import('@muster/contexts/market/private-values.ts')
+    return checkPrivateValues((await read.versions.body(id, version)) ?? '').map(formatPrivateValue)
   },
 }
 
@@ -47,22 +50,25 @@ export const PUBLISHED_CLUSTERS: PublishedKind = {
     if (definition === undefined) throw notFound()
     for (const { context } of definition.content.services) {
       if (context === undefined || (await isContextPublished(read, by, context))) continue
-      throw new ApiError('invalid-request', `Publish the context "${context}" first: nobody else could use it.`)
+      throw new ApiError(
+        'invalid-request',
+        `Publish the context "${context}" first, or no one else can use this definition.`,
+      )
     }
   },
   async findPrivate(read, id, version) {
     const definition = await read.clusters.definition(id, version)
     if (definition === undefined) return []
-    if (JSON.stringify(definition.content).length > MOST_EXAMINED_BYTES) return [TOO_LONG]
-    return findPrivateInDefinition(definition.content).map(privateInDefinitionWords)
+    if (JSON.stringify(definition.content).length > MAX_SCANNED_BYTES) return [TOO_LONG]
+    return findPrivateInDefinition(definition.content).map(formatPrivateInDefinition)
   },
 }
 
-/** Whether everybody can use a context that a definition names. */
+/** Whether a context that a definition references is published. */
 async function isContextPublished(read: Repositories, by: AccountPrincipal, reference: string): Promise<boolean> {
-  const wanted = readContextName(reference)
-  if (wanted === undefined) return false
-  const { owner = by.login, name, version } = wanted
+  const requested = readContextName(reference)
+  if (requested === undefined) return false
+  const { owner = by.login, name, version } = requested
   const entries = await read.market.list({ owner, name }, { limit: 2 })
   const entry = entries.find((one) => !isCluster(one) && isListed(one))
   if (entry === undefined || version === undefined) return entry !== undefined

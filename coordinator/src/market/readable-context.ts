@@ -1,46 +1,47 @@
-import type { Context } from '@muster/protocol/wire/contexts.ts'
-import { type Asker, accessOf, decideAccess } from '../access.ts'
+import type { Context } from '@muster/protocol/wire/contexts/contexts.ts'
+import { accessOf, type Caller, decideAccess } from '../access.ts'
 import { presentOne, presentPublished } from '../contexts/present.ts'
-import { ApiError, notFound } from '../http/api-error.ts'
+import { ApiError, notFound } from '../http/errors/api-error.ts'
 import { readPerson } from '../sharing/person.ts'
-import type { StoredContext, StoredVersion } from '../store/contexts.ts'
-import { isListed } from '../store/market.ts'
+import type { StoredContext, StoredVersion } from '../store/contexts/contexts.ts'
+import { isListed } from '../store/market/market.ts'
 import type { Repositories } from '../store/repositories.ts'
 import { readDeprecations } from './deprecate.ts'
 
-/** A context as far as an account may read it. */
+/** A context, as far as an account can read it. */
 export interface ReadableContext {
   readonly context: StoredContext
-  /** The versions that it may read. @default all */
+  /** The readable versions. @default all */
   readonly versions?: readonly number[]
   present(): Promise<Context>
 }
 
 /**
- * Finds a context that is the account's own, shared with it, or in the market. Of the last, only what was published is there:
- * withdrawn versions for those whose machines have them, and nothing else of the context.
+ * Finds a context that the account owns, that is shared with it, or that is in the market. A market context exposes
+ * only its published versions, plus withdrawn ones that the account's machines still use.
  *
- * @param wanted - what it is needed for
- * @throws {ApiError} not-found, alike for an unpublished one and for none; right-missing - the account may read it, but not use it
+ * @param permission - the required permission
+ * @throws {ApiError} not-found, whether it is missing or unpublished; right-missing - the account can read it but not
+ * use it
  */
 export async function findReadable(
   read: Repositories,
-  asker: Asker,
+  caller: Caller,
   id: string,
-  wanted: 'read' | 'use' = 'read',
+  permission: 'read' | 'use' = 'read',
 ): Promise<ReadableContext> {
-  const person = await readPerson(read, asker)
-  const context = await read.contexts.find(decideAccess(person, wanted), id)
-  if (context !== undefined) return { context, present: () => presentShared(read, asker, context) }
-  const published = await findPublished(read, asker, id)
+  const person = await readPerson(read, caller)
+  const context = await read.contexts.find(decideAccess(person, permission), id)
+  if (context !== undefined) return { context, present: () => presentShared(read, caller, context) }
+  const published = await findPublished(read, caller, id)
   if (published !== undefined) return published
-  const isReadable = wanted !== 'read' && (await read.contexts.find(decideAccess(person, 'read'), id)) !== undefined
+  const isReadable = permission !== 'read' && (await read.contexts.find(decideAccess(person, 'read'), id)) !== undefined
   throw isReadable ? new ApiError('right-missing') : notFound()
 }
 
-/** Who may only read it may use it all the same, once everybody may. */
-async function presentShared(read: Repositories, asker: Asker, context: StoredContext): Promise<Context> {
-  const presented = await presentOne(read, asker, context)
+/** A read-only share is upgraded to `use` once the context is published. */
+async function presentShared(read: Repositories, caller: Caller, context: StoredContext): Promise<Context> {
+  const presented = await presentOne(read, caller, context)
   const entry = await read.market.find(context.id)
   if (entry === undefined) return presented
   const deprecation = (await readDeprecations(read, [entry])).get(context.id)
@@ -51,15 +52,15 @@ async function presentShared(read: Repositories, asker: Asker, context: StoredCo
   }
 }
 
-/** Notes are for those with whom the context is shared. */
+/** Removes the version note, which is visible only to users with whom the context is shared. */
 export function withoutNote(version: StoredVersion): StoredVersion {
   return { ...version, note: '' }
 }
 
-async function findPublished(read: Repositories, asker: Asker, id: string): Promise<ReadableContext | undefined> {
+async function findPublished(read: Repositories, caller: Caller, id: string): Promise<ReadableContext | undefined> {
   const entry = await read.market.find(id)
   if (entry === undefined) return undefined
-  const uses = await read.machines.usesOf(accessOf(asker.accountId), [id])
+  const uses = await read.machines.usesOf(accessOf(caller.accountId), [id])
   const versions = (await read.market.versions(id)).filter(
     ({ version, isWithdrawn }) => (!isWithdrawn && !entry.isHidden) || uses.some((use) => use.version === version),
   )
@@ -80,7 +81,7 @@ async function findPublished(read: Repositories, asker: Asker, id: string): Prom
     context: shown,
     versions: versions.map(({ version }) => version),
     present: async () => ({
-      ...(await presentPublished(read, asker, shown, entry.owner)),
+      ...(await presentPublished(read, caller, shown, entry.owner)),
       ...(deprecation === undefined ? {} : { deprecation }),
     }),
   }

@@ -9,13 +9,13 @@ import { type Static, Type } from 'typebox'
 import { Value } from 'typebox/value'
 import { MESH_KEY_FILE } from '../clusters/mesh/config.ts'
 import { readKeyFile } from '../clusters/mesh/key-file.ts'
-import { createPrivateFile } from '../store/private-file.ts'
+import { createPrivateFile } from '../store/database/private-file.ts'
 import { openStore, SQLITE_FILE, type Store } from '../store/store.ts'
 import { StoreError } from '../store/store-error.ts'
 import { VERSION } from '../version.ts'
 import { wireTime } from '../wire-time.ts'
 
-/** What stands beside a backup, in `FILE.json`. */
+/** The manifest stored next to a backup, as `FILE.json`. */
 const Manifest = Type.Object({
   format: Type.Literal('muster-coordinator-backup/1'),
   program: Type.String(),
@@ -28,20 +28,23 @@ const Manifest = Type.Object({
 })
 export type Manifest = Static<typeof Manifest>
 
-/** File of the mesh key beside a backup: by it alone one may sign for every cluster, so it can be kept elsewhere. */
+/**
+ * Returns the path of a backup's mesh key. The key can sign for every cluster, so it is a separate file that can be
+ * stored elsewhere.
+ */
 export function keyBeside(file: string): string {
   return `${file}.mesh-key`
 }
 
 /**
- * Copies the store, which may be in use, to a new file, with a manifest beside it, and the mesh key.
+ * Copies the store, which may be in use, to a new file, and writes the manifest and mesh key next to it.
  *
- * @param keyFile - where the mesh key is, if this coordinator has one
- * @throws {StoreError} not-empty — the file exists; unusable
+ * @param keyFile - path of the mesh key, if this coordinator has one
+ * @throws {StoreError} not-empty - the file exists; unusable
  */
 export async function backup(store: Store, file: string, now: number, keyFile?: string): Promise<Manifest> {
   if (await exists(file)) {
-    throw new StoreError('not-empty', `${file} exists already`, { hint: 'Name a file that does not exist.' })
+    throw new StoreError('not-empty', `${file} already exists`, { hint: 'Choose a file name that does not exist yet.' })
   }
   const part = `${file}.part`
   await rm(part, { force: true })
@@ -68,26 +71,26 @@ export async function backup(store: Store, file: string, now: number, keyFile?: 
   }
 }
 
-/** Where the mesh key goes, and whether a backup without it will do. */
+/** Where to restore the mesh key, or whether to skip it. */
 export interface RestoreOptions {
   readonly keyFile?: string
   readonly isKeyLeftOut?: boolean
 }
 
 /**
- * Puts a backup into a data folder that has no store yet, and its mesh key into the file of the configuration.
+ * Restores a backup into a data folder that has no store, and its mesh key to the configured path.
  *
  * @throws {StoreError} not-empty, damaged, too-new
  */
 export async function restore(file: string, folder: string, options: RestoreOptions = {}): Promise<Manifest> {
   const target = join(folder, SQLITE_FILE)
   if (await exists(target)) {
-    throw new StoreError('not-empty', `${folder} holds a store already`, {
-      hint: 'Restore into an empty folder and start the coordinator with --data there.',
+    throw new StoreError('not-empty', `${folder} already contains a store`, {
+      hint: 'Restore into an empty folder, then start the coordinator with --data set to that folder.',
     })
   }
   const manifest = await readManifest(`${file}.json`)
-  if ((await digestOf(file)) !== manifest.sha256) throw damaged(`${file} is not what was backed up`)
+  if ((await digestOf(file)) !== manifest.sha256) throw damaged(`${file} does not match the checksum in its manifest`)
   const putKey = await prepareKey(file, manifest, { keyFile: join(folder, MESH_KEY_FILE), ...options })
   await mkdir(folder, { recursive: true, mode: 0o700 })
   const part = `${target}.part`
@@ -110,14 +113,14 @@ async function checkRestored(folder: string, file: string): Promise<void> {
   const store = await openStore({ kind: 'sqlite', folder })
   try {
     const [problem] = await store.integrity()
-    if (problem !== undefined) throw damaged(`${file} is not sound: ${problem}`)
+    if (problem !== undefined) throw damaged(`${file} failed the integrity check: ${problem}`)
     await store.migrations()
   } finally {
     await store.close()
   }
 }
 
-/** Checks the key before anything is written. @returns what puts it in its place */
+/** Validates the key before anything is written. @returns a function that writes it */
 async function prepareKey(
   file: string,
   { meshKeySha256 }: Manifest,
@@ -127,13 +130,13 @@ async function prepareKey(
   const key = await readKey(keyBeside(file))
   if (key === undefined || digestOfText(key) !== meshKeySha256) {
     throw new StoreError('damaged', `${keyBeside(file)} is not the mesh key that was backed up`, {
-      hint: 'Put it beside the backup, or add --without-mesh-key: then the members of all clusters have to join anew.',
+      hint: 'Put the key next to the backup, or add --without-mesh-key (members of all clusters must then rejoin).',
     })
   }
   const present = await readKey(keyFile)
   if (present !== undefined && present !== key) {
-    throw new StoreError('not-empty', `${keyFile} holds another mesh key`, {
-      hint: 'Move it away if nothing needs it any more.',
+    throw new StoreError('not-empty', `${keyFile} contains a different mesh key`, {
+      hint: 'Move it elsewhere if it is no longer needed.',
     })
   }
   return () => writeDurably(keyFile, key)
@@ -155,12 +158,12 @@ async function readManifest(path: string): Promise<Manifest> {
   } catch (cause) {
     throw damaged(`${path} cannot be read`, cause)
   }
-  throw damaged(`${path} is not the manifest of a backup`)
+  throw damaged(`${path} is not a backup manifest`)
 }
 
 function damaged(message: string, cause?: unknown): StoreError {
   return new StoreError('damaged', message, {
-    hint: 'Use another copy of this backup, with its .json beside it.',
+    hint: 'Use another copy of this backup, together with its .json manifest.',
     ...(cause === undefined ? {} : { cause }),
   })
 }

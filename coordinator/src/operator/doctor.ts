@@ -10,7 +10,7 @@ import { examineReleases } from '../releases/examine.ts'
 import { SQLITE_FILE, type Store } from '../store/store.ts'
 import { createHealthCheck } from './health.ts'
 
-/** One thing the doctor looked at. */
+/** The result of one `doctor` check. */
 export interface Finding {
   readonly check: string
   readonly severity: 'ok' | 'warning' | 'error'
@@ -19,10 +19,10 @@ export interface Finding {
   readonly fix?: string
 }
 
-/** A release of this program is not older than this; a clock before it is wrong. */
+/** A time before every release of this program; an earlier clock must be wrong. */
 const EARLIEST_PLAUSIBLE_MS = Date.UTC(2026, 0, 1)
 
-/** Looks at everything that an operator can set right, whether or not the coordinator runs. */
+/** Runs all `doctor` checks. The coordinator does not need to be running. */
 export async function examine(config: CoordinatorConfig, store: Store, clock: Clock): Promise<readonly Finding[]> {
   const dataFolder = config.store.kind === 'sqlite' ? config.store.folder : undefined
   const health = await createHealthCheck({ store, clock })()
@@ -42,14 +42,14 @@ export async function examine(config: CoordinatorConfig, store: Store, clock: Cl
 }
 
 const FIXES = {
-  store: 'Check that the store is reachable and that this user may use it.',
+  store: 'Check that the store is reachable and that this user has access to it.',
   migrations: 'Run `muster-coordinator migrate`.',
-  disk: 'Free space on the disk of the data folder.',
+  disk: 'Free up space on the data folder’s disk.',
 } as const
 
 async function checkIntegrity(store: Store): Promise<Finding> {
   const [problem] = await store.integrity()
-  if (problem === undefined) return { check: 'integrity', severity: 'ok', detail: 'the store is sound' }
+  if (problem === undefined) return { check: 'integrity', severity: 'ok', detail: 'no corruption found' }
   return { check: 'integrity', severity: 'error', detail: problem, fix: 'Restore the latest backup into a new folder.' }
 }
 
@@ -63,7 +63,7 @@ async function checkPrivacy(file: string): Promise<Finding> {
 function checkPublicUrl({ publicUrl, listen }: CoordinatorConfig): Finding {
   const check = 'public-url'
   const isLocal = /^(127\.|localhost$|::1$)/.test(listen.host)
-  if (publicUrl === undefined && isLocal) return { check, severity: 'ok', detail: 'only this machine can reach it' }
+  if (publicUrl === undefined && isLocal) return { check, severity: 'ok', detail: 'reachable from this machine only' }
   if (publicUrl?.startsWith('https:')) return { check, severity: 'ok', detail: publicUrl }
   return {
     check,
@@ -73,23 +73,23 @@ function checkPublicUrl({ publicUrl, listen }: CoordinatorConfig): Finding {
   }
 }
 
-/** Whether there is the key that the members of the clusters trust. */
+/** Checks that the mesh key is the one that the clusters trust. */
 async function checkMesh({ mesh, store: location }: CoordinatorConfig, store: Store): Promise<Finding> {
   const check = 'mesh'
   if (mesh === undefined) {
     if (location.kind === 'sqlite') return { check, severity: 'ok', detail: 'off' }
-    const fix = 'Name a file for its key with mesh-key-file in one of the coordinators, or say mesh = off.'
-    return { check, severity: 'warning', detail: 'off, since no mesh-key-file is named', fix }
+    const fix = 'Set mesh-key-file on one of the coordinators, or set mesh = off.'
+    return { check, severity: 'warning', detail: 'off, because mesh-key-file is not set', fix }
   }
-  const fix = `Put the key back: FILE.mesh-key of a backup, as ${mesh.keyFile}.`
+  const fix = `Restore the key: copy FILE.mesh-key from a backup to ${mesh.keyFile}.`
   try {
     const seed = await readKeyFile(mesh.keyFile)
     const peer = seed === undefined ? undefined : createIdentity(seed).peer
     const { pending } = await store.migrations()
     const clusters = pending.length === 0 ? await store.read.clusters.all() : []
     const foreign = clusters.filter(({ coordinator }) => coordinator !== peer).length
-    if (foreign > 0) return { check, severity: 'error', detail: `${foreign} clusters trust another key`, fix }
-    return { check, severity: 'ok', detail: peer ?? 'its key is made at the first start' }
+    if (foreign > 0) return { check, severity: 'error', detail: `${foreign} clusters trust a different key`, fix }
+    return { check, severity: 'ok', detail: peer ?? 'the key will be generated on first start' }
   } catch (error) {
     return { check, severity: 'error', detail: messageOf(error), fix }
   }

@@ -3,19 +3,19 @@ import type { Store } from '../store/store.ts'
 
 const MIB = 1024 * 1024
 
-/** One thing that was looked at. */
+/** The result of one readiness check. */
 export interface HealthCheck {
   readonly name: 'store' | 'migrations' | 'disk'
   readonly isOk: boolean
   readonly detail: string
-  /** How long looking took. */
+  /** How long the check took. */
   readonly durationMs: number
 }
 
-/** Looks at everything that is needed to answer requests. */
+/** Checks everything that is required to serve requests. */
 export type CheckHealth = () => Promise<readonly HealthCheck[]>
 
-/** What is looked at. */
+/** The dependencies of the readiness check. */
 export interface HealthDeps {
   readonly store: Store
   readonly clock: Clock
@@ -23,11 +23,11 @@ export interface HealthDeps {
 
 /** Creates the check. */
 export function createHealthCheck({ store, clock }: HealthDeps): CheckHealth {
-  async function timed(name: HealthCheck['name'], look: () => Promise<string>): Promise<HealthCheck> {
+  async function timed(name: HealthCheck['name'], check: () => Promise<string>): Promise<HealthCheck> {
     const start = clock.monotonic()
     const rounded = () => Math.round((clock.monotonic() - start) * 10) / 10
     try {
-      const detail = await look()
+      const detail = await check()
       return { name, isOk: true, detail, durationMs: rounded() }
     } catch (error) {
       return { name, isOk: false, detail: error instanceof Error ? error.message : 'failed', durationMs: rounded() }
@@ -49,8 +49,8 @@ export function createHealthCheck({ store, clock }: HealthDeps): CheckHealth {
 
 function diskDetail(store: Store): string {
   const space = store.diskSpace()
-  if (space === undefined) return 'the data is on a server'
+  if (space === undefined) return 'the data is on a database server'
   const freeMiB = Math.floor(space.freeBytes / MIB)
   if (space.freeBytes >= space.reservedBytes) return `${freeMiB} MiB free`
-  throw new Error(`only ${freeMiB} MiB free: nothing new is stored, deleting and signing in go on`)
+  throw new Error(`only ${freeMiB} MiB free: new data is rejected; sign-ins and deletions still work`)
 }

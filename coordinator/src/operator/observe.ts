@@ -1,9 +1,9 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { App, Parts } from '../parts.ts'
 
-/** Where machines and agents ask all the time without changing anything. */
+/** Routes that machines and agents poll constantly. */
 const EXCHANGES = ['/api/v2/machines/self/exchange', '/api/v2/clouds/self/exchange']
-/** Routes whose duration says nothing of the server. */
+/** Long-lived routes, whose duration does not reflect server performance. */
 const WAITING = new Set([
   '/api/v2/pairings/:id/messages',
   ...EXCHANGES,
@@ -14,8 +14,8 @@ const WAITING = new Set([
 const KNOWN_METHODS = new Set(['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'])
 
 /**
- * Counts and logs every answer by its route, never by its path or query. Lines of mere reading are for developers: writing one
- * takes as long as a query.
+ * Records metrics and a log line for every response, by route and never by path or query. Successful reads are logged
+ * at debug level, because a log line costs as much as a query.
  */
 export function observeRequests(app: App, parts: Parts): void {
   app.addHook('onResponse', (request: FastifyRequest, reply: FastifyReply, done) => {
@@ -25,8 +25,8 @@ export function observeRequests(app: App, parts: Parts): void {
     if (!WAITING.has(route)) parts.metrics.request({ method, route, status }, reply.elapsedTime / 1000)
     const fields = { requestId: request.id, method, route, status, durationMs: Math.round(reply.elapsedTime) }
     const isReading = request.method === 'GET' || request.method === 'HEAD' || EXCHANGES.includes(route)
-    if (isReading && status < 400) parts.log.debug(fields, 'answered')
-    else parts.log.info(fields, 'answered')
+    if (isReading && status < 400) parts.log.debug(fields, 'request completed')
+    else parts.log.info(fields, 'request completed')
     done()
   })
 }

@@ -1,117 +1,121 @@
-import type { EntryNotice } from '@muster/protocol/wire/entry-notices.ts'
-import type { ExchangeResponse, MachineExchange } from '@muster/protocol/wire/orders.ts'
-import { ApiError } from '../http/api-error.ts'
-import { fitAnswer } from '../http/fit-answer.ts'
-import type { Look } from '../http/long-poll.ts'
-import { createOneOpenRequest } from '../http/one-open-request.ts'
+import type { EntryNotice } from '@muster/protocol/wire/contexts/entry-notices.ts'
+import type { ExchangeResponse, MachineExchange } from '@muster/protocol/wire/machines/orders.ts'
+import { ApiError } from '../http/errors/api-error.ts'
+import { fitResponse } from '../http/fit-response.ts'
+import type { PollResult } from '../http/long-poll.ts'
+import { createSingleLongPoll } from '../http/single-long-poll.ts'
+import { createLastSeenBatcher } from '../machines/last-seen.ts'
 import { openPinRequest } from '../machines/pin-requests.ts'
 import { isOnline, noticeFor } from '../machines/present.ts'
 import { isUnchanged, recordStatus } from '../machines/report.ts'
-import { createSightings } from '../machines/sightings.ts'
 import { readNotices } from '../market/notices.ts'
 import type { Parts } from '../parts.ts'
-import type { StoredMachine } from '../store/machines.ts'
-import type { OpenOrder } from '../store/orders.ts'
+import type { StoredMachine } from '../store/machines/machines.ts'
+import type { OpenOrder } from '../store/machines/orders.ts'
 import type { Repositories } from '../store/repositories.ts'
 import type { Transaction } from '../store/store.ts'
 import { keyringTopic, machineTopic, orderTopic } from '../topics.ts'
 import { TAKEN_MS } from './delivery.ts'
 import { permittedOrders } from './order-rights.ts'
-import { takeAnswers } from './take-answers.ts'
+import { storeResponses } from './store-responses.ts'
 
 const NOTHING: ExchangeResponse = { orders: [], keyrings: [] }
 
 /**
- * Takes the report of a machine, then waits until there is something for it to do, the time is over, or the same machine
- * asks anew.
+ * Stores a machine's report, then long-polls until there is work for it, the timeout expires, or the same machine sends
+ * a new request.
  *
- * @throws {ApiError} not-signed-in, too-many-streams; the report is taken all the same in the latter case
+ * @throws {ApiError} not-signed-in; too-many-streams - the report is still stored
  */
 export type Exchange = (
   machine: StoredMachine,
-  wish: MachineExchange,
+  exchange: MachineExchange,
   request: OpenRequest,
 ) => Promise<ExchangeResponse>
 
-/** The request that waits. */
+/** The HTTP request behind a long poll. */
 export interface OpenRequest {
   /** Aborts when the connection is closed. */
   readonly closed: AbortSignal
-  /** Gives the memory of the answers back, which are stored. */
+  /** Releases the memory reserved for the request body, once it has been stored. */
   readonly release: () => void
-  /** Counts a large answer before it is read. @throws {ApiError} slow-down */
+  /** Reserves memory for a large response before it is read. @throws {ApiError} slow-down */
   readonly reserve: (bytes: number) => void
 }
 
-/** Creates the exchanges of one process. */
+/** Creates the handler for machines' exchanges. */
 export function createExchange(parts: Parts): Exchange {
   const { store, clock, limits } = parts
-  const openRequest = createOneOpenRequest(parts, limits.waitingMachines)
-  const sightings = createSightings(parts, (tx, seen, at) => tx.machines.seen(seen, at))
+  const openRequest = createSingleLongPoll(parts, limits.waitingMachines)
+  const lastSeen = createLastSeenBatcher(parts, (tx, seen, at) => tx.machines.seen(seen, at))
 
-  /** @throws {ApiError} not-signed-in — its owner has forgotten it while it waited */
-  async function look({ tokenHash }: StoredMachine, wish: MachineExchange): Promise<Look> {
+  /** @throws {ApiError} not-signed-in - the owner forgot the machine during the poll */
+  async function check({ tokenHash }: StoredMachine, exchange: MachineExchange): Promise<PollResult> {
     const { read } = store
     const machine = await read.machines.byToken(tokenHash)
     if (machine === undefined) throw new ApiError('not-signed-in')
     const { id, ownerId } = machine
-    if (openPinRequest(machine, wish.status, clock.now()) !== undefined) return { isNews: true, nextEnd: undefined }
-    if (isUnaware(machine, wish)) return { isNews: true, nextEnd: undefined }
-    const fresh = await freshOf(read, machine, wish, clock.now())
-    if (fresh.length > 0) return { isNews: true, nextEnd: undefined }
-    const keyrings = await read.keyrings.after(ownerId, wish.keyring)
-    if (keyrings.length > 0) return { isNews: true, nextEnd: undefined }
-    return { isNews: (await newAccess(read, id, wish)) !== undefined, nextEnd: undefined }
+    if (openPinRequest(machine, exchange.status, clock.now()) !== undefined)
+      return { hasUpdate: true, nextEnd: undefined }
+    if (isUnaware(machine, exchange)) return { hasUpdate: true, nextEnd: undefined }
+    const fresh = await freshOf(read, machine, exchange, clock.now())
+    if (fresh.length > 0) return { hasUpdate: true, nextEnd: undefined }
+    const keyrings = await read.keyrings.after(ownerId, exchange.keyring)
+    if (keyrings.length > 0) return { hasUpdate: true, nextEnd: undefined }
+    return { hasUpdate: (await newAccess(read, id, exchange)) !== undefined, nextEnd: undefined }
   }
 
-  return (machine, wish, request) => {
+  return (machine, exchange, request) => {
     const { id, ownerId } = machine
     return openRequest({ id, ownerId, closed: request.closed }, async (wait) => {
-      if (machine.formerOwnerId !== null && wish.owner === ownerId) {
-        await store.write((tx) => endHandOver(tx, machine))
+      if (machine.formerOwnerId !== null && exchange.owner === ownerId) {
+        await store.write((tx) => endTransfer(tx, machine))
       }
-      const isAsBefore = isOnline(machine, clock.now()) && isUnchanged(machine, wish)
-      if (isAsBefore) sightings.note(id)
-      else await store.write((tx) => recordStatus(parts, tx, machine, wish))
-      if (wish.responses.length > 0) {
-        await store.write((tx) => takeAnswers(parts, tx, machine, wish.responses))
-        // They may be megabytes, and the exchange waits for a minute.
-        wish.responses.length = 0
+      const isAsBefore = isOnline(machine, clock.now()) && isUnchanged(machine, exchange)
+      if (isAsBefore) lastSeen.note(id)
+      else await store.write((tx) => recordStatus(parts, tx, machine, exchange))
+      if (exchange.responses.length > 0) {
+        await store.write((tx) => storeResponses(parts, tx, machine, exchange.responses))
+        // Free the responses, which can be megabytes, before the minute-long poll.
+        exchange.responses.length = 0
         request.release()
       }
       const topics = [machineTopic(id), keyringTopic(ownerId)]
-      const isNews = await wait({ topics, waitMs: wish.waitMs, look: () => look(machine, wish) })
-      const answer = isNews ? await giveNews(parts, machine, wish, request) : NOTHING
-      const notice = await readNotice(store.read, { ...machine, status: wish.status })
-      return notice === undefined ? answer : { ...answer, notice }
+      const hasUpdate = await wait({ topics, waitMs: exchange.waitMs, check: () => check(machine, exchange) })
+      const response = hasUpdate ? await deliverUpdates(parts, machine, exchange, request) : NOTHING
+      const notice = await readNotice(store.read, { ...machine, status: exchange.status })
+      return notice === undefined ? response : { ...response, notice }
     })
   }
 }
 
-/** What there is to say about the context of a machine. */
+/** Returns the market notice for a machine's context, if any. */
 async function readNotice(read: Repositories, machine: StoredMachine): Promise<EntryNotice | undefined> {
   const { id } = machine.status.context ?? {}
   return id === undefined ? undefined : noticeFor(machine, await readNotices(read, [id]))
 }
 
-/** Gives a machine what there is for it. An answer that gets lost is given again, as the machine does not hold the orders. */
-async function giveNews(
+/**
+ * Builds the response with a machine's pending work. After a lost response the same orders are sent again, because the
+ * machine does not list them as received.
+ */
+async function deliverUpdates(
   parts: Parts,
   machine: StoredMachine,
-  wish: MachineExchange,
+  exchange: MachineExchange,
   { reserve }: OpenRequest,
 ): Promise<ExchangeResponse> {
   const { store, clock } = parts
   return store.write(async (tx) => {
     const current = (await tx.machines.byToken(machine.tokenHash)) ?? machine
-    if (isUnaware(current, wish)) return await tellOfOwner(tx, current, wish)
-    const keyrings = [...(await tx.keyrings.after(current.ownerId, wish.keyring))]
-    const { items: fresh, bytes } = fitAnswer(await freshOf(tx, current, wish, clock.now()))
+    if (isUnaware(current, exchange)) return await deliverTransfer(tx, current, exchange)
+    const keyrings = [...(await tx.keyrings.after(current.ownerId, exchange.keyring))]
+    const { items: fresh, bytes } = fitResponse(await freshOf(tx, current, exchange, clock.now()))
     reserve(bytes)
     const bodies = await tx.orders.bodies(fresh.map(({ orderId }) => orderId))
     for (const order of fresh) if (order.state === 'waiting') await take(tx, current, order, clock.now())
-    const pinRequest = openPinRequest(current, wish.status, clock.now())
-    const access = await newAccess(tx, machine.id, wish)
+    const pinRequest = openPinRequest(current, exchange.status, clock.now())
+    const access = await newAccess(tx, machine.id, exchange)
     return {
       orders: fresh.map(({ orderId }) => ({ orderId, body: bodies.get(orderId) ?? '' })),
       keyrings,
@@ -121,27 +125,30 @@ async function giveNews(
   })
 }
 
-/** Whether a machine has another owner, and does not know it. Older agents cannot be told. */
+/** Whether the machine was transferred and has not seen that yet. Older agents do not support transfers. */
 function isUnaware({ formerOwnerId, ownerId }: StoredMachine, { owner }: MachineExchange): boolean {
   return formerOwnerId !== null && owner !== undefined && owner !== ownerId
 }
 
-/** Nothing else before that: the machine would not obey the new owner. The signer of the offer may be new to it, too. */
-async function tellOfOwner(
+/**
+ * Delivers only the transfer, because the machine would reject the new owner's orders until then. It includes the
+ * previous owner's keyrings, in case the signer is new to the machine.
+ */
+async function deliverTransfer(
   tx: Transaction,
   { id, formerOwnerId }: StoredMachine,
-  wish: MachineExchange,
+  exchange: MachineExchange,
 ): Promise<ExchangeResponse> {
-  const keyrings = [...(await tx.keyrings.after(formerOwnerId ?? '', wish.keyring))]
+  const keyrings = [...(await tx.keyrings.after(formerOwnerId ?? '', exchange.keyring))]
   const transfer = await tx.machineAccess.transfer(id)
   return { orders: [], keyrings, ...(transfer === undefined ? {} : { transfer }) }
 }
 
-async function endHandOver(tx: Transaction, { tokenHash, ownerId }: StoredMachine): Promise<void> {
+async function endTransfer(tx: Transaction, { tokenHash, ownerId }: StoredMachine): Promise<void> {
   const machine = await tx.machines.byToken(tokenHash)
-  // Meanwhile somebody else may have taken it over.
+  // The machine may have been transferred again in the meantime.
   if (machine?.ownerId !== ownerId) return
-  await tx.machineAccess.endHandOver(machine.id)
+  await tx.machineAccess.endTransfer(machine.id)
   await tx.machines.update({ ...machine, formerOwnerId: null })
 }
 
@@ -160,7 +167,7 @@ async function take(tx: Transaction, machine: StoredMachine, order: OpenOrder, n
   })
 }
 
-/** Orders that the machine does not hold yet. */
+/** Returns the orders that the machine has not received yet. */
 async function freshOf(
   read: Repositories,
   machine: StoredMachine,
@@ -172,7 +179,7 @@ async function freshOf(
   return await permittedOrders(read, machine, fresh, now)
 }
 
-/** The list of guests, if the machine has not seen it; older agents obey none. */
+/** Returns the guest list if the machine has not seen it. Older agents do not support guests. */
 async function newAccess(read: Repositories, machineId: string, { access }: MachineExchange) {
   return access === undefined ? undefined : await read.machineAccess.after(machineId, access)
 }

@@ -1,41 +1,41 @@
-import { type IssuedOrder, MAX_EXCHANGED, type NewOrder } from '@muster/protocol/wire/orders.ts'
-import { type Asker, accessOf } from '../access.ts'
-import { ApiError, notFound } from '../http/api-error.ts'
-import type { KeyedAnswer } from '../http/idempotency.ts'
+import { type IssuedOrder, MAX_EXCHANGED, type NewOrder } from '@muster/protocol/wire/machines/orders.ts'
+import { accessOf, type Caller } from '../access.ts'
+import { ApiError, notFound } from '../http/errors/api-error.ts'
+import type { IdempotentResponse } from '../http/idempotency.ts'
 import type { Parts } from '../parts.ts'
-import { requireRoom } from '../storage-quota.ts'
-import { ORDER_ROW_BYTES } from '../store/orders.ts'
+import { requireDiskSpace } from '../storage-quota.ts'
+import { ORDER_ROW_BYTES } from '../store/machines/orders.ts'
 import type { Repositories } from '../store/repositories.ts'
 import type { Transaction } from '../store/store.ts'
 import { machineTopic, orderTopic } from '../topics.ts'
 import { wireTime } from '../wire-time.ts'
-import { ANSWERS_KEPT_MS, WAITING_MS } from './delivery.ts'
+import { RESPONSE_RETENTION_MS, WAITING_MS } from './delivery.ts'
 import { usableMachines } from './order-rights.ts'
 
-/** Open orders that guests may have at one machine in all: the others are for its owner. */
+/** Maximum open orders at a machine for a guest to add another. The remainder is reserved for the owner. */
 const MAX_OF_GUESTS = MAX_EXCHANGED / 2
 
 /**
- * Leaves an order for machines that the account may use.
+ * Queues an order for machines that the account can use.
  *
- * @throws {ApiError} not-found, with the machines that it may not use; invalid-request, too-many-orders, storage-full
+ * @throws {ApiError} not-found, listing the machines that it cannot use; invalid-request, too-many-orders, storage-full
  */
 export async function issueOrder(
   parts: Parts,
   tx: Transaction,
-  by: Asker,
-  wish: NewOrder,
-): Promise<KeyedAnswer<IssuedOrder>> {
-  const { machines, delivery, body } = wish
+  by: Caller,
+  input: NewOrder,
+): Promise<IdempotentResponse<IssuedOrder>> {
+  const { machines, delivery, body } = input
   const { accountId } = by
-  const isOwner = await requireUsable(tx, by, wish)
+  const isOwner = await requireUsable(tx, by, input)
   const now = parts.clock.now()
-  const topic = delivery === 'later' ? (wish.topic ?? null) : null
+  const topic = delivery === 'later' ? (input.topic ?? null) : null
   if (topic !== null) {
-    const replaced = await tx.orders.supersede({ accountId, topic }, machines, now + ANSWERS_KEPT_MS)
+    const replaced = await tx.orders.supersede({ accountId, topic }, machines, now + RESPONSE_RETENTION_MS)
     await closeOrders(tx, replaced)
   }
-  await requirePlaces(parts, tx, { accountId, isOwner }, wish)
+  await requireOrderCapacity(parts, tx, { accountId, isOwner }, input)
   const order = { id: parts.ids('ord'), accountId, delivery, topic, createdAt: now, body }
   const expiresAt = now + WAITING_MS[delivery]
   await tx.orders.insert({ ...order, expiresAt }, machines)
@@ -43,29 +43,29 @@ export async function issueOrder(
   return { status: 201, headers: {}, body: { orderId: order.id, expiresAt: wireTime(expiresAt) } }
 }
 
-/** Takes an order back from all machines that have not fetched it. @throws {ApiError} not-found */
+/** Cancels an order for all machines that have not fetched it. @throws {ApiError} not-found */
 export async function withdrawOrder(parts: Parts, tx: Transaction, accountId: string, orderId: string): Promise<void> {
   if (!(await tx.orders.isOf(accountId, orderId))) throw notFound()
-  await tx.orders.withdraw(orderId, parts.clock.now() + ANSWERS_KEPT_MS)
+  await tx.orders.withdraw(orderId, parts.clock.now() + RESPONSE_RETENTION_MS)
   await closeOrders(tx, [orderId])
 }
 
-/** Deletes the bodies of orders that have ended at all machines, and wakes those who wait for answers. */
+/** Deletes the bodies of orders that have ended on all machines, and wakes the clients waiting for responses. */
 export async function closeOrders(tx: Transaction, orderIds: readonly string[]): Promise<void> {
   await tx.orders.releaseBodies(orderIds)
   for (const orderId of orderIds) tx.notify(orderTopic(orderId))
 }
 
-/** @returns whether all of the machines are its own */
-async function requireUsable(tx: Repositories, by: Asker, { machines, delivery }: NewOrder): Promise<boolean> {
+/** @returns whether the account owns all of the machines */
+async function requireUsable(tx: Repositories, by: Caller, { machines, delivery }: NewOrder): Promise<boolean> {
   const usable = await usableMachines(tx, by, machines)
   const errors = machines.flatMap((id, index) =>
-    usable.has(id) ? [] : [{ pointer: `/machines/${index}`, detail: 'is not a machine that this account may use' }],
+    usable.has(id) ? [] : [{ pointer: `/machines/${index}`, detail: 'is not a machine that this account can use' }],
   )
-  if (errors.length > 0) throw new ApiError('not-found', 'You may not use all of these machines.', { errors })
+  if (errors.length > 0) throw new ApiError('not-found', 'You do not have access to all of these machines.', { errors })
   const isOwner = (await tx.machines.reachable(accessOf(by.accountId), machines)).size === machines.length
   if (isOwner || delivery === 'now') return isOwner
-  throw new ApiError('invalid-request', 'Only the owner of a machine can leave orders for later.')
+  throw new ApiError('invalid-request', 'Only a machine’s owner can queue orders for later delivery.')
 }
 
 interface Sender {
@@ -73,23 +73,23 @@ interface Sender {
   readonly isOwner: boolean
 }
 
-async function requirePlaces(
+async function requireOrderCapacity(
   parts: Parts,
   tx: Repositories,
   { accountId, isOwner }: Sender,
   { machines, body }: NewOrder,
 ) {
-  const most = isOwner ? MAX_EXCHANGED : MAX_OF_GUESTS
-  const crowded = await tx.orders.crowded(machines, parts.clock.now(), most)
+  const max = isOwner ? MAX_EXCHANGED : MAX_OF_GUESTS
+  const crowded = await tx.orders.crowded(machines, parts.clock.now(), max)
   if (crowded.length > 0) {
     const errors = machines.flatMap((id, index) =>
-      crowded.includes(id) ? [{ pointer: `/machines/${index}`, detail: `has ${most} orders to answer` }] : [],
+      crowded.includes(id) ? [{ pointer: `/machines/${index}`, detail: `has ${max} pending orders` }] : [],
     )
-    throw new ApiError('too-many-orders', `A machine has not answered its last ${most} orders.`, { errors })
+    throw new ApiError('too-many-orders', `A machine has not responded to its last ${max} orders.`, { errors })
   }
   const needed = body.length + (1 + machines.length) * ORDER_ROW_BYTES
   if ((await tx.orders.storedBytes(accountId)) + needed > parts.limits.orderBytesPerAccount) {
-    throw new ApiError('too-many-orders', 'Your orders and their answers take as much room as they may.')
+    throw new ApiError('too-many-orders', 'Your orders and their responses have reached the size limit.')
   }
-  requireRoom(parts, needed)
+  requireDiskSpace(parts, needed)
 }

@@ -3,20 +3,24 @@ import { PairingError } from '@muster/protocol/errors/coded-error.ts'
 import { knowsClient } from '@muster/protocol/orders/keyring.ts'
 import { OrderError } from '@muster/protocol/orders/order-error.ts'
 import { type Purpose, readCheckedStatement, readStatement, type Statement } from '@muster/protocol/orders/statement.ts'
-import { Keyring, type KeyringChange, MachineKeys, type StoredKeyring } from '@muster/protocol/wire/keyring.ts'
+import { Keyring, type KeyringChange, MachineKeys, type StoredKeyring } from '@muster/protocol/wire/accounts/keyring.ts'
 import type { Static, TSchema } from 'typebox'
-import { ApiError } from '../http/api-error.ts'
+import { ApiError } from '../http/errors/api-error.ts'
 import type { Parts } from '../parts.ts'
-import type { StoredMachine } from '../store/machines.ts'
+import type { StoredMachine } from '../store/machines/machines.ts'
 import type { Repositories } from '../store/repositories.ts'
 import type { Transaction } from '../store/store.ts'
 import { keyringTopic } from '../topics.ts'
 import { requireNext } from './next-version.ts'
 
-/** Time that a new client has to fetch its welcome. */
+/** How long a new client has to fetch its welcome message. */
 const WELCOME_MS = 24 * 60 * 60_000
 
-/** Versions that a client has missed. @param signingKey - of the client that asks, if it waits for a welcome */
+/**
+ * Returns the keyring versions that a client has missed.
+ *
+ * @param signingKey - the client's key, if it is waiting for a welcome message
+ */
 export async function readKeyring(
   read: Repositories,
   accountId: string,
@@ -30,7 +34,7 @@ export async function readKeyring(
   return { version: latest?.version ?? 0, statements, ...(welcome === undefined ? {} : { welcome }) }
 }
 
-/** The newest version; undefined before the first. */
+/** Returns an account's latest keyring; undefined if it has none. */
 export async function latestKeyring(
   read: Pick<Repositories, 'keyrings'>,
   accountId: string,
@@ -40,10 +44,10 @@ export async function latestKeyring(
 }
 
 /**
- * Publishes the next version. Machines and clients take only what a client signed that they know; a version of anybody else
- * would be in the way of all later ones, so it is refused here.
+ * Saves the next keyring version. Machines and clients accept only versions signed by a client that they know. Any
+ * other version would block all later ones, so it is rejected here.
  *
- * @returns whether it is the first one of the account
+ * @returns whether this is the account's first keyring
  * @throws {ApiError} keyring-changed, wrong-statement
  */
 export async function changeKeyring(
@@ -54,7 +58,7 @@ export async function changeKeyring(
 ): Promise<boolean> {
   const { version, statement, welcome } = change
   const latest = await tx.keyrings.latest(accountId)
-  // Repeated, since the answer was lost.
+  // A retry after a lost response.
   if (latest?.version === version && latest.statement === statement) return false
   requireNext(latest?.version ?? 0, change)
   const { by, value } = readSigned('keyring', Keyring, statement)
@@ -76,7 +80,7 @@ export async function changeKeyring(
   return latest === undefined
 }
 
-/** Leaves the keys of a machine for the other clients of its owner. @throws {ApiError} wrong-statement */
+/** Stores a machine's signed keys for the owner's other clients. @throws {ApiError} wrong-statement */
 export async function setMachineKeys(
   parts: Parts,
   tx: Transaction,
@@ -96,7 +100,7 @@ export async function setMachineKeys(
   })
 }
 
-/** Checks a signed value that a client has sent. @throws {ApiError} wrong-statement */
+/** Verifies and decodes a statement from a client. @throws {ApiError} wrong-statement */
 export function readSigned<S extends TSchema>(purpose: Purpose, schema: S, text: string): Statement<Static<S>> {
   try {
     return readStatement(purpose, schema, decodeBase64url(text))

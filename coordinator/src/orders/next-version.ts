@@ -1,17 +1,17 @@
-import { ApiError } from '../http/api-error.ts'
+import { ApiError } from '../http/errors/api-error.ts'
 
-/** A list cannot leave out more versions: after the highest number there would never be another list. */
-const MOST_LEFT_OUT = 10_000
+/** Maximum versions that a list can skip. Without it, jumping to the highest number would block all later lists. */
+const MAX_VERSION_GAP = 10_000
 
 /**
- * Refuses a signed list that is not based on the latest one: two clients have changed it at the same time.
+ * Rejects a signed list that is not based on the latest version, which means that two clients changed it concurrently.
  *
- * @param after - version on which it is based; after a restore from a backup, clients go on above later ones than the store has
+ * @param after - the base version; after a restore from backup, the new version can be more than one above it
  * @throws {ApiError} keyring-changed
  */
 export function requireNext(
   latest: number,
   { version, after = version - 1 }: { readonly version: number; readonly after?: number },
 ): void {
-  if (after !== latest || version <= latest || version > latest + MOST_LEFT_OUT) throw new ApiError('keyring-changed')
+  if (after !== latest || version <= latest || version > latest + MAX_VERSION_GAP) throw new ApiError('keyring-changed')
 }

@@ -1,22 +1,22 @@
-import type { MachineFacts } from '@muster/protocol/wire/pairings.ts'
+import type { MachineFacts } from '@muster/protocol/wire/machines/pairings.ts'
 import { accessOf } from '../access.ts'
-import { ApiError } from '../http/api-error.ts'
+import { ApiError } from '../http/errors/api-error.ts'
 import type { Parts } from '../parts.ts'
-import type { StoredPairing } from '../store/pairings.ts'
+import type { StoredPairing } from '../store/machines/pairings.ts'
 import type { Repositories } from '../store/repositories.ts'
 import { hashToken, issueToken } from '../token.ts'
 
-/** A machine with the token that it has from now on. */
+/** A paired machine and its new token. */
 export interface AdoptedMachine {
   readonly machineId: string
   readonly machineToken: string
 }
 
 /**
- * Gives the paired machine to its owner. A machine that the same owner paired before is recognized by its key and keeps
- * id and name; its earlier token is dead.
+ * Registers a paired machine to its owner. A machine that the same owner paired before is recognized by its key and
+ * keeps its id and name; its old token is revoked.
  *
- * @throws {ApiError} too-many; claim-ended — the machine of a completed pairing was forgotten meanwhile
+ * @throws {ApiError} too-many; claim-ended - the machine was forgotten after the pairing completed
  */
 export async function adoptMachine(
   parts: Parts,
@@ -64,7 +64,7 @@ function firstStatus({ hostname, addresses, agentVersion }: MachineFacts) {
   return { state: 'paired' as const, hostname, addresses, agentVersion }
 }
 
-/** A display name from what the machine calls itself. */
+/** Derives a display name from the hostname. */
 function nameFrom(hostname: string): string {
   const name = Array.from(hostname, (letter) => (/[\p{Cc}@/]/u.test(letter) ? '-' : letter)).join('')
   return name.trim().slice(0, 100) || 'machine'

@@ -1,31 +1,31 @@
-import type { Claim } from '@muster/protocol/wire/pairings.ts'
+import type { Claim } from '@muster/protocol/wire/machines/pairings.ts'
 import { accessOf } from '../access.ts'
 import { networkOf } from '../address.ts'
 import { groupsOf } from '../fairness/groups.ts'
-import { ApiError, notFound, slowDown } from '../http/api-error.ts'
-import type { AccountPrincipal } from '../http/principal.ts'
-import type { Bucket, SharedBucket } from '../http/rate-limit.ts'
+import type { AccountPrincipal } from '../http/auth/principal.ts'
+import { ApiError, notFound, slowDown } from '../http/errors/api-error.ts'
+import type { Bucket, SharedBucket } from '../http/throttling/rate-limit.ts'
 import type { Parts } from '../parts.ts'
-import type { StoredClaim } from '../store/claims.ts'
-import type { StoredPairing } from '../store/pairings.ts'
+import type { StoredClaim } from '../store/machines/claims.ts'
+import type { StoredPairing } from '../store/machines/pairings.ts'
 import type { Repositories } from '../store/repositories.ts'
 import type { Transaction } from '../store/store.ts'
 import { wireTime } from '../wire-time.ts'
-import { CLAIM_LIFE_MS, endClaim, endOverdue, move } from './expiry.ts'
+import { CLAIM_TTL_MS, endClaim, endOverdue, move } from './expiry.ts'
 
-/** The person's side of pairings. */
+/** The user's side of pairing. */
 export interface Claims {
-  /** @throws {ApiError} pin-unknown — unknown, expired, used or taken, alike; slow-down */
+  /** @throws {ApiError} pin-unknown, whether the PIN is wrong, expired, used or claimed; slow-down */
   claim(locator: string, by: AccountPrincipal, address: string): Promise<Claim>
   /**
-   * Gives a claim up; one that has ended stays as it is.
+   * Cancels a claim. A claim that has already ended is left unchanged.
    *
-   * @throws {ApiError} not-found — not a claim of this account on this pairing
+   * @throws {ApiError} not-found - the account has no such claim on this pairing
    */
   giveUp(pairingId: string, claimId: string | undefined, by: AccountPrincipal): Promise<void>
 }
 
-/** The buckets in which a wrong PIN counts: one of the account, and those that it shares with others. */
+/** Returns the rate-limit buckets for a wrong PIN: the account's own, and the shared ones. */
 export function wrongTryBuckets(parts: Parts, accountId: string, network: string) {
   const { wrongClaimsPerAccount, wrongClaimsPerNetwork, wrongClaimsInAll } = parts.limits
   const own: readonly Bucket[] = [{ name: `claim:${accountId}`, limit: wrongClaimsPerAccount }]
@@ -36,7 +36,7 @@ export function wrongTryBuckets(parts: Parts, accountId: string, network: string
   return { own, shared, all: [...own, ...shared] }
 }
 
-/** Creates the person's side of pairings. */
+/** Creates the user's side of pairing. */
 export function createClaims(parts: Parts): Claims {
   const { store, clock, limits, rateLimits, metrics } = parts
 
@@ -66,8 +66,8 @@ export function createClaims(parts: Parts): Claims {
     async giveUp(pairingId, claimId, by) {
       await store.write(async (tx) => {
         const stale = await tx.pairings.byId(pairingId)
-        const wanted = claimId ?? stale?.claimId
-        const claim = wanted === undefined || wanted === null ? undefined : await tx.claims.byId(wanted)
+        const requested = claimId ?? stale?.claimId
+        const claim = requested === undefined || requested === null ? undefined : await tx.claims.byId(requested)
         if (stale === undefined || claim?.pairingId !== pairingId || claim.accountId !== by.accountId) throw notFound()
         const { pairing } = await endOverdue(parts, tx, stale)
         if (pairing.state === 'claimed' && pairing.claimId === claim.id) await endClaim(tx, pairing, 'given-up')
@@ -75,7 +75,7 @@ export function createClaims(parts: Parts): Claims {
     },
   }
 
-  /** Lets wait where others have typed many wrong PINs, unless the account has a machine: its owner was right before. */
+  /** Throttles the caller if others have entered many wrong PINs, unless the account has already paired a machine. */
   async function slowStrangers(buckets: readonly SharedBucket[], accountId: string, address: string): Promise<void> {
     if ((await store.read.machines.count(accountId)) === 0)
       await limited(() => rateLimits.slow(buckets, groupsOf(address, false)))
@@ -100,7 +100,9 @@ export function createClaims(parts: Parts): Claims {
     }
   }
 
-  /** A pairing that this account may claim: one that waits, or one that it has claimed itself (the page was reloaded). */
+  /**
+   * Finds a pairing that this account can claim: a waiting one, or one that it already claimed (after a page reload).
+   */
   async function findFree(tx: Transaction, locator: string, accountId: string): Promise<StoredPairing | undefined> {
     const found = await tx.pairings.byLocator(locator)
     if (found === undefined || !(await mayClaim(tx, found, accountId))) return undefined
@@ -126,7 +128,7 @@ export function createClaims(parts: Parts): Claims {
       messageCount: 0,
       messageChars: 0,
       createdAt: now,
-      expiresAt: Math.min(now + CLAIM_LIFE_MS, pairing.expiresAt),
+      expiresAt: Math.min(now + CLAIM_TTL_MS, pairing.expiresAt),
     }
     await tx.mailbox.clear(pairing.id)
     await tx.claims.insert(claim)
@@ -143,7 +145,7 @@ export function createClaims(parts: Parts): Claims {
   }
 }
 
-/** Anybody may claim a machine without an owner; one that has asked with its token is its owner's alone. */
+/** Anyone can claim an unpaired machine. A PIN that a paired machine requested is for its owner only. */
 async function mayClaim(tx: Repositories, { ownedMachineId }: StoredPairing, accountId: string): Promise<boolean> {
   return ownedMachineId === null || (await tx.machines.find(accessOf(accountId), ownedMachineId)) !== undefined
 }

@@ -1,14 +1,14 @@
 import type { Parts } from '../parts.ts'
-import type { StoredClaim } from '../store/claims.ts'
-import type { StoredPairing } from '../store/pairings.ts'
+import type { StoredClaim } from '../store/machines/claims.ts'
+import type { StoredPairing } from '../store/machines/pairings.ts'
 import type { Repositories } from '../store/repositories.ts'
 import type { Transaction } from '../store/store.ts'
 import { pairingTopic } from '../topics.ts'
 
-/** A claim that is not completed by then is over. */
-export const CLAIM_LIFE_MS = 2 * 60_000
+/** How long a claim has to complete. */
+export const CLAIM_TTL_MS = 2 * 60_000
 /** Life of the mailbox after completion. */
-export const MAILBOX_LIFE_MS = 30 * 60_000
+export const MAILBOX_TTL_MS = 30 * 60_000
 
 /** A pairing with its current claim. */
 export interface PairingView {
@@ -16,7 +16,7 @@ export interface PairingView {
   readonly claim: StoredClaim | undefined
 }
 
-/** The part of a pairing whose time is over, though the store does not say so yet. Pure. */
+/** Returns the part of a pairing that has expired but is not yet recorded as such. Pure. */
 export function overdueOf({ pairing, claim }: PairingView, now: number): 'pin' | 'claim' | 'mailbox' | undefined {
   if (pairing.state === 'completed') return pairing.expiresAt <= now ? 'mailbox' : undefined
   if (pairing.state !== 'waiting' && pairing.state !== 'claimed') return undefined
@@ -25,7 +25,7 @@ export function overdueOf({ pairing, claim }: PairingView, now: number): 'pin' |
   return undefined
 }
 
-/** When the clock ends something next; undefined when nothing is left to end. */
+/** Returns the pairing's next expiry time; undefined if it has already ended. */
 export function nextEndOf({ pairing, claim }: PairingView): number | undefined {
   if (pairing.state === 'burned' || pairing.state === 'expired') return undefined
   return pairing.state === 'claimed' && claim !== undefined
@@ -39,7 +39,7 @@ export async function readView(read: Repositories, pairing: StoredPairing): Prom
   return { pairing, claim }
 }
 
-/** Writes down what the clock has ended, so that the state read is the true one. */
+/** Records any expiry, and returns the up-to-date pairing. */
 export async function endOverdue(parts: Parts, tx: Transaction, stale: StoredPairing): Promise<PairingView> {
   const view = await readView(tx, stale)
   const overdue = overdueOf(view, parts.clock.now())
@@ -54,7 +54,7 @@ export async function endOverdue(parts: Parts, tx: Transaction, stale: StoredPai
   return view
 }
 
-/** Ends a live pairing: its locator is free, its messages are gone. */
+/** Ends a live pairing, which frees its locator and deletes its messages. */
 export async function endPairing(
   parts: Parts,
   tx: Transaction,
@@ -67,7 +67,7 @@ export async function endPairing(
   return move(tx, pairing, { ...pairing, state, locator: null, expiresAt })
 }
 
-/** Ends a claim; the pairing waits again. Its messages stay for the claimant until the next claim. */
+/** Ends a claim and returns the pairing to `waiting`. The claimant can read its messages until the next claim. */
 export async function endClaim(
   tx: Transaction,
   pairing: StoredPairing,
@@ -77,10 +77,10 @@ export async function endClaim(
   return move(tx, pairing, { ...pairing, state: 'waiting', claimId: null })
 }
 
-/** Changes a pairing from the state that was read. */
+/** Updates a pairing, provided that it is still in the state that was read. */
 export async function move(tx: Transaction, from: StoredPairing, to: StoredPairing): Promise<StoredPairing> {
-  // Only another replica's transaction in the same moment can have moved it.
-  if (!(await tx.pairings.update(to, from))) throw new Error(`pairing ${from.id} was changed meanwhile`)
+  // This fails only after a concurrent change by another replica.
+  if (!(await tx.pairings.update(to, from))) throw new Error(`pairing ${from.id} was changed concurrently`)
   tx.notify(pairingTopic(from.id))
   return to
 }

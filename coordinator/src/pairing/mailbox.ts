@@ -1,19 +1,19 @@
-import type { Mailbox, PairingState } from '@muster/protocol/wire/pairings.ts'
-import { createFairPlaces } from '../fairness/fair-places.ts'
+import type { Mailbox, PairingState } from '@muster/protocol/wire/machines/pairings.ts'
+import { createFairSlots } from '../fairness/fair-slots.ts'
 import { groupsOf } from '../fairness/groups.ts'
-import { ApiError, notFound } from '../http/api-error.ts'
-import { fitAnswer } from '../http/fit-answer.ts'
-import { type Look as AnyLook, untilNews } from '../http/long-poll.ts'
-import type { AccountPrincipal } from '../http/principal.ts'
+import type { AccountPrincipal } from '../http/auth/principal.ts'
+import { ApiError, notFound } from '../http/errors/api-error.ts'
+import { fitResponse } from '../http/fit-response.ts'
+import { type PollResult, pollUntilUpdate } from '../http/long-poll.ts'
 import type { Parts } from '../parts.ts'
-import { requireRoom } from '../storage-quota.ts'
-import type { StoredClaim } from '../store/claims.ts'
-import type { Sender } from '../store/mailbox.ts'
+import { requireDiskSpace } from '../storage-quota.ts'
+import type { StoredClaim } from '../store/machines/claims.ts'
+import type { Sender } from '../store/machines/mailbox.ts'
 import type { Repositories } from '../store/repositories.ts'
 import { pairingTopic } from '../topics.ts'
 import { endOverdue, nextEndOf, overdueOf, type PairingView, readView } from './expiry.ts'
 
-/** Most messages and characters of one claim, both sides together. */
+/** Maximum messages and characters per claim, for both sides together. */
 const MAILBOX_MAX_MESSAGES = 200
 const MAILBOX_MAX_CHARS = 8_000_000
 
@@ -28,14 +28,14 @@ export interface Poll {
   readonly waitMs: number
   readonly state: PairingState | undefined
   readonly claimId: string | undefined
-  /** Called with the size of the messages before they are read; what it throws is the answer. */
+  /** Called with the size of the messages before they are read. An error that it throws becomes the response. */
   readonly reserve: (bytes: number) => Promise<void>
 }
 
 /** The mailbox between an agent and its claimant. */
 export interface Mailboxes {
   /**
-   * Refuses a message before it is received, when this party can have none to send now.
+   * Rejects a message before its body is received, if this party cannot send one now.
    *
    * @throws {ApiError} claim-ended, not-found
    */
@@ -43,8 +43,7 @@ export interface Mailboxes {
   /** @throws {ApiError} claim-ended, mailbox-full, storage-full, not-found. @returns the message's sequence */
   post(party: Party, claimId: string, body: string): Promise<number>
   /**
-   * Waits until there is something new, the time is over, the signal aborts, or a caller with fewer waiting requests needs
-   * the place; then says what there is.
+   * Returns the mailbox once there is an update, the timeout expires, the signal aborts, or the long poll is evicted.
    *
    * @throws {ApiError} not-found, too-many-streams
    */
@@ -54,7 +53,7 @@ export interface Mailboxes {
 /** Creates the mailboxes. */
 export function createMailboxes(parts: Parts): Mailboxes {
   const { store, clock, wakeups, limits, metrics } = parts
-  const places = createFairPlaces({ capacity: limits.waitingRequests })
+  const slots = createFairSlots({ capacity: limits.waitingRequests })
 
   return {
     async expect(party) {
@@ -74,7 +73,7 @@ export function createMailboxes(parts: Parts): Mailboxes {
         const view = await endOverdue(parts, tx, found)
         const { claim } = view
         if (claim?.id !== claimId || !isUsable(view, clock.now())) throw new ApiError('claim-ended')
-        await requirePlace(tx, claim, body.length)
+        await requireCapacity(tx, claim, body.length)
         const sequence = await tx.pairings.takeSequence(party.pairingId)
         await tx.claims.addMessage(claimId, body.length)
         await tx.mailbox.insert(party.pairingId, { sequence, claimId, body }, party.kind)
@@ -85,11 +84,11 @@ export function createMailboxes(parts: Parts): Mailboxes {
     async poll(party, poll, signal) {
       const subscription = wakeups.subscribe(pairingTopic(party.pairingId))
       try {
-        const first = await look(party, poll)
-        if (poll.waitMs === 0 || first.isNews) return first.mailbox
+        const first = await check(party, poll)
+        if (poll.waitMs === 0 || first.hasUpdate) return first.mailbox
         const { waitMs } = poll
-        const { mailbox } = await inPlace(party, first, signal, (until) =>
-          untilNews(first, { clock, subscription, waitMs, signal: until, look: () => look(party, poll) }),
+        const { mailbox } = await inSlot(party, first, signal, (until) =>
+          pollUntilUpdate(first, { clock, subscription, waitMs, signal: until, check: () => check(party, poll) }),
         )
         return mailbox
       } finally {
@@ -99,31 +98,31 @@ export function createMailboxes(parts: Parts): Mailboxes {
   }
 
   /** @throws {ApiError} mailbox-full, storage-full */
-  async function requirePlace(tx: Repositories, claim: StoredClaim, chars: number): Promise<void> {
+  async function requireCapacity(tx: Repositories, claim: StoredClaim, chars: number): Promise<void> {
     if (claim.messageCount >= MAILBOX_MAX_MESSAGES || claim.messageChars + chars > MAILBOX_MAX_CHARS) {
       throw new ApiError('mailbox-full')
     }
     if ((await tx.storedBytes.inMailboxes(claim.accountId)) + chars > limits.mailboxBytesPerAccount) {
-      throw new ApiError('mailbox-full', 'The pairings of this account hold as much as they may together.', {
-        hint: 'Wait until other pairings have ended.',
+      throw new ApiError('mailbox-full', 'This account’s pairings have reached their combined size limit.', {
+        hint: 'Wait for other pairings to finish.',
       })
     }
-    requireRoom(parts, chars)
+    requireDiskSpace(parts, chars)
   }
 
-  /** Waits in a place of the party's own part; an agent whose machine has not been claimed counts as new. */
-  async function inPlace(
+  /** Runs a long poll in a fair slot. An agent whose machine is unclaimed counts as a new client. */
+  async function inSlot(
     party: Party,
-    { mailbox }: Look,
+    { mailbox }: MailboxPoll,
     signal: AbortSignal,
-    task: (signal: AbortSignal) => Promise<Look>,
-  ): Promise<Look> {
+    task: (signal: AbortSignal) => Promise<MailboxPoll>,
+  ): Promise<MailboxPoll> {
     const moved = new AbortController()
     const isKnown = party.kind === 'claimant' || mailbox.claimant !== undefined
-    const leave = places.take({
+    const leave = slots.take({
       groups: groupsOf(party.address, isKnown),
-      budgets: [{ name: nameOf(party), most: limits.waitingRequestsPerParty }],
-      giveWay: () => moved.abort(),
+      budgets: [{ name: nameOf(party), max: limits.waitingRequestsPerParty }],
+      evict: () => moved.abort(),
     })
     if (leave === undefined) throw new ApiError('too-many-streams', undefined, { headers: { 'retry-after': '1' } })
     metrics.waiting(1)
@@ -135,13 +134,13 @@ export function createMailboxes(parts: Parts): Mailboxes {
     }
   }
 
-  async function look(party: Party, poll: Poll): Promise<Look> {
+  async function check(party: Party, poll: Poll): Promise<MailboxPoll> {
     const view = await settledView(party.pairingId)
-    const mailbox = await (party.kind === 'agent' ? lookAsAgent(view, poll) : lookAsClaimant(party, poll))
+    const mailbox = await (party.kind === 'agent' ? readAsAgent(view, poll) : readAsClaimant(party, poll))
     const isOtherClaim =
       party.kind === 'agent' && poll.claimId !== undefined && poll.claimId !== mailbox.claimant?.claimId
     const isOtherState = poll.state !== undefined && poll.state !== mailbox.state
-    return { mailbox, nextEnd: nextEndOf(view), isNews: mailbox.messages.length > 0 || isOtherState || isOtherClaim }
+    return { mailbox, nextEnd: nextEndOf(view), hasUpdate: mailbox.messages.length > 0 || isOtherState || isOtherClaim }
   }
 
   async function settledView(pairingId: string): Promise<PairingView> {
@@ -149,7 +148,7 @@ export function createMailboxes(parts: Parts): Mailboxes {
     const overdue = overdueOf(view, clock.now())
     if (overdue === 'mailbox') throw notFound()
     if (overdue === undefined) return view
-    // Read anew: by now the next claim may have begun, which must not be ended in place of this one.
+    // Read again: a new claim may have started, and it must not be expired instead of this one.
     return store.write(async (tx) => endOverdue(parts, tx, (await viewOf(tx, pairingId)).pairing))
   }
 
@@ -159,7 +158,7 @@ export function createMailboxes(parts: Parts): Mailboxes {
     return readView(read, pairing)
   }
 
-  async function lookAsAgent({ pairing, claim }: PairingView, poll: Poll): Promise<Mailbox> {
+  async function readAsAgent({ pairing, claim }: PairingView, poll: Poll): Promise<Mailbox> {
     if (claim === undefined || (pairing.state !== 'claimed' && pairing.state !== 'completed')) {
       return { state: pairing.state, messages: [] }
     }
@@ -171,7 +170,7 @@ export function createMailboxes(parts: Parts): Mailboxes {
     }
   }
 
-  async function lookAsClaimant(party: Party & { readonly kind: 'claimant' }, poll: Poll): Promise<Mailbox> {
+  async function readAsClaimant(party: Party & { readonly kind: 'claimant' }, poll: Poll): Promise<Mailbox> {
     const claim = await ownClaim(store.read, party, poll.claimId)
     const messages = await messagesFrom('agent', claim, poll)
     return { ...fateOf(claim), messages }
@@ -179,7 +178,7 @@ export function createMailboxes(parts: Parts): Mailboxes {
 
   async function messagesFrom(sender: Sender, { id: claimId, pairingId }: StoredClaim, { after, reserve }: Poll) {
     const slice = { pairingId, claimId, sender, after }
-    const { items, bytes } = fitAnswer(await store.read.mailbox.sizes(slice, MAILBOX_MAX_MESSAGES))
+    const { items, bytes } = fitResponse(await store.read.mailbox.sizes(slice, MAILBOX_MAX_MESSAGES))
     const last = items.at(-1)
     if (last === undefined) return []
     await reserve(bytes)
@@ -187,11 +186,11 @@ export function createMailboxes(parts: Parts): Mailboxes {
   }
 }
 
-interface Look extends AnyLook {
+interface MailboxPoll extends PollResult {
   readonly mailbox: Mailbox
 }
 
-/** One agent, or one account at one machine. */
+/** Returns the budget name: one agent, or one account at one machine. */
 function nameOf(party: Party): string {
   return party.kind === 'agent' ? party.pairingId : `${party.pairingId} ${party.by.accountId}`
 }
@@ -201,7 +200,7 @@ function isUsable({ pairing, claim }: PairingView, now: number): boolean {
   return pairing.state === 'claimed' || (pairing.state === 'completed' && pairing.expiresAt > now)
 }
 
-/** The claim that a person names. @throws {ApiError} not-found unless it is hers and on this pairing */
+/** Returns the user's claim. @throws {ApiError} not-found unless it belongs to this user and pairing */
 async function ownClaim(
   read: Repositories,
   party: Party & { readonly kind: 'claimant' },
@@ -212,7 +211,7 @@ async function ownClaim(
   return claim
 }
 
-/** State of a claim as its claimant may know it, without later claims of others. */
+/** Returns a claim's state for its claimant, without revealing later claims by others. */
 function fateOf(claim: StoredClaim): Pick<Mailbox, 'state' | 'claimEnd'> {
   switch (claim.state) {
     case 'open':

@@ -4,34 +4,36 @@ import {
   type NewPairing,
   PIN_TTL_MS,
   type RejectClaim,
-} from '@muster/protocol/wire/pairings.ts'
+} from '@muster/protocol/wire/machines/pairings.ts'
 import { networkOf } from '../address.ts'
-import { ApiError, slowDown } from '../http/api-error.ts'
+import { ApiError, slowDown } from '../http/errors/api-error.ts'
 import type { Parts } from '../parts.ts'
-import { requireRoom } from '../storage-quota.ts'
-import type { StoredMachine } from '../store/machines.ts'
-import type { StoredPairing } from '../store/pairings.ts'
+import { requireDiskSpace } from '../storage-quota.ts'
+import type { StoredMachine } from '../store/machines/machines.ts'
+import type { StoredPairing } from '../store/machines/pairings.ts'
 import type { Repositories } from '../store/repositories.ts'
 import type { Transaction } from '../store/store.ts'
 import { hashToken, issueToken } from '../token.ts'
 import { wireTime } from '../wire-time.ts'
 import { adoptMachine } from './adopt-machine.ts'
+import { evictForNewcomer, slowPairings } from './capacity.ts'
 import { wrongTryBuckets } from './claims.ts'
-import { endClaim, endOverdue, endPairing, MAILBOX_LIFE_MS, move } from './expiry.ts'
-import { drawLetters } from './locator.ts'
-import { makeRoom, slowPairings } from './make-room.ts'
+import { endClaim, endOverdue, endPairing, MAILBOX_TTL_MS, move } from './expiry.ts'
+import { randomLetters } from './locator.ts'
 
-/** Draws until a free locator is found; with 10,000 of 160,000 in use, 20 in a row fail once in 10^24. */
+/** Attempts to find a free locator. With 10,000 of 160,000 in use, all 20 fail once in 10^24. */
 const LOCATOR_DRAWS = 20
 
 /** The agent's side of pairings. */
 export interface Pairings {
   /**
-   * @param machine - that asks with its token: only its owner can claim the PIN
-   * @throws {ApiError} slow-down when too many are live
+   * Issues a PIN.
+   *
+   * @param machine - the paired machine that requests it, if any; only its owner can then claim the PIN
+   * @throws {ApiError} slow-down if too many PINs are live
    */
-  issue(wish: NewPairing, address: string, machine?: StoredMachine): Promise<IssuedPairing>
-  /** Burns the PIN; an ended or completed pairing stays as it is. */
+  issue(input: NewPairing, address: string, machine?: StoredMachine): Promise<IssuedPairing>
+  /** Invalidates the PIN. An ended or completed pairing is left unchanged. */
   burn(pairing: StoredPairing): Promise<void>
   /** @throws {ApiError} claim-ended */
   reject(pairing: StoredPairing, rejection: RejectClaim): Promise<void>
@@ -39,7 +41,7 @@ export interface Pairings {
   complete(pairing: StoredPairing, claimId: string): Promise<CompletedPairing>
 }
 
-/** A pairing with the facts of its machine takes less than this. */
+/** Upper bound for the size of a pairing row. */
 const PAIRING_BYTES = 4096
 
 /** Creates the agent's side of pairings. */
@@ -47,15 +49,15 @@ export function createPairings(parts: Parts): Pairings {
   const { store, clock, ids, random, metrics, rateLimits } = parts
 
   return {
-    async issue(wish, address, machine) {
+    async issue(input, address, machine) {
       const agentToken = issueToken('msa', random)
       const now = clock.now()
       const pairing = {
         id: ids('pair'),
         state: 'waiting' as const,
         agentTokenHash: hashToken(agentToken),
-        agentPublicKey: wish.agentPublicKey,
-        facts: wish.facts,
+        agentPublicKey: input.agentPublicKey,
+        facts: input.facts,
         seenFrom: address,
         network: networkOf(address),
         claimId: null,
@@ -67,8 +69,8 @@ export function createPairings(parts: Parts): Pairings {
       }
       await slowPairings(parts, pairing)
       const locator = await store.write(async (tx) => {
-        await makeRoom(parts, tx, pairing)
-        requireRoom(parts, PAIRING_BYTES)
+        await evictForNewcomer(parts, tx, pairing)
+        requireDiskSpace(parts, PAIRING_BYTES)
         return insertWithLocator(tx, pairing)
       })
       metrics.pairing('issued')
@@ -118,10 +120,10 @@ export function createPairings(parts: Parts): Pairings {
 
   async function insertWithLocator(tx: Repositories, pairing: Omit<StoredPairing, 'locator'>): Promise<string> {
     for (let draw = 0; draw < LOCATOR_DRAWS; draw += 1) {
-      const locator = drawLetters(4, random)
+      const locator = randomLetters(4, random)
       if (await tx.pairings.insert({ ...pairing, locator })) return locator
     }
-    throw slowDown(60_000, 'Too many machines wait to be paired.')
+    throw slowDown(60_000, 'Too many machines are waiting to be paired.')
   }
 
   async function complete(tx: Transaction, stale: StoredPairing, claimId: string): Promise<CompletedPairing> {
@@ -131,12 +133,12 @@ export function createPairings(parts: Parts): Pairings {
     const owner = await tx.accounts.byId(claim.accountId)
     if (owner === undefined) throw new ApiError('claim-ended')
     const { ownedMachineId } = pairing
-    // A machine that has this owner already keeps everything, its token too, so a lost answer does no harm.
+    // A machine that already has this owner keeps its token, so a lost response is harmless.
     const { machineId, ...token } =
       ownedMachineId === null ? await adoptMachine(parts, tx, pairing, owner.id) : { machineId: ownedMachineId }
     if (!isRepeated) {
       await tx.claims.setState(claim.id, 'completed')
-      const expiresAt = clock.now() + MAILBOX_LIFE_MS
+      const expiresAt = clock.now() + MAILBOX_TTL_MS
       await move(tx, pairing, { ...pairing, state: 'completed', locator: null, machineId, expiresAt })
       metrics.pairing('completed')
       await tx.events.append({
@@ -152,7 +154,7 @@ export function createPairings(parts: Parts): Pairings {
   }
 }
 
-/** The pairing as it is in this transaction; its agent was authenticated before. */
+/** Rereads the pairing in this transaction. Its agent has already been authenticated. */
 async function current(tx: Repositories, id: string): Promise<StoredPairing> {
   const pairing = await tx.pairings.byId(id)
   if (pairing === undefined) throw new ApiError('not-signed-in')

@@ -1,22 +1,22 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
-import { ProviderPurpose } from '@muster/protocol/wire/providers.ts'
+import { ProviderPurpose } from '@muster/protocol/wire/accounts/providers.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { Value } from 'typebox/value'
 
-/** Values that tie a request at a provider to the browser that makes it. */
+/** The values that bind an authorization request to the browser that started it. */
 export interface BrowserProof {
   readonly purpose: ProviderPurpose
-  /** Comes back with the reply. */
+  /** Returned in the provider's redirect. */
   readonly state: string
-  /** Comes back inside the ID token. */
+  /** Returned in the ID token. */
   readonly nonce: string
-  /** The provider takes the code of the reply with this value only (PKCE). */
+  /** The PKCE verifier, which is required to redeem the authorization code. */
   readonly verifier: string
 }
 
 /**
- * Makes the proof for a new request. All of it follows from the browser's own token, which nobody else has: so nothing has to
- * be stored, and a reply that was made for another browser is of no use here.
+ * Creates the proof for a new authorization request. It is derived from the browser's secret token, so nothing needs to
+ * be stored, and a redirect meant for another browser is rejected.
  */
 export function proveBrowser(
   browserToken: string,
@@ -28,7 +28,7 @@ export function proveBrowser(
   return proofOf(browserToken, provider, purpose, label)
 }
 
-/** The proof for the request that a reply belongs to; undefined when this browser has not made it. */
+/** Rebuilds the proof from a redirect's `state`; undefined if this browser did not start the request. */
 export function recognizeBrowser(
   browserToken: string | undefined,
   provider: string,

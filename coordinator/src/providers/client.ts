@@ -3,38 +3,38 @@ import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { JWTVerifyGetKey } from 'jose'
 import type { Configuration } from 'openid-client'
-import { ApiError } from '../http/api-error.ts'
+import { ApiError } from '../http/errors/api-error.ts'
 import type { BrowserProof } from './browser-proof.ts'
 import { isLoopback, type ProviderConfig } from './config.ts'
 import { keysOfProvider, readLogoutToken } from './logout-token.ts'
 import { describePerson, type Person } from './person.ts'
 import { readSecret } from './secret.ts'
 
-/** How long the provider may take for one answer. */
+/** Timeout for one request to the provider. */
 const TIMEOUT_SECONDS = 10
-/** The provider is asked for its addresses again after this time: so nobody is sent to one that is down. */
+/** How long discovery results are cached. It is short so that users are not redirected to a provider that is down. */
 const REFRESH_MS = 60_000
-/** A sign-in at the provider that confirms something here is not older than this. */
+/** Maximum age of a provider sign-in that counts as reauthentication. */
 const FRESH_SECONDS = 600
 
-/** Speaks OpenID Connect with one provider: the authorization code flow with PKCE. */
+/** An OpenID Connect client for one provider, using the authorization code flow with PKCE. */
 export interface ProviderClient {
   readonly config: ProviderConfig
   /**
-   * Address at which a person signs in, from where she comes back to `returnUrl`.
+   * Returns the provider's sign-in URL, which redirects back to `returnUrl`.
    *
    * @throws {ApiError} provider-unavailable
    */
   signInUrl(returnUrl: string, proof: BrowserProof): Promise<string>
   /**
-   * Exchanges a reply for what the provider knows of the person.
+   * Redeems the authorization code for the user's claims.
    *
-   * @param reply - the address to which the browser was sent back, with its query
+   * @param reply - the redirect URL, with its query
    * @throws {ApiError} provider-denied, foreign-reply, used-reply, confirmation-needed, provider-unavailable
    */
   identify(reply: URL, proof: BrowserProof): Promise<Person>
   /**
-   * Who has signed out there, by a token that the provider has sent.
+   * Verifies a logout token and returns the user who signed out.
    *
    * @throws {ApiError} foreign-logout, provider-unavailable
    */
@@ -43,7 +43,7 @@ export interface ProviderClient {
 
 type Library = typeof import('openid-client')
 
-/** Creates the client; the library is loaded, and the provider asked, when somebody signs in. */
+/** Creates the client. The library is loaded and discovery runs on first use. */
 export function createProviderClient(
   config: ProviderConfig,
   deps: { readonly clock: Clock; readonly log: Log },
@@ -69,8 +69,8 @@ export function createProviderClient(
       const refusal = explain(library, error, config, proof)
       if (refusal.code === 'provider-unavailable') {
         known = undefined
-        // The error itself may hold the reply, which is a secret until it is used.
-        deps.log.warn({ provider: config.name, reason: reasonOf(error) }, 'an identity provider cannot be used')
+        // Do not log the error itself: it can contain the unused authorization code.
+        deps.log.warn({ provider: config.name, reason: reasonOf(error) }, 'identity provider unavailable')
       }
       throw refusal
     }
@@ -117,7 +117,7 @@ export function createProviderClient(
   }
 }
 
-/** Asks a provider for its addresses. @throws whatever is wrong with it, or with the file of the secret */
+/** Runs OpenID Connect discovery. @throws if the provider or the secret file cannot be used */
 export async function discover(library: Library, config: ProviderConfig): Promise<Configuration> {
   const secret = await readSecret(config.clientSecretFile)
   const authentication =
@@ -128,7 +128,7 @@ export async function discover(library: Library, config: ProviderConfig): Promis
   })
 }
 
-/** What went wrong, for people. */
+/** Converts a library error to a user-facing API error. */
 function explain(
   library: Library,
   error: unknown,
@@ -137,7 +137,7 @@ function explain(
 ): ApiError {
   if (error instanceof ApiError) return error
   if (error instanceof library.AuthorizationResponseError) {
-    return new ApiError('provider-denied', `${title} has answered: ${error.error_description ?? error.error}.`)
+    return new ApiError('provider-denied', `${title} responded: ${error.error_description ?? error.error}.`)
   }
   if (error instanceof library.ResponseBodyError && error.error === 'invalid_grant') return new ApiError('used-reply')
   const code = codeOf(error)
@@ -145,14 +145,14 @@ function explain(
     return new ApiError('foreign-reply')
   }
   if (code === 'OAUTH_JWT_TIMESTAMP_CHECK_FAILED' && purpose === 'confirm') return new ApiError('confirmation-needed')
-  return new ApiError('provider-unavailable', `${title} does not answer as it should.`)
+  return new ApiError('provider-unavailable', `${title} is not responding correctly.`)
 }
 
 function codeOf(error: unknown): unknown {
   return error instanceof Error && 'code' in error ? error.code : undefined
 }
 
-/** Message and code, with those of the cause that `fetch` hides. */
+/** Formats an error's message and code, including the cause that `fetch` wraps. */
 export function reasonOf(error: unknown): string {
   const cause = error instanceof TypeError && error.cause instanceof Error ? `: ${messageOf(error.cause)}` : ''
   const reason =

@@ -1,4 +1,4 @@
-import { ProviderName } from '@muster/protocol/wire/providers.ts'
+import { ProviderName } from '@muster/protocol/wire/accounts/providers.ts'
 import {
   type ConfigOf,
   type FieldDecoder,
@@ -30,11 +30,11 @@ const FIELDS = {
   'operator-groups': { decode: text, default: '' },
 } as const satisfies Fields
 
-/** An OpenID Connect provider with which people sign in. */
+/** The configuration of an OpenID Connect provider. */
 export interface ProviderConfig {
-  /** Of its section: in addresses, and in front of its groups. */
+  /** The section name, used in URLs and as the prefix of the provider's groups. */
   readonly name: string
-  /** On the sign-in page. */
+  /** The label on the sign-in page. */
   readonly title: string
   readonly issuer: string
   readonly clientId: string
@@ -42,21 +42,25 @@ export interface ProviderConfig {
   /** How the secret is sent: in a header, or in the body. */
   readonly clientAuthentication: 'basic' | 'post'
   readonly scopes: string
-  /** Names of claims; that of the groups is undefined when the provider proves none. */
+  /** Claim names. `groups` is undefined if the provider's groups are not used. */
   readonly claims: { readonly login: string; readonly name: string; readonly groups: string | undefined }
-  /** Who gets an account at the first sign-in: everybody, nobody, or members of one of these groups. */
+  /** Who gets an account on first sign-in: everyone, no one, or members of these groups. */
   readonly registration: 'open' | 'closed' | readonly string[]
-  /** Members of one of these groups operate the coordinator. */
+  /** Members of these groups are operators. */
   readonly operatorGroups: readonly string[]
 }
 
-/** Fields of all sections `[provider NAME]` of a file. @throws {ConfigError} invalid - a name that cannot be used */
+/**
+ * Returns the fields of every `[provider NAME]` section in a file.
+ *
+ * @throws {ConfigError} invalid - a name is invalid
+ */
 export function providerFields(content: string, path: string): Fields {
   const names = sectionNames(content, SECTION)
   const wrong = names.find((name) => !Value.Check(ProviderName, name))
   if (wrong !== undefined) {
-    throw new ConfigError('invalid', `${path}: [provider ${wrong}] needs another name`, {
-      hint: 'Use a lower-case letter, then up to 30 letters, digits and dashes.',
+    throw new ConfigError('invalid', `${path}: [provider ${wrong}] has an invalid name`, {
+      hint: 'Use a lowercase letter followed by up to 30 letters, digits and dashes.',
     })
   }
   return Object.fromEntries(names.flatMap((name) => Object.entries(sectionFields(`${SECTION} ${name}`, FIELDS))))
@@ -73,8 +77,8 @@ function toProvider(name: string, file: ConfigOf<typeof FIELDS>): ProviderConfig
   const groups = namesIn(file['registration-groups'])
   const operatorGroups = namesIn(file['operator-groups'])
   if (groups.length + operatorGroups.length > 0 && file['groups-claim'] === '') {
-    throw new ConfigError('invalid', `[provider ${name}] names groups without groups-claim`, {
-      hint: 'Name the claim in which the provider sends the groups of a person.',
+    throw new ConfigError('invalid', `[provider ${name}] lists groups but has no groups-claim`, {
+      hint: 'Set groups-claim to the claim in which the provider sends a user’s groups.',
     })
   }
   return {
@@ -91,17 +95,17 @@ function toProvider(name: string, file: ConfigOf<typeof FIELDS>): ProviderConfig
   }
 }
 
-/** `atlas, cms` */
+/** Splits a comma-separated list, such as `atlas, cms`. */
 function namesIn(value: string): readonly string[] {
   return value.split(',').flatMap((name) => name.trim() || [])
 }
 
-/** Whether a provider is on this very machine, which alone may speak without encryption. */
+/** Whether a URL is plain HTTP on loopback, the only case in which a provider needs no TLS. */
 export function isLoopback(address: string): boolean {
   return /^http:\/\/(localhost|127\.[\d.]+|\[::1\])(:\d+)?(\/|$)/.test(address)
 }
 
 function issuer(value: string): ReturnType<FieldDecoder<string>> {
   const isRight = URL.canParse(value) && (value.startsWith('https://') || isLoopback(value))
-  return isRight ? { value } : { problem: 'must be an https address' }
+  return isRight ? { value } : { problem: 'must be an https URL' }
 }

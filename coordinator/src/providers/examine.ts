@@ -2,12 +2,12 @@ import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Configuration } from 'openid-client'
 import type { CoordinatorConfig } from '../config.ts'
 import type { Finding } from '../operator/doctor.ts'
-import { GROUP_PROOF_MS } from '../store/provider-groups.ts'
+import { GROUP_PROOF_MS } from '../store/accounts/provider-groups.ts'
 import type { Store } from '../store/store.ts'
 import { discover, reasonOf } from './client.ts'
 import type { ProviderConfig } from './config.ts'
 
-/** Looks at each identity provider: whether it answers, accepts this coordinator, and tells the groups of people. */
+/** Checks that each identity provider is reachable, accepts this coordinator, and sends users' groups. */
 export async function examineProviders(
   { providers, publicUrl, listen }: CoordinatorConfig,
   store: Store,
@@ -18,7 +18,7 @@ export async function examineProviders(
   return all.flat()
 }
 
-/** @param origin - scheme, host and port under which people reach this coordinator */
+/** Checks one provider. @param origin - the coordinator's public origin */
 export async function examineProvider(
   provider: ProviderConfig,
   origin: string,
@@ -26,38 +26,38 @@ export async function examineProvider(
   clock: Clock,
 ): Promise<readonly Finding[]> {
   const findings = await Promise.all([
-    examineAnswers(provider, `${origin}/signin/with/${provider.name}`),
+    examineConnection(provider, `${origin}/signin/with/${provider.name}`),
     examineGroups(provider, store, clock),
   ])
   return findings.filter((finding) => finding !== undefined)
 }
 
-async function examineAnswers(provider: ProviderConfig, returnUrl: string): Promise<Finding> {
+async function examineConnection(provider: ProviderConfig, returnUrl: string): Promise<Finding> {
   const check = checkOf(provider)
   const library = await import('openid-client')
   let connection: Configuration
   try {
     connection = await discover(library, provider)
   } catch (error) {
-    const fix = `Check issuer and client-secret-file of [provider ${provider.name}], and that this machine reaches ${provider.issuer}.`
+    const fix = `Check issuer and client-secret-file in [provider ${provider.name}], and that this machine can reach ${provider.issuer}.`
     return { check, severity: 'error', detail: reasonOf(error), fix }
   }
-  // A code that never was: what the provider says first is whether it knows who asks.
+  // Redeem a fake code: the provider checks the client's credentials before the code.
   const parameters = { code: 'muster-doctor', redirect_uri: returnUrl }
-  const answer = await library.genericGrantRequest(connection, 'authorization_code', parameters).then(
+  const response = await library.genericGrantRequest(connection, 'authorization_code', parameters).then(
     () => undefined,
     (error: unknown) => error,
   )
-  if (answer instanceof library.ResponseBodyError && answer.error === 'invalid_grant') {
-    return { check, severity: 'ok', detail: `${provider.issuer} answers, and sends people back to ${returnUrl}` }
+  if (response instanceof library.ResponseBodyError && response.error === 'invalid_grant') {
+    return { check, severity: 'ok', detail: `${provider.issuer} is reachable; the redirect URL is ${returnUrl}` }
   }
-  const fix = `Check client-id, client-authentication and the secret of [provider ${provider.name}].`
-  const isStranger = answer instanceof library.WWWAuthenticateChallengeError
-  const reason = isStranger ? 'it knows no such client, or another secret' : reasonOf(answer)
-  return { check, severity: 'error', detail: `it does not accept this coordinator: ${reason}`, fix }
+  const fix = `Check client-id, client-authentication and the secret in [provider ${provider.name}].`
+  const isStranger = response instanceof library.WWWAuthenticateChallengeError
+  const reason = isStranger ? 'unknown client or wrong secret' : reasonOf(response)
+  return { check, severity: 'error', detail: `the provider rejects this coordinator: ${reason}`, fix }
 }
 
-/** People whose groups end soon, since the provider did not tell them at their last sign-in. */
+/** Warns about users whose groups will expire because the provider omitted them at their last sign-in. */
 async function examineGroups(provider: ProviderConfig, store: Store, clock: Clock): Promise<Finding | undefined> {
   const { groups } = provider.claims
   if (groups === undefined || (await store.migrations()).pending.length > 0) return undefined
@@ -66,8 +66,8 @@ async function examineGroups(provider: ProviderConfig, store: Store, clock: Cloc
   return {
     check: checkOf(provider),
     severity: 'warning',
-    detail: `the claim ${groups} was missing at the last sign-in of ${count} people; their groups end after 7 days`,
-    fix: 'Let the provider send it in the ID token or at its userinfo address, as an empty list when there are none.',
+    detail: `the claim ${groups} was missing at the last sign-in of ${count} users; their groups expire after 7 days`,
+    fix: 'Configure the provider to send it in the ID token or userinfo response, as an empty list if there are no groups.',
   }
 }
 

@@ -1,18 +1,18 @@
 import type { Random } from '@muster/runtime/time/random.ts'
-import { drawLetters } from '../pairing/locator.ts'
+import { randomLetters } from '../pairing/locator.ts'
 
-/** Longest name for signing in. */
+/** Maximum length of a login. */
 const MAX_CHARS = 40
-/** Above it a number would be searched for too long. */
+/** Highest numeric suffix to try before switching to random letters. */
 const HIGHEST_NUMBER = 9
 
 /**
- * Makes a name for signing in of what a provider calls a person: `Zoë.Miller@example.org` becomes `zoe.miller`.
+ * Derives a login from a provider's user name: `Zoë.Miller@example.org` becomes `zoe.miller`.
  *
- * @returns `user` when nothing is left of it
+ * @returns `user` if too little remains
  */
-export function toLogin(wish = ''): string {
-  const plain = wish
+export function toLogin(preferred = ''): string {
+  const plain = preferred
     .replace(/@.*$/s, '')
     .normalize('NFKD')
     .toLowerCase()
@@ -24,10 +24,10 @@ export function toLogin(wish = ''): string {
   return plain.length < 2 ? 'user' : plain
 }
 
-/** The wished name, then others like it: `alice`, `alice-2` … `alice-9`, `alice-kxwzbc`. */
+/** Yields the preferred login, then alternatives: `alice`, `alice-2` … `alice-9`, `alice-kxwzbc`. */
 export function* similarLogins(login: string, random: Random): Generator<string, never> {
   const add = (ending: string) => `${login.slice(0, MAX_CHARS - ending.length - 1)}-${ending}`
   yield login
   for (let number = 2; number <= HIGHEST_NUMBER; number += 1) yield add(String(number))
-  for (;;) yield add(drawLetters(6, random).toLowerCase())
+  for (;;) yield add(randomLetters(6, random).toLowerCase())
 }

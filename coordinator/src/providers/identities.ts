@@ -1,13 +1,13 @@
-import type { IdentityList } from '@muster/protocol/wire/providers.ts'
+import type { IdentityList } from '@muster/protocol/wire/accounts/providers.ts'
 import { isConfirmed } from '../accounts/sessions.ts'
-import { ApiError, notFound } from '../http/api-error.ts'
-import type { AccountPrincipal } from '../http/principal.ts'
+import type { AccountPrincipal } from '../http/auth/principal.ts'
+import { ApiError, notFound } from '../http/errors/api-error.ts'
 import type { Parts } from '../parts.ts'
-import { GROUP_PROOF_MS } from '../store/provider-groups.ts'
+import { GROUP_PROOF_MS } from '../store/accounts/provider-groups.ts'
 import type { Transaction } from '../store/store.ts'
 import { wireTime } from '../wire-time.ts'
 
-/** The ways in which one can sign in to the account that asks. */
+/** Lists the caller's sign-in methods. */
 export async function listIdentities(parts: Parts, by: AccountPrincipal): Promise<IdentityList> {
   const { identities, sessions, providerGroups } = parts.store.read
   const groups = await providerGroups.of(by.accountId, parts.clock.now() - GROUP_PROOF_MS)
@@ -30,9 +30,9 @@ export async function listIdentities(parts: Parts, by: AccountPrincipal): Promis
 }
 
 /**
- * Removes a way to sign in, with the groups that it has proven.
+ * Unlinks an identity and removes its provider groups.
  *
- * @throws {ApiError} not-found; last-identity - nobody could sign in any more
+ * @throws {ApiError} not-found; last-identity - it is the only sign-in method
  */
 export async function removeIdentity(
   { clock, providers }: Parts,

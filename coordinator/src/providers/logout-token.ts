@@ -1,10 +1,10 @@
 import { MAX_CLOCK_SKEW_MS } from '@muster/mesh/trust/membership.ts'
 import { createRemoteJWKSet, errors, type JWTVerifyGetKey, jwtVerify } from 'jose'
-import { ApiError } from '../http/api-error.ts'
+import { ApiError } from '../http/errors/api-error.ts'
 
-/** Event by which a provider says that a person has signed out there. @see OpenID Connect Back-Channel Logout 1.0, 2.4 */
+/** The event type in a logout token. @see OpenID Connect Back-Channel Logout 1.0, 2.4 */
 const LOGOUT_EVENT = 'http://schemas.openid.net/event/backchannel-logout'
-/** An older one may have been caught on its way. */
+/** Maximum age of a logout token, which limits replay. */
 const MAX_AGE_SECONDS = 600
 const TIMEOUT_MS = 10_000
 
@@ -19,7 +19,7 @@ const FAULTS_OF_TOKENS: readonly string[] = [
   errors.JWKSNoMatchingKey.code,
 ]
 
-/** Who may have signed a logout token, and for whom. */
+/** The expected issuer, audience and keys of a logout token. */
 export interface LogoutTerms {
   readonly issuer: string
   readonly clientId: string
@@ -28,15 +28,15 @@ export interface LogoutTerms {
   readonly now: number
 }
 
-/** The keys with which a provider signs; they are read when a token comes, and kept for some minutes. */
+/** Returns a provider's signing keys, which are fetched on demand and cached for a few minutes. */
 export function keysOfProvider(address: string): JWTVerifyGetKey {
   return createRemoteJWKSet(new URL(address), { timeoutDuration: TIMEOUT_MS })
 }
 
 /**
- * The person who has signed out, by her subject.
+ * Verifies a logout token and returns its subject.
  *
- * @throws {ApiError} foreign-logout - of another provider or client, too old, or no logout token at all
+ * @throws {ApiError} foreign-logout - wrong provider or client, too old, or not a logout token
  */
 export async function readLogoutToken(token: string, { issuer, clientId, keys, now }: LogoutTerms): Promise<string> {
   const terms = {
@@ -50,10 +50,10 @@ export async function readLogoutToken(token: string, { issuer, clientId, keys, n
     const { payload } = await jwtVerify(token, keys, terms)
     const { sub, nonce, events } = payload
     const isLogout = typeof events === 'object' && events !== null && LOGOUT_EVENT in events
-    // With a nonce it is an ID token, which a browser may have had.
+    // A token with a nonce is an ID token, which a browser could have obtained.
     if (isLogout && nonce === undefined && typeof sub === 'string') return sub
   } catch (error) {
-    // Anything else is a fault of the provider, such as keys that cannot be read.
+    // Any other error is the provider's, such as keys that cannot be fetched.
     if (!(error instanceof errors.JOSEError && FAULTS_OF_TOKENS.includes(error.code))) throw error
   }
   throw new ApiError('foreign-logout')

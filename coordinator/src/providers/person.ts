@@ -1,28 +1,28 @@
 import type { ProviderConfig } from './config.ts'
 
-/** Longest names that are kept; providers send anything. */
+/** Maximum stored length of a name; providers enforce no limit. */
 const MAX_CHARS = 200
-/** Groups of one person that are read; `keptGroups` says which of them are kept. */
-const MOST_GROUPS = 100_000
+/** Maximum groups read per user. `groupsToStore` selects which are stored. */
+const MAX_GROUPS = 100_000
 
-/** Statements of a provider about a person, by name. */
+/** A provider's claims about a user. */
 export type Claims = Readonly<Record<string, unknown>>
 
-/** A person as her provider describes her. Only issuer and subject say who she is. */
+/** A user as described by a provider. Only issuer and subject identify the user. */
 export interface Person {
   readonly issuer: string
   readonly subject: string
-  /** Her name for signing in there; not checked, perhaps somebody else's here. */
+  /** The user name at the provider. It is unverified, and may belong to someone else here. */
   readonly login: string | undefined
-  /** For people to read, perhaps empty. */
+  /** The display name; may be empty. */
   readonly name: string
-  /** Undefined when the provider does not say: that is not the same as none. */
+  /** Undefined if the provider omitted the claim, which differs from an empty list. */
   readonly groups: readonly string[] | undefined
-  /** Whether there were groups that are no text, or more than are read. */
+  /** Whether some groups were ignored because they were invalid or too many. */
   readonly hasStrangeGroups: boolean
 }
 
-/** Reads what a provider says of a person: in the ID token, and at its userinfo address, which tells more. */
+/** Reads a user from the ID token and the userinfo response, which takes precedence. */
 export function describePerson(config: ProviderConfig, token: Claims, userinfo: Claims): Person {
   const claims = { ...token, ...userinfo }
   const login = claims[config.claims.login]
@@ -37,7 +37,7 @@ export function describePerson(config: ProviderConfig, token: Claims, userinfo: 
   }
 }
 
-/** One text or a list of texts. Keycloak may write groups as paths, with a slash in front. */
+/** Reads a string or a list of strings. Keycloak can send groups as paths with a leading slash. */
 function readGroups(claim: unknown): Pick<Person, 'groups' | 'hasStrangeGroups'> {
   if (claim === undefined || claim === null) return { groups: undefined, hasStrangeGroups: false }
   const list: readonly unknown[] = Array.isArray(claim) ? claim : [claim]
@@ -45,7 +45,7 @@ function readGroups(claim: unknown): Pick<Person, 'groups' | 'hasStrangeGroups'>
     .filter((group) => typeof group === 'string')
     .map((group) => group.replace(/^\//, ''))
     .filter((group) => group !== '' && group.length <= MAX_CHARS)
-  const hasStrangeGroups = names.length < list.length || names.length > MOST_GROUPS
+  const hasStrangeGroups = names.length < list.length || names.length > MAX_GROUPS
   const isNonsense = names.length === 0 && hasStrangeGroups
-  return { groups: isNonsense ? undefined : names.slice(0, MOST_GROUPS), hasStrangeGroups }
+  return { groups: isNonsense ? undefined : names.slice(0, MAX_GROUPS), hasStrangeGroups }
 }

@@ -1,21 +1,21 @@
-import { ApiError } from '../http/api-error.ts'
+import { ApiError } from '../http/errors/api-error.ts'
 import type { Parts } from '../parts.ts'
-import type { StoredAccount } from '../store/accounts.ts'
+import type { StoredAccount } from '../store/accounts/accounts.ts'
 import type { Transaction } from '../store/store.ts'
 import type { ProviderConfig } from './config.ts'
 import { similarLogins, toLogin } from './free-login.ts'
 import type { Person } from './person.ts'
 
-/** A new account for a person of a provider. */
+/** A new account for a provider's user. */
 export interface Registered {
   readonly account: StoredAccount
-  /** The name that she would have got, had nobody else had it. */
+  /** The preferred login, if it was already taken. */
   readonly takenLogin: string | undefined
 }
 
 /**
- * Makes an account for a person who has none, with its event. A name or mail like that of an account says nothing about whose
- * it is: she gets a free name, and nobody's account is touched.
+ * Creates an account for a new user and records the event. A matching name or email address never links to an existing
+ * account; the user gets a free login instead.
  *
  * @throws {ApiError} registration-closed
  */
@@ -26,10 +26,10 @@ export async function register(
   person: Person,
 ): Promise<Registered> {
   requireWelcome(config, person)
-  const wish = toLogin(person.login)
+  const preferred = toLogin(person.login)
   const createdAt = clock.now()
   const id = ids('acc')
-  const logins = similarLogins(wish, random)
+  const logins = similarLogins(preferred, random)
   let login = logins.next().value
   while (!(await tx.accounts.insert({ id, login, createdAt }))) login = logins.next().value
   await tx.events.append({
@@ -40,16 +40,16 @@ export async function register(
     actor: id,
     data: { login, provider: config.name },
   })
-  return { account: { id, login, createdAt }, takenLogin: login === wish ? undefined : wish }
+  return { account: { id, login, createdAt }, takenLogin: login === preferred ? undefined : preferred }
 }
 
-/** Whether people like her get an account by themselves. */
+/** Requires that the provider's settings allow this user to register. */
 function requireWelcome({ registration, title }: ProviderConfig, { groups = [] }: Person): void {
   if (registration === 'open') return
   const isMember = registration !== 'closed' && groups.some((group) => registration.includes(group))
   if (isMember) return
-  const whom = registration === 'closed' ? 'Nobody' : `Only members of ${registration.join(' or ')}`
-  throw new ApiError('registration-closed', `${whom} of ${title} can create an account here.`, {
-    hint: `If you have an account already, sign in to it as usual and link ${title} in its settings. Otherwise ask the operator.`,
+  const whom = registration === 'closed' ? 'No one' : `Only members of ${registration.join(' or ')}`
+  throw new ApiError('registration-closed', `${whom} from ${title} can create an account here.`, {
+    hint: `If you already have an account, sign in as usual and link ${title} in its settings. Otherwise, contact the operator.`,
   })
 }

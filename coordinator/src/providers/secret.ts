@@ -5,8 +5,8 @@ import { systemCode } from '@muster/runtime/files/system-error.ts'
 const MAX_BYTES = 4096
 
 /**
- * The client secret in a file that only this user may read; access of others is taken away. It is read anew for each
- * discovery, so a new one needs no restart.
+ * Reads the client secret, and restricts the file to its owner. It is reread for each discovery, so rotating it needs
+ * no restart.
  *
  * @throws {ConfigError} unreadable, missing
  */
@@ -18,10 +18,10 @@ export async function readSecret(path: string): Promise<string> {
     const reason = cause instanceof PrivateFileError ? cause.message : (systemCode(cause) ?? 'error')
     throw new ConfigError('unreadable', `${path} cannot be read: ${reason}`, {
       cause,
-      hint: 'The file has to belong to the user of the coordinator.',
+      hint: 'The file must be owned by the user that runs the coordinator.',
     })
   }
-  throw new ConfigError('missing', `${path} has no client secret`, {
-    hint: 'Write the secret of the provider into it.',
+  throw new ConfigError('missing', `${path} contains no client secret`, {
+    hint: 'Write the provider’s client secret to this file.',
   })
 }

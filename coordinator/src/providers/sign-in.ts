@@ -1,46 +1,46 @@
-import type { ProviderPurpose } from '@muster/protocol/wire/providers.ts'
-import type { Visitor } from '../accounts/familiar-places.ts'
+import type { ProviderPurpose } from '@muster/protocol/wire/accounts/providers.ts'
+import type { Visitor } from '../accounts/known-locations.ts'
 import { requireConfirmed, type StartedSession, startSession } from '../accounts/sessions.ts'
 import { networkOf } from '../address.ts'
 import { followProvider } from '../administration/operators.ts'
 import { groupsOf } from '../fairness/groups.ts'
-import { ApiError } from '../http/api-error.ts'
-import type { AccountPrincipal } from '../http/principal.ts'
+import type { AccountPrincipal } from '../http/auth/principal.ts'
+import { ApiError } from '../http/errors/api-error.ts'
 import type { Parts } from '../parts.ts'
 import type { Transaction } from '../store/store.ts'
 import { proveBrowser, recognizeBrowser } from './browser-proof.ts'
 import type { ProviderClient } from './client.ts'
 import type { ProviderConfig } from './config.ts'
-import { keptGroups } from './kept-groups.ts'
 import type { Person } from './person.ts'
 import { register } from './register.ts'
+import { groupsToStore } from './stored-groups.ts'
 
-/** What a reply of a provider has brought. */
+/** The outcome of a provider's redirect. */
 export interface Accepted {
   readonly purpose: ProviderPurpose
   readonly principal: AccountPrincipal
-  /** Token of the session that has begun, when it was to sign in. */
+  /** The new session's token, if the purpose was to sign in. */
   readonly token?: string
   /** See `Registered`. */
   readonly takenLogin?: string | undefined
 }
 
-/** Signing in at identity providers, in two steps: to the provider, and back with its reply. */
+/** Single sign-on in two steps: redirect to the provider, then handle its redirect back. */
 export interface ProviderSignIn {
   /**
-   * Begins.
+   * Starts a sign-in.
    *
-   * @param browserToken - of the browser, which the reply has to come back to
-   * @returns the address at the provider
+   * @param browserToken - identifies the browser that must receive the redirect
+   * @returns the provider's sign-in URL
    * @throws {ApiError} unknown-provider, provider-unavailable
    */
   begin(provider: string, purpose: ProviderPurpose, browserToken: string): Promise<string>
   /**
-   * Takes the reply: signs in, links the person to the account that asks, or confirms that it is still its owner.
+   * Handles the redirect: signs in, links the identity to the current account, or reauthenticates the session.
    *
-   * @param findOwner - finds out who is signed in; @throws {ApiError} not-signed-in
-   * @throws {ApiError} unknown-provider, foreign-reply, used-reply, provider-denied, provider-unavailable, registration-closed,
-   * identity-taken, other-identity, confirmation-needed
+   * @param findOwner - returns the signed-in user, or throws {ApiError} not-signed-in
+   * @throws {ApiError} unknown-provider, foreign-reply, used-reply, provider-denied, provider-unavailable,
+   * registration-closed, identity-taken, other-identity, confirmation-needed
    */
   accept(
     provider: string,
@@ -50,7 +50,7 @@ export interface ProviderSignIn {
   ): Promise<Accepted>
 }
 
-/** Creates signing in at the providers of the configuration. */
+/** Creates single sign-on for the configured providers. */
 export function createProviderSignIn(parts: Parts): ProviderSignIn {
   const { store, random, log } = parts
   const strange = new Set<string>()
@@ -61,7 +61,7 @@ export function createProviderSignIn(parts: Parts): ProviderSignIn {
     return client
   }
 
-  /** Registered at the provider; the page there gives the reply to `accept`. */
+  /** The redirect URL registered at the provider. The page at that URL passes the result to `accept`. */
   const returnUrl = (name: string) => `${parts.publicUrl()}/signin/with/${name}`
 
   function warnOfGroups({ name, claims }: ProviderConfig, { hasStrangeGroups }: Person): void {
@@ -69,7 +69,7 @@ export function createProviderSignIn(parts: Parts): ProviderSignIn {
     strange.add(name)
     log.warn(
       { provider: name, claim: claims.groups },
-      'groups of an identity provider are ignored: no text, or too many',
+      'ignoring groups from an identity provider: not strings, or too many',
     )
   }
 
@@ -166,7 +166,10 @@ async function insertIdentity(parts: Parts, tx: Transaction, person: Person, acc
   return id
 }
 
-/** Notes what a sign-in proves. Groups that the provider does not tell stay until they lapse. */
+/**
+ * Stores the name, groups and time of a sign-in. If the provider omits the groups, the stored ones remain until they
+ * expire.
+ */
 async function note(
   { clock }: Parts,
   tx: Transaction,
@@ -178,7 +181,7 @@ async function note(
   const isSilent = config.claims.groups !== undefined && groups === undefined
   await tx.identities.note(issuer, subject, name, isSilent ? now : null)
   if (groups !== undefined) {
-    await tx.providerGroups.replace(accountId, config.name, await keptGroups(tx, config, groups), now)
+    await tx.providerGroups.replace(accountId, config.name, await groupsToStore(tx, config, groups), now)
     const isNamed = groups.some((group) => config.operatorGroups.includes(group))
     if (config.operatorGroups.length > 0) await followProvider(tx, accountId, isNamed, now)
   }

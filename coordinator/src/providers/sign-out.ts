@@ -1,15 +1,15 @@
 import { noteSessionEnd } from '../accounts/sessions.ts'
 import { networkOf } from '../address.ts'
 import { groupsOf } from '../fairness/groups.ts'
-import { ApiError } from '../http/api-error.ts'
+import { ApiError } from '../http/errors/api-error.ts'
 import type { Parts } from '../parts.ts'
 
-/** Sessions whose end is told one by one. */
-const MOST_TOLD = 200
+/** Maximum session-ended events per logout. */
+const MAX_SESSION_EVENTS = 200
 
 /**
- * Ends all sessions of a person who has signed out at an identity provider. A provider may name one session and mean all, so
- * its name for the session does not count. Tokens stay: they are for programs.
+ * Ends all sessions of a user who signed out at an identity provider. The provider's session id is ignored, because
+ * some send one id but mean all sessions. API tokens stay valid.
  *
  * @throws {ApiError} unknown-provider, foreign-logout, provider-unavailable, too-many-requests
  */
@@ -22,7 +22,7 @@ export async function signOutByProvider(parts: Parts, provider: string, token: s
   await parts.store.write(async (tx) => {
     const accountId = await tx.identities.accountOf(issuer, subject)
     if (accountId === undefined) return
-    const sessions = await tx.sessions.list(accountId, parts.clock.now(), { limit: MOST_TOLD })
+    const sessions = await tx.sessions.list(accountId, parts.clock.now(), { limit: MAX_SESSION_EVENTS })
     await tx.sessions.removeOfAccount(accountId)
     for (const { id } of sessions) await noteSessionEnd(parts, tx, accountId, id)
   })

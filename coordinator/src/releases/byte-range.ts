@@ -1,14 +1,14 @@
-/** What is asked of a file: all of it, one piece (`end` inclusive), or something that it does not have. */
-export type WantedBytes =
+/** The requested part of a file: all of it, one range (`end` inclusive), or an unsatisfiable range. */
+export type ByteRange =
   | { readonly kind: 'whole' }
   | { readonly kind: 'piece'; readonly start: number; readonly end: number }
   | { readonly kind: 'beyond' }
 
 /**
- * Reads a `Range` header (RFC 9110, 14.2). Several ranges, other units and nonsense count as not written, which the
+ * Parses a `Range` header (RFC 9110, 14.2). Multiple ranges, other units and malformed values are ignored, as the
  * standard allows.
  */
-export function decodeRange(header: string | undefined, sizeBytes: number): WantedBytes {
+export function decodeRange(header: string | undefined, sizeBytes: number): ByteRange {
   const [, first, last] = /^bytes=(\d{0,15})-(\d{0,15})$/.exec((header ?? '').trim()) ?? []
   if (first === undefined || last === undefined || (first === '' && last === '')) return { kind: 'whole' }
   if (first === '') {

@@ -1,50 +1,50 @@
 import type { Clock } from '@muster/runtime/time/clock.ts'
-import { createFairPlaces } from '../fairness/fair-places.ts'
+import { createFairSlots } from '../fairness/fair-slots.ts'
 import { groupsOf } from '../fairness/groups.ts'
-import { createPace } from '../fairness/pace.ts'
-import { ApiError } from '../http/api-error.ts'
+import { createRateMeter } from '../fairness/rate-meter.ts'
+import { ApiError } from '../http/errors/api-error.ts'
 
-/** Asked to wait between 5 and 15 seconds: machines that boot together shall not come back together. */
+/** Retry-After is 5 to 15 seconds, so that machines that boot together do not retry together. */
 const RETRY_SECONDS = { least: 5, spread: 11 }
-/** A download slower than this, in bytes a second, gives way to any other when all places are taken. */
-const LEAST_PACE = 32_768
+/** A download slower than this can be evicted by any other when all slots are in use. */
+const MIN_BYTES_PER_SECOND = 32_768
 
-/** One download that wants a place. */
+/** A download that needs a slot. */
 export interface Download {
   readonly address: string
   /** Bytes read for it so far. */
   readonly bytesRead: () => number
-  /** Breaks it off; the rest can be asked for with Range. */
+  /** Aborts it. The client can resume with Range. */
   readonly breakOff: () => void
 }
 
-/** Places for downloads; a boot storm takes these, and the API keeps the rest of the process. */
+/** Limits concurrent downloads, so that a boot storm cannot starve the API. */
 export interface Downloads {
   /**
-   * Takes a place; when all are taken, that of the slowest download, or one of a network or host that has more.
+   * Acquires a slot. If none is free, it evicts a stalled download or one from a busier network or host.
    *
-   * @returns gives it back; further calls do nothing
-   * @throws {ApiError} too-many-downloads when nobody has to give way
+   * @returns an idempotent function that releases the slot
+   * @throws {ApiError} too-many-downloads if no download can be evicted
    */
   take(download: Download): () => void
 }
 
-/** What happens beside counting. */
+/** The dependencies of the download limiter. */
 export interface DownloadsDeps {
   readonly clock: Clock
   readonly limit: number
-  /** 32 bits of chance. */
+  /** Returns 32 random bits. */
   readonly draw: () => number
   readonly onChange: (change: 1 | -1) => void
 }
 
-/** Creates the places. */
+/** Creates the download limiter. */
 export function createDownloads({ clock, limit, draw, onChange }: DownloadsDeps): Downloads {
-  const places = createFairPlaces({ capacity: limit, leastPace: LEAST_PACE })
+  const slots = createFairSlots({ capacity: limit, minRate: MIN_BYTES_PER_SECOND })
   return {
     take({ address, bytesRead, breakOff }) {
-      const pace = createPace(clock, bytesRead)
-      const leave = places.take({ groups: groupsOf(address, false), pace, giveWay: breakOff })
+      const rate = createRateMeter(clock, bytesRead)
+      const leave = slots.take({ groups: groupsOf(address, false), rate, evict: breakOff })
       if (leave === undefined) {
         const seconds = RETRY_SECONDS.least + (draw() % RETRY_SECONDS.spread)
         throw new ApiError('too-many-downloads', undefined, { headers: { 'retry-after': String(seconds) } })

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
-import type { ReleaseFile } from '@muster/protocol/wire/release-manifest.ts'
+import type { ReleaseFile } from '@muster/protocol/wire/releases/release-manifest.ts'
 import type { ReleaseConfig } from '../config.ts'
 import type { Finding } from '../operator/doctor.ts'
 import { openReleases } from './open-releases.ts'
@@ -9,7 +9,7 @@ import type { Channel, ReleaseFolder } from './release-folder.ts'
 const check = 'releases'
 const fix = 'Publish the release again: see docs/guides/bootstrap.md.'
 
-/** Whether machines can fetch what the channels promise; reads every file once. */
+/** Checks that every file listed by a channel exists and matches its checksum. */
 export async function examineReleases(config: ReleaseConfig | undefined): Promise<readonly Finding[]> {
   if (config === undefined) return [{ check, severity: 'ok', detail: 'off' }]
   try {
@@ -22,7 +22,7 @@ export async function examineReleases(config: ReleaseConfig | undefined): Promis
     for (const channel of channels) findings.push(await examineChannel(folder, channel))
     return findings
   } catch (error) {
-    return [{ check, severity: 'error', detail: messageOf(error), fix: 'Correct dist-dir and release-keys.' }]
+    return [{ check, severity: 'error', detail: messageOf(error), fix: 'Check dist-dir and release-keys.' }]
   }
 }
 
@@ -46,8 +46,8 @@ async function examineFile(folder: ReleaseFolder, { sha256, bytes }: ReleaseFile
     if (file === undefined) return 'is not in the folder'
     const hash = createHash('sha256')
     for await (const chunk of file.handle.createReadStream()) hash.update(chunk)
-    if (file.sizeBytes !== bytes) return `has ${file.sizeBytes} bytes and not ${bytes}`
-    return hash.digest('hex') === sha256 ? undefined : 'has another content'
+    if (file.sizeBytes !== bytes) return `has ${file.sizeBytes} bytes, expected ${bytes}`
+    return hash.digest('hex') === sha256 ? undefined : 'does not match its checksum'
   } catch (error) {
     return `cannot be read: ${messageOf(error)}`
   }

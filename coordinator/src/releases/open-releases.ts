@@ -6,9 +6,9 @@ import type { ReleaseConfig } from '../config.ts'
 import { createReleaseFolder, type ReleaseFolder } from './release-folder.ts'
 
 /**
- * The folder of releases as it is configured. The folder itself may come later.
+ * Opens the configured release folder, which does not need to exist yet.
  *
- * @throws {ConfigError} unreadable, invalid - the file of the keys
+ * @throws {ConfigError} unreadable, invalid - the keys file
  */
 export async function openReleases({ folder, keysFile }: ReleaseConfig): Promise<ReleaseFolder> {
   return createReleaseFolder(folder, keysFile === undefined ? [] : await readKeys(keysFile))
@@ -21,7 +21,7 @@ async function readKeys(file: string): Promise<readonly ReleaseKey[]> {
     const isRead = !(cause instanceof Error && 'syscall' in cause)
     throw new ConfigError(isRead ? 'invalid' : 'unreadable', messageOf(cause), {
       cause,
-      hint: 'release-keys names a file with one public key on each line, as "npm run release -- keygen" prints it.',
+      hint: 'release-keys must be a file with one public key per line, as printed by "npm run release -- keygen".',
     })
   }
 }

@@ -10,40 +10,40 @@ import {
   isChannelName,
   MAX_CHANNEL_CHARS,
   type Release,
-} from '@muster/protocol/wire/release-manifest.ts'
+} from '@muster/protocol/wire/releases/release-manifest.ts'
 import { type OpenedFile, openRegular } from '@muster/runtime/files/read-file.ts'
 
-/** Channels that are looked at; a folder with more is not one of releases. */
+/** Maximum channels read from the folder. */
 const MAX_CHANNELS = 32
 
-/** A channel as it is now. */
+/** The current state of a release channel. */
 export type Channel =
   | {
       readonly state: 'usable'
       readonly name: string
       readonly release: Release
-      /** Keys for machines to pin: the configured ones, else the one that has signed. */
+      /** The keys for machines to pin: the configured ones, or else the signer's. */
       readonly keys: readonly ReleaseKey[]
       /** The signed text, as it is served. */
       readonly text: string
     }
   | { readonly state: 'broken'; readonly name: string; readonly detail: string }
 
-/** A folder of releases that the operator has named; read anew each time, so that nothing has to be told of changes. */
+/** The release folder. It is reread on every call, so changes need no restart. */
 export interface ReleaseFolder {
   readonly path: string
   /** All channels by name, broken ones too. Empty when the folder cannot be read. */
   channels(): Promise<readonly Channel[]>
-  /** Undefined when there is none of this name. */
+  /** Returns undefined if there is no such channel. */
   channel(name: string): Promise<Channel | undefined>
-  /** The file with this sum, opened; undefined when there is none. The caller closes it. */
+  /** Opens the file with this checksum; undefined if there is none. The caller must close it. */
   open(sha256: string): Promise<OpenedFile | undefined>
 }
 
 /**
  * Reads the folder that `npm run release -- publish` writes.
  *
- * @param keys - whose releases are believed; empty: of whoever signed, since the operator has put it there
+ * @param keys - the trusted release keys; if empty, any signer is trusted, because the operator controls the folder
  */
 export function createReleaseFolder(path: string, keys: readonly ReleaseKey[]): ReleaseFolder {
   async function channel(name: string): Promise<Channel | undefined> {
@@ -87,7 +87,7 @@ async function decode(name: string, text: string, pinned: readonly ReleaseKey[])
   }
 }
 
-/** The key that the text names itself; none when it is no channel. */
+/** Returns the key named in the JWS header; empty if the text is not a channel. */
 function signerOf(text: string): readonly ReleaseKey[] {
   try {
     const header: unknown = JSON.parse(Buffer.from(text.trim().split('.')[0] ?? '', 'base64url').toString())
@@ -95,7 +95,7 @@ function signerOf(text: string): readonly ReleaseKey[] {
     const key: unknown = isRelease ? Reflect.get(header, 'kid') : undefined
     return typeof key === 'string' && isReleaseKey(key) ? [key] : []
   } catch {
-    // No JSON: the reader of the channel says what it is not.
+    // Not JSON: `openChannel` reports the error.
     return []
   }
 }
@@ -104,7 +104,7 @@ async function readRegular(file: string, maxBytes: number): Promise<string | und
   const opened = await openRegular(file)
   if (opened === undefined) return undefined
   try {
-    if (opened.sizeBytes > maxBytes) throw new Error(`the file has ${opened.sizeBytes} bytes; ${maxBytes} are read`)
+    if (opened.sizeBytes > maxBytes) throw new Error(`the file has ${opened.sizeBytes} bytes; the limit is ${maxBytes}`)
     return await opened.handle.readFile('latin1')
   } finally {
     await opened.handle.close()

@@ -8,66 +8,63 @@ import {
   NewContext,
   NewContextVersion,
   VersionNumber,
-} from '@muster/protocol/wire/contexts.ts'
+} from '@muster/protocol/wire/contexts/contexts.ts'
 import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
-import { accessOf, decideAccess, type Wanted } from '../access.ts'
-import { changeContext, createContext, deleteContext, publishVersion } from '../contexts/change.ts'
+import { accessOf, decideAccess, type Permission } from '../access.ts'
+import { changeContext, createContext, deleteContext, saveVersion } from '../contexts/change.ts'
 import { presentContexts, presentOne, presentVersion } from '../contexts/present.ts'
-import { notFound } from '../http/api-error.ts'
+import { accountOf } from '../http/auth/guard.ts'
+import { notFound } from '../http/errors/api-error.ts'
 import { etagOf, requireMatch } from '../http/etag.ts'
-import { accountOf } from '../http/guard.ts'
-import { createOnceByKey } from '../http/idempotency.ts'
-import { NO_NUL } from '../http/json-body.ts'
-import { answer, needsAccount, noContent, problems } from '../http/replies.ts'
+import { createIdempotencyGuard } from '../http/idempotency.ts'
+import { needsAccount, noContent, problems, success } from '../http/route-schemas.ts'
+import { NO_NUL } from '../http/validation/json-body.ts'
 import { findReadable, withoutNote } from '../market/readable-context.ts'
 import type { App, Parts } from '../parts.ts'
+import { OwnerQuery, ownerFilterOf } from '../sharing/owner-filter.ts'
 import { readPerson } from '../sharing/person.ts'
 import { requireRight } from '../sharing/require-right.ts'
-import { WhoseQuery, whoseThings } from '../sharing/whose-things.ts'
-import type { StoredContext } from '../store/contexts.ts'
+import type { StoredContext } from '../store/contexts/contexts.ts'
 import type { Repositories } from '../store/repositories.ts'
 
-/** A body of the largest stored text, each character escaped at worst. */
+/** Body limit for the largest context with every character escaped. */
 const BODY_LIMIT = 4_000_000
 const tags = ['contexts']
 const ById = Type.Object({ id: ContextId })
 const ByVersion = Type.Object({ id: ContextId, version: VersionNumber })
 const ListQuery = Type.Object({
   ...PageQuery.properties,
-  name: Type.Optional(Type.String({ maxLength: 100, pattern: NO_NUL, description: 'Exactly this name' })),
-  query: Type.Optional(Type.String({ maxLength: 200, pattern: NO_NUL, description: 'Part of name or description' })),
-  ...WhoseQuery.properties,
+  name: Type.Optional(Type.String({ maxLength: 100, pattern: NO_NUL, description: 'Exact name' })),
+  query: Type.Optional(
+    Type.String({ maxLength: 200, pattern: NO_NUL, description: 'Substring of the name or description' }),
+  ),
+  ...OwnerQuery.properties,
 })
 const IfMatch = Type.Object({ 'if-match': Type.Optional(Type.String({ maxLength: 1000 })) })
 const IdempotencyKey = Type.Object({ 'idempotency-key': Type.Optional(Type.String({ maxLength: 200 })) })
 const Both = Type.Object({ ...IfMatch.properties, ...IdempotencyKey.properties })
 const account = ['not-signed-in', 'scope-missing', 'cross-site', 'not-found'] as const
-/** Of those who may read it, but not change it. */
+/** Errors for users who can read a context but not change it. */
 const foreign = ['right-missing'] as const
 const stored = ['too-large', 'not-text', 'not-sealed', 'unsupported-media-type', 'quota-exceeded'] as const
 const keyed = ['idempotency-key-missing', 'idempotency-key-reused', 'request-in-flight'] as const
 const matched = ['precondition-required', 'precondition-failed'] as const
 
-/** Contexts and their versions. */
+/** Registers the routes for contexts and their versions. */
 export function registerContextRoutes(app: App, parts: Parts): void {
-  registerReading(app, parts)
-  registerVersions(app, parts)
-  registerPublishing(app, parts)
-  registerChanging(app, parts)
-}
-
-function registerReading(app: App, parts: Parts): void {
-  const onRequest = parts.guards.account('contexts:read')
+  const { store } = parts
+  const { read } = parts.store
+  const runIdempotent = createIdempotencyGuard(parts)
 
   app.get('/contexts', {
-    onRequest,
+    onRequest: parts.guards.account('contexts:read'),
     schema: {
       tags,
-      summary: 'List the contexts',
+      summary: 'List contexts',
       ...needsAccount('contexts:read'),
       querystring: ListQuery,
-      response: { 200: answer(pageOf(Context), 'Newest first.'), ...problems(...account, 'invalid-cursor') },
+      response: { 200: success(pageOf(Context), 'Newest first.'), ...problems(...account, 'invalid-cursor') },
     },
     handler: async (request, reply) => {
       const { accountId } = accountOf(request)
@@ -76,7 +73,7 @@ function registerReading(app: App, parts: Parts): void {
       const filter = {
         ...(name === undefined ? {} : { name: name.normalize('NFC') }),
         ...(query === undefined ? {} : { query }),
-        ...whoseThings(request.query),
+        ...ownerFilterOf(request.query),
       }
       return parts.paginate(request, reply, {
         scope: ['contexts', accountId, name ?? '', query ?? '', owner, String(isShared)],
@@ -89,13 +86,13 @@ function registerReading(app: App, parts: Parts): void {
   })
 
   app.get('/contexts/:id', {
-    onRequest,
+    onRequest: parts.guards.account('contexts:read'),
     schema: {
       tags,
-      summary: 'One context',
+      summary: 'Get a context',
       ...needsAccount('contexts:read'),
       params: ById,
-      response: { 200: answer(Context, 'With its ETag.'), ...problems(...account) },
+      response: { 200: success(Context, 'With its ETag.'), ...problems(...account) },
     },
     handler: async (request, reply) => {
       const { context, present } = await findReadable(parts.store.read, accountOf(request), request.params.id)
@@ -103,21 +100,19 @@ function registerReading(app: App, parts: Parts): void {
       return present()
     },
   })
-}
-
-function registerVersions(app: App, parts: Parts): void {
-  const onRequest = parts.guards.account('contexts:read')
-  const { read } = parts.store
 
   app.get('/contexts/:id/versions', {
-    onRequest,
+    onRequest: parts.guards.account('contexts:read'),
     schema: {
       tags,
       summary: 'List the versions of a context',
       ...needsAccount('contexts:read'),
       params: ById,
       querystring: PageQuery,
-      response: { 200: answer(pageOf(ContextVersionInfo), 'Newest first.'), ...problems(...account, 'invalid-cursor') },
+      response: {
+        200: success(pageOf(ContextVersionInfo), 'Newest first.'),
+        ...problems(...account, 'invalid-cursor'),
+      },
     },
     handler: async (request, reply) => {
       const { id } = request.params
@@ -136,13 +131,13 @@ function registerVersions(app: App, parts: Parts): void {
   })
 
   app.get('/contexts/:id/versions/:version', {
-    onRequest,
+    onRequest: parts.guards.account('contexts:read'),
     schema: {
       tags,
-      summary: 'One version with its body',
+      summary: 'Get a version with its body',
       ...needsAccount('contexts:read'),
       params: ByVersion,
-      response: { 200: answer(ContextVersion, 'It never changes.'), ...problems(...account) },
+      response: { 200: success(ContextVersion, 'Versions are immutable.'), ...problems(...account) },
     },
     handler: async (request, reply) => {
       const { context, versions } = await findReadable(read, accountOf(request), request.params.id)
@@ -157,29 +152,24 @@ function registerVersions(app: App, parts: Parts): void {
       return { ...shown, contextId: context.id, contextName: context.name, body }
     },
   })
-}
-
-function registerPublishing(app: App, parts: Parts): void {
-  const onRequest = parts.guards.account('contexts:write')
-  const onceByKey = createOnceByKey(parts)
 
   app.post('/contexts', {
     bodyLimit: BODY_LIMIT,
-    onRequest,
+    onRequest: parts.guards.account('contexts:write'),
     schema: {
       tags,
-      summary: 'Make a context with its version 1',
+      summary: 'Create a context with its first version',
       ...needsAccount('contexts:write'),
       headers: IdempotencyKey,
       body: NewContext,
       response: {
-        201: answer(Context, 'With its ETag.'),
+        201: success(Context, 'With its ETag.'),
         ...problems(...account, ...stored, ...keyed, 'name-taken', 'too-many'),
       },
     },
     handler: async (request, reply) => {
       const { accountId } = accountOf(request)
-      const made = await onceByKey(
+      const made = await runIdempotent(
         request,
         reply,
         accountId,
@@ -192,52 +182,47 @@ function registerPublishing(app: App, parts: Parts): void {
 
   app.post('/contexts/:id/versions', {
     bodyLimit: BODY_LIMIT,
-    onRequest,
+    onRequest: parts.guards.account('contexts:write'),
     schema: {
       tags,
-      summary: 'Publish a version',
+      summary: 'Save a new version',
       ...needsAccount('contexts:write'),
       params: ById,
       headers: Both,
       body: NewContextVersion,
       response: {
-        201: answer(Context, 'Its latest is the new version; with the new ETag.'),
+        201: success(Context, 'The context with its new latest version and ETag.'),
         ...problems(...account, ...foreign, ...stored, ...keyed, ...matched),
       },
     },
     handler: async (request, reply) => {
       const { accountId } = accountOf(request)
-      const made = await onceByKey(
+      const made = await runIdempotent(
         request,
         reply,
         accountId,
         async (tx) => {
           const context = await matchedContext(tx, request, request.params.id, 'edit')
-          return publishVersion(parts, tx, accountId, context, request.body)
+          return saveVersion(parts, tx, accountId, context, request.body)
         },
         (tx) => findContext(tx, request, request.params.id, 'edit'),
       )
       return reply.send(made)
     },
   })
-}
-
-function registerChanging(app: App, parts: Parts): void {
-  const onRequest = parts.guards.account('contexts:write')
-  const { store } = parts
 
   app.patch('/contexts/:id', {
     bodyLimit: 20_000,
-    onRequest,
+    onRequest: parts.guards.account('contexts:write'),
     schema: {
       tags,
-      summary: 'Change name or description',
+      summary: 'Update the name or description',
       ...needsAccount('contexts:write'),
       params: ById,
       headers: IfMatch,
       body: ContextChange,
       response: {
-        200: answer(Context, 'With the new ETag.'),
+        200: success(Context, 'With the new ETag.'),
         ...problems(...account, ...foreign, ...matched, 'name-taken', 'context-published'),
       },
     },
@@ -254,7 +239,7 @@ function registerChanging(app: App, parts: Parts): void {
   })
 
   app.delete('/contexts/:id', {
-    onRequest,
+    onRequest: parts.guards.account('contexts:write'),
     schema: {
       tags,
       summary: 'Delete a context that no machine uses',
@@ -276,18 +261,23 @@ function registerChanging(app: App, parts: Parts): void {
   })
 }
 
-/** A context with which the caller may do so much. @throws {ApiError} not-found, right-missing */
-function findContext(read: Repositories, request: FastifyRequest, id: string, wanted: Wanted): Promise<StoredContext> {
-  return requireRight(read, accountOf(request), wanted, (access) => read.contexts.find(access, id))
+/** Returns a context on which the caller has this permission. @throws {ApiError} not-found, right-missing */
+function findContext(
+  read: Repositories,
+  request: FastifyRequest,
+  id: string,
+  permission: Permission,
+): Promise<StoredContext> {
+  return requireRight(read, accountOf(request), permission, (access) => read.contexts.find(access, id))
 }
 
 async function matchedContext(
   tx: Repositories,
   request: FastifyRequest,
   id: string,
-  wanted: Wanted,
+  permission: Permission,
 ): Promise<StoredContext> {
-  const context = await findContext(tx, request, id, wanted)
+  const context = await findContext(tx, request, id, permission)
   requireMatch(request, etagOf(context.id, context.revision))
   return context
 }

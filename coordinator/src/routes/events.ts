@@ -1,25 +1,25 @@
-import { Event } from '@muster/protocol/wire/events.ts'
+import { Event } from '@muster/protocol/wire/coordinator/events.ts'
 import { Type } from 'typebox'
 import { streamEvents } from '../events/stream.ts'
-import { createFairPlaces } from '../fairness/fair-places.ts'
+import { createFairSlots } from '../fairness/fair-slots.ts'
 import { groupsOf } from '../fairness/groups.ts'
-import { ApiError } from '../http/api-error.ts'
-import { closedSignal } from '../http/closed.ts'
-import { accountOf } from '../http/guard.ts'
-import { needsAccount, problems } from '../http/replies.ts'
+import { accountOf } from '../http/auth/guard.ts'
+import { closedSignal } from '../http/closed-signal.ts'
+import { ApiError } from '../http/errors/api-error.ts'
+import { needsAccount, problems } from '../http/route-schemas.ts'
 import type { App, Parts } from '../parts.ts'
 
 const Sequence = Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER })
 
-/** The log of an account as a stream. */
+/** Registers the route that streams an account's events. */
 export function registerEventRoutes(app: App, parts: Parts): void {
-  const places = createFairPlaces({ capacity: parts.limits.streams })
+  const slots = createFairSlots({ capacity: parts.limits.streams })
 
   app.get('/events', {
     onRequest: parts.guards.account('events:read'),
     schema: {
       tags: ['events'],
-      summary: 'Follow what happens, as server-sent events',
+      summary: 'Stream the account’s events as server-sent events',
       ...needsAccount('events:read'),
       querystring: Type.Object({ after: Type.Optional(Sequence) }),
       headers: Type.Object({ 'last-event-id': Type.Optional(Type.String({ maxLength: 20 })) }),
@@ -35,10 +35,10 @@ export function registerEventRoutes(app: App, parts: Parts): void {
       const principal = accountOf(request)
       const { accountId } = principal
       const moved = new AbortController()
-      const leave = places.take({
+      const leave = slots.take({
         groups: groupsOf(request.ip, true),
-        budgets: [{ name: accountId, most: parts.limits.streamsPerAccount }],
-        giveWay: () => moved.abort(),
+        budgets: [{ name: accountId, max: parts.limits.streamsPerAccount }],
+        evict: () => moved.abort(),
       })
       if (leave === undefined) throw new ApiError('too-many-streams')
       const after = lastSeen(request.headers['last-event-id']) ?? request.query.after
@@ -56,7 +56,8 @@ export function registerEventRoutes(app: App, parts: Parts): void {
       } finally {
         leave()
         parts.metrics.streams(-1)
-        // The server that stops has closed the idle connections already; the client would keep this one for seconds.
+        // A stopping server has already closed its idle connections, and the client would keep this one open for
+        // seconds.
         out.end(() => parts.stopping.aborted && request.raw.socket.destroySoon())
       }
       return reply
@@ -64,7 +65,7 @@ export function registerEventRoutes(app: App, parts: Parts): void {
   })
 }
 
-/** What a browser sends by itself when it connects again; anything else is as if it were not there. */
+/** Parses the Last-Event-ID header that browsers send on reconnect. Invalid values are ignored. */
 function lastSeen(header: string | undefined): number | undefined {
   return header !== undefined && /^\d{1,15}$/.test(header) ? Number(header) : undefined
 }

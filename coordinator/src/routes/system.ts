@@ -1,11 +1,11 @@
 import { API_BASE } from '@muster/protocol/wire/common.ts'
-import { Meta } from '@muster/protocol/wire/meta.ts'
+import { Meta } from '@muster/protocol/wire/coordinator/meta.ts'
 import { Type } from 'typebox'
 import { renderMeshMetrics } from '../clusters/mesh/metrics.ts'
-import { notFound } from '../http/api-error.ts'
-import { isApiErrorCode } from '../http/error-table.ts'
-import { renderProblemIndex, renderProblemPage } from '../http/problem-page.ts'
-import { answer } from '../http/replies.ts'
+import { notFound } from '../http/errors/api-error.ts'
+import { isApiErrorCode } from '../http/errors/error-table.ts'
+import { renderProblemIndex, renderProblemPage } from '../http/errors/problem-page.ts'
+import { success } from '../http/route-schemas.ts'
 import type { CheckHealth } from '../operator/health.ts'
 import type { App, Parts } from '../parts.ts'
 import { VERSION } from '../version.ts'
@@ -19,18 +19,18 @@ const Readiness = Type.Object({
   ),
 })
 
-/** What operators, programs and readers of errors need beside the API. */
+/** Registers the routes for health checks, metrics, metadata and the OpenAPI document. */
 export function registerSystemRoutes(app: App, parts: Parts, checkHealth: CheckHealth): void {
   app.get('/livez', {
-    schema: { tags, summary: 'Is the process alive', response: { 200: answer(Liveness, 'It is.') } },
+    schema: { tags, summary: 'Liveness check', response: { 200: success(Liveness, 'The process is alive.') } },
     handler: async () => ({ status: 'ok' as const }),
   })
 
   app.get('/readyz', {
     schema: {
       tags,
-      summary: 'Can it answer requests',
-      response: { 200: answer(Readiness, 'It can.'), 503: answer(Readiness, 'It cannot; the checks say why.') },
+      summary: 'Readiness check',
+      response: { 200: success(Readiness, 'Ready.'), 503: success(Readiness, 'Not ready; see the checks.') },
     },
     handler: async (_request, reply) => {
       const checks = [...(await checkHealth())]
@@ -42,7 +42,7 @@ export function registerSystemRoutes(app: App, parts: Parts, checkHealth: CheckH
   app.get('/metrics', {
     schema: {
       tags,
-      summary: 'Numbers for Prometheus',
+      summary: 'Prometheus metrics',
       response: {
         200: { description: 'Exposition format.', content: { 'text/plain': { schema: Type.String() } } },
       },
@@ -60,8 +60,8 @@ export function registerSystemRoutes(app: App, parts: Parts, checkHealth: CheckH
   app.get('/.well-known/muster.json', {
     schema: {
       tags,
-      summary: 'What this coordinator is',
-      response: { 200: answer(Meta, 'For programs that were given its address.') },
+      summary: 'Get the coordinator’s metadata',
+      response: { 200: success(Meta, 'For discovery by clients and agents.') },
     },
     handler: async () => ({
       name: 'muster' as const,
@@ -82,7 +82,7 @@ export function registerSystemRoutes(app: App, parts: Parts, checkHealth: CheckH
   app.get('/openapi.json', {
     schema: {
       tags,
-      summary: 'This description',
+      summary: 'Get this OpenAPI document',
       response: { 200: Type.Record(Type.String(), Type.Unknown(), { description: 'OpenAPI 3.1.' }) },
     },
     handler: async (_request, reply) => {
@@ -94,7 +94,7 @@ export function registerSystemRoutes(app: App, parts: Parts, checkHealth: CheckH
   })
 }
 
-/** Readable pages of the error codes, which `type` of every problem names. */
+/** Registers the documentation pages that the `type` of each problem links to. */
 export function registerProblemPages(app: App): void {
   app.get('/problems', {
     schema: { hide: true },

@@ -1,37 +1,41 @@
-import { referenceOf } from '@muster/protocol/wire/sharing.ts'
-import type { Asker } from '../access.ts'
-import { GROUP_PROOF_MS, type ProviderGroup } from '../store/provider-groups.ts'
+import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
+import type { Caller } from '../access.ts'
+import { GROUP_PROOF_MS, type ProviderGroup } from '../store/accounts/provider-groups.ts'
 import type { Repositories } from '../store/repositories.ts'
 
-/** With whom a thing can be shared, as shares have it. */
+/** A user or group that a resource can be shared with. */
 export interface FoundAudience {
   readonly id: string
   readonly isGroup: boolean
 }
 
 /**
- * Finds a person by her sign-in name, a group `OWNER/NAME`, or one of an identity provider, `PROVIDER:NAME`. Groups in which the
- * account is not are unknown to it.
+ * Resolves a login, a group (`OWNER/NAME`) or an identity provider's group (`PROVIDER:NAME`). Only groups that the
+ * caller belongs to are found.
  *
- * @returns undefined when there is none
+ * @returns undefined if there is no match
  */
-export async function findAudience(read: Repositories, asker: Asker, name: string): Promise<FoundAudience | undefined> {
+export async function findAudience(
+  read: Repositories,
+  caller: Caller,
+  name: string,
+): Promise<FoundAudience | undefined> {
   if (name.includes(':')) {
-    const proven = await read.providerGroups.of(asker.accountId, asker.askedAt - GROUP_PROOF_MS)
+    const proven = await read.providerGroups.of(caller.accountId, caller.requestedAt - GROUP_PROOF_MS)
     return proven.some((group) => provenName(group) === name) ? { id: name, isGroup: true } : undefined
   }
   const [first = '', group] = name.split('/')
   const found =
-    group === undefined ? await read.accounts.byLogin(first) : await read.groups.byName(asker.accountId, first, group)
+    group === undefined ? await read.accounts.byLogin(first) : await read.groups.byName(caller.accountId, first, group)
   return found === undefined ? undefined : { id: found.id, isGroup: group !== undefined }
 }
 
-/** A group of a provider as people and shares name it. */
+/** Formats a provider's group as `PROVIDER:NAME`. */
 export function provenName({ provider, name }: ProviderGroup): string {
   return `${provider}:${name}`
 }
 
-/** Names of people and groups, by what shares have; those that are gone are left out. */
+/** Returns the names of users and groups by audience id. Deleted ones are omitted. */
 export async function nameAudiences(
   read: Repositories,
   audiences: readonly string[],
@@ -46,7 +50,7 @@ export async function nameAudiences(
   ])
 }
 
-/** Accounts behind these audiences: people, and members of groups. @param now - epoch ms */
+/** Expands audiences to account ids: users, and the members of groups. @param now - epoch ms */
 export async function accountsOf(
   read: Repositories,
   audiences: readonly string[],

@@ -1,18 +1,20 @@
-import { isProvenGroup } from '@muster/protocol/wire/sharing.ts'
-import { type Asker, decideAccess } from '../access.ts'
-import { ApiError, notFound } from '../http/api-error.ts'
+import { isProvenGroup } from '@muster/protocol/wire/accounts/sharing.ts'
+import { type Caller, decideAccess } from '../access.ts'
+import { ApiError, notFound } from '../http/errors/api-error.ts'
 import type { Repositories } from '../store/repositories.ts'
 import { nameAudiences } from './audience.ts'
 import { readPerson } from './person.ts'
 
-/** Why somebody cannot give back a thing that is shared with a group of hers alone; `not-found` when it is not. */
-export async function explainGroupShare(read: Repositories, asker: Asker, thingId: string): Promise<ApiError> {
-  const { audiences } = decideAccess(await readPerson(read, asker), 'read')
-  const audience = (await read.shares.strongest([thingId], audiences)).get(thingId)?.audience ?? ''
+/**
+ * Returns the error for leaving a resource that is shared only through a group; `not-found` if it is not shared at all.
+ */
+export async function explainGroupShare(read: Repositories, caller: Caller, resourceId: string): Promise<ApiError> {
+  const { audiences } = decideAccess(await readPerson(read, caller), 'read')
+  const audience = (await read.shares.strongest([resourceId], audiences)).get(resourceId)?.audience ?? ''
   const name = (await nameAudiences(read, [audience])).get(audience)
   if (name === undefined) return notFound()
   const hint = isProvenGroup(name)
-    ? 'Who is in this group is decided where you sign in.'
-    : `Whoever leaves the group has it no more: "muster group leave ${name}".`
-  return new ApiError('invalid-request', `It is shared with ${name}, not with you alone.`, { hint })
+    ? 'This group’s membership is managed by your identity provider.'
+    : `To give up access, leave the group: "muster group leave ${name}".`
+  return new ApiError('invalid-request', `It is shared with ${name}, not with you directly.`, { hint })
 }

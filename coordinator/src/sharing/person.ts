@@ -1,11 +1,14 @@
-import type { Asker, Person } from '../access.ts'
+import type { Caller, Person } from '../access.ts'
 import type { Repositories } from '../store/repositories.ts'
 
-/** The account with the groups in which it is now: read anew for each request, so that a group that it left counts no more. */
-export async function readPerson(read: Pick<Repositories, 'groups'>, asker: Asker): Promise<Person> {
+/**
+ * Returns the caller with its current groups. They are read on every request, so leaving a group takes effect
+ * immediately.
+ */
+export async function readPerson(read: Pick<Repositories, 'groups'>, caller: Caller): Promise<Person> {
   return {
-    accountId: asker.accountId,
-    askedAt: asker.askedAt,
-    groups: await read.groups.membershipsOf(asker.accountId),
+    accountId: caller.accountId,
+    requestedAt: caller.requestedAt,
+    groups: await read.groups.membershipsOf(caller.accountId),
   }
 }

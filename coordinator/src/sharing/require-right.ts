@@ -1,22 +1,24 @@
-import { type Access, type Asker, decideAccess, type Wanted } from '../access.ts'
-import { ApiError, notFound } from '../http/api-error.ts'
+import { type Access, type Caller, decideAccess, type Permission } from '../access.ts'
+import { ApiError, notFound } from '../http/errors/api-error.ts'
 import type { Repositories } from '../store/repositories.ts'
 import { readPerson } from './person.ts'
 
 /**
- * Finds a thing with which the account may do what it wants.
+ * Finds a resource on which the caller has this permission.
  *
- * @throws {ApiError} not-found, alike for another's and for none; right-missing when the account sees it, but no more
+ * @throws {ApiError} not-found, whether it is missing or inaccessible; right-missing if the caller can see it but lacks
+ * the permission
  */
 export async function requireRight<T>(
   read: Repositories,
-  asker: Asker,
-  wanted: Wanted,
+  caller: Caller,
+  permission: Permission,
   find: (access: Access) => Promise<T | undefined>,
 ): Promise<T> {
-  const person = await readPerson(read, asker)
-  const found = await find(decideAccess(person, wanted))
+  const person = await readPerson(read, caller)
+  const found = await find(decideAccess(person, permission))
   if (found !== undefined) return found
-  if (wanted !== 'read' && (await find(decideAccess(person, 'read'))) !== undefined) throw new ApiError('right-missing')
+  if (permission !== 'read' && (await find(decideAccess(person, 'read'))) !== undefined)
+    throw new ApiError('right-missing')
   throw notFound()
 }

@@ -1,55 +1,55 @@
-import type { NewShare, Share } from '@muster/protocol/wire/sharing.ts'
-import type { Wanted } from '../access.ts'
-import { ApiError, notFound } from '../http/api-error.ts'
-import type { AccountPrincipal } from '../http/principal.ts'
+import type { NewShare, Share } from '@muster/protocol/wire/accounts/sharing.ts'
+import type { Permission } from '../access.ts'
+import type { AccountPrincipal } from '../http/auth/principal.ts'
+import { ApiError, notFound } from '../http/errors/api-error.ts'
 import type { Parts } from '../parts.ts'
 import type { Repositories } from '../store/repositories.ts'
 import type { Transaction } from '../store/store.ts'
 import { wireTime } from '../wire-time.ts'
 import { type FoundAudience, nameAudiences } from './audience.ts'
+import { emitResourceEvent, emitShareEvent } from './events.ts'
 import { explainGroupShare } from './group-share.ts'
-import type { SharedKind, Thing } from './kind.ts'
-import { lookForAudience } from './look-for-audience.ts'
+import type { Resource, SharedKind } from './kind.ts'
 import { requireRight } from './require-right.ts'
-import { tellOfShare, tellOfThing } from './tell.ts'
+import { resolveAudience } from './resolve-audience.ts'
 
-/** With whom things of one kind are shared, and who takes them over. */
+/** Shares and ownership transfers for one kind of resource. */
 export interface Shares {
   /** @throws {ApiError} not-found, right-missing */
   list(by: AccountPrincipal, id: string): Promise<readonly Share[]>
   /** @throws {ApiError} not-found, right-missing, unknown-person, invalid-request, too-many, slow-down */
-  set(by: AccountPrincipal, id: string, wish: NewShare): Promise<void>
-  /** By its owner, or by the one with whom it is shared. @throws {ApiError} not-found, right-missing */
+  set(by: AccountPrincipal, id: string, input: NewShare): Promise<void>
+  /** Ends a share, on behalf of the owner or the recipient. @throws {ApiError} not-found, right-missing */
   end(by: AccountPrincipal, id: string, name: string): Promise<void>
-  /** Makes the caller its owner, to whom it was offered. @throws {ApiError} and whatever `giveTo` throws */
+  /** Accepts an ownership transfer to the caller. @throws {ApiError} including the errors of `transferTo` */
   takeOver(by: AccountPrincipal, id: string): Promise<void>
 }
 
-/** Creates the sharing of one kind of things. */
-export function createShares<T extends Thing>(parts: Parts, kind: SharedKind<T>): Shares {
+/** Creates the sharing service for one kind of resource. */
+export function createShares<T extends Resource>(parts: Parts, kind: SharedKind<T>): Shares {
   const { store, clock, limits } = parts
-  const findAs = (read: Repositories, by: AccountPrincipal, id: string, wanted: Wanted) =>
-    requireRight(read, by, wanted, (access) => kind.find(read, access, id))
+  const findAs = (read: Repositories, by: AccountPrincipal, id: string, permission: Permission) =>
+    requireRight(read, by, permission, (access) => kind.find(read, access, id))
 
   async function save(
     tx: Transaction,
     by: AccountPrincipal,
-    thing: T,
+    resource: T,
     { with: name, right, audience }: NewShare & { readonly audience: FoundAudience },
   ) {
-    if (audience.id === thing.ownerId) throw new ApiError('invalid-request', 'It is yours already.')
+    if (audience.id === resource.ownerId) throw new ApiError('invalid-request', 'You already own it.')
     if (audience.isGroup && right === 'own') {
-      throw new ApiError('invalid-request', 'A group cannot own anything. Offer it to one of its members.')
+      throw new ApiError('invalid-request', 'A group cannot be an owner. Transfer it to one of the group’s members.')
     }
-    const reason = await kind.refuse?.(right, thing, tx)
+    const reason = await kind.refuse?.(right, resource, tx)
     if (reason !== undefined) throw new ApiError('invalid-request', reason)
-    const shares = await tx.shares.of(thing.id)
+    const shares = await tx.shares.of(resource.id)
     const isNew = !shares.some((share) => share.audience === audience.id)
-    if (isNew && shares.length >= limits.sharesPerThing) throw new ApiError('too-many')
-    await tx.shares.set(thing.id, { audience: audience.id, right, sharedAt: clock.now() })
-    await kind.afterShare?.(tx, thing, audience.id)
+    if (isNew && shares.length >= limits.sharesPerResource) throw new ApiError('too-many')
+    await tx.shares.set(resource.id, { audience: audience.id, right, sharedAt: clock.now() })
+    await kind.afterShare?.(tx, resource, audience.id)
     const change = { at: clock.now(), actor: by.accountId, audience: audience.id, with: name, right }
-    await tellOfShare(tx, thing, change)
+    await emitShareEvent(tx, resource, change)
   }
 
   return {
@@ -66,11 +66,11 @@ export function createShares<T extends Thing>(parts: Parts, kind: SharedKind<T>)
       })
     },
 
-    async set(by, id, wish) {
+    async set(by, id, input) {
       const isKnown = await store.write(async (tx) => {
-        const thing = await findAs(tx, by, id, 'manage')
-        const audience = await lookForAudience(parts, tx, by, wish.with)
-        if (audience !== undefined) await save(tx, by, thing, { ...wish, audience })
+        const resource = await findAs(tx, by, id, 'manage')
+        const audience = await resolveAudience(parts, tx, by, input.with)
+        if (audience !== undefined) await save(tx, by, resource, { ...input, audience })
         return audience !== undefined
       })
       if (!isKnown) throw new ApiError('unknown-person')
@@ -79,33 +79,33 @@ export function createShares<T extends Thing>(parts: Parts, kind: SharedKind<T>)
     async end(by, id, name) {
       await store.write(async (tx) => {
         const isOwnShare = name === by.login
-        const thing = await findAs(tx, by, id, isOwnShare ? 'read' : 'manage')
+        const resource = await findAs(tx, by, id, isOwnShare ? 'read' : 'manage')
         const audiences = (await tx.shares.of(id)).map(({ audience }) => audience)
         const names = await nameAudiences(tx, audiences)
         const audience = audiences.find((one) => names.get(one) === name)
         if (audience === undefined) {
-          throw thing.ownerId === by.accountId ? notFound() : await explainGroupShare(tx, by, id)
+          throw resource.ownerId === by.accountId ? notFound() : await explainGroupShare(tx, by, id)
         }
         await tx.shares.end(id, audience)
-        await tellOfShare(tx, thing, { at: clock.now(), actor: by.accountId, audience, with: name, right: null })
+        await emitShareEvent(tx, resource, { at: clock.now(), actor: by.accountId, audience, with: name, right: null })
       })
     },
 
     async takeOver(by, id) {
       await store.write(async (tx) => {
-        const thing = await findAs(tx, by, id, 'own')
-        if (thing.ownerId === by.accountId) return
-        const logins = await tx.accounts.loginsOf([thing.ownerId])
-        const data = { name: thing.name, from: logins.get(thing.ownerId), to: by.login }
-        // Before anything changes: the former owner is told, and sees it no longer.
-        await tellOfThing(tx, thing, { at: clock.now(), type: 'owner-changed', actor: by.accountId, data })
-        // By an offer of the former owner, somebody else could take it from the new one.
-        const offers = (await tx.shares.of(id)).filter(({ right }) => right === 'own')
-        for (const offer of offers) await tx.shares.set(id, { ...offer, right: 'edit' })
-        await kind.giveTo?.(parts, tx, thing, by.accountId)
+        const resource = await findAs(tx, by, id, 'own')
+        if (resource.ownerId === by.accountId) return
+        const logins = await tx.accounts.loginsOf([resource.ownerId])
+        const data = { name: resource.name, from: logins.get(resource.ownerId), to: by.login }
+        // Emit first, while the previous owner still has access.
+        await emitResourceEvent(tx, resource, { at: clock.now(), type: 'owner-changed', actor: by.accountId, data })
+        // Cancel the previous owner's other transfers, or someone else could take it from the new owner.
+        const transfers = (await tx.shares.of(id)).filter(({ right }) => right === 'own')
+        for (const proposal of transfers) await tx.shares.set(id, { ...proposal, right: 'edit' })
+        await kind.transferTo?.(parts, tx, resource, by.accountId)
         await tx.shares.end(id, by.accountId)
       })
-      // It may be a cluster, whose mesh changes with it.
+      // If it is a cluster, its mesh changes too.
       await parts.meshes?.refresh()
     },
   }

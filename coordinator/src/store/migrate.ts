@@ -2,7 +2,7 @@ import type { Kysely } from 'kysely'
 import { type Migration, Migrator } from 'kysely/migration'
 import { initial } from './migrations/0001-initial.ts'
 import { clusters } from './migrations/0002-clusters.ts'
-import { familiarPlaces } from './migrations/0003-familiar-places.ts'
+import { knownLocations } from './migrations/0003-familiar-places.ts'
 import { eventPositions } from './migrations/0004-event-positions.ts'
 import { storedBytes } from './migrations/0005-stored-bytes.ts'
 import { orders } from './migrations/0006-orders.ts'
@@ -12,7 +12,7 @@ import { clouds } from './migrations/0009-clouds.ts'
 import { clusterEnds } from './migrations/0010-cluster-ends.ts'
 import { drainedMachines } from './migrations/0011-drained-machines.ts'
 import { amendedDeployments } from './migrations/0012-amended-deployments.ts'
-import { agentQuestions } from './migrations/0013-agent-questions.ts'
+import { consoleRequests } from './migrations/0013-agent-questions.ts'
 import { cloudUsers } from './migrations/0014-cloud-users.ts'
 import { clusterCosts } from './migrations/0015-cluster-costs.ts'
 import { pausedClusters } from './migrations/0016-paused-clusters.ts'
@@ -29,7 +29,7 @@ import { providerIdentities } from './migrations/0026-provider-identities.ts'
 import { market } from './migrations/0027-market.ts'
 import { origins } from './migrations/0028-origins.ts'
 import { deprecations } from './migrations/0029-deprecations.ts'
-import { marketOpinions } from './migrations/0030-market-opinions.ts'
+import { marketFeedback } from './migrations/0030-market-opinions.ts'
 import { marketUsage } from './migrations/0031-market-usage.ts'
 import { machineAccess } from './migrations/0032-machine-access.ts'
 import { cloudAccess } from './migrations/0033-cloud-access.ts'
@@ -41,14 +41,15 @@ import { seenGuests } from './migrations/0038-seen-guests.ts'
 import { declinedClouds } from './migrations/0039-declined-clouds.ts'
 import { destinationClouds } from './migrations/0040-destination-clouds.ts'
 import { approvedVersions } from './migrations/0041-approved-versions.ts'
+import { standardNames } from './migrations/0042-standard-names.ts'
+import type { Tables } from './schema/tables.ts'
 import { StoreError } from './store-error.ts'
-import type { Tables } from './tables.ts'
 
-/** Every migration in order; the name is what the store remembers, so it never changes. */
+/** All migrations in order. The store records their names, so a name must never change. */
 export const MIGRATIONS: Readonly<Record<string, Migration>> = {
   '0001-initial': initial,
   '0002-clusters': clusters,
-  '0003-familiar-places': familiarPlaces,
+  '0003-familiar-places': knownLocations,
   '0004-event-positions': eventPositions,
   '0005-stored-bytes': storedBytes,
   '0006-orders': orders,
@@ -58,7 +59,7 @@ export const MIGRATIONS: Readonly<Record<string, Migration>> = {
   '0010-cluster-ends': clusterEnds,
   '0011-drained-machines': drainedMachines,
   '0012-amended-deployments': amendedDeployments,
-  '0013-agent-questions': agentQuestions,
+  '0013-agent-questions': consoleRequests,
   '0014-cloud-users': cloudUsers,
   '0015-cluster-costs': clusterCosts,
   '0016-paused-clusters': pausedClusters,
@@ -75,7 +76,7 @@ export const MIGRATIONS: Readonly<Record<string, Migration>> = {
   '0027-market': market,
   '0028-origins': origins,
   '0029-deprecations': deprecations,
-  '0030-market-opinions': marketOpinions,
+  '0030-market-opinions': marketFeedback,
   '0031-market-usage': marketUsage,
   '0032-machine-access': machineAccess,
   '0033-cloud-access': cloudAccess,
@@ -87,9 +88,10 @@ export const MIGRATIONS: Readonly<Record<string, Migration>> = {
   '0039-declined-clouds': declinedClouds,
   '0040-destination-clouds': destinationClouds,
   '0041-approved-versions': approvedVersions,
+  '0042-standard-names': standardNames,
 }
 
-/** What a store has and lacks. */
+/** The applied and pending migrations of a store. */
 export interface MigrationState {
   readonly applied: readonly string[]
   readonly pending: readonly string[]
@@ -113,8 +115,8 @@ export async function readMigrations(db: Kysely<Tables>): Promise<MigrationState
   const applied = rows.map((row) => row.name)
   const unknown = applied.filter((name) => !known.includes(name))
   if (unknown.length > 0) {
-    throw new StoreError('too-new', `the store was written by a newer program: it has ${unknown.join(', ')}`, {
-      hint: 'Run the newer muster-coordinator, or restore a backup made by this one.',
+    throw new StoreError('too-new', `the store was written by a newer version: it has ${unknown.join(', ')}`, {
+      hint: 'Run the newer muster-coordinator, or restore a backup made by this version.',
       details: { unknown },
     })
   }
@@ -122,9 +124,9 @@ export async function readMigrations(db: Kysely<Tables>): Promise<MigrationState
 }
 
 /**
- * Brings a store forward to this program.
+ * Applies pending migrations.
  *
- * @returns the names that were applied now
+ * @returns the names of the migrations that were applied
  * @throws {StoreError} too-new
  */
 export async function migrate(db: Kysely<Tables>): Promise<readonly string[]> {
@@ -133,9 +135,9 @@ export async function migrate(db: Kysely<Tables>): Promise<readonly string[]> {
   const migrator = new Migrator({ db, provider: { getMigrations: async () => ({ ...MIGRATIONS }) } })
   const { error, results } = await migrator.migrateToLatest()
   if (error !== undefined) {
-    throw new StoreError('unusable', 'the store could not be migrated; it is as it was', {
+    throw new StoreError('unusable', 'the migration failed; the store is unchanged', {
       cause: error,
-      hint: 'Run `muster-coordinator doctor`; the log has the cause.',
+      hint: 'Run `muster-coordinator doctor`, and check the log for the cause.',
     })
   }
   return (results ?? []).filter((result) => result.status === 'Success').map((result) => result.migrationName)

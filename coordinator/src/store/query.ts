@@ -1,12 +1,12 @@
 import type { Kysely } from 'kysely'
-import type { Tables } from './tables.ts'
+import type { Tables } from './schema/tables.ts'
 
-/** What queries run on: the store itself or one transaction of it. */
+/** The target of queries: the database or a transaction. */
 export type Db = Kysely<Tables>
 
-/** Where a page of a list begins and how long it is. */
+/** The start and size of a page. */
 export interface PageRequest {
   readonly limit: number
-  /** Last key of the page before; absent for the first page. */
+  /** Last key of the previous page; absent for the first page. */
   readonly after?: string
 }

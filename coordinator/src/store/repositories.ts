@@ -1,46 +1,46 @@
-import { type AccountStore, createAccountStore } from './accounts.ts'
-import { type AdministrationStore, createAdministrationStore } from './administration.ts'
-import { type AgentQuestionStore, createAgentQuestionStore } from './agent-questions.ts'
-import { type ApiTokenStore, createApiTokenStore } from './api-tokens.ts'
-import { type ClaimStore, createClaimStore } from './claims.ts'
-import { type CloudAccessStore, createCloudAccessStore } from './cloud-access.ts'
-import { type CloudStore, createCloudStore } from './clouds.ts'
-import { type ClusterCostStore, createClusterCostStore } from './cluster-costs.ts'
-import { type ClusterHistoryStore, createClusterHistoryStore } from './cluster-history.ts'
-import { type ClusterKeepingStore, createClusterKeepingStore } from './cluster-keeping.ts'
-import { type ClusterLogStore, createClusterLogStore } from './cluster-log.ts'
-import { type ClusterStore, createClusterStore } from './clusters.ts'
-import { type ContextVersionStore, createContextVersionStore } from './context-versions.ts'
-import { type ContextStore, createContextStore } from './contexts.ts'
-import { createDeployedCloudStore, type DeployedCloudStore } from './deployed-clouds.ts'
-import { createDeployedContextStore, type DeployedContextStore } from './deployed-contexts.ts'
-import { createDeploymentStore, type DeploymentStore } from './deployments.ts'
-import { createDeviceStore, type DeviceStore } from './device-authorizations.ts'
-import { createEventStore, type EventStore } from './events.ts'
-import { createFamiliarPlaceStore, type FamiliarPlaceStore } from './familiar-places.ts'
-import { createGroupInvitationStore, type GroupInvitationStore } from './group-invitations.ts'
-import { createGroupStore, type GroupStore } from './groups.ts'
-import { createIdempotentReplyStore, type IdempotentReplyStore } from './idempotent-replies.ts'
-import { createIdentityStore, type IdentityStore } from './identities.ts'
-import { createKeyringStore, type KeyringStore } from './keyrings.ts'
-import { createMachineAccessStore, type MachineAccessStore } from './machine-access.ts'
-import { createMachineStore, type MachineStore } from './machines.ts'
-import { createMailboxStore, type MailboxStore } from './mailbox.ts'
-import { createMarketStore, type MarketStore } from './market.ts'
-import { createMarketOpinionStore, type MarketOpinionStore } from './market-opinions.ts'
-import { createMarketTermStore, type MarketTermStore } from './market-terms.ts'
-import { createMarketUsageStore, type MarketUsageStore } from './market-usage.ts'
-import { createOperatorStore, type OperatorStore } from './operators.ts'
-import { createOrderStore, type OrderStore } from './orders.ts'
-import { createOriginStore, type OriginStore } from './origins.ts'
-import { createPairingStore, type PairingStore } from './pairings.ts'
-import { createProviderGroupStore, type ProviderGroupStore } from './provider-groups.ts'
+import { type AccountStore, createAccountStore } from './accounts/accounts.ts'
+import { type AdministrationStore, createAdministrationStore } from './accounts/administration.ts'
+import { type ApiTokenStore, createApiTokenStore } from './accounts/api-tokens.ts'
+import { createDeviceStore, type DeviceStore } from './accounts/device-authorizations.ts'
+import { createIdentityStore, type IdentityStore } from './accounts/identities.ts'
+import { createKnownLocationStore, type KnownLocationStore } from './accounts/known-locations.ts'
+import { createOperatorStore, type OperatorStore } from './accounts/operators.ts'
+import { createProviderGroupStore, type ProviderGroupStore } from './accounts/provider-groups.ts'
+import { createSessionStore, type SessionStore } from './accounts/sessions.ts'
+import { type CloudAccessStore, createCloudAccessStore } from './clouds/cloud-access.ts'
+import { type CloudStore, createCloudStore } from './clouds/clouds.ts'
+import { type ConsoleRequestStore, createConsoleRequestStore } from './clouds/console-requests.ts'
+import { type ClusterCostStore, createClusterCostStore } from './clusters/cluster-costs.ts'
+import { type ClusterHistoryStore, createClusterHistoryStore } from './clusters/cluster-history.ts'
+import { type ClusterLogStore, createClusterLogStore } from './clusters/cluster-log.ts'
+import { type ClusterStore, createClusterStore } from './clusters/clusters.ts'
+import { createDeployedCloudStore, type DeployedCloudStore } from './clusters/deployed-clouds.ts'
+import { createDeployedContextStore, type DeployedContextStore } from './clusters/deployed-contexts.ts'
+import { createDeploymentStore, type DeploymentStore } from './clusters/deployments.ts'
+import { createMeshStateStore, type MeshStateStore } from './clusters/mesh-state.ts'
+import { type ContextVersionStore, createContextVersionStore } from './contexts/context-versions.ts'
+import { type ContextStore, createContextStore } from './contexts/contexts.ts'
+import { type ClaimStore, createClaimStore } from './machines/claims.ts'
+import { createKeyringStore, type KeyringStore } from './machines/keyrings.ts'
+import { createMachineAccessStore, type MachineAccessStore } from './machines/machine-access.ts'
+import { createMachineStore, type MachineStore } from './machines/machines.ts'
+import { createMailboxStore, type MailboxStore } from './machines/mailbox.ts'
+import { createOrderStore, type OrderStore } from './machines/orders.ts'
+import { createPairingStore, type PairingStore } from './machines/pairings.ts'
+import { createMarketStore, type MarketStore } from './market/market.ts'
+import { createMarketFeedbackStore, type MarketFeedbackStore } from './market/market-feedback.ts'
+import { createMarketTermStore, type MarketTermStore } from './market/market-terms.ts'
+import { createMarketUsageStore, type MarketUsageStore } from './market/market-usage.ts'
+import { createOriginStore, type OriginStore } from './market/origins.ts'
 import type { Db } from './query.ts'
-import { createSessionStore, type SessionStore } from './sessions.ts'
-import { createSettingStore, type SettingStore } from './settings.ts'
-import { createShareStore, type ShareStore } from './shares.ts'
-import { createStoredBytesStore, type StoredBytesStore } from './stored-bytes.ts'
-import { createTryStore, type TryStore } from './tries.ts'
+import { createGroupInvitationStore, type GroupInvitationStore } from './sharing/group-invitations.ts'
+import { createGroupStore, type GroupStore } from './sharing/groups.ts'
+import { createShareStore, type ShareStore } from './sharing/shares.ts'
+import { createEventStore, type EventStore } from './system/events.ts'
+import { createIdempotentReplyStore, type IdempotentReplyStore } from './system/idempotent-replies.ts'
+import { createSettingStore, type SettingStore } from './system/settings.ts'
+import { createStoredBytesStore, type StoredBytesStore } from './system/stored-bytes.ts'
+import { createTryStore, type TryStore } from './system/tries.ts'
 
 /** All queries, on the store or within one transaction. */
 export interface Repositories {
@@ -60,7 +60,7 @@ export interface Repositories {
   readonly shares: ShareStore
   readonly market: MarketStore
   readonly marketTerms: MarketTermStore
-  readonly marketOpinions: MarketOpinionStore
+  readonly marketFeedback: MarketFeedbackStore
   readonly marketUsage: MarketUsageStore
   readonly groups: GroupStore
   readonly invitations: GroupInvitationStore
@@ -73,7 +73,7 @@ export interface Repositories {
   readonly orders: OrderStore
   readonly keyrings: KeyringStore
   readonly clusters: ClusterStore
-  readonly clusterKeeping: ClusterKeepingStore
+  readonly meshState: MeshStateStore
   readonly clusterCosts: ClusterCostStore
   readonly clusterHistory: ClusterHistoryStore
   readonly clusterLog: ClusterLogStore
@@ -82,14 +82,14 @@ export interface Repositories {
   readonly deployments: DeploymentStore
   readonly deployedClouds: DeployedCloudStore
   readonly deployedContexts: DeployedContextStore
-  readonly questions: AgentQuestionStore
+  readonly consoleRequests: ConsoleRequestStore
   readonly storedBytes: StoredBytesStore
   readonly tries: TryStore
-  readonly familiar: FamiliarPlaceStore
+  readonly knownLocations: KnownLocationStore
   readonly events: EventStore
 }
 
-/** What a transaction touched that others wait for: told after its commit. */
+/** Collects the topics that a transaction changed, which are notified after it commits. */
 export interface Touched {
   account(id: string): void
 }
@@ -113,7 +113,7 @@ export function createRepositories(db: Db, touched: Touched): Repositories {
     shares: createShareStore(db),
     market: createMarketStore(db),
     marketTerms: createMarketTermStore(db),
-    marketOpinions: createMarketOpinionStore(db),
+    marketFeedback: createMarketFeedbackStore(db),
     marketUsage: createMarketUsageStore(db),
     groups: createGroupStore(db),
     invitations: createGroupInvitationStore(db),
@@ -126,7 +126,7 @@ export function createRepositories(db: Db, touched: Touched): Repositories {
     orders: createOrderStore(db),
     keyrings: createKeyringStore(db),
     clusters: createClusterStore(db),
-    clusterKeeping: createClusterKeepingStore(db),
+    meshState: createMeshStateStore(db),
     clusterCosts: createClusterCostStore(db),
     clusterHistory: createClusterHistoryStore(db),
     clusterLog: createClusterLogStore(db),
@@ -135,10 +135,10 @@ export function createRepositories(db: Db, touched: Touched): Repositories {
     deployments: createDeploymentStore(db),
     deployedClouds: createDeployedCloudStore(db),
     deployedContexts: createDeployedContextStore(db),
-    questions: createAgentQuestionStore(db),
+    consoleRequests: createConsoleRequestStore(db),
     storedBytes: createStoredBytesStore(db),
     tries: createTryStore(db),
-    familiar: createFamiliarPlaceStore(db),
+    knownLocations: createKnownLocationStore(db),
     events: createEventStore(db, touched.account),
   }
 }

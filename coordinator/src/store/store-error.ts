@@ -3,9 +3,12 @@ import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 /**
  * Why the store cannot be used.
  *
- * `too-new` it was written by a newer program · `not-migrated` its tables are older than this program ·
- * `unusable` it cannot be opened, read or written · `not-empty` a restore would overwrite data ·
- * `damaged` a backup whose checksum or content is wrong · `in-use` another coordinator serves from the folder
+ * - `too-new`: it was written by a newer version
+ * - `not-migrated`: it has pending migrations
+ * - `unusable`: it cannot be opened, read or written
+ * - `not-empty`: a restore would overwrite data
+ * - `damaged`: a backup's checksum or content is wrong
+ * - `in-use`: another coordinator is using the folder
  */
 export type StoreErrorCode = 'too-new' | 'not-migrated' | 'unusable' | 'not-empty' | 'damaged' | 'in-use'
 

@@ -4,74 +4,74 @@ import { join } from 'node:path'
 import { createMutex } from '@muster/runtime/async/mutex.ts'
 import type SqliteDatabase from 'better-sqlite3'
 import { Kysely, sql } from 'kysely'
-import { createDiskReserve, type DiskSpace } from './disk-reserve.ts'
+import { createDiskReserve, type DiskSpace } from './database/disk-reserve.ts'
+import { createPrivateFile } from './database/private-file.ts'
+import { createSqliteDialect, openSqlite, SqliteReads } from './database/sqlite-dialect.ts'
 import { type MigrationState, migrate, readMigrations } from './migrate.ts'
-import { createPrivateFile } from './private-file.ts'
 import { createRepositories, type Repositories } from './repositories.ts'
-import { createSqliteDialect, openSqlite, SqliteReads } from './sqlite-dialect.ts'
+import type { Tables } from './schema/tables.ts'
 import { StoreError } from './store-error.ts'
-import type { Tables } from './tables.ts'
 
 /** A transaction: all queries, and topics to notify once it is committed. */
 export interface Transaction extends Repositories {
-  /** Wakes those who wait for this topic, after the commit. */
+  /** Wakes the subscribers of this topic after the commit. */
   notify(topic: string): void
 }
 
-/** The coordinator's memory. */
+/** The coordinator's database. */
 export interface Store {
   readonly kind: 'sqlite' | 'postgres'
   /** Queries outside of a transaction. */
   readonly read: Repositories
   /**
-   * Runs a task in one transaction; what it throws rolls back. Resolves after the commit is durable and the notices
-   * were given.
+   * Runs a task in one transaction, which rolls back if the task throws. Resolves once the commit is durable and
+   * listeners have been notified.
    */
   write<T>(task: (tx: Transaction) => Promise<T>): Promise<T>
   /**
-   * Hears the topics of changes that this process has committed, and those of others while `follow` runs; the topic of
-   * an account's events is its id. EVERY_TOPIC stands for all.
+   * Subscribes to the topics of this process's commits, and of other processes' while `follow` runs. The topic of an
+   * account's events is its id. EVERY_TOPIC means that anything may have changed.
    */
   onCommit(listener: (topic: string) => void): void
   /**
-   * Hears what other processes commit, until the signal aborts. What was missed before counts as a change of every
-   * topic. Absent when no other process serves from this store.
+   * Receives other processes' commits until the signal aborts. On connecting it emits EVERY_TOPIC, to cover anything
+   * missed. Undefined if the store cannot be shared.
    *
-   * @throws when the connection is lost; then call it again
+   * @throws if the connection is lost; call it again to reconnect
    */
   readonly follow: ((signal: AbortSignal) => Promise<void>) | undefined
   migrations(): Promise<MigrationState>
   /** @throws {StoreError} too-new, unusable */
   migrate(): Promise<readonly string[]>
-  /** Room for more data, counting what the database has inside; undefined when the data is on a server. */
+  /** Returns the free space, including the database's free pages; undefined for a database server. */
   diskSpace(): DiskSpace | undefined
-  /** Sets room aside for the day on which the disk is full; the one who serves does so now and then. */
+  /** Replenishes the disk reserve. The serving process calls this periodically. */
   keepReserve(): Promise<void>
-  /** Asks the database to answer; throws when it does not. */
+  /** Checks that the database responds; throws if it does not. */
   ping(): Promise<void>
   /** Copies a consistent state into a new file while in use. SQLite only. */
   copyTo(file: string): Promise<void>
-  /** Messages of the database's own check of its file; empty when sound. */
+  /** Returns the problems found by the database's integrity check; empty if there are none. */
   integrity(): Promise<readonly string[]>
   close(): Promise<void>
 }
 
-/** Where the data is: a folder with the embedded database, or a server. */
+/** The location of the data: a folder with a SQLite database, or a PostgreSQL server. */
 export type StoreLocation =
   | { readonly kind: 'sqlite'; readonly folder: string }
   | { readonly kind: 'postgres'; readonly url: string }
 
-/** What listeners are told when any topic may have changed. */
+/** The topic that is emitted when anything may have changed. */
 export const EVERY_TOPIC = '*'
 
 /** Name of the embedded database in the data folder. */
 export const SQLITE_FILE = 'muster.sqlite'
 
 /**
- * Opens a store; does not migrate it.
+ * Opens a store without migrating it.
  *
- * @param options - `mustExist`: an embedded store that is not there is an error and not made
- * @throws {StoreError} unusable — folder or file cannot be opened
+ * @param options - with `mustExist`, a missing SQLite database is an error instead of being created
+ * @throws {StoreError} unusable - the folder or file cannot be opened
  */
 export async function openStore(
   location: StoreLocation,
@@ -81,7 +81,7 @@ export async function openStore(
   const file = join(location.folder, SQLITE_FILE)
   if (options.mustExist === true && !existsSync(file)) {
     throw new StoreError('unusable', `there is no store in ${location.folder}`, {
-      hint: 'Name its folder with --data, or make one with `muster-coordinator migrate`.',
+      hint: 'Specify its folder with --data, or create one with `muster-coordinator migrate`.',
     })
   }
   try {
@@ -93,14 +93,14 @@ export async function openStore(
     const db = new Kysely<Tables>({ dialect: createSqliteDialect(database) })
     const reads = new SqliteReads<Tables>(file)
     const { write, onCommit } = createWrites(db, { committed: () => reads.refresh() })
-    const writeWithRoom: Store['write'] = (task) => {
+    const writeWithReserve: Store['write'] = (task) => {
       reserve.spend()
       return write(task)
     }
     return {
-      ...createStore('sqlite', db, { write: writeWithRoom, onCommit }),
+      ...createStore('sqlite', db, { write: writeWithReserve, onCommit }),
       read: createRepositories(reads, { account: () => undefined }),
-      // The last connection to close tidies the folder up, which one that only reads cannot.
+      // Close the writer last: the last connection cleans up the WAL files, and a read-only one cannot.
       close: () => reads.destroy().then(() => db.destroy()),
       diskSpace: () => withFreePages(reserve.diskSpace(), database),
       keepReserve: reserve.refill,
@@ -109,12 +109,12 @@ export async function openStore(
   } catch (cause) {
     throw new StoreError('unusable', `the store ${file} cannot be opened: ${messageOf(cause)}`, {
       cause,
-      hint: 'Check that the folder is writable for this user and that the disk is not full.',
+      hint: 'Check that this user can write to the folder and that the disk is not full.',
     })
   }
 }
 
-/** What was deleted is free for the database, although its file does not shrink. */
+/** Adds the database's free pages, which are reusable although the file does not shrink. */
 function withFreePages(space: DiskSpace, database: SqliteDatabase.Database): DiskSpace {
   const pages = Number(database.pragma('freelist_count', { simple: true }))
   const pageBytes = Number(database.pragma('page_size', { simple: true }))
@@ -123,47 +123,47 @@ function withFreePages(space: DiskSpace, database: SqliteDatabase.Database): Dis
 
 async function openOnServer(url: string): Promise<Store> {
   try {
-    // Loaded late: the embedded database does without.
-    const { createPostgresDialect } = await import('./postgres-dialect.ts')
-    const { createPostgresNotices } = await import('./postgres-notices.ts')
+    // Loaded lazily: SQLite does not need it.
+    const { createPostgresDialect } = await import('./database/postgres-dialect.ts')
+    const { createPostgresNotices } = await import('./database/postgres-notices.ts')
     const db = new Kysely<Tables>({ dialect: createPostgresDialect(url) })
     const notices = createPostgresNotices(url)
-    // Those of this process wait here and not in the server, where each would hold a connection.
+    // Queue this process's transactions here rather than in the server, where each would occupy a connection.
     const mutex = createMutex()
-    const { write, onCommit, tell } = createWrites(db, { announce: notices.announce })
+    const { write, onCommit, emit } = createWrites(db, { announce: notices.announce })
     await sql`select 1`.execute(db)
     return {
       ...createStore('postgres', db, { write: (task) => mutex(() => write(task)), onCommit }),
-      follow: (signal) => notices.follow(tell, () => tell(EVERY_TOPIC), signal),
+      follow: (signal) => notices.follow(emit, () => emit(EVERY_TOPIC), signal),
     }
   } catch (cause) {
-    throw new StoreError('unusable', `the PostgreSQL server of DATABASE_URL cannot be used: ${messageOf(cause)}`, {
+    throw new StoreError('unusable', `the PostgreSQL server in DATABASE_URL cannot be used: ${messageOf(cause)}`, {
       cause,
-      hint: 'Check the address, user and database in DATABASE_URL, and that the server answers from here.',
+      hint: 'Check the host, user and database in DATABASE_URL, and that the server is reachable from this machine.',
     })
   }
 }
 
-/** Transactions, and those who want to hear of them. */
+/** Transactions and their commit listeners. */
 interface Writes extends Pick<Store, 'write' | 'onCommit'> {
-  /** Tells the listeners of a change. */
-  tell(topic: string): void
+  /** Notifies the listeners of a change. */
+  emit(topic: string): void
 }
 
 /** What happens around each transaction. */
 interface WriteHooks {
-  /** Tells other processes, within the transaction. */
+  /** Notifies other processes, within the transaction. */
   readonly announce?: (trx: Kysely<Tables>, topics: ReadonlySet<string>) => Promise<void>
   readonly committed?: () => void
 }
 
 function createWrites(db: Kysely<Tables>, { announce, committed }: WriteHooks): Writes {
   const listeners: ((topic: string) => void)[] = []
-  const tell = (topic: string) => {
+  const emit = (topic: string) => {
     for (const listener of listeners) listener(topic)
   }
   return {
-    tell,
+    emit,
     onCommit: (listener) => listeners.push(listener),
     async write(task) {
       const topics = new Set<string>()
@@ -174,7 +174,7 @@ function createWrites(db: Kysely<Tables>, { announce, committed }: WriteHooks): 
         return done
       })
       committed?.()
-      for (const topic of topics) tell(topic)
+      for (const topic of topics) emit(topic)
       return result
     },
   }
@@ -199,7 +199,7 @@ function createStore(
       await sql`select 1`.execute(db)
     },
     async copyTo() {
-      throw new StoreError('unusable', 'a PostgreSQL store is copied with the tools of the server', {
+      throw new StoreError('unusable', 'a PostgreSQL store must be backed up with PostgreSQL’s own tools', {
         hint: 'Use pg_dump.',
       })
     },
@@ -212,7 +212,7 @@ function createStore(
   }
 }
 
-/** An error of a connection may have a code alone. */
+/** A connection error can have a code but no message. */
 function messageOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error)
   return error.message === '' && 'code' in error ? String(error.code) : error.message

@@ -1,4 +1,4 @@
-import type { DeployedCloud, Deployment, MachineReport } from '@muster/protocol/wire/deployments.ts'
+import type { DeployedCloud, Deployment, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
 import { expect, test } from 'vitest'
 import { listMachines, type MachineSources } from '../../src/clusters/list-machines.ts'
 
@@ -10,8 +10,8 @@ const definition: MachineSources['definition'] = {
 }
 
 function report(slot: number, phase: MachineReport['phase'] = 'joined'): MachineReport {
-  const place = { service: 'worker', slot, generation: 0, since: AT, addresses: [`192.0.2.${slot}`] }
-  return { ...place, phase, ...(phase === 'booting' ? {} : { peer: `peer-${slot}` }) }
+  const position = { service: 'worker', slot, generation: 0, since: AT, addresses: [`192.0.2.${slot}`] }
+  return { ...position, phase, ...(phase === 'booting' ? {} : { peer: `peer-${slot}` }) }
 }
 
 function member(
@@ -19,8 +19,8 @@ function member(
   status: MachineSources['members'][number]['status'],
   cloud = 'north',
 ): MachineSources['members'][number] {
-  const place = { service: 'worker', cloud, slot, generation: 0 }
-  return { peer: `peer-${slot}`, role: 'worker', slot: place, status, address: `198.51.100.${slot}` }
+  const position = { service: 'worker', cloud, slot, generation: 0 }
+  return { peer: `peer-${slot}`, role: 'worker', slot: position, status, address: `198.51.100.${slot}` }
 }
 
 function deployed(

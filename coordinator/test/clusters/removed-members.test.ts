@@ -1,6 +1,6 @@
-import type { ClusterMesh, MemberStatus, MeshMember } from '@muster/protocol/wire/cluster-mesh.ts'
+import type { ClusterMesh, MemberStatus, MeshMember } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
 import { expect, test } from 'vitest'
-import { markRemoved } from '../../src/clusters/removed-members.ts'
+import { labelRemovedMembers } from '../../src/clusters/removed-members.ts'
 import { machinesOf } from '../test-cloud.ts'
 
 const memberOf = (peer: string, cloud: string, status: MemberStatus, role: MeshMember['role'] = 'worker') => ({
@@ -26,7 +26,7 @@ test('a member whose machine was deleted has left; one that its cloud still has,
     numbers: { ...NUMBERS, members: { alive: 1, suspect: 0, gone: 4, left: 0 } },
   }
   const machines = machinesOf('worker', 1).map((machine) => ({ ...machine, phase: 'joined' as const, peer: 'broken' }))
-  const marked = markRemoved(mesh, [{ name: 'north', report: { machines } }])
+  const marked = labelRemovedMembers(mesh, [{ name: 'north', report: { machines } }])
   expect(marked.members.map(({ status }) => status)).toEqual(['left', 'gone', 'alive', 'gone', 'gone'])
   expect(marked.numbers.members).toEqual({ alive: 1, suspect: 0, gone: 3, left: 1 })
 })

@@ -14,7 +14,7 @@ test('lists are compressed, texts that may hold secrets never', async () => {
   const path = `/api/v2/contexts/${made.json['id']}`
   expect((await call('GET', '/api/v2/contexts', { headers })).headers['content-encoding']).toBe('br')
   for (const address of [path, `${path}/versions/1`]) {
-    const answer = await call('GET', address, { headers })
-    expect([answer.status, answer.headers['content-encoding']], address).toEqual([200, undefined])
+    const response = await call('GET', address, { headers })
+    expect([response.status, response.headers['content-encoding']], address).toEqual([200, undefined])
   }
 })

@@ -1,14 +1,14 @@
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import Fastify from 'fastify'
 import { expect, onTestFinished, test } from 'vitest'
-import { createOnceByKey } from '../../src/http/idempotency.ts'
-import { sendProblem } from '../../src/http/problem.ts'
+import { sendProblem } from '../../src/http/errors/problem.ts'
+import { createIdempotencyGuard } from '../../src/http/idempotency.ts'
 import { createTestApp } from '../test-app.ts'
 
 test('a request whose twin is still being answered is told to wait, and another one is not', async () => {
   const { store, clock, signUp } = await createTestApp()
   const alice = await signUp('alice')
-  const onceByKey = createOnceByKey({ store, clock })
+  const runIdempotent = createIdempotencyGuard({ store, clock })
   const isBegun = Promise.withResolvers<void>()
   const gate = Promise.withResolvers<void>()
   const app = Fastify()
@@ -16,7 +16,7 @@ test('a request whose twin is still being answered is told to wait, and another 
   app.decorateRequest('publicOrigin', () => 'http://localhost')
   app.setErrorHandler((error, request, reply) => sendProblem(error, request, reply, silentLog))
   app.post('/slow', async (request, reply) => {
-    return onceByKey(request, reply, alice.id, async () => {
+    return runIdempotent(request, reply, alice.id, async () => {
       isBegun.resolve()
       await gate.promise
       return { status: 201, headers: {}, body: { made: true } }

@@ -10,15 +10,15 @@ test.each([
 ])('a mistyped address is answered like any other at which there is nothing: %s', async (path) => {
   const { signUp } = await createTestApp()
   const { call } = await signUp('alice')
-  const answer = await call('GET', path)
-  expect([answer.status, textAt(answer, 'code')]).toEqual([404, 'not-found'])
+  const response = await call('GET', path)
+  expect([response.status, textAt(response, 'code')]).toEqual([404, 'not-found'])
 })
 
 test('a text of the wrong form is told the right form in words', async () => {
   const { call } = await createTestApp()
-  const answer = await call('POST', '/api/v2/accounts', { body: { login: 'Ann A.', password: 'long enough it is' } })
-  expect(answer.status).toBe(400)
-  expect(listAt(answer, 'errors')).toEqual([
+  const response = await call('POST', '/api/v2/accounts', { body: { login: 'Ann A.', password: 'long enough it is' } })
+  expect(response.status).toBe(400)
+  expect(listAt(response, 'errors')).toEqual([
     { pointer: '/login', detail: expect.stringMatching(/^must be: 2 to 40 lower-case letters/) },
   ])
 })
@@ -26,8 +26,8 @@ test('a text of the wrong form is told the right form in words', async () => {
 test('a NUL character is refused without showing a pattern', async () => {
   const { signUp } = await createTestApp()
   const { call } = await signUp('alice')
-  const answer = await call('GET', '/api/v2/contexts?query=a%00b')
-  expect(listAt(answer, 'errors')).toEqual([
+  const response = await call('GET', '/api/v2/contexts?query=a%00b')
+  expect(listAt(response, 'errors')).toEqual([
     {
       pointer: '/querystring/query',
       detail: expect.stringMatching(/^(must be: |has characters that are not allowed)/),

@@ -54,7 +54,7 @@ test('each provider has a section; what is not said has a default', async () => 
 
 test.each([
   ['a name that does not fit into addresses', CERN.replace('cern]', 'CERN users]'), 'CERN users'],
-  ['an issuer without encryption', CERN.replace('https', 'http'), 'issuer must be an https address'],
+  ['an issuer without encryption', CERN.replace('https', 'http'), 'issuer must be an https URL'],
   ['a key that is missing', CERN.replace(/client-id.*\n/, ''), 'client-id is missing'],
   ['a key that there is not', `${CERN}secret = x\n`, 'unknown key "provider cern.secret"'],
   ['groups that nobody can prove', `${CERN}registration-groups = atlas\n`, 'names groups without groups-claim'],

@@ -62,8 +62,8 @@ describe('a name for signing in', () => {
     ['O’Neil, Pat', 'o-neil-pat'],
     [undefined, 'user'],
     ['x'.repeat(80), 'x'.repeat(40)],
-  ])('made of %s is %s', (wish, login) => {
-    expect(toLogin(wish)).toBe(login)
+  ])('made of %s is %s', (input, login) => {
+    expect(toLogin(input)).toBe(login)
   })
 
   test('has others like it, all of which can be used', () => {

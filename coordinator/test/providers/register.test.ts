@@ -30,7 +30,7 @@ test('a person with the name and mail of an account gets one of her own, or none
     store.write((tx) => register(parts, tx, config, describePerson(config, LOOKALIKE, {})))
   await expect(enter({ ...CERN, registration: 'closed' })).rejects.toMatchObject({
     code: 'registration-closed',
-    message: 'Nobody of CERN can create an account here.',
+    message: 'Nobody from CERN can create an account here.',
   })
   const { account, takenLogin } = await enter(CERN)
   expect([account.login, takenLogin]).toEqual(['alice-2', 'alice'])

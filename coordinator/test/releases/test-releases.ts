@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type ReleaseSigner, sealChannel } from '@muster/protocol/release/channel.ts'
-import { channelPath, filePath, type Release } from '@muster/protocol/wire/release-manifest.ts'
+import { channelPath, filePath, type Release } from '@muster/protocol/wire/releases/release-manifest.ts'
 import { onTestFinished } from 'vitest'
 
 /** A folder of releases for one test; it is removed at the test's end. */

@@ -25,9 +25,9 @@ describe('user-data of the API', () => {
   test('names the coordinator as people reach it, the sum of the agent and the key of its release', async () => {
     const { dist, alice } = await createWorld()
     const { files } = await dist.publish('stable', { x64: 'agent' })
-    const answer = await alice.call('POST', '/api/v2/user-data', { body: { format: 'cloud-config' } })
-    expect(answer.status).toBe(200)
-    const text = textAt(answer, 'text')
+    const response = await alice.call('POST', '/api/v2/user-data', { body: { format: 'cloud-config' } })
+    expect(response.status).toBe(200)
+    const text = textAt(response, 'text')
     for (const part of [
       '#cloud-config\n',
       "coordinator='https://muster.example'",
@@ -36,15 +36,15 @@ describe('user-data of the API', () => {
     ]) {
       expect(text).toContain(part)
     }
-    expect(answer.json).toMatchObject({ channel: 'stable', version: '0.2.0+abcdef0', sizeBytes: text.length })
+    expect(response.json).toMatchObject({ channel: 'stable', version: '0.2.0+abcdef0', sizeBytes: text.length })
   })
 
   test('takes a readable context along, of the asking account alone', async () => {
     const { dist, testApp, alice, publish } = await createWorld()
     await dist.publish('stable', { x64: 'agent' })
     const body = { format: 'script', context: { id: await publish('mine', 'plain', CONTEXT) } }
-    const answer = await alice.call('POST', '/api/v2/user-data', { body })
-    const { ini } = decodeContext(textAt(answer, 'text'))
+    const response = await alice.call('POST', '/api/v2/user-data', { body })
+    const { ini } = decodeContext(textAt(response, 'text'))
     expect(ini.sections.get('cernvm')?.options.get('users')?.value).toBe('physicist:physicist:secretword')
     const mallory = await testApp.signUp('mallory')
     expect((await mallory.call('POST', '/api/v2/user-data', { body })).json['code']).toBe('not-found')
@@ -59,12 +59,12 @@ describe('user-data of the API', () => {
     const path = `/api/v2/contexts/${id}`
     const headers = { 'idempotency-key': 'second', 'if-match': '*' }
     await alice.call('POST', `${path}/versions`, { headers, body: { format: 'plain', body: CONTEXT } })
-    const words = { summary: 'A desk', description: '', tags: [], license: 'MIT' }
-    await alice.call('PUT', `${path}/publication`, { body: { version: 1, ...words } })
+    const terms = { summary: 'A desk', description: '', tags: [], license: 'MIT' }
+    await alice.call('PUT', `${path}/publication`, { body: { version: 1, ...terms } })
     const bob = await testApp.signUp('bob')
-    const ask = (context: object) => bob.call('POST', '/api/v2/user-data', { body: { format: 'script', context } })
-    expect(textAt(await ask({ id }), 'text')).toContain('hostname=desk')
-    expect((await ask({ id, version: 2 })).json['code']).toBe('not-found')
+    const send = (context: object) => bob.call('POST', '/api/v2/user-data', { body: { format: 'script', context } })
+    expect(textAt(await send({ id }), 'text')).toContain('hostname=desk')
+    expect((await send({ id, version: 2 })).json['code']).toBe('not-found')
   })
 
   test.each<[string, (world: Awaited<ReturnType<typeof createWorld>>) => Promise<object>]>([
@@ -105,19 +105,19 @@ describe('user-data of the API', () => {
 describe('the doctor', () => {
   test('reads every file of every channel', async () => {
     const dist = createTestReleases()
-    const look = async () =>
+    const check = async () =>
       (await examineReleases({ folder: dist.folder, keysFile: undefined })).map(({ severity, detail }) => [
         severity,
         detail,
       ])
     expect(await examineReleases(undefined)).toMatchObject([{ severity: 'ok', detail: 'off' }])
-    expect(await look()).toMatchObject([['warning', expect.stringContaining('no channel')]])
+    expect(await check()).toMatchObject([['warning', expect.stringContaining('no channel')]])
     const { files } = await dist.publish('stable', { x64: 'agent', arm64: 'other' })
-    expect(await look()).toEqual([['ok', 'stable: 0.2.0+abcdef0, 2 files']])
+    expect(await check()).toEqual([['ok', 'stable: 0.2.0+abcdef0, 2 files']])
     writeFileSync(join(dist.folder, 'sha256', files[0]?.sha256 ?? ''), 'tnega')
-    expect(await look()).toMatchObject([['error', expect.stringContaining('another content')]])
+    expect(await check()).toMatchObject([['error', expect.stringContaining('another content')]])
     writeFileSync(join(dist.folder, 'channels/edge.jws'), 'half')
-    expect((await look()).map(([severity]) => severity)).toEqual(['error', 'error'])
+    expect((await check()).map(([severity]) => severity)).toEqual(['error', 'error'])
     const keys = await examineReleases({ folder: dist.folder, keysFile: join(dist.folder, 'missing') })
     expect(keys).toMatchObject([{ severity: 'error' }])
   })

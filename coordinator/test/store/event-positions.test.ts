@@ -1,9 +1,9 @@
 import { Kysely, sql } from 'kysely'
 import { expect, onTestFinished, test } from 'vitest'
+import { createSqliteDialect, openSqlite } from '../../src/store/database/sqlite-dialect.ts'
 import { initial } from '../../src/store/migrations/0001-initial.ts'
 import { eventPositions } from '../../src/store/migrations/0004-event-positions.ts'
-import { createSqliteDialect, openSqlite } from '../../src/store/sqlite-dialect.ts'
-import type { Tables } from '../../src/store/tables.ts'
+import type { Tables } from '../../src/store/schema/tables.ts'
 
 test('events that are there are numbered within their account, and the next one goes on', async () => {
   const db = new Kysely<Tables>({ dialect: createSqliteDialect(openSqlite(':memory:')) })

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { Kysely, sql } from 'kysely'
 import { Migrator } from 'kysely/migration'
 import { afterEach, expect, test } from 'vitest'
-import { createSqliteDialect, openSqlite } from '../../src/store/sqlite-dialect.ts'
+import { createSqliteDialect, openSqlite } from '../../src/store/database/sqlite-dialect.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'muster-dialect-'))
 const open: { destroy(): Promise<void> }[] = []

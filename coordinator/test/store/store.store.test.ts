@@ -4,11 +4,11 @@ import { join } from 'node:path'
 import { Kysely, sql } from 'kysely'
 import { Migrator } from 'kysely/migration'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { createPostgresDialect } from '../../src/store/database/postgres-dialect.ts'
+import { createSqliteDialect, openSqlite } from '../../src/store/database/sqlite-dialect.ts'
 import { MIGRATIONS } from '../../src/store/migrate.ts'
-import { createPostgresDialect } from '../../src/store/postgres-dialect.ts'
-import { createSqliteDialect, openSqlite } from '../../src/store/sqlite-dialect.ts'
+import type { Tables } from '../../src/store/schema/tables.ts'
 import { openStore, SQLITE_FILE, type Store } from '../../src/store/store.ts'
-import type { Tables } from '../../src/store/tables.ts'
 import { createEmptyDatabase, createMigratedDatabase, runSql, STORE_KIND } from './test-database.ts'
 
 async function folder(): Promise<string> {
@@ -97,6 +97,7 @@ const NAMES = [
   '0039-declined-clouds',
   '0040-destination-clouds',
   '0041-approved-versions',
+  '0042-standard-names',
 ]
 
 describe('the store', () => {
@@ -166,8 +167,8 @@ describe('the store', () => {
 
   test('writes all of a transaction or nothing, and tells nobody of what was rolled back', async () => {
     const [store] = await open()
-    const told: string[] = []
-    store.onCommit((topic) => told.push(topic))
+    const reported: string[] = []
+    store.onCommit((topic) => reported.push(topic))
     const failing = store.write(async (tx) => {
       await tx.accounts.insert(account('alice'))
       await tx.events.append(event('alice'))
@@ -176,12 +177,12 @@ describe('the store', () => {
     })
     await expect(failing).rejects.toThrow('no')
     expect(await store.read.accounts.byLogin('alice')).toBeUndefined()
-    expect(told).toEqual([])
+    expect(reported).toEqual([])
     await store.write(async (tx) => {
       await tx.accounts.insert(account('alice'))
       await tx.events.append(event('alice'))
     })
-    expect(told).toEqual(['acc_alice'])
+    expect(reported).toEqual(['acc_alice'])
     expect(await store.read.events.after('acc_alice', 0, 10)).toMatchObject([{ sequence: 1 }])
   })
 
@@ -195,12 +196,12 @@ describe('the store', () => {
 
   test('lets transactions take turns: what one has read is so until its end, whoever writes meanwhile', async () => {
     const stores = await open(createMigratedDatabase, PROGRAMS)
-    const takePlace = (store: Store, number: number) =>
+    const takeSlot = (store: Store, number: number) =>
       store.write(async (tx) => {
         const taken = await tx.accounts.count()
         return taken < 5 && (await tx.accounts.insert(account(`a${number}`)))
       })
-    const tries = stores.flatMap((store, one) => Array.from({ length: 5 }, (_, two) => takePlace(store, one * 5 + two)))
+    const tries = stores.flatMap((store, one) => Array.from({ length: 5 }, (_, two) => takeSlot(store, one * 5 + two)))
     expect((await Promise.all(tries)).filter((isTaken) => isTaken)).toHaveLength(5)
     expect(await stores[0].read.accounts.count()).toBe(5)
   })

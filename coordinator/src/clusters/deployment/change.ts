@@ -1,13 +1,13 @@
-import { replaceLostMachine } from '@muster/clusters/failover/one-machine.ts'
+import { replaceLostMachine } from '@muster/clusters/failover/single-instance.ts'
 import { DeployError } from '@muster/clusters/planning/deploy-error.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
-import { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
-import type { DeploymentChange, DrainedMachines, ReplacedMachine } from '@muster/protocol/wire/deployments.ts'
-import { ApiError } from '../../http/api-error.ts'
+import { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { DeploymentChange, DrainedMachines, ReplacedMachine } from '@muster/protocol/wire/clusters/deployments.ts'
+import { ApiError } from '../../http/errors/api-error.ts'
 import type { Parts } from '../../parts.ts'
-import type { StoredCluster } from '../../store/clusters.ts'
-import type { StoredDeployedCloud } from '../../store/deployed-clouds.ts'
-import type { StoredDeployment } from '../../store/deployments.ts'
+import type { StoredCluster } from '../../store/clusters/clusters.ts'
+import type { StoredDeployedCloud } from '../../store/clusters/deployed-clouds.ts'
+import type { StoredDeployment } from '../../store/clusters/deployments.ts'
 import type { Transaction } from '../../store/store.ts'
 import { cloudTopic } from '../../topics.ts'
 import { nextRevision } from './revision.ts'
@@ -15,8 +15,8 @@ import { settleDeployment } from './settle.ts'
 import { signRevision } from './sign.ts'
 
 /**
- * Replaces which machines of a cluster are drained, or pauses it, and wakes the agents. All else stays as it was deployed, even
- * if another definition was published since.
+ * Drains, moves or replaces machines, or pauses the cluster, and notifies the agents. The definition stays as deployed,
+ * even if a newer version has been saved.
  *
  * @throws {ApiError} not-deployed, deployment-changed, mesh-off, key-changed, invalid-deployment
  */
@@ -29,7 +29,7 @@ export async function changeDeployment(
   const before = await tx.deployments.find(cluster.id)
   if (before === undefined) throw new ApiError('not-deployed')
   if (after !== before.revision) throw new ApiError('deployment-changed')
-  if (before.state !== 'running') throw new ApiError('invalid-deployment', 'Its machines are being deleted.')
+  if (before.state !== 'running') throw new ApiError('invalid-deployment', 'The cluster’s machines are being deleted.')
   const now = parts.clock.now()
   await reviseDeployment(parts, tx, cluster, {
     ...before,
@@ -52,7 +52,7 @@ async function withReplaced(tx: Transaction, before: StoredDeployment, replaced:
   }
 }
 
-/** Since when a deployment is paused after a change. @param isPaused - undefined: as before */
+/** Returns a deployment's pause time after a change. @param isPaused - undefined leaves it unchanged */
 export function pausedSince(
   { pausedAt }: Pick<StoredDeployment, 'pausedAt'>,
   isPaused: boolean | undefined,
@@ -63,23 +63,23 @@ export function pausedSince(
 }
 
 /**
- * Makes the next revision of a deployment that runs, with the definition and contexts of the last one.
+ * Creates the next revision of a running deployment, with the same definition and contexts.
  *
- * @param wished - the last one, with other machines or other drained ones
- * @returns its revision
+ * @param desired - the current deployment with the changes applied
+ * @returns the new revision number
  * @throws {ApiError} not-deployed, mesh-off, key-changed, invalid-deployment
  */
 export async function reviseDeployment(
   parts: Parts,
   tx: Transaction,
   cluster: StoredCluster,
-  wished: StoredDeployment,
+  desired: StoredDeployment,
 ): Promise<number> {
   const texts = await tx.deployments.order(cluster.id)
   if (texts === undefined) throw new ApiError('not-deployed')
   const served = await tx.deployedClouds.ofCluster(cluster.id)
   const bundle = await tx.deployments.bundle(cluster.id)
-  const next = { ...wished, revision: nextRevision(wished, served), drained: withoutGone(wished.drained, served) }
+  const next = { ...desired, revision: nextRevision(desired, served), drained: withoutGone(desired.drained, served) }
   const signed = await signRevision(parts, tx, cluster, { ...next, isEnding: false, bundle })
   const { definition, document } = texts
   await tx.deployments.save({ ...next, changedAt: parts.clock.now() }, { signed, definition, document, bundle })
@@ -88,7 +88,7 @@ export async function reviseDeployment(
   return next.revision
 }
 
-/** The drained machines that are still there, as their agents have told last. */
+/** Returns the drained machines that still exist according to the agents' latest reports. */
 export function withoutGone(
   drained: Readonly<DrainedMachines>,
   served: readonly Pick<StoredDeployedCloud, 'name' | 'report'>[],

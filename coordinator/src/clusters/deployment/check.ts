@@ -1,13 +1,12 @@
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { ProblemItem } from '@muster/protocol/wire/common.ts'
-import type { DeployedMachines } from '@muster/protocol/wire/deployments.ts'
 import type { Static } from 'typebox'
 
 type Problems = Static<typeof ProblemItem>[]
 
 /**
- * What is wrong with the machines of a deployment, each at its place: names that the definition lacks, and services
- * named twice.
+ * Validates a deployment's machines against the definition: finds unknown services and clouds, and duplicate entries.
  */
 export function findMachineProblems(machines: readonly DeployedMachines[], definition: ClusterDefinition): Problems {
   const services = new Set(definition.services.map(({ name }) => name))
@@ -16,21 +15,25 @@ export function findMachineProblems(machines: readonly DeployedMachines[], defin
   return machines.flatMap(({ service, cloud, count }, index) => {
     const at = (field: string, detail: string) => [{ pointer: `/machines/${index}${field}`, detail }]
     const agents = clouds.get(cloud)
-    if (!services.has(service)) return at('/service', 'is not a service of the definition')
-    if (agents === undefined) return at('/cloud', 'is not a cloud of the definition')
+    if (!services.has(service)) return at('/service', 'is not a service in the definition')
+    if (agents === undefined) return at('/cloud', 'is not a cloud in the definition')
     if (count > 0 && agents.length !== 1) return at('/cloud', 'needs exactly one agent in the definition')
-    const place = `${service}/${cloud}`
-    if (seen.has(place)) return at('', `${service} in ${cloud} is named twice`)
-    seen.add(place)
+    const key = `${service}/${cloud}`
+    if (seen.has(key)) return at('', `${service} in ${cloud} is listed twice`)
+    seen.add(key)
     return []
   })
 }
 
-/** Places of a deployment with machines in clouds that the account has no agent for. @param usable - names of the others */
+/**
+ * Finds the entries that request machines in clouds that the account cannot use.
+ *
+ * @param usable - names of the clouds that it can use
+ */
 export function findForeignClouds(machines: readonly DeployedMachines[], usable: ReadonlySet<string>): Problems {
   return machines.flatMap(({ cloud, count }, index) =>
     count === 0 || usable.has(cloud)
       ? []
-      : [{ pointer: `/machines/${index}/cloud`, detail: 'has an agent that serves none of your clouds' }],
+      : [{ pointer: `/machines/${index}/cloud`, detail: 'has an agent that does not serve any of your clouds' }],
   )
 }

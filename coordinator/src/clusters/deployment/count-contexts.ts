@@ -1,8 +1,8 @@
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
-import type { MachineReport } from '@muster/protocol/wire/deployments.ts'
-import type { DeployedContext } from '../../store/deployed-contexts.ts'
+import type { MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { DeployedContext } from '../../store/clusters/deployed-contexts.ts'
 
-/** How many of these machines have which version of which context, in order. Older agents do not say which it is. */
+/** Counts machines by context and version, sorted. Older agents do not report the context id. */
 export function countContexts(machines: readonly Pick<MachineReport, 'context'>[]): readonly DeployedContext[] {
   const counts = new Map<string, DeployedContext>()
   for (const { context } of machines) {

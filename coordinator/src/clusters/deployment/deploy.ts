@@ -1,58 +1,58 @@
-import { withFormerClouds } from '@muster/clusters/failover/one-machine.ts'
-import { MAX_AGENT_CLUSTERS } from '@muster/protocol/wire/cloud-agents.ts'
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
-import type { NewDeployment } from '@muster/protocol/wire/deployments.ts'
+import { signedDocumentOf } from '@muster/clusters/definition/signed-document.ts'
+import { withFormerClouds } from '@muster/clusters/failover/single-instance.ts'
+import { MAX_AGENT_CLUSTERS } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { NewDeployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { decideAccess } from '../../access.ts'
-import { ApiError } from '../../http/api-error.ts'
+import { ApiError } from '../../http/errors/api-error.ts'
 import type { Parts } from '../../parts.ts'
 import { readPerson } from '../../sharing/person.ts'
 import { requireStorage } from '../../storage-quota.ts'
-import type { StoredCluster } from '../../store/clusters.ts'
-import type { StoredDeployedCloud } from '../../store/deployed-clouds.ts'
-import type { StoredDeployment } from '../../store/deployments.ts'
+import type { StoredCluster } from '../../store/clusters/clusters.ts'
+import type { StoredDeployedCloud } from '../../store/clusters/deployed-clouds.ts'
+import type { StoredDeployment } from '../../store/clusters/deployments.ts'
 import type { Transaction } from '../../store/store.ts'
 import { cloudTopic } from '../../topics.ts'
-import { documentOf } from '../sign-definition.ts'
 import { withoutGone } from './change.ts'
 import { findForeignClouds, findMachineProblems } from './check.ts'
 import { nextRevision, noneOf } from './revision.ts'
 import { settleDeployment } from './settle.ts'
 import { signRevision } from './sign.ts'
 
-/** The part that a cloud is to have in a cluster. */
+/** A cloud that a cluster will be deployed in. */
 interface Part extends Pick<StoredDeployedCloud, 'clusterId' | 'cloudId' | 'name' | 'peer'> {
-  /** The cloud belongs to somebody else. */
+  /** The cloud belongs to another account. */
   readonly isGuest: boolean
 }
 
 /**
- * Replaces how many machines a cluster has in each cloud, and wakes the agents.
+ * Deploys a cluster: sets the definition version and the machine counts for each cloud, and notifies the agents.
  *
- * @throws {ApiError} deployment-changed, invalid-deployment, cloud-not-yours, too-many, mesh-off, key-changed, quota-exceeded,
- * storage-full
+ * @throws {ApiError} deployment-changed, invalid-deployment, cloud-not-yours, too-many, mesh-off, key-changed,
+ * quota-exceeded, storage-full
  */
 export async function deployCluster(
   parts: Parts,
   tx: Transaction,
   cluster: StoredCluster,
-  wish: NewDeployment,
+  input: NewDeployment,
 ): Promise<void> {
   const { id: clusterId, ownerId, name } = cluster
   const before = await tx.deployments.find(clusterId)
-  if (wish.after !== (before?.revision ?? 0)) throw new ApiError('deployment-changed')
-  const definition = await chooseDefinition(tx, cluster, wish.definitionVersion)
+  if (input.after !== (before?.revision ?? 0)) throw new ApiError('deployment-changed')
+  const definition = await chooseDefinition(tx, cluster, input.definitionVersion)
   await tx.clusters.approve(clusterId, definition.version)
-  const { bundle = await tx.deployments.bundle(clusterId) } = wish
-  // After its end, nothing of it is left anywhere.
+  const { bundle = await tx.deployments.bundle(clusterId) } = input
+  // An ended deployment has no machines left.
   const former = before?.state === 'running' ? before.machines : []
   const machines = withFormerClouds(
     { revision: before?.revision ?? 0, definition: definition.content, machines: former },
-    wish.machines,
+    input.machines,
   )
   const clouds = await findParts(tx, cluster, definition.content, parts.clock.now())
-  requireFitting({ machines: wish.machines, bundle }, definition.content, clouds)
-  // Fewer machines are always possible.
-  if (wish.bundle !== undefined) await requireStorage(parts, tx, ownerId, wish.bundle.length)
+  requireFitting({ machines: input.machines, bundle }, definition.content, clouds)
+  // Only a new bundle counts against the quota, so scaling down always works.
+  if (input.bundle !== undefined) await requireStorage(parts, tx, ownerId, input.bundle.length)
 
   const served = await tx.deployedClouds.ofCluster(clusterId)
   const revision = nextRevision(before, served)
@@ -60,7 +60,7 @@ export async function deployCluster(
     (one) => one.farewellRevision === null && !clouds.some(({ cloudId }) => cloudId === one.cloudId),
   )
   if (before !== undefined && dropped.length > 0) await dismiss(parts, tx, cluster, { ...before, revision }, dropped)
-  const drained = withoutGone(wish.drained ?? before?.drained ?? [], served)
+  const drained = withoutGone(input.drained ?? before?.drained ?? [], served)
   const { pausedAt = null, leaving = [], destination = null } = before?.state === 'running' ? before : {}
   const next = { revision, definitionVersion: definition.version, machines, drained, pausedAt, leaving, destination }
   const { endsAt } = definition.content
@@ -74,7 +74,7 @@ export async function deployCluster(
       endsAt: endsAt === undefined ? null : Date.parse(endsAt),
       ...next,
     },
-    { signed, definition: definition.token, document: documentOf(name, definition.content), bundle },
+    { signed, definition: definition.token, document: signedDocumentOf(name, definition.content), bundle },
   )
   for (const part of clouds) await assign(parts, tx, part, ownerId)
   for (const { cloudId } of [...clouds, ...dropped]) tx.notify(cloudTopic(cloudId))
@@ -105,7 +105,7 @@ function requireFitting(
 ): void {
   const errors = findMachineProblems(machines, definition)
   if (bundle === null && definition.services.some(({ context }) => context !== undefined)) {
-    errors.push({ pointer: '/bundle', detail: 'is missing, and services of the definition have contexts' })
+    errors.push({ pointer: '/bundle', detail: 'is required because services in the definition have contexts' })
   }
   if (errors.length > 0) throw new ApiError('invalid-deployment', undefined, { errors })
   const foreign = findForeignClouds(machines, new Set(clouds.map(({ name }) => name)))
@@ -117,17 +117,17 @@ async function assign({ limits }: Parts, tx: Transaction, part: Part, ownerId: s
   await tx.deployedClouds.assign(part)
   const served = await tx.deployedClouds.clustersOf(part.cloudId, part.peer)
   if (served.length > MAX_AGENT_CLUSTERS) {
-    throw new ApiError('too-many', `The agent of ${part.name} serves ${MAX_AGENT_CLUSTERS} clusters already.`)
+    throw new ApiError('too-many', `The agent of ${part.name} already serves ${MAX_AGENT_CLUSTERS} clusters.`)
   }
   const own = served.filter((one) => one.ownerId === ownerId)
   if (part.isGuest && own.length > limits.clustersPerGuest) {
-    throw new ApiError('too-many', `You have ${limits.clustersPerGuest} clusters in ${part.name} already.`)
+    throw new ApiError('too-many', `You already have ${limits.clustersPerGuest} clusters in ${part.name}.`)
   }
 }
 
 /**
- * Gives agents that the new definition does not name an end of their own, with the definition that did: they would refuse
- * the new one.
+ * Sends a final revision to the agents that the new definition no longer lists. It carries the previous definition,
+ * because they would reject the new one.
  */
 async function dismiss(
   parts: Parts,
@@ -159,7 +159,7 @@ async function dismiss(
   }
 }
 
-/** Clouds of a definition whose only agent serves a cloud that the owner of the cluster may use. */
+/** Returns the definition's clouds that have exactly one agent and that the cluster's owner can use. */
 async function findParts(
   tx: Transaction,
   { id: clusterId, ownerId }: StoredCluster,
@@ -170,10 +170,10 @@ async function findParts(
     agents.length === 1 ? agents.map(({ peer }) => ({ name, cloud, peer })) : [],
   )
   const peers = named.map(({ peer }) => peer)
-  const access = decideAccess(await readPerson(tx, { accountId: ownerId, askedAt: now }), 'use')
+  const access = decideAccess(await readPerson(tx, { accountId: ownerId, requestedAt: now }), 'use')
   const known = await tx.clouds.byPeers(access, peers)
   const parts = named.map(async ({ name, cloud: reference, peer }): Promise<readonly Part[]> => {
-    // Anybody can make a cloud known whose agent has this key, and open it to others.
+    // Match the owner too: anyone can register a cloud with this agent key and share it.
     const owner = reference === undefined ? ownerId : (await tx.accounts.byLogin(reference.split('/')[0] ?? ''))?.id
     const cloud = known.find((one) => one.agent.peer === peer && one.ownerId === owner)
     return cloud === undefined ? [] : [{ clusterId, cloudId: cloud.id, name, peer, isGuest: cloud.ownerId !== ownerId }]

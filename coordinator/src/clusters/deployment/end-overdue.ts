@@ -1,14 +1,14 @@
-import { ApiError } from '../../http/api-error.ts'
+import { ApiError } from '../../http/errors/api-error.ts'
 import type { Parts } from '../../parts.ts'
 import { undeployCluster } from './undeploy.ts'
 
-/** Clusters that are read at a time. */
+/** Clusters read per query. */
 const BATCH = 100
 
 /**
- * Writes down the end of all clusters whose definition says that their time is over, so that they can be deleted. Their agents
- * end the machines by themselves, by the same rule. A cluster that cannot be signed is tried again in the next round, and
- * keeps no other one waiting.
+ * Undeploys the clusters whose `endsAt` has passed, so that they can be deleted. Their agents delete the machines
+ * independently, by the same rule. A cluster that cannot be signed is retried in the next round and does not block the
+ * others.
  */
 export async function endOverdueClusters(parts: Parts): Promise<void> {
   const { store, clock } = parts
@@ -29,6 +29,6 @@ async function endOverdue(parts: Parts, clusterId: string): Promise<void> {
     })
   } catch (error) {
     if (!(error instanceof ApiError)) throw error
-    parts.log.warn({ clusterId, code: error.code }, 'a cluster whose time is over cannot be ended')
+    parts.log.warn({ clusterId, code: error.code }, 'failed to undeploy an expired cluster')
   }
 }

@@ -1,50 +1,57 @@
 import { isDeepStrictEqual } from 'node:util'
 import { HOUR_MS, MINUTE_MS } from '@muster/protocol/time/units.ts'
+import type { CloudHistory } from '@muster/protocol/wire/clusters/usage.ts'
 import { MAX_MESSAGE_LENGTH } from '@muster/protocol/wire/common.ts'
-import type { CloudHistory } from '@muster/protocol/wire/usage.ts'
 import { isCloudOnline } from '../../clouds/present.ts'
-import type { StoredCloud } from '../../store/clouds.ts'
-import type { StoredUse } from '../../store/cluster-history.ts'
-import type { ClusterNews, StoredDeployedCloud } from '../../store/deployed-clouds.ts'
+import type { StoredCloud } from '../../store/clouds/clouds.ts'
+import type { StoredUse } from '../../store/clusters/cluster-history.ts'
+import type { ClusterCloudReport, StoredDeployedCloud } from '../../store/clusters/deployed-clouds.ts'
 import type { Repositories } from '../../store/repositories.ts'
 import type { Transaction } from '../../store/store.ts'
 import { wireTime } from '../../wire-time.ts'
 
-/** More points than a screen has room for. */
+/** Maximum points per chart; enough for a full-width screen. */
 const MAX_POINTS = 300
 
-/** What an agent tells of a cluster, and since when nothing was heard of it; undefined when it has answered all the time. */
-interface HeardUse {
-  readonly report: ClusterNews
+/** An agent's report on a cluster. `silentSince` is the start of the outage that it ends, if any. */
+interface UsageReport {
+  readonly report: ClusterCloudReport
   readonly now: number
   readonly silentSince: number | undefined
 }
 
-/** Takes down how many machines there are now, if that is news or the agent was silent. @param part - before the report */
-export async function noteUse(
+/**
+ * Records the current machine counts if they changed or the agent was offline.
+ *
+ * @param part - the state before the report
+ */
+export async function recordUsage(
   tx: Transaction,
   part: StoredDeployedCloud,
-  { report, now, silentSince }: HeardUse,
+  { report, now, silentSince }: UsageReport,
 ): Promise<void> {
   const { clusterId, name, report: before } = part
   const { use } = report
-  const isNews = silentSince !== undefined || !isDeepStrictEqual(before.use, use)
-  if (use === undefined || !isNews || (await tx.clusters.byId(clusterId)) === undefined) return
+  const hasUpdate = silentSince !== undefined || !isDeepStrictEqual(before.use, use)
+  if (use === undefined || !hasUpdate || (await tx.clusters.byId(clusterId)) === undefined) return
   if (silentSince !== undefined && before.use !== undefined) {
-    // What was told in the last minute stays.
+    // One minute later, so that the last reported point is not overwritten.
     await tx.clusterHistory.add(clusterId, name, silentSince + MINUTE_MS, {})
   }
   const why = use.desired === before.use?.desired ? await whyInMinute(tx, part, now) : whyChanged(before, report)
   await tx.clusterHistory.add(clusterId, name, now, { use, ...(why === undefined ? {} : { why }) })
 }
 
-/** A point replaces the one of its minute, and machines come within seconds of the decision for them: its reason must stay. */
+/**
+ * Returns the reason already stored for this minute. A new point replaces that minute's point, and machines appear
+ * within seconds of the scaling decision, so the reason must be carried over.
+ */
 async function whyInMinute(tx: Transaction, part: StoredDeployedCloud, now: number): Promise<string | undefined> {
   const last = await tx.clusterHistory.since(part.clusterId, now)
   return last.find(({ cloud, at }) => cloud === part.name && at === now - (now % MINUTE_MS))?.point.why
 }
 
-/** How many machines a cluster had and wanted in each cloud. @param now - epoch ms */
+/** Returns a cluster's actual and desired machine counts over time, per cloud. @param now - epoch ms */
 export async function readHistory(
   read: Repositories,
   clusterId: string,
@@ -66,12 +73,12 @@ export async function readHistory(
   )
 }
 
-/** Since when the agent of a cloud is silent; undefined while it answers. */
+/** Returns when a cloud's agent was last seen if it is offline, otherwise undefined. */
 export function silentSince(cloud: StoredCloud | undefined, now: number): number | undefined {
   return cloud === undefined || isCloudOnline(cloud, now) ? undefined : cloud.agent?.seenAt
 }
 
-/** The last point of each step, with the last reason in it. */
+/** Downsamples to the last point and the last reason of each step. */
 function thinOut(all: readonly StoredUse[], stepMs: number): readonly StoredUse[] {
   const steps = Map.groupBy(all, ({ at }) => Math.floor(at / stepMs))
   return Array.from(steps.values(), (same) => {
@@ -81,11 +88,11 @@ function thinOut(all: readonly StoredUse[], stepMs: number): readonly StoredUse[
   }).flat()
 }
 
-function whyChanged(before: ClusterNews, { needed = [], phase }: ClusterNews): string {
+function whyChanged(before: ClusterCloudReport, { needed = [], phase }: ClusterCloudReport): string {
   const changed = needed.flatMap(({ service, count, why }) => {
     const former = before.needed?.find((one) => one.service === service)?.count ?? 0
     return former === count ? [] : [`${service} ${former} → ${count}: ${why.join('; ')}`]
   })
   const opened = phase === undefined || phase.why === before.phase?.why ? [] : [phase.why]
-  return ([...opened, ...changed].join('; ') || 'the cluster was changed by its owner').slice(0, MAX_MESSAGE_LENGTH)
+  return ([...opened, ...changed].join('; ') || 'the owner changed the cluster').slice(0, MAX_MESSAGE_LENGTH)
 }

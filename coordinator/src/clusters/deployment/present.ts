@@ -1,14 +1,18 @@
-import type { CloudEnding, DeployedCloud, Deployment } from '@muster/protocol/wire/deployments.ts'
+import type { CloudEnding, DeployedCloud, Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { isCloudOnline } from '../../clouds/present.ts'
-import type { StoredCloud } from '../../store/clouds.ts'
-import type { StoredDeployedCloud } from '../../store/deployed-clouds.ts'
+import type { StoredCloud } from '../../store/clouds/clouds.ts'
+import type { StoredDeployedCloud } from '../../store/clusters/deployed-clouds.ts'
 import type { Repositories } from '../../store/repositories.ts'
 import { wireTime } from '../../wire-time.ts'
 import { withoutGone } from './change.ts'
 import { isGone } from './settle.ts'
 
-/** The deployment of a cluster with what its agents have told last; undefined before the first. @param now - epoch ms */
+/**
+ * Returns a cluster's deployment with the agents' latest reports; undefined if it was never deployed.
+ *
+ * @param now - epoch ms
+ */
 export async function readDeployment(
   read: Repositories,
   clusterId: string,
@@ -20,7 +24,7 @@ export async function readDeployment(
   return { ...deployment, ...(bundle === null ? {} : { bundle }) }
 }
 
-/** The same without the sealed contexts, which are large. */
+/** Like `readDeployment`, but without the large context bundle. */
 export async function readMachines(
   read: Repositories,
   clusterId: string,
@@ -55,8 +59,8 @@ function presentPart(
   const { name, cloudId, peer, reportedRevision, report } = part
   const agent = cloud?.agent ?? undefined
   const isReplaced = agent?.peer !== peer
-  const trouble = isReplaced
-    ? 'The agent that the cluster trusts no longer serves this cloud. Deploy again, or write it off.'
+  const problem = isReplaced
+    ? 'The agent that the cluster trusts no longer serves this cloud. Deploy again, or write the cloud off.'
     : report.problem
   return {
     name,
@@ -66,7 +70,7 @@ function presentPart(
     ...(reportedRevision === null ? {} : { revision: reportedRevision }),
     machines: [...report.machines],
     ...(report.needed === undefined ? {} : { needed: [...report.needed] }),
-    ...withoutUndefined({ phase: report.phase, problem: trouble }),
+    ...withoutUndefined({ phase: report.phase, problem }),
     ...(part.state === 'serving' ? {} : { ending: endingOf(part, revision) }),
   }
 }

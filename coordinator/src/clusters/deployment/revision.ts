@@ -1,8 +1,11 @@
-import type { DeployedMachines } from '@muster/protocol/wire/deployments.ts'
-import type { StoredDeployedCloud } from '../../store/deployed-clouds.ts'
-import type { StoredDeployment } from '../../store/deployments.ts'
+import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { StoredDeployedCloud } from '../../store/clusters/deployed-clouds.ts'
+import type { StoredDeployment } from '../../store/clusters/deployments.ts'
 
-/** Agents take no lower one than they have, and may have a higher one than a store that was restored from a backup. */
+/**
+ * Returns the next revision number. Agents reject lower numbers, and may be ahead of a store that was restored from
+ * backup.
+ */
 export function nextRevision(
   before: Pick<StoredDeployment, 'revision'> | undefined,
   served: readonly Pick<StoredDeployedCloud, 'reportedRevision'>[],
@@ -10,7 +13,7 @@ export function nextRevision(
   return Math.max(before?.revision ?? 0, ...served.map(({ reportedRevision }) => reportedRevision ?? 0)) + 1
 }
 
-/** The same kinds of machines, and none of them. */
+/** Returns the same entries with a count of zero. */
 export function noneOf(machines: readonly DeployedMachines[]): readonly DeployedMachines[] {
   return machines.map((one) => ({ ...one, count: 0 }))
 }

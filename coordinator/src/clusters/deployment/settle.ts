@@ -1,12 +1,12 @@
 import type { Parts } from '../../parts.ts'
-import type { StoredDeployedCloud } from '../../store/deployed-clouds.ts'
+import type { StoredDeployedCloud } from '../../store/clusters/deployed-clouds.ts'
 import type { Transaction } from '../../store/store.ts'
 import { eventOf } from '../change.ts'
 
 /**
- * Whether an agent has said that nothing is left of a cluster that is to leave its cloud.
+ * Whether an agent has confirmed that an ending cluster has no machines left in its cloud.
  *
- * @param revision - the last one for it
+ * @param revision - the final revision for that cloud
  */
 export function isGone(
   { state, reportedRevision, machineCount }: Pick<StoredDeployedCloud, 'state' | 'reportedRevision' | 'machineCount'>,
@@ -16,14 +16,14 @@ export function isGone(
 }
 
 /**
- * Tells of a changed deployment, and ends one that is ending once nothing is left in any cloud that was not written off.
+ * Records a deployment event. An ending deployment becomes `ended` once every cloud is empty or written off.
  *
- * @param actor - account or cloud that has changed it
+ * @param actor - the account or cloud that caused the change
  */
 export async function settleDeployment(parts: Parts, tx: Transaction, clusterId: string, actor: string): Promise<void> {
   const deployment = await tx.deployments.find(clusterId)
   const cluster = await tx.clusters.byId(clusterId)
-  // An agent that was written off has come back after its cluster was deleted.
+  // A written-off agent has come back after its cluster was deleted.
   if (deployment === undefined || cluster === undefined) return
   const { state, revision } = deployment
   const isOver =

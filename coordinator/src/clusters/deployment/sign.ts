@@ -1,21 +1,25 @@
 import { digestText } from '@muster/contexts/context/digest.ts'
 import { signDeployment } from '@muster/mesh/trust/deployment.ts'
-import { type DeployedMachines, type DrainedMachines, MAX_DEPLOYMENT_CHARS } from '@muster/protocol/wire/deployments.ts'
-import { type Asker, decideAccess } from '../../access.ts'
-import { ApiError } from '../../http/api-error.ts'
+import {
+  type DeployedMachines,
+  type DrainedMachines,
+  MAX_DEPLOYMENT_CHARS,
+} from '@muster/protocol/wire/clusters/deployments.ts'
+import { type Caller, decideAccess } from '../../access.ts'
+import { ApiError } from '../../http/errors/api-error.ts'
 import type { Parts } from '../../parts.ts'
 import { nameAudiences } from '../../sharing/audience.ts'
 import { readPerson } from '../../sharing/person.ts'
-import type { StoredCluster } from '../../store/clusters.ts'
+import type { StoredCluster } from '../../store/clusters/clusters.ts'
 import type { Repositories } from '../../store/repositories.ts'
 import { requireMeshes, requireSameKey } from '../change.ts'
 
-/** What is signed about one revision. */
+/** The signed content of one revision. */
 export interface RevisionToSign {
   readonly revision: number
-  /** Of the definition that goes with it. */
+  /** Version of the accompanying definition. */
   readonly definitionVersion: number
-  /** Nothing of the cluster is to be left. */
+  /** All machines of the cluster must be deleted. */
   readonly isEnding: boolean
   readonly machines: readonly DeployedMachines[]
   readonly drained: Readonly<DrainedMachines>
@@ -23,7 +27,7 @@ export interface RevisionToSign {
   readonly leaving: readonly string[]
   readonly destination: string | null
   readonly bundle: string | null
-  /** Clouds that take part from now on. @default those that do already */
+  /** The clouds in this revision. @default the current clouds */
   readonly clouds?: readonly { readonly cloudId: string }[]
 }
 
@@ -37,15 +41,15 @@ export async function signRevision(
   parts: Parts,
   read: Repositories,
   cluster: StoredCluster,
-  wish: RevisionToSign,
+  input: RevisionToSign,
 ): Promise<string> {
   const meshes = requireMeshes(parts)
   requireSameKey(cluster, meshes)
-  const { revision, definitionVersion, isEnding, machines, drained, pausedAt, leaving, destination, bundle } = wish
+  const { revision, definitionVersion, isEnding, machines, drained, pausedAt, leaving, destination, bundle } = input
   const keyring = (await read.keyrings.latest(cluster.ownerId))?.statement
   const owner = await read.accounts.byId(cluster.ownerId)
   if (owner === undefined) throw new Error(`the owner of ${cluster.id} is missing`)
-  const groups = await groupsFor(read, { accountId: owner.id, askedAt: parts.clock.now() }, cluster.id, wish)
+  const groups = await groupsFor(read, { accountId: owner.id, requestedAt: parts.clock.now() }, cluster.id, input)
   const signed = await signDeployment(
     {
       cluster: cluster.id,
@@ -62,19 +66,22 @@ export async function signRevision(
       ...(leaving.length === 0 ? {} : { leaving: [...leaving] }),
       ...(destination === null ? {} : { destination }),
       ...(bundle === null ? {} : { bundle: digestText(bundle) }),
-      // So that agents know whom they may obey while the coordinator is away.
+      // Lets agents verify `--via` orders while the coordinator is unavailable.
       ...(keyring === undefined ? {} : { keyring }),
     },
     meshes.identity,
   )
   if (signed.length <= MAX_DEPLOYMENT_CHARS) return signed
-  throw new ApiError('invalid-deployment', 'It names more machines than agents accept.')
+  throw new ApiError('invalid-deployment', 'The deployment lists more machines than agents accept.')
 }
 
-/** Names of the owner's groups with which clouds of the cluster are shared: their agents know these, not who is in them. */
+/**
+ * Returns the names of the owner's groups with which the cluster's clouds are shared. Agents know groups by name only,
+ * not their members.
+ */
 async function groupsFor(
   read: Repositories,
-  owner: Asker,
+  owner: Caller,
   clusterId: string,
   { clouds }: Pick<RevisionToSign, 'clouds'>,
 ): Promise<readonly string[]> {

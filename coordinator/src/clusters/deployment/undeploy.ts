@@ -1,7 +1,7 @@
-import { ApiError } from '../../http/api-error.ts'
+import { ApiError } from '../../http/errors/api-error.ts'
 import type { Parts } from '../../parts.ts'
-import type { StoredCluster } from '../../store/clusters.ts'
-import type { StoredDeployment } from '../../store/deployments.ts'
+import type { StoredCluster } from '../../store/clusters/clusters.ts'
+import type { StoredDeployment } from '../../store/clusters/deployments.ts'
 import type { Transaction } from '../../store/store.ts'
 import { cloudTopic } from '../../topics.ts'
 import { nextRevision, noneOf } from './revision.ts'
@@ -9,10 +9,10 @@ import { settleDeployment } from './settle.ts'
 import { signRevision } from './sign.ts'
 
 /**
- * Ends all machines of a cluster. Repeated, it only writes further clouds off.
+ * Deletes all machines of a cluster. Repeated calls only write off more clouds.
  *
- * @param forgotten - names of clouds whose agents never come back
- * @throws {ApiError} not-deployed; invalid-request - a name is none of its clouds; mesh-off, key-changed
+ * @param forgotten - names of clouds whose agents are permanently gone
+ * @throws {ApiError} not-deployed; invalid-request - a name is not one of the cluster's clouds; mesh-off, key-changed
  */
 export async function undeployCluster(
   parts: Parts,
@@ -26,23 +26,23 @@ export async function undeployCluster(
   const served = await tx.deployedClouds.ofCluster(cluster.id)
   const unknown = forgotten.filter((name) => !served.some((cloud) => cloud.name === name))
   if (unknown.length > 0) {
-    throw new ApiError('invalid-request', `The cluster has no machines in a cloud called ${unknown.join(', ')}.`)
+    throw new ApiError('invalid-request', `The cluster has no machines in a cloud named ${unknown.join(', ')}.`)
   }
   const left = served.filter(({ name, state }) => state !== 'forgotten' && !forgotten.includes(name))
   for (const cloud of served) await tx.deployedClouds.setState(cloud, left.includes(cloud) ? 'leaving' : 'forgotten')
-  // Without the key that its agents trust, a cluster can still be written off as a whole.
+  // Writing off every cloud works even without the key that the agents trust.
   const isSigned = left.length > 0 || parts.meshes?.identity.peer === cluster.coordinator
   if (before.state === 'running') {
     const next = { ...before, revision: nextRevision(before, served) }
-    if (isSigned) await publishEnd(parts, tx, cluster, next)
+    if (isSigned) await saveFinalRevision(parts, tx, cluster, next)
     else await tx.deployments.setState(cluster.id, 'ending')
   }
   for (const { cloudId } of served) tx.notify(cloudTopic(cloudId))
   await settleDeployment(parts, tx, cluster.id, cluster.ownerId)
 }
 
-/** The last revision comes with the definition of the one before: a newer one may no longer name all of its agents. */
-async function publishEnd(
+/** Saves the final revision. It keeps the deployed definition, because a newer one may not list all of the agents. */
+async function saveFinalRevision(
   parts: Parts,
   tx: Transaction,
   cluster: StoredCluster,

@@ -1,21 +1,21 @@
+import { signedDocumentOf } from '@muster/clusters/definition/signed-document.ts'
 import type { MeshNode, MeshNodeDeps, NetworkHost } from '@muster/mesh/mesh.ts'
-import { DEFINITION_PROTOCOL } from '@muster/mesh/node/program-requests.ts'
+import { DEFINITION_PROTOCOL } from '@muster/mesh/rpc/program-requests.ts'
 import type { Identity } from '@muster/mesh/trust/identity.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
-import type { StoredCluster } from '../../store/clusters.ts'
+import type { StoredCluster } from '../../store/clusters/clusters.ts'
 import type { Store } from '../../store/store.ts'
 import { VERSION } from '../../version.ts'
 import { fingerprintOf, presentMesh } from '../mesh-view.ts'
 import { readOwnRevocations } from '../revoke.ts'
-import { documentOf } from '../sign-definition.ts'
-import { openClusterKeeping } from './cluster-keeping.ts'
+import { openStoreMeshStorage } from './mesh-storage.ts'
 
-/** As members show it: at most 24 bytes. */
+/** The program name that members display; at most 24 bytes. */
 const PROGRAM = `coordinator ${VERSION}`.slice(0, 24)
 
-/** What taking part in one cluster stands on. */
+/** The dependencies of one cluster's mesh node. */
 export interface AttachParts {
   readonly store: Store
   readonly clock: Clock
@@ -27,29 +27,29 @@ export interface AttachParts {
   readonly createNode: (parts: MeshNodeDeps) => MeshNode
 }
 
-/** A cluster in whose mesh the coordinator takes part. Calls do not overlap. */
+/** A cluster whose mesh the coordinator has joined. Calls must not overlap. */
 export interface AttachedCluster {
   readonly node: MeshNode
-  /** False when its node has failed by itself. */
+  /** False if the node has crashed. */
   isRunning(): boolean
-  /** Gives the node what was published or revoked since. @throws {MeshError} it does not take it */
-  bringUpToDate(cluster: StoredCluster): Promise<void>
-  /** Writes an event when members, services or connections are others than at the last call; ages do not count. */
-  tellChange(): Promise<void>
-  /** Ends the node; members of a deleted cluster are told goodbye. */
+  /** Passes a newer active definition and new revocations to the node. @throws {MeshError} if the node rejects them */
+  sync(cluster: StoredCluster): Promise<void>
+  /** Records an event if members, services or connections have changed since the last call. Ages are ignored. */
+  emitChange(): Promise<void>
+  /** Stops the node. If the cluster was deleted, it first announces that it is leaving. */
   detach(why: 'deleted' | 'stopped' | 'failed'): Promise<void>
 }
 
-/** The host as the clusters of one account share it. */
+/** Scopes the network host to one account, whose clusters share its limits. */
 function hostFor(account: string, host: NetworkHost): NetworkHost {
   return { ...host, attach: (cluster, gate, handle) => host.attach(cluster, gate, handle, account) }
 }
 
-/** Begins to take part in a cluster; resolves when its node has begun. @throws {MeshError} {StoreError} */
+/** Joins a cluster's mesh. Resolves when the node has started. @throws {MeshError} {StoreError} */
 export async function attachCluster(cluster: StoredCluster, parts: AttachParts): Promise<AttachedCluster> {
   const { store, clock, identity } = parts
   const log = parts.log.child({ cluster: cluster.id })
-  const keeping = await openClusterKeeping(cluster, parts)
+  const storage = await openStoreMeshStorage(cluster, parts)
   const stored = await readActive(store, cluster)
   const node = parts.createNode({
     clock,
@@ -57,25 +57,25 @@ export async function attachCluster(cluster: StoredCluster, parts: AttachParts):
     log,
     host: hostFor(cluster.ownerId, parts.host),
     identity,
-    keeping,
+    storage,
     trust: { cluster: cluster.id, coordinator: identity.peer },
     admission: { kind: 'named', definition: stored.token },
     rendezvous: [],
     program: PROGRAM,
     userAddress: () => undefined,
-    // It uses no service, and a firewall may be in between: what a service is worth is said by those beside it.
+    // The coordinator uses no services and may be behind a firewall, so it leaves probing to the other members.
     performProbe: async () => true,
     issuer: {},
   })
   node.programs.serve(DEFINITION_PROTOCOL, async () => {
     const { content } = await readActive(store, cluster)
-    return new TextEncoder().encode(documentOf(cluster.name, content))
+    return new TextEncoder().encode(signedDocumentOf(cluster.name, content))
   })
   const running = runNode(node, log)
   await running.begun
   let { version } = stored
   let revocations = (await readOwnRevocations(store.read, cluster)).version
-  let [isDirty, told] = [false, await fingerprint(cluster, node, parts)]
+  let [isDirty, lastFingerprint] = [false, await fingerprint(cluster, node, parts)]
   const stopListening = node.mesh.onChange(() => {
     isDirty = true
   })
@@ -83,7 +83,7 @@ export async function attachCluster(cluster: StoredCluster, parts: AttachParts):
   return {
     node,
     isRunning: running.isRunning,
-    async bringUpToDate(latest) {
+    async sync(latest) {
       const next = latest.version > version ? await readActive(store, latest) : undefined
       if (next !== undefined && next.version > version) {
         await node.acceptDefinition(next.token)
@@ -95,17 +95,18 @@ export async function attachCluster(cluster: StoredCluster, parts: AttachParts):
         revocations = own.version
       }
     },
-    async tellChange() {
+    async emitChange() {
       if (!isDirty) return
       isDirty = false
       const now = await fingerprint(cluster, node, parts)
-      if (now === told) return
-      told = now
-      await tell(cluster, node, parts)
+      if (now === lastFingerprint) return
+      lastFingerprint = now
+      await emitMeshEvent(cluster, node, parts)
     },
     async detach(why) {
       stopListening()
-      if (why === 'deleted') await node.leave('stopped').catch((error: unknown) => log.warn({ error }, 'left in haste'))
+      if (why === 'deleted')
+        await node.leave('stopped').catch((error: unknown) => log.warn({ error }, 'failed to leave the mesh cleanly'))
       await running.stop()
     },
   }
@@ -121,14 +122,14 @@ function runNode(node: MeshNode, log: Log) {
     },
     (error: unknown) => {
       isRunning = false
-      if (!stopper.signal.aborted) log.error({ error }, 'the node of a cluster has failed; it is started again')
+      if (!stopper.signal.aborted) log.error({ error }, 'mesh node failed; restarting')
     },
   )
   return {
     begun: Promise.race([ready.promise, ended]),
     isRunning: () => isRunning,
     async stop() {
-      stopper.abort(new DOMException('the coordinator leaves this cluster', 'AbortError'))
+      stopper.abort(new DOMException('the coordinator is leaving this cluster', 'AbortError'))
       await ended
     },
   }
@@ -145,7 +146,11 @@ async function fingerprint(cluster: StoredCluster, node: MeshNode, { store, cloc
   return fingerprintOf(presentMesh({ clusterId: cluster.id, definition: content, node, now: clock.now() }))
 }
 
-async function tell(cluster: StoredCluster, node: MeshNode, { store, clock, identity }: AttachParts): Promise<void> {
+async function emitMeshEvent(
+  cluster: StoredCluster,
+  node: MeshNode,
+  { store, clock, identity }: AttachParts,
+): Promise<void> {
   const { members, connectionsNow } = node.mesh.counts()
   await store.write((tx) =>
     tx.events.append({

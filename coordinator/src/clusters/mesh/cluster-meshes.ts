@@ -8,36 +8,36 @@ import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { repeat } from '@muster/runtime/time/repeat.ts'
-import type { StoredCluster } from '../../store/clusters.ts'
+import type { StoredCluster } from '../../store/clusters/clusters.ts'
 import type { Store } from '../../store/store.ts'
 import { type AttachedCluster, attachCluster } from './attached-cluster.ts'
 import type { ClusterMeshes } from './meshes.ts'
 
-/** The store is compared with the nodes so often, for what other programs have changed in it. */
-const COMPARE_MS = 15_000
-/** Changes of a mesh are told at most so often. */
-const TELL_MS = 2000
+/** Interval for syncing the nodes with the store, to pick up changes made by other processes. */
+const SYNC_INTERVAL_MS = 15_000
+/** Minimum interval between a cluster's mesh events. */
+const EVENT_INTERVAL_MS = 2000
 
-/** What the meshes stand on. */
+/** The dependencies of the meshes. */
 export interface ClusterMeshesParts {
   readonly store: Store
   readonly clock: Clock
   readonly random: Random
   readonly log: Log
   readonly identity: Identity
-  /** Of the identity. */
+  /** The identity's secret seed. */
   readonly seed: Uint8Array
-  /** Opens the sockets; called when the first cluster is there, and again after it has failed. */
+  /** Opens the sockets. Called when the first cluster exists, and again after a failure. */
   readonly openHost: () => Promise<NetworkHost>
   readonly createNode: (parts: MeshNodeDeps) => MeshNode
-  /** Multiaddrs to name while no socket is open. */
+  /** Multiaddrs to advertise while no socket is open. */
   readonly announce: readonly string[]
 }
 
-/** The meshes, and the service that keeps them. */
+/** The meshes, and the service that runs them. */
 export interface RunningMeshes {
   readonly meshes: ClusterMeshes
-  /** Ready when the clusters of the store are attached, or it is known why they are not. */
+  /** Ready once every stored cluster is attached or has failed to attach. */
   readonly service: Service
 }
 
@@ -46,28 +46,30 @@ interface State {
   problem: string | undefined
   isRunning: boolean
   readonly attached: Map<string, AttachedCluster>
-  /** Clusters of which the log has said that they trust another key. */
+  /** Clusters already logged as trusting a different key. */
   readonly foreign: Set<string>
 }
 
-/** Takes part in the mesh of every cluster in the store, from the moment the service runs. */
+/** Joins the mesh of every cluster in the store while the service runs. */
 export function createClusterMeshes(parts: ClusterMeshesParts): RunningMeshes {
   const { clock, random, log } = parts
   const state: State = {
     host: undefined,
-    problem: 'It is starting.',
+    problem: 'The mesh is starting.',
     isRunning: false,
     attached: new Map(),
     foreign: new Set(),
   }
   const mutex = createMutex()
-  // A node lives longer than the request that has made it, and must not keep it in memory.
+  // A node outlives the request that created it, and must not keep that request in memory.
   const outsideOfRequests = AsyncLocalStorage.snapshot()
   const refresh = () =>
     outsideOfRequests(() =>
       mutex(async () => {
         if (!state.isRunning) return
-        await compare(state, parts).catch((error: unknown) => log.error({ error }, 'Clusters cannot be compared'))
+        await compare(state, parts).catch((error: unknown) =>
+          log.error({ error }, 'failed to sync mesh nodes with the store'),
+        )
       }),
     )
   const meshes: ClusterMeshes = {
@@ -84,15 +86,15 @@ export function createClusterMeshes(parts: ClusterMeshesParts): RunningMeshes {
       state.isRunning = true
       await refresh()
       ready()
-      const tell = async () => {
+      const emitChanges = async () => {
         for (const attached of state.attached.values()) {
-          await attached.tellChange().catch((error: unknown) => log.error({ error }, 'A change was not told'))
+          await attached.emitChange().catch((error: unknown) => log.error({ error }, 'failed to record a mesh event'))
         }
       }
       const loop = { jitter: 0.2, signal, clock, random }
       await Promise.all([
-        repeat(refresh, { ...loop, everyMs: COMPARE_MS }),
-        repeat(tell, { ...loop, everyMs: TELL_MS }),
+        repeat(refresh, { ...loop, intervalMs: SYNC_INTERVAL_MS }),
+        repeat(emitChanges, { ...loop, intervalMs: EVENT_INTERVAL_MS }),
       ])
       await mutex(() => stopAll(state))
     },
@@ -100,16 +102,16 @@ export function createClusterMeshes(parts: ClusterMeshesParts): RunningMeshes {
   return { meshes, service }
 }
 
-/** Makes the nodes what the store says. A cluster that fails does not stop the others. */
+/** Reconciles the nodes with the store. A failing cluster does not affect the others. */
 async function compare(state: State, parts: ClusterMeshesParts): Promise<void> {
   const clusters = await parts.store.read.clusters.all()
   const own = clusters.filter(({ coordinator }) => coordinator === parts.identity.peer)
-  tellForeign(state, clusters, parts)
-  const wanted = new Set(own.map(({ id }) => id))
+  logForeignClusters(state, clusters, parts)
+  const desired = new Set(own.map(({ id }) => id))
   for (const [id, attached] of state.attached) {
-    if (wanted.has(id) && attached.isRunning()) continue
+    if (desired.has(id) && attached.isRunning()) continue
     state.attached.delete(id)
-    await attached.detach(wanted.has(id) ? 'failed' : 'deleted')
+    await attached.detach(desired.has(id) ? 'failed' : 'deleted')
   }
   if (own.length === 0) {
     state.problem = undefined
@@ -122,7 +124,7 @@ async function compare(state: State, parts: ClusterMeshesParts): Promise<void> {
     try {
       await follow(state, cluster, host, parts)
     } catch (error) {
-      parts.log.error({ error, cluster: cluster.id }, 'A cluster cannot be attached or brought up to date')
+      parts.log.error({ error, cluster: cluster.id }, 'failed to attach or update a cluster')
       failed = messageOf(error)
     }
   }
@@ -131,7 +133,7 @@ async function compare(state: State, parts: ClusterMeshesParts): Promise<void> {
 
 async function follow(state: State, cluster: StoredCluster, host: NetworkHost, parts: ClusterMeshesParts) {
   const attached = state.attached.get(cluster.id)
-  if (attached !== undefined) return attached.bringUpToDate(cluster)
+  if (attached !== undefined) return attached.sync(cluster)
   state.attached.set(cluster.id, await attachCluster(cluster, { ...parts, host }))
 }
 
@@ -139,22 +141,26 @@ async function openHost(state: State, parts: ClusterMeshesParts): Promise<Networ
   if (state.host !== undefined) return state.host
   try {
     state.host = await parts.openHost()
-    parts.log.info({ peer: state.host.self, addresses: state.host.addresses() }, 'the mesh listens')
+    parts.log.info({ peer: state.host.self, addresses: state.host.addresses() }, 'mesh listening')
   } catch (error) {
     const message = `The mesh cannot listen: ${messageOf(error)}`
-    if (state.problem !== message) parts.log.error({ error }, 'the mesh cannot listen; it is tried again')
+    if (state.problem !== message) parts.log.error({ error }, 'mesh failed to listen; retrying')
     state.problem = message
   }
   return state.host
 }
 
-function tellForeign(state: State, clusters: readonly StoredCluster[], { identity, log }: ClusterMeshesParts): void {
+function logForeignClusters(
+  state: State,
+  clusters: readonly StoredCluster[],
+  { identity, log }: ClusterMeshesParts,
+): void {
   for (const { id, coordinator } of clusters) {
     if (coordinator === identity.peer || state.foreign.has(id)) continue
     state.foreign.add(id)
     log.error(
       { cluster: id, trusted: coordinator, own: identity.peer },
-      'a cluster trusts another key; restore that key',
+      'a cluster trusts a different mesh key; restore that key',
     )
   }
 }

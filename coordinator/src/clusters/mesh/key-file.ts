@@ -7,8 +7,8 @@ import type { Random } from '@muster/runtime/time/random.ts'
 const SEED_BYTES = 32
 
 /**
- * The seed of the coordinator's key; drawn when there is no file yet. Of several programs that start at once, all get the
- * same.
+ * Returns the seed of the coordinator's key, generating the file if needed. Processes that start concurrently all get
+ * the same seed.
  *
  * @throws {StorageError} damaged, unsafe, unusable
  */
@@ -18,18 +18,25 @@ export async function openKeyFile(path: string, random: Pick<Random, 'bytes'>): 
   await openPrivateFolder(dirname(path))
   await createPrivateFile(path, encodeSeed(random.bytes(SEED_BYTES)))
   const drawn = await readKeyFile(path)
-  if (drawn === undefined) throw new StorageError('unusable', `${path} has vanished`, { hint: 'Start again.' })
+  if (drawn === undefined)
+    throw new StorageError('unusable', `${path} disappeared right after it was created`, {
+      hint: 'Restart the coordinator.',
+    })
   return drawn
 }
 
-/** The seed in a file; undefined when there is none. @throws {StorageError} damaged, unsafe, unusable */
+/**
+ * Reads the seed from a file; undefined if the file does not exist.
+ *
+ * @throws {StorageError} damaged, unsafe, unusable
+ */
 export async function readKeyFile(path: string): Promise<Uint8Array | undefined> {
   const bytes = await readPrivateFile(path, MAX_BYTES.seed)
   if (bytes === undefined) return undefined
   const seed = decodeSeed(Buffer.from(bytes).toString('utf8'))
   if (seed !== undefined) return seed
   throw new StorageError('damaged', `${path} is not a mesh key`, {
-    hint: 'Put the key back from a backup; with another key no member of the present clusters listens any more.',
+    hint: 'Restore the key from a backup. Members of existing clusters reject any other key.',
     details: { path },
   })
 }

@@ -1,18 +1,21 @@
 import type { MeshNode } from '@muster/mesh/mesh.ts'
 import type { Identity } from '@muster/mesh/trust/identity.ts'
 
-/** The coordinator's part in the meshes of its clusters, as the rest of it uses them. */
+/** The interface to the coordinator's mesh nodes, one per cluster. */
 export interface ClusterMeshes {
-  /** Its own key: signs definitions and revocations, and admits machines. */
+  /** The coordinator's key, which signs definitions and revocations and admits machines. */
   readonly identity: Identity
-  /** Multiaddrs without the peer at which members reach it, best first; those to announce, or none, while no socket is open. */
+  /**
+   * The coordinator's multiaddrs (without peer ID), best first. While no socket is open, only the configured announce
+   * addresses.
+   */
   addresses(): readonly string[]
-  /** The node in a cluster; undefined while none is running here. */
+  /** Returns a cluster's node; undefined if it is not running in this process. */
   node(clusterId: string): MeshNode | undefined
-  /** Every node that is running here. */
+  /** Returns every node running in this process. */
   all(): readonly MeshNode[]
-  /** Why there are fewer nodes than clusters, for people; undefined when nothing is in the way. */
+  /** A user-facing reason why some clusters have no node; undefined if all do. */
   problem(): string | undefined
-  /** Makes the nodes follow the store: new clusters, newer documents, deleted ones. Resolves when done; never rejects. */
+  /** Syncs the nodes with the store: new clusters, newer documents and deletions. Never rejects. */
   refresh(): Promise<void>
 }

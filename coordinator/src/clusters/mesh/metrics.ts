@@ -2,10 +2,10 @@ import type { MeshNode } from '@muster/mesh/mesh.ts'
 import { type MeshMetric, meshMetrics, renderMetrics, SHARED_METRICS } from '@muster/mesh/node/metrics.ts'
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
 
-/** Clusters with metrics of their own; those beyond it are counted only. */
+/** Maximum clusters with their own labeled metrics. The rest are only counted. */
 const MAX_LABELED_CLUSTERS = 50
 
-/** Metrics of the nodes in the format of Prometheus, labeled with the cluster's id. */
+/** Renders the nodes' metrics in Prometheus format, labeled by cluster id. */
 export function renderMeshMetrics(nodes: readonly MeshNode[]): string {
   const byName = new Map<string, MeshMetric>()
   const add = (metric: MeshMetric) => {

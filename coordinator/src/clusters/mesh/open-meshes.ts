@@ -7,7 +7,7 @@ import type { Store } from '../../store/store.ts'
 import { createClusterMeshes, type RunningMeshes } from './cluster-meshes.ts'
 import type { MeshConfig } from './config.ts'
 
-/** What the meshes stand on besides their configuration. */
+/** The dependencies of the meshes. */
 export interface OpenMeshesDeps {
   readonly store: Store
   readonly clock: Clock
@@ -15,7 +15,7 @@ export interface OpenMeshesDeps {
   readonly log: Log
 }
 
-/** The meshes over libp2p, with a key. Nothing listens before the service runs and there is a cluster. */
+/** Creates the meshes on libp2p. No port is opened until the service runs and a cluster exists. */
 export function openMeshes(seed: Uint8Array, config: Omit<MeshConfig, 'keyFile'>, deps: OpenMeshesDeps): RunningMeshes {
   const { clock, random, log } = deps
   const { listen, announce, isRelay, isMulticastEnabled } = config
@@ -26,7 +26,7 @@ export function openMeshes(seed: Uint8Array, config: Omit<MeshConfig, 'keyFile'>
     announce,
     createNode: createMeshNode,
     async openHost() {
-      // Loaded late: a coordinator without clusters stays small.
+      // Loaded lazily, to save memory on a coordinator without clusters.
       const { createLibp2pHost } = await import('@muster/mesh/transport/libp2p/create-host.ts')
       const options = { listen, announce, isMulticastEnabled, isRelay, relays: [], isShared: true }
       return createLibp2pHost({ seed, options, clock, random, log })

@@ -1,7 +1,7 @@
 import type { Kysely } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** Clusters with their definitions, and what the coordinator keeps as a member and issuer of each. */
+/** Adds clusters, their definitions, and the coordinator's mesh state for each. */
 export const clusters: Migration = {
   async up(db: Kysely<unknown>) {
     await db.schema
@@ -33,7 +33,7 @@ export const clusters: Migration = {
   },
 }
 
-/** A table whose rows belong to a cluster, and end with it. */
+/** Creates a table whose rows are deleted with their cluster. */
 function ofCluster(
   db: Kysely<unknown>,
   table: string,

@@ -1,8 +1,8 @@
 import type { Kysely } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** From where people signed in before: they pass where strangers are slowed down. */
-export const familiarPlaces: Migration = {
+/** Adds the locations where users have signed in before, which are exempt from shared rate limits. */
+export const knownLocations: Migration = {
   async up(db: Kysely<unknown>) {
     await db.schema
       .createTable('familiar_places')

@@ -1,7 +1,7 @@
 import { type Kysely, sql } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** Numbers events within their account: the sequence of the whole log tells each account how much the others do. */
+/** Numbers events per account, because a global sequence would reveal other accounts' activity. */
 export const eventPositions: Migration = {
   async up(db: Kysely<unknown>) {
     await db.schema

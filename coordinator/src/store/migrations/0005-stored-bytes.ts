@@ -1,7 +1,7 @@
 import { type Kysely, sql } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** Sizes that can be summed up for an account without reading what is stored. */
+/** Adds size columns, so that an account's storage can be summed without reading the data. */
 export const storedBytes: Migration = {
   async up(db: Kysely<unknown>) {
     await db.schema

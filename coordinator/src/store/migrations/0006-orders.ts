@@ -4,7 +4,7 @@ import type { Migration } from 'kysely/migration'
 /** Machines whose status is rewritten at once. */
 const BATCH = 1000
 
-/** Sealed orders with their answers, who may give them, and machines that show a PIN to their owner alone. */
+/** Adds sealed orders, their responses, keyrings, and owner-only PINs. */
 export const orders: Migration = {
   async up(db: Kysely<unknown>) {
     await createOrders(db)
@@ -77,7 +77,9 @@ async function createKeyrings(db: Kysely<unknown>): Promise<void> {
     .execute()
 }
 
-/** Machines have reported a digest of their context's text, by which guesses of a secret in it could be tried. */
+/**
+ * Removes the context digests that machines used to report, which could be used to brute-force a secret in the context.
+ */
 async function forgetDigests(db: Kysely<unknown>): Promise<void> {
   for (let after = ''; ; ) {
     const { rows } = await sql<{ id: string; status: string }>`

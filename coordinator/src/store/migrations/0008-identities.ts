@@ -1,7 +1,7 @@
 import { type Kysely, sql } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** Ways to sign in, apart from the accounts: a password is one of them. */
+/** Moves passwords from accounts to a table of sign-in methods. */
 export const identities: Migration = {
   async up(db: Kysely<unknown>) {
     await db.schema

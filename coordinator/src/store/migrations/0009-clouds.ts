@@ -1,7 +1,7 @@
 import type { Kysely } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** Clouds with their agents, and what agents shall run and have told of each cluster. */
+/** Adds clouds, their agents, deployments and agents' reports. */
 export const clouds: Migration = {
   async up(db: Kysely<unknown>) {
     await createClouds(db)
@@ -45,7 +45,7 @@ async function createClouds(db: Kysely<unknown>): Promise<void> {
   await db.schema
     .createTable('cloud_offers')
     .addColumn('cloud_id', 'text', (c) => c.primaryKey().references('clouds.id').onDelete('cascade'))
-    .addColumn('catalog', 'text', (c) => c.notNull())
+    .addColumn('offer', 'text', (c) => c.notNull())
     .addColumn('offered_at', 'bigint', (c) => c.notNull())
     .execute()
 }
@@ -63,7 +63,7 @@ async function createDeployments(db: Kysely<unknown>): Promise<void> {
     .addColumn('signed', 'text', (c) => c.notNull())
     .addColumn('definition', 'text', (c) => c.notNull())
     .addColumn('document', 'text', (c) => c.notNull())
-    .addColumn('bundle', 'text')
+    .addColumn('parcel', 'text')
     .addColumn('size_bytes', 'bigint', (c) => c.notNull())
     .execute()
   await db.schema

@@ -1,7 +1,7 @@
 import type { Kysely } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** When the machines of a cluster are to end, so that the sweep finds those whose time is over. */
+/** Adds a deployment's end time, so that the sweeper can find expired clusters. */
 export const clusterEnds: Migration = {
   async up(db: Kysely<unknown>) {
     await db.schema.alterTable('deployments').addColumn('ends_at', 'bigint').execute()

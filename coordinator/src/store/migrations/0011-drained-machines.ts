@@ -1,7 +1,7 @@
 import type { Kysely } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** Which machines of a cluster take no work, by the wish of its owner. */
+/** Adds the machines that the owner has drained. */
 export const drainedMachines: Migration = {
   async up(db: Kysely<unknown>) {
     await db.schema

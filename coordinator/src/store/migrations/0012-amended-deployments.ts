@@ -1,7 +1,7 @@
 import type { Kysely } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** The last order that an owner has given to agents while the coordinator was away. */
+/** Adds the latest change that the owner made with `--via`. */
 export const amendedDeployments: Migration = {
   async up(db: Kysely<unknown>) {
     await db.schema.alterTable('deployments').addColumn('amended', 'text').execute()

@@ -1,8 +1,8 @@
 import type { Kysely } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** Questions of people that cloud agents answer, and their sealed answers. */
-export const agentQuestions: Migration = {
+/** Adds console requests for cloud agents, and their sealed responses. */
+export const consoleRequests: Migration = {
   async up(db: Kysely<unknown>) {
     await db.schema
       .createTable('agent_questions')

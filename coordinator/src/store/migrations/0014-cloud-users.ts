@@ -1,7 +1,7 @@
 import type { Kysely } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** Who may use a cloud beside its owner, by the settings of its agent. */
+/** Adds the users that a cloud agent's configuration allows. */
 export const cloudUsers: Migration = {
   async up(db: Kysely<unknown>) {
     await db.schema

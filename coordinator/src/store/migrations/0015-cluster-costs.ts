@@ -1,7 +1,7 @@
 import type { Kysely } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** What the machines of clusters have taken, by cloud and day. */
+/** Adds clusters' machine time and cost by cloud and day. */
 export const clusterCosts: Migration = {
   async up(db: Kysely<unknown>) {
     await db.schema

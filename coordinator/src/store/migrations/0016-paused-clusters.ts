@@ -1,7 +1,7 @@
 import type { Kysely } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** Since when clusters get no machines, by the wish of their owner. */
+/** Adds the time at which the owner paused a cluster. */
 export const pausedClusters: Migration = {
   async up(db: Kysely<unknown>) {
     await db.schema.alterTable('deployments').addColumn('paused_at', 'bigint').execute()

@@ -1,7 +1,7 @@
 import type { Kysely } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** How many machines clusters had and wanted, for a week. */
+/** Adds one week of clusters' actual and desired machine counts. */
 export const clusterHistory: Migration = {
   async up(db: Kysely<unknown>) {
     await db.schema

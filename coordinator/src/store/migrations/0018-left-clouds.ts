@@ -1,7 +1,7 @@
 import type { Kysely } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** Clouds that workers of a cluster leave, by the wish of its owner. */
+/** Adds the clouds that the owner is moving workers out of. */
 export const leftClouds: Migration = {
   async up(db: Kysely<unknown>) {
     await db.schema.alterTable('deployments').addColumn('leaving', 'text').execute()

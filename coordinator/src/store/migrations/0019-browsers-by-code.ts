@@ -1,7 +1,7 @@
 import type { Kysely } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** Browsers sign in by a code too, and codes make room for others by networks. */
+/** Adds device sign-in for browsers, and the network by which pending codes are evicted. */
 export const browsersByCode: Migration = {
   async up(db: Kysely<unknown>) {
     const table = db.schema.alterTable('device_authorizations')

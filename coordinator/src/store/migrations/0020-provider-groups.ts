@@ -1,7 +1,7 @@
 import type { Kysely } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** Groups of people, as their identity providers named them at the last sign-in. */
+/** Adds users' identity provider groups as of their last sign-in. */
 export const providerGroups: Migration = {
   async up(db: Kysely<unknown>) {
     await db.schema

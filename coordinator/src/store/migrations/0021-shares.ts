@@ -1,7 +1,7 @@
 import type { Kysely } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** What people let others do with their things. */
+/** Adds shares. */
 export const shares: Migration = {
   async up(db: Kysely<unknown>) {
     await db.schema

@@ -1,7 +1,7 @@
 import type { Kysely } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** Groups of people, and the links by which they join. */
+/** Adds groups and invitation links. */
 export const groups: Migration = {
   async up(db: Kysely<unknown>) {
     await db.schema

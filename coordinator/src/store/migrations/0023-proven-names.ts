@@ -1,7 +1,7 @@
 import { type Kysely, sql } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** Finds the accounts in a group of an identity provider by the name that shares have. */
+/** Adds an index for finding a provider group's accounts by its audience id. */
 export const provenNames: Migration = {
   async up(db: Kysely<unknown>) {
     await db.schema

@@ -1,7 +1,7 @@
 import { type Kysely, sql } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** Clouds are shared as all other things are, and no longer have a list of their own. */
+/** Moves cloud users to the common shares table. */
 export const cloudShares: Migration = {
   async up(db: Kysely<unknown>) {
     await sql`

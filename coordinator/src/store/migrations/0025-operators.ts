@@ -1,7 +1,7 @@
 import type { Kysely } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** Accounts that operate the coordinator. */
+/** Adds operators. */
 export const operators: Migration = {
   async up(db: Kysely<unknown>) {
     await db.schema

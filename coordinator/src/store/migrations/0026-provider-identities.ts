@@ -1,7 +1,7 @@
 import type { Kysely } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** People at identity providers who sign in, and when each account and session was last proven to be theirs. */
+/** Adds provider identities, and when each account and session last authenticated. */
 export const providerIdentities: Migration = {
   async up(db: Kysely<unknown>) {
     await db.schema.alterTable('identities').addColumn('id', 'text').execute()

@@ -1,7 +1,7 @@
 import { type Kysely, SqliteAdapter, sql } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** Contexts and definitions of clusters that are published for everybody, and the words by which they are found. */
+/** Adds the market and its search index. */
 export const market: Migration = {
   async up(db: Kysely<unknown>) {
     await db.schema
@@ -27,7 +27,7 @@ export const market: Migration = {
       .addColumn('withdrawn_at', 'bigint')
       .addPrimaryKeyConstraint('market_versions_key', ['entry_id', 'version'])
       .execute()
-    // Words are looked up by their beginnings: that takes the order of their bytes, whatever the language of the database.
+    // Prefix search needs byte order, regardless of the database's locale.
     const isEmbedded = db.getExecutor().adapter instanceof SqliteAdapter
     await db.schema
       .createTable('market_terms')

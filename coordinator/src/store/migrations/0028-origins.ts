@@ -1,7 +1,7 @@
 import type { Kysely } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** Which version of which context a copy was made from. */
+/** Adds the context version that each copy was made from. */
 export const origins: Migration = {
   async up(db: Kysely<unknown>) {
     await db.schema

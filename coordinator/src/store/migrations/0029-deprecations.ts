@@ -1,7 +1,7 @@
 import type { Kysely } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** Why people should no longer use an entry of the market, and what to take instead. */
+/** Adds deprecation reasons and successors to market entries. */
 export const deprecations: Migration = {
   async up(db: Kysely<unknown>) {
     await db.schema.alterTable('market_entries').addColumn('deprecation', 'text').execute()

@@ -1,8 +1,8 @@
 import type { Kysely } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** What people and operators think of entries of the market. */
-export const marketOpinions: Migration = {
+/** Adds stars, reports and moderation to market entries. */
+export const marketFeedback: Migration = {
   async up(db: Kysely<unknown>) {
     await db.schema.alterTable('market_entries').addColumn('official_at', 'bigint').execute()
     await db.schema.alterTable('market_entries').addColumn('hidden_at', 'bigint').execute()
@@ -20,7 +20,7 @@ export const marketOpinions: Migration = {
         ? created.addColumn('reason', 'text', (c) => c.notNull()).addColumn('reported_at', 'bigint', (c) => c.notNull())
         : created
       ).execute()
-      // Found when the account is deleted.
+      // Used when an account is deleted.
       await db.schema.createIndex(`${table}_by_account`).on(table).column('account_id').execute()
     }
   },

@@ -1,7 +1,7 @@
 import type { Kysely } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** People who let their machines be counted among those that use a published context. */
+/** Adds the opt-in to market usage statistics. */
 export const marketUsage: Migration = {
   async up(db: Kysely<unknown>) {
     await db.schema

@@ -1,7 +1,7 @@
 import type { Kysely } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** Whom machines obey beside their owner, and those that have another owner without knowing it yet. */
+/** Adds machines' guest lists and pending ownership transfers. */
 export const machineAccess: Migration = {
   async up(db: Kysely<unknown>) {
     await db.schema

@@ -1,7 +1,7 @@
 import type { Kysely } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** Who may use clouds by the lists that their owners have signed. */
+/** Adds clouds' signed access lists. */
 export const cloudAccess: Migration = {
   async up(db: Kysely<unknown>) {
     await db.schema

@@ -1,7 +1,7 @@
 import type { Kysely } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** People of an identity provider's group who want to apply contexts to a machine that is shared with it. */
+/** Adds access requests from members of an identity provider's group with which a machine is shared. */
 export const accessRequests: Migration = {
   async up(db: Kysely<unknown>) {
     await db.schema
@@ -11,7 +11,7 @@ export const accessRequests: Migration = {
       .addColumn('asked_at', 'bigint', (c) => c.notNull())
       .addPrimaryKeyConstraint('access_requests_key', ['machine_id', 'account_id'])
       .execute()
-    // Found when the account is deleted.
+    // Used when an account is deleted.
     await db.schema.createIndex('access_requests_by_account').on('access_requests').column('account_id').execute()
   },
 }

@@ -1,7 +1,7 @@
 import type { Kysely } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** Which version of which definition a cluster was copied from. */
+/** Adds the definition version that each copied cluster was made from. */
 export const clusterOrigins: Migration = {
   async up(db: Kysely<unknown>) {
     await db.schema

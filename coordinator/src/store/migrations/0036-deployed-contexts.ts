@@ -1,7 +1,7 @@
 import type { Kysely } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** How many machines of a cluster have which context, cloud by cloud. */
+/** Adds machine counts by cluster, cloud and context. */
 export const deployedContexts: Migration = {
   async up(db: Kysely<unknown>) {
     await db.schema

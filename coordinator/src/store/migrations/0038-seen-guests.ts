@@ -1,7 +1,7 @@
 import type { Kysely } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** Which list of guests each machine has seen: after a restore from a backup, a later one than the store has. */
+/** Adds the guest list version that each machine has seen, which can be ahead of a store restored from backup. */
 export const seenGuests: Migration = {
   async up(db: Kysely<unknown>) {
     await db.schema

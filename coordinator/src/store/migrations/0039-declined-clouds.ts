@@ -1,7 +1,7 @@
 import type { Kysely } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** Who does not want what the owner of a cloud offers: to use it, or to have it. */
+/** Adds declined cloud shares and transfers. */
 export const declinedClouds: Migration = {
   async up(db: Kysely<unknown>) {
     await db.schema
@@ -11,7 +11,7 @@ export const declinedClouds: Migration = {
       .addColumn('granted', 'text', (c) => c.notNull())
       .addPrimaryKeyConstraint('declined_clouds_key', ['cloud_id', 'account_id', 'granted'])
       .execute()
-    // Found when the account is deleted.
+    // Used when an account is deleted.
     await db.schema.createIndex('declined_clouds_by_account').on('declined_clouds').column('account_id').execute()
   },
 }

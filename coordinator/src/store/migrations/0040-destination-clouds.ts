@@ -1,7 +1,7 @@
 import type { Kysely } from 'kysely'
 import type { Migration } from 'kysely/migration'
 
-/** The cloud that the owner of a cluster has moved its workers to. */
+/** Adds the cloud that the owner is moving workers to. */
 export const destinationClouds: Migration = {
   async up(db: Kysely<unknown>) {
     await db.schema.alterTable('deployments').addColumn('destination', 'text').execute()

@@ -20,10 +20,10 @@ const WAIT_MS = 120_000
 const LISTEN = ['/ip4/127.0.0.1/tcp/0']
 
 /** Waits until a look finds something; a busy machine may take its time. */
-export async function eventually<T>(look: () => Promise<T | undefined> | T | undefined): Promise<T> {
+export async function eventually<T>(check: () => Promise<T | undefined> | T | undefined): Promise<T> {
   const deadline = systemClock.monotonic() + WAIT_MS
   for (;;) {
-    const found = await look()
+    const found = await check()
     if (found !== undefined) return found
     if (systemClock.monotonic() > deadline) throw new Error('waited in vain')
     await systemClock.sleep(50)
@@ -89,8 +89,8 @@ export async function joinBySection(section: string): Promise<TestMember> {
   // What was under way when the member stopped may still be written.
   onTestFinished(() => rm(folder, { recursive: true, force: true, maxRetries: 5 }))
   const parts = { clock: systemClock, random: systemRandom, log: silentLog }
-  const keeping = await openMeshStorage(folder, parts)
-  const seed = await keeping.seed()
+  const storage = await openMeshStorage(folder, parts)
+  const seed = await storage.seed()
   const options = { listen: LISTEN, announce: [], isMulticastEnabled: false, isRelay: false, relays: [] }
   const host = await createLibp2pHost({ ...parts, seed, options })
   onTestFinished(() => host.stop())
@@ -99,7 +99,7 @@ export async function joinBySection(section: string): Promise<TestMember> {
     ...parts,
     host,
     identity: createIdentity(seed),
-    keeping,
+    storage,
     trust: { cluster, coordinator },
     admission: { kind: 'join', issuer, addresses, token },
     rendezvous: settings.rendezvous.map(({ peer, addresses: at }) => ({ peer, addresses: at })),

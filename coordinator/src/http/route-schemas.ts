@@ -1,0 +1,63 @@
+import type { Scope } from '@muster/protocol/wire/accounts/accounts.ts'
+import type { Problem } from '@muster/protocol/wire/common.ts'
+import { type TSchema, Type } from 'typebox'
+import { type ApiErrorCode, ERROR_TABLE } from './errors/error-table.ts'
+
+const problemReference = Type.Unsafe<Problem>({ $ref: 'Problem#' })
+
+/** Errors that every route can return. */
+const UNIVERSAL = [
+  'invalid-request',
+  'slow-down',
+  'internal',
+  'unavailable',
+  'storage-full',
+] as const satisfies readonly ApiErrorCode[]
+
+/** One documented failure of a status. */
+interface ProblemReply {
+  readonly description: string
+  readonly content: { readonly 'application/problem+json': { readonly schema: typeof problemReference } }
+}
+
+/** Documents a route's error responses, in addition to the universal ones. */
+export function problems(...codes: readonly ApiErrorCode[]): Record<number, ProblemReply> {
+  const byStatus = new Map<number, string[]>()
+  for (const code of [...codes, ...UNIVERSAL]) {
+    const { status, title } = ERROR_TABLE[code]
+    byStatus.set(status, [...(byStatus.get(status) ?? []), `\`${code}\` ${title}`])
+  }
+  return Object.fromEntries(
+    [...byStatus].map(([status, lines]) => [
+      status,
+      {
+        description: lines.join(' · '),
+        content: { 'application/problem+json': { schema: problemReference } },
+      },
+    ]),
+  )
+}
+
+/** Documents a success response with its description. */
+export function success<T extends TSchema>(schema: T, description: string): T {
+  return { ...schema, description }
+}
+
+/** A success response without a body. */
+export const noContent = Type.Null({ description: 'Success; no content.' })
+
+/** Documents that a session or a token with this scope is needed. */
+export function needsAccount(scope?: Scope) {
+  return { security: [{ session: [] }, { token: scope === undefined ? [] : [scope] }] }
+}
+
+/** Documents that a browser session is required. */
+export const needsSession = { security: [{ session: [] }] }
+/** Documents that the pairing's agent token is required. */
+export const needsAgent = { security: [{ agent: [] }] }
+/** Documents that a cloud agent's token is required. */
+export const needsCloudAgent = { security: [{ cloudAgent: [] }] }
+/** Documents that an enrollment token is required. */
+export const needsEnrollment = { security: [{ enrollment: [] }] }
+/** Documents that a machine token is required. */
+export const needsMachine = { security: [{ machine: [] }] }

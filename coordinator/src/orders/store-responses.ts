@@ -1,0 +1,64 @@
+import type { MachineExchange } from '@muster/protocol/wire/machines/orders.ts'
+import type { Parts } from '../parts.ts'
+import { hasDiskSpace } from '../storage-quota.ts'
+import type { StoredMachine } from '../store/machines/machines.ts'
+import { ORDER_ROW_BYTES } from '../store/machines/orders.ts'
+import type { Transaction } from '../store/store.ts'
+import { orderTopic } from '../topics.ts'
+import { isOpen, RESPONSE_RETENTION_MS, TAKEN_MS } from './delivery.ts'
+import { closeOrders } from './issue.ts'
+
+/** Maximum total size of one machine's responses to one order. */
+const MAX_BYTES = 8_000_000
+
+/**
+ * Stores a machine's responses. Duplicates and responses to ended orders are ignored. An order expires if its responses
+ * exceed the account's limit or the disk space.
+ */
+export async function storeResponses(
+  parts: Parts,
+  tx: Transaction,
+  machine: StoredMachine,
+  responses: MachineExchange['responses'],
+): Promise<void> {
+  for (const response of responses) await storeResponse(parts, tx, machine, response)
+}
+
+async function storeResponse(
+  parts: Parts,
+  tx: Transaction,
+  { id: machineId, ownerId }: StoredMachine,
+  { orderId, number, isLast, body }: MachineExchange['responses'][number],
+): Promise<void> {
+  const key = { orderId, machineId }
+  const delivery = await tx.orders.find(key)
+  if (delivery === undefined || !isOpen(delivery.state)) return
+  const now = parts.clock.now()
+  const endsAt = now + RESPONSE_RETENTION_MS
+  const added = body.length + ORDER_ROW_BYTES
+  const sizeBytes = delivery.sizeBytes + added
+  // Responses count against the account that sent the order.
+  const capacity = parts.limits.orderBytesPerAccount - (await tx.orders.storedBytes(delivery.accountId))
+  if (sizeBytes > MAX_BYTES || added > capacity || !hasDiskSpace(parts, added)) {
+    parts.log.info({ orderId, machineId }, 'no space to store a response; order expired')
+    await tx.orders.change(key, { state: 'expired', endsAt })
+    await closeOrders(tx, [orderId])
+    return
+  }
+  if (!(await tx.orders.addResponse(key, { number, body }))) return
+  if (isLast) {
+    await tx.orders.change(key, { sizeBytes, state: 'done', endsAt, lastNumber: number })
+    await closeOrders(tx, [orderId])
+    await tx.events.append({
+      accountId: ownerId,
+      at: now,
+      type: 'machine-order',
+      subject: machineId,
+      actor: machineId,
+      data: { orderId, state: 'done' },
+    })
+  } else {
+    await tx.orders.change(key, { sizeBytes, endsAt: Math.max(delivery.endsAt, now + TAKEN_MS) })
+    tx.notify(orderTopic(orderId))
+  }
+}

@@ -1,0 +1,167 @@
+import { Login } from '@muster/protocol/wire/accounts/accounts.ts'
+import { Group } from '@muster/protocol/wire/accounts/groups.ts'
+import { PageQuery, pageOf } from '@muster/protocol/wire/common.ts'
+import {
+  AdministeredAccount,
+  AdministeredMachine,
+  AdministeredProviderList,
+} from '@muster/protocol/wire/coordinator/administration.ts'
+import type { FastifyRequest } from 'fastify'
+import { Type } from 'typebox'
+import { appointOperator, type Change, dismissOperator } from '../../administration/operators.ts'
+import {
+  presentAccounts,
+  presentAdminGroup,
+  presentAdminMachine,
+  presentProviders,
+} from '../../administration/present.ts'
+import { accountOf } from '../../http/auth/guard.ts'
+import { ApiError } from '../../http/errors/api-error.ts'
+import { needsAccount, needsSession, noContent, problems, success } from '../../http/route-schemas.ts'
+import type { App, Parts } from '../../parts.ts'
+import type { Repositories } from '../../store/repositories.ts'
+
+const tags = ['administration']
+const AccountQuery = Type.Object({
+  ...PageQuery.properties,
+  login: Type.Optional(Type.String({ maxLength: 40, description: 'Substring of the sign-in name' })),
+})
+const MachineQuery = Type.Object({
+  ...PageQuery.properties,
+  hasFailed: Type.Optional(Type.Boolean({ description: 'Only machines whose last apply failed' })),
+})
+const refusals = ['not-signed-in', 'scope-missing', 'not-operator', 'cross-site'] as const
+
+/** Registers the operators' routes, which span all accounts. */
+export function registerAdministrationRoutes(app: App, parts: Parts): void {
+  const { read } = parts.store
+  const { administration } = parts.store.read
+  const ByLogin = Type.Object({ login: Login })
+  const change = (request: FastifyRequest): Change => {
+    const { accountId: actor, requestedAt: at } = accountOf(request)
+    return { actor, at }
+  }
+
+  app.get('/administration/accounts', {
+    onRequest: parts.guards.operator('administration:read'),
+    schema: {
+      tags,
+      summary: 'List all accounts',
+      ...needsAccount('administration:read'),
+      querystring: AccountQuery,
+      response: {
+        200: success(pageOf(AdministeredAccount), 'Newest first.'),
+        ...problems(...refusals, 'invalid-cursor'),
+      },
+    },
+    handler: async (request, reply) => {
+      const login = (request.query.login ?? '').toLowerCase()
+      return parts.paginate(request, reply, {
+        scope: ['administration', 'accounts', login],
+        query: request.query,
+        read: (page) => read.administration.accounts(login, page),
+        keyOf: ({ id }) => id,
+        present: (accounts) => presentAccounts(parts, accounts),
+      })
+    },
+  })
+
+  app.get('/administration/machines', {
+    onRequest: parts.guards.operator('administration:read'),
+    schema: {
+      tags,
+      summary: 'List the status of all machines',
+      ...needsAccount('administration:read'),
+      querystring: MachineQuery,
+      response: {
+        200: success(pageOf(AdministeredMachine), 'Newest first.'),
+        ...problems(...refusals, 'invalid-cursor'),
+      },
+    },
+    handler: async (request, reply) => {
+      const { hasFailed = false } = request.query
+      return parts.paginate(request, reply, {
+        scope: ['administration', 'machines', String(hasFailed)],
+        query: request.query,
+        read: (page) => administration.machines(hasFailed, page),
+        keyOf: ({ id }) => id,
+        present: (machines) => machines.map((machine) => presentAdminMachine(machine, parts.clock.now())),
+      })
+    },
+  })
+
+  app.get('/administration/groups', {
+    onRequest: parts.guards.operator('administration:read'),
+    schema: {
+      tags,
+      summary: 'List all groups',
+      ...needsAccount('administration:read'),
+      querystring: PageQuery,
+      response: { 200: success(pageOf(Group), 'Newest first.'), ...problems(...refusals, 'invalid-cursor') },
+    },
+    handler: async (request, reply) => {
+      return parts.paginate(request, reply, {
+        scope: ['administration', 'groups'],
+        query: request.query,
+        read: (page) => administration.groups(page),
+        keyOf: ({ id }) => id,
+        present: (groups) => groups.map(presentAdminGroup),
+      })
+    },
+  })
+
+  app.get('/administration/providers', {
+    onRequest: parts.guards.operator('administration:read'),
+    schema: {
+      tags,
+      summary: 'List identity providers and their problems',
+      ...needsAccount('administration:read'),
+      response: {
+        200: success(AdministeredProviderList, 'Each provider is checked during the request.'),
+        ...problems(...refusals),
+      },
+    },
+    handler: async () => ({ items: await presentProviders(parts) }),
+  })
+
+  // By sessions only: whoever has stolen a token could else make himself an operator for good.
+  app.put('/administration/operators/:login', {
+    onRequest: parts.guards.operatorSession,
+    schema: {
+      tags,
+      summary: 'Grant the operator role',
+      ...needsSession,
+      params: ByLogin,
+      response: { 204: noContent, ...problems(...refusals, 'not-found') },
+    },
+    handler: async (request, reply) => {
+      await parts.store.write(async (tx) => {
+        await appointOperator(tx, await idOf(tx, request.params.login), change(request))
+      })
+      return reply.code(204).send(null)
+    },
+  })
+
+  app.delete('/administration/operators/:login', {
+    onRequest: parts.guards.operatorSession,
+    schema: {
+      tags,
+      summary: 'Revoke the operator role',
+      ...needsSession,
+      params: ByLogin,
+      response: { 204: noContent, ...problems(...refusals, 'not-found', 'last-operator') },
+    },
+    handler: async (request, reply) => {
+      await parts.store.write(async (tx) => {
+        await dismissOperator(tx, await idOf(tx, request.params.login), change(request))
+      })
+      return reply.code(204).send(null)
+    },
+  })
+}
+
+async function idOf(tx: Repositories, login: string): Promise<string> {
+  const account = await tx.accounts.byLogin(login)
+  if (account === undefined) throw new ApiError('not-found', `There is no account ${login}.`)
+  return account.id
+}

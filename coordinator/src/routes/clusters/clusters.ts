@@ -1,0 +1,272 @@
+import { isPeerId } from '@muster/mesh/trust/peer-id.ts'
+import { ClusterMesh } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
+import {
+  AuthorizedMachine,
+  Cluster,
+  ClusterDefinition,
+  ClusterId,
+  NewCluster,
+  NewClusterMachine,
+  PeerId,
+} from '@muster/protocol/wire/clusters/clusters.ts'
+import { PageQuery, pageOf } from '@muster/protocol/wire/common.ts'
+import type { FastifyRequest } from 'fastify'
+import { Type } from 'typebox'
+import { accessOf, type Caller, decideAccess, type Permission } from '../../access.ts'
+import { createAuthorizeMachine } from '../../clusters/authorize.ts'
+import { createCluster, deleteCluster, requireMeshes, saveDefinition } from '../../clusters/change.ts'
+import { presentMesh } from '../../clusters/mesh-view.ts'
+import { presentClusters } from '../../clusters/present.ts'
+import { labelRemovedMembers } from '../../clusters/removed-members.ts'
+import { revokeMember } from '../../clusters/revoke.ts'
+import { accountOf } from '../../http/auth/guard.ts'
+import { ApiError, notFound } from '../../http/errors/api-error.ts'
+import { etagOf, requireMatch } from '../../http/etag.ts'
+import { createIdempotencyGuard } from '../../http/idempotency.ts'
+import { needsAccount, noContent, problems, success } from '../../http/route-schemas.ts'
+import { NO_NUL } from '../../http/validation/json-body.ts'
+import { readDeprecations } from '../../market/deprecate.ts'
+import { readPublishedCluster } from '../../market/published-cluster.ts'
+import type { App, Parts } from '../../parts.ts'
+import { OwnerQuery, ownerFilterOf } from '../../sharing/owner-filter.ts'
+import { readPerson } from '../../sharing/person.ts'
+import { requireRight } from '../../sharing/require-right.ts'
+import type { StoredCluster } from '../../store/clusters/clusters.ts'
+import type { Repositories } from '../../store/repositories.ts'
+
+/** Body limit for a definition with the maximum number of services and clouds, and long commands and addresses. */
+const BODY_LIMIT = 1_000_000
+const SMALL_BODY = 16_384
+const tags = ['clusters']
+const ById = Type.Object({ id: ClusterId })
+const ByMember = Type.Object({ id: ClusterId, peer: PeerId })
+const ListQuery = Type.Object({
+  ...PageQuery.properties,
+  name: Type.Optional(Type.String({ maxLength: 63, pattern: NO_NUL, description: 'Exact name' })),
+  ...OwnerQuery.properties,
+})
+const IfMatch = Type.Object({ 'if-match': Type.Optional(Type.String({ maxLength: 1000 })) })
+const IdempotencyKey = Type.Object({ 'idempotency-key': Type.Optional(Type.String({ maxLength: 200 })) })
+const account = ['not-signed-in', 'scope-missing', 'cross-site', 'not-found'] as const
+const keyed = ['idempotency-key-missing', 'idempotency-key-reused', 'request-in-flight'] as const
+const matched = ['precondition-required', 'precondition-failed'] as const
+const signed = ['mesh-off', 'invalid-cluster', 'too-large', 'quota-exceeded'] as const
+
+/** Registers the routes for clusters: their definitions, which can be shared, and their members, which cannot. */
+export function registerClusterRoutes(app: App, parts: Parts): void {
+  const { store } = parts
+  const { read } = parts.store
+  const runIdempotent = createIdempotencyGuard(parts)
+  const authorize = createAuthorizeMachine(parts)
+
+  app.get('/clusters', {
+    onRequest: parts.guards.account('clusters:read'),
+    schema: {
+      tags,
+      summary: 'List clusters',
+      ...needsAccount('clusters:read'),
+      querystring: ListQuery,
+      response: { 200: success(pageOf(Cluster), 'Newest first.'), ...problems(...account, 'invalid-cursor') },
+    },
+    handler: async (request, reply) => {
+      const by = accountOf(request)
+      const access = decideAccess(await readPerson(read, by), 'read')
+      const { name, owner = '', isShared = false } = request.query
+      const filter = { ...(name === undefined ? {} : { name }), ...ownerFilterOf(request.query) }
+      return parts.paginate(request, reply, {
+        scope: ['clusters', by.accountId, name ?? '', owner, String(isShared)],
+        query: request.query,
+        read: (page) => read.clusters.list(access, filter, page),
+        keyOf: (cluster) => cluster.id,
+        present: (clusters) => presentClusters(read, by, clusters),
+      })
+    },
+  })
+
+  app.get('/clusters/:id', {
+    onRequest: parts.guards.account('clusters:read'),
+    schema: {
+      tags,
+      summary: 'Get a cluster and its definition',
+      ...needsAccount('clusters:read'),
+      params: ById,
+      response: { 200: success(Cluster, 'With its ETag.'), ...problems(...account) },
+    },
+    handler: async (request, reply) => {
+      const by = accountOf(request)
+      const { id } = request.params
+      const cluster = await read.clusters.find(decideAccess(await readPerson(read, by), 'read'), id)
+      const [presented] =
+        cluster === undefined ? [await readPublishedCluster(read, id)] : await presentClusters(read, by, [cluster])
+      if (presented === undefined) throw notFound()
+      reply.header('etag', etagOf(id, presented.version))
+      return await withDeprecation(read, presented)
+    },
+  })
+
+  app.get('/clusters/:id/mesh', {
+    onRequest: parts.guards.account('clusters:read'),
+    schema: {
+      tags,
+      summary: 'Get the coordinator’s view of a cluster’s members, services and connections',
+      ...needsAccount('clusters:read'),
+      params: ById,
+      response: {
+        200: success(ClusterMesh, 'The current state; ages are in milliseconds.'),
+        ...problems(...account, 'mesh-off'),
+      },
+    },
+    handler: async (request) => {
+      const cluster = await findCluster(read, request, request.params.id)
+      const meshes = requireMeshes(parts)
+      const node = meshes.node(cluster.id)
+      const definition = await read.clusters.activeDefinition(cluster.id)
+      if (definition === undefined) throw notFound()
+      if (node === undefined) throw new ApiError('mesh-off', meshes.problem())
+      const mesh = presentMesh({ clusterId: cluster.id, definition: definition.content, node, now: parts.clock.now() })
+      return labelRemovedMembers(mesh, await read.deployedClouds.ofCluster(cluster.id))
+    },
+  })
+
+  app.post('/clusters', {
+    bodyLimit: BODY_LIMIT,
+    onRequest: parts.guards.account('clusters:write'),
+    schema: {
+      tags,
+      summary: 'Create a cluster with version 1 of its definition',
+      ...needsAccount('clusters:write'),
+      headers: IdempotencyKey,
+      body: NewCluster,
+      response: {
+        201: success(Cluster, 'With its ETag.'),
+        ...problems(...account, ...signed, ...keyed, 'cluster-name-taken', 'too-many'),
+      },
+    },
+    handler: async (request, reply) => {
+      const { accountId } = accountOf(request)
+      const made = await runIdempotent(request, reply, accountId, (tx) =>
+        createCluster(parts, tx, accountId, request.body),
+      )
+      await parts.meshes?.refresh()
+      return reply.send(made)
+    },
+  })
+
+  app.put('/clusters/:id/definition', {
+    bodyLimit: BODY_LIMIT,
+    onRequest: parts.guards.account('clusters:write'),
+    schema: {
+      tags,
+      summary: 'Save a new version of the definition',
+      ...needsAccount('clusters:write'),
+      params: ById,
+      headers: IfMatch,
+      body: ClusterDefinition,
+      response: {
+        200: success(Cluster, 'With the new ETag.'),
+        ...problems(...account, 'right-missing', ...matched, ...signed, 'key-changed'),
+      },
+    },
+    handler: async (request, reply) => {
+      const by = accountOf(request)
+      const presented = await store.write(async (tx) => {
+        const cluster = await findShared(tx, by, request.params.id, 'edit')
+        requireMatch(request, etagOf(cluster.id, cluster.version))
+        const next = await saveDefinition(parts, tx, cluster, request.body, by.accountId)
+        return (await presentClusters(tx, by, [next]))[0]
+      })
+      if (presented === undefined) throw notFound()
+      await parts.meshes?.refresh()
+      reply.header('etag', etagOf(presented.id, presented.version))
+      return presented
+    },
+  })
+
+  app.delete('/clusters/:id', {
+    onRequest: parts.guards.account('clusters:write'),
+    schema: {
+      tags,
+      summary: 'Delete a cluster; manually joined members keep running',
+      ...needsAccount('clusters:write'),
+      params: ById,
+      headers: IfMatch,
+      response: { 204: noContent, ...problems(...account, ...matched, 'cluster-deployed') },
+    },
+    handler: async (request, reply) => {
+      await store.write(async (tx) => deleteCluster(parts, tx, await matchedCluster(tx, request, request.params.id)))
+      await parts.meshes?.refresh()
+      return reply.code(204).send(null)
+    },
+  })
+
+  app.post('/clusters/:id/machines', {
+    bodyLimit: SMALL_BODY,
+    onRequest: parts.guards.account('clusters:write'),
+    schema: {
+      tags,
+      summary: 'Create a join token for one machine',
+      ...needsAccount('clusters:write'),
+      params: ById,
+      body: NewClusterMachine,
+      response: {
+        201: success(AuthorizedMachine, 'The token is shown only once, admits one machine and expires after an hour.'),
+        ...problems(...account, 'mesh-off', 'key-changed', 'no-such-slot', 'no-free-slot', 'too-many'),
+      },
+    },
+    handler: async (request, reply) => {
+      const cluster = await findCluster(parts.store.read, request, request.params.id)
+      const authorized = await authorize(cluster, request.body)
+      return reply.code(201).header('cache-control', 'no-store').send(authorized)
+    },
+  })
+
+  app.delete('/clusters/:id/members/:peer', {
+    onRequest: parts.guards.account('clusters:write'),
+    schema: {
+      tags,
+      summary: 'Revoke a member permanently',
+      ...needsAccount('clusters:write'),
+      params: ByMember,
+      response: { 204: noContent, ...problems(...account, 'mesh-off', 'key-changed', 'too-many-revoked') },
+    },
+    handler: async (request, reply) => {
+      const { id, peer } = request.params
+      await parts.store.write(async (tx) => {
+        const cluster = await findCluster(tx, request, id)
+        if (!isPeerId(peer)) throw notFound()
+        await revokeMember(parts, tx, cluster, peer)
+      })
+      await parts.meshes?.refresh()
+      return reply.code(204).send(null)
+    },
+  })
+}
+
+async function withDeprecation(read: Repositories, cluster: Cluster): Promise<Cluster> {
+  const entry = await read.market.find(cluster.id)
+  const deprecation = entry && (await readDeprecations(read, [entry])).get(entry.id)
+  return deprecation === undefined ? cluster : { ...cluster, deprecation }
+}
+
+/** Returns a cluster that the caller owns. @throws {ApiError} not-found, whether it is missing or another user's */
+export async function findCluster(read: Repositories, request: FastifyRequest, id: string): Promise<StoredCluster> {
+  const cluster = await read.clusters.find(accessOf(accountOf(request).accountId), id)
+  if (cluster === undefined) throw notFound()
+  return cluster
+}
+
+/** Returns a cluster on whose definition the caller has this permission. @throws {ApiError} not-found, right-missing */
+function findShared(read: Repositories, caller: Caller, id: string, permission: Permission): Promise<StoredCluster> {
+  return requireRight(read, caller, permission, (access) => read.clusters.find(access, id))
+}
+
+/**
+ * Returns the caller's cluster if If-Match has its ETag.
+ *
+ * @throws {ApiError} not-found, and the errors of `requireMatch`
+ */
+async function matchedCluster(tx: Repositories, request: FastifyRequest, id: string): Promise<StoredCluster> {
+  const cluster = await findCluster(tx, request, id)
+  requireMatch(request, etagOf(cluster.id, cluster.version))
+  return cluster
+}

@@ -1,0 +1,178 @@
+import { PageQuery, pageOf } from '@muster/protocol/wire/common.ts'
+import { Machine, MachineChange, MachineId } from '@muster/protocol/wire/machines/machines.ts'
+import { ExchangeResponse, MAX_EXCHANGED_CHARS, MachineExchange } from '@muster/protocol/wire/machines/orders.ts'
+import type { FastifyRequest } from 'fastify'
+import { Type } from 'typebox'
+import { accessOf, decideAccess, type Permission } from '../../access.ts'
+import { accountOf } from '../../http/auth/guard.ts'
+import { closedSignal } from '../../http/closed-signal.ts'
+import { notFound } from '../../http/errors/api-error.ts'
+import { allowMatch, etagOf, requireMatch } from '../../http/etag.ts'
+import { needsAccount, needsMachine, noContent, problems, success } from '../../http/route-schemas.ts'
+import { presentMachine, presentMachines } from '../../machines/present.ts'
+import { createExchange } from '../../orders/exchange.ts'
+import type { App, Parts } from '../../parts.ts'
+import { emitResourceEvent } from '../../sharing/events.ts'
+import { OwnerQuery, ownerFilterOf } from '../../sharing/owner-filter.ts'
+import { readPerson } from '../../sharing/person.ts'
+import { requireRight } from '../../sharing/require-right.ts'
+import type { StoredMachine } from '../../store/machines/machines.ts'
+import type { Repositories } from '../../store/repositories.ts'
+import { machineTopic } from '../../topics.ts'
+
+const SMALL_BODY = 16_384
+/** Body limit for the largest batch of order responses, plus the status. */
+const EXCHANGE_BODY = MAX_EXCHANGED_CHARS + 32_768
+const tags = ['machines']
+const ById = Type.Object({ id: MachineId })
+const IfMatch = Type.Object({ 'if-match': Type.Optional(Type.String({ maxLength: 1000 })) })
+const ListQuery = Type.Object({ ...PageQuery.properties, ...OwnerQuery.properties })
+const account = ['not-signed-in', 'scope-missing', 'cross-site', 'not-found'] as const
+/** Errors for users who can see a machine but not change it. */
+const foreign = ['right-missing'] as const
+const matched = ['precondition-required', 'precondition-failed'] as const
+
+/** Registers the routes for paired machines. Owners can change them; other users can see those shared with them. */
+export function registerMachineRoutes(app: App, parts: Parts): void {
+  const { store, clock } = parts
+  const { read } = parts.store
+  const exchange = createExchange(parts)
+
+  app.get('/machines', {
+    onRequest: parts.guards.account('machines:read'),
+    schema: {
+      tags,
+      summary: 'List machines',
+      ...needsAccount('machines:read'),
+      querystring: ListQuery,
+      response: { 200: success(pageOf(Machine), 'Newest first.'), ...problems(...account, 'invalid-cursor') },
+    },
+    handler: async (request, reply) => {
+      const by = accountOf(request)
+      const { owner = '', isShared = false } = request.query
+      const whose = ownerFilterOf(request.query)
+      const access =
+        whose.from === undefined ? accessOf(by.accountId) : decideAccess(await readPerson(read, by), 'read')
+      return parts.paginate(request, reply, {
+        scope: ['machines', by.accountId, owner, String(isShared)],
+        query: request.query,
+        read: (page) => read.machines.list(access, whose, page),
+        keyOf: (machine) => machine.id,
+        present: (machines) => presentMachines(read, by, machines),
+      })
+    },
+  })
+
+  app.get('/machines/:id', {
+    onRequest: parts.guards.account('machines:read'),
+    schema: {
+      tags,
+      summary: 'Get a machine',
+      ...needsAccount('machines:read'),
+      params: ById,
+      response: { 200: success(Machine, 'With the ETag of its name.'), ...problems(...account) },
+    },
+    handler: async (request, reply) => {
+      const machine = await findMachine(read, request, request.params.id, 'read')
+      const [presented] = await presentMachines(read, accountOf(request), [machine])
+      if (presented === undefined) throw notFound()
+      reply.header('etag', etagOf(machine.id, machine.revision))
+      return presented
+    },
+  })
+
+  app.patch('/machines/:id', {
+    bodyLimit: SMALL_BODY,
+    onRequest: parts.guards.account('machines:write'),
+    schema: {
+      tags,
+      summary: 'Rename a machine',
+      ...needsAccount('machines:write'),
+      params: ById,
+      headers: IfMatch,
+      body: MachineChange,
+      response: { 200: success(Machine, 'With its new ETag.'), ...problems(...account, ...foreign, ...matched) },
+    },
+    handler: async (request, reply) => {
+      const machine = await store.write(async (tx) => {
+        const found = await findMachine(tx, request, request.params.id, 'manage')
+        requireMatch(request, etagOf(found.id, found.revision))
+        const renamed = { ...found, name: request.body.name.normalize('NFC'), revision: found.revision + 1 }
+        await tx.machines.update(renamed)
+        await emitResourceEvent(tx, found, {
+          at: clock.now(),
+          type: 'machine-renamed',
+          actor: accountOf(request).accountId,
+          data: { from: found.name, name: renamed.name },
+        })
+        return renamed
+      })
+      reply.header('etag', etagOf(machine.id, machine.revision))
+      return presentMachine(machine, clock.now())
+    },
+  })
+
+  app.delete('/machines/:id', {
+    onRequest: parts.guards.account('machines:write'),
+    schema: {
+      tags,
+      summary: 'Forget a machine and revoke its token',
+      ...needsAccount('machines:write'),
+      params: ById,
+      headers: IfMatch,
+      response: { 204: noContent, ...problems(...account, ...foreign, 'precondition-failed') },
+    },
+    handler: async (request, reply) => {
+      await store.write(async (tx) => {
+        const found = await findMachine(tx, request, request.params.id, 'manage')
+        allowMatch(request, etagOf(found.id, found.revision))
+        // Emit first, while the other users still have access.
+        await emitResourceEvent(tx, found, {
+          at: clock.now(),
+          type: 'machine-forgotten',
+          actor: accountOf(request).accountId,
+          data: { name: found.name },
+        })
+        await tx.shares.endAll(found.id)
+        await tx.machines.remove(found.id)
+        tx.notify(machineTopic(found.id))
+      })
+      return reply.code(204).send(null)
+    },
+  })
+
+  app.post('/machines/self/exchange', {
+    bodyLimit: EXCHANGE_BODY,
+    onRequest: parts.guards.machine,
+    schema: {
+      tags,
+      summary: 'Report machine status and order responses, and long-poll for orders',
+      ...needsMachine,
+      body: MachineExchange,
+      response: {
+        200: success(ExchangeResponse, 'Pending work; empty if the poll timed out.'),
+        ...problems('not-signed-in', 'too-large', 'too-many-streams'),
+      },
+    },
+    handler: (request, reply) => {
+      const reserve = (bytes: number) => parts.traffic.send(request, reply, bytes)
+      const release = () => parts.traffic.release(request)
+      return exchange(callingMachine(request), request.body, { closed: closedSignal(reply), release, reserve })
+    },
+  })
+}
+
+function callingMachine({ principal }: FastifyRequest): StoredMachine {
+  if (principal?.kind !== 'machine') throw new Error('the route has no machine guard')
+  return principal.machine
+}
+
+/** Returns a machine on which the caller has this permission. @throws {ApiError} not-found, right-missing */
+export function findMachine(
+  read: Repositories,
+  request: FastifyRequest,
+  id: string,
+  permission: Permission,
+): Promise<StoredMachine> {
+  return requireRight(read, accountOf(request), permission, (access) => read.machines.find(access, id))
+}

@@ -1,0 +1,124 @@
+import { Login } from '@muster/protocol/wire/accounts/accounts.ts'
+import { PageQuery, pageOf } from '@muster/protocol/wire/common.ts'
+import { EntryId } from '@muster/protocol/wire/contexts/entry-notices.ts'
+import {
+  ContextNotice,
+  MarketEntry,
+  MarketEntryDetails,
+  MIN_COUNTED_USERS,
+  NoticeRequest,
+  Tag,
+} from '@muster/protocol/wire/contexts/market.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import { Type } from 'typebox'
+import type { Caller } from '../../access.ts'
+import { accountOf } from '../../http/auth/guard.ts'
+import { notFound } from '../../http/errors/api-error.ts'
+import { needsAccount, problems, success } from '../../http/route-schemas.ts'
+import { NO_NUL } from '../../http/validation/json-body.ts'
+import { readContextNotices } from '../../market/context-notices.ts'
+import { presentEntries } from '../../market/present.ts'
+import { searchTerms } from '../../market/search-terms.ts'
+import type { App, Parts } from '../../parts.ts'
+import { cursorOf, isListed } from '../../store/market/market.ts'
+import type { Repositories } from '../../store/repositories.ts'
+
+const tags = ['market']
+const ById = Type.Object({ id: EntryId })
+const account = ['not-signed-in', 'scope-missing', 'cross-site'] as const
+const ListQuery = Type.Object({
+  ...PageQuery.properties,
+  query: Type.Optional(Type.String({ description: 'Words or prefixes to match in the name, summary, tags or owner' })),
+  tag: Type.Optional(Tag),
+  owner: Type.Optional(Login),
+  name: Type.Optional(Type.String({ maxLength: 100, pattern: NO_NUL, description: 'Exact name' })),
+})
+
+/** Registers the routes for browsing and searching the market. */
+export function registerMarketRoutes(app: App, parts: Parts): void {
+  const { guards, store } = parts
+  const { read } = parts.store
+
+  app.get('/market', {
+    onRequest: parts.guards.account('contexts:read'),
+    schema: {
+      tags,
+      summary: 'Search the market',
+      ...needsAccount('contexts:read'),
+      querystring: ListQuery,
+      response: {
+        200: success(pageOf(MarketEntry), 'Best matches first; without a query, most recently published first.'),
+        ...problems(...account, 'invalid-cursor'),
+      },
+    },
+    handler: async (request, reply) => {
+      const { query = '', tag, owner, name } = request.query
+      const requested = searchTerms(query, tag)
+      const scope = ['market', query, tag ?? '', owner ?? '', name ?? '']
+      const filter = { ...withoutUndefined({ owner, name }) }
+      if (requested.length === 0 && query.trim() === '') {
+        return parts.paginate(request, reply, {
+          scope,
+          query: request.query,
+          read: (page) => read.market.list(filter, page),
+          keyOf: cursorOf,
+          present: (entries) => presentEntries(read, entries),
+        })
+      }
+      return parts.paginate(request, reply, {
+        scope,
+        query: request.query,
+        // A query with only punctuation matches nothing.
+        read: async (page) => (requested.length === 0 ? [] : read.marketTerms.search(requested, page, filter)),
+        keyOf: ({ score, id }) => `${score}/${id}`,
+        present: async (matches) => presentEntries(read, await read.market.byIds(matches.map(({ id }) => id))),
+      })
+    },
+  })
+
+  app.get('/market/:id', {
+    onRequest: parts.guards.account('contexts:read'),
+    schema: {
+      tags,
+      summary: 'Get a market entry',
+      ...needsAccount('contexts:read'),
+      params: ById,
+      response: {
+        200: success(MarketEntryDetails, 'Its versions are at /contexts/{id}/versions, or at /clusters/{id}/versions.'),
+        ...problems(...account, 'not-found'),
+      },
+    },
+    handler: (request) => entryDetails(read, accountOf(request), request.params.id),
+  })
+
+  app.post('/market/notices', {
+    bodyLimit: 50_000,
+    onRequest: guards.account('contexts:read'),
+    schema: {
+      tags,
+      summary: 'Get deprecation and withdrawal notices for a definition’s contexts',
+      ...needsAccount('contexts:read'),
+      body: NoticeRequest,
+      response: {
+        200: success(pageOf(ContextNotice), 'Contexts that are deprecated or whose version was withdrawn.'),
+        ...problems(...account),
+      },
+    },
+    handler: async (request) => ({
+      items: [...(await readContextNotices(store.read, accountOf(request), request.body.contexts))],
+    }),
+  })
+}
+
+/** Returns the details of a market entry. @throws {ApiError} not-found, also if all versions were withdrawn */
+export async function entryDetails(read: Repositories, { accountId }: Caller, id: string): Promise<MarketEntryDetails> {
+  const entry = await read.market.find(id)
+  const [presented] = entry === undefined || !isListed(entry) ? [] : await presentEntries(read, [entry])
+  if (presented === undefined) throw notFound()
+  const isStarred = await read.marketFeedback.hasStarred(id, accountId)
+  const usage = await read.marketUsage.of(id)
+  const description = await read.market.description(id)
+  const published = (await read.market.versions(id)).filter(({ isWithdrawn }) => !isWithdrawn)
+  const versions = published.map(({ version }) => version)
+  return { ...presented, versions, description, isStarred, ...(usage.people < MIN_COUNTED_USERS ? {} : { usage }) }
+}

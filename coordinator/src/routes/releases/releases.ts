@@ -1,0 +1,121 @@
+import { BootstrapError, type BootstrapErrorCode } from '@muster/contexts/bootstrap/bootstrap-error.ts'
+import {
+  checkUserDataSize,
+  renderUserData,
+  type UserData,
+  type UserDataInput,
+} from '@muster/contexts/bootstrap/user-data.ts'
+import { DEFAULT_CHANNEL } from '@muster/protocol/wire/releases/release-manifest.ts'
+import { IssuedUserData, NewUserData, ReleaseList } from '@muster/protocol/wire/releases/releases.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import type { Caller } from '../../access.ts'
+import { accountOf } from '../../http/auth/guard.ts'
+import { ApiError, notFound } from '../../http/errors/api-error.ts'
+import type { ApiErrorCode } from '../../http/errors/error-table.ts'
+import { needsAccount, problems, success } from '../../http/route-schemas.ts'
+import { findReadable } from '../../market/readable-context.ts'
+import type { App, Parts } from '../../parts.ts'
+import type { Channel } from '../../releases/release-folder.ts'
+
+const tags = ['releases']
+const account = [
+  'not-signed-in',
+  'scope-missing',
+  'cross-site',
+  'not-found',
+  'too-large',
+  'unsupported-media-type',
+] as const
+const unusable = ['no-release', 'release-broken', 'sealed-context', 'user-data-too-large', 'invalid-user-data'] as const
+/** Body limit for the join section with every character escaped, plus addresses. */
+const BODY_LIMIT = 131_072
+
+/** Registers the routes that list releases and generate user-data. */
+export function registerReleaseRoutes(app: App, parts: Parts): void {
+  app.get('/releases', {
+    schema: {
+      tags,
+      summary: 'List the installable releases, one per channel',
+      response: { 200: success(ReleaseList, 'Empty if this coordinator serves no releases.'), ...problems() },
+    },
+    handler: async () => {
+      const channels = (await parts.releases?.channels()) ?? []
+      return {
+        items: channels.flatMap((one) =>
+          one.state === 'usable' ? [{ ...one.release, releaseKeys: [...one.keys] }] : [],
+        ),
+        broken: channels.flatMap((one) => (one.state === 'broken' ? [{ channel: one.name, detail: one.detail }] : [])),
+      }
+    },
+  })
+
+  app.post('/user-data', {
+    bodyLimit: BODY_LIMIT,
+    onRequest: parts.guards.account('contexts:read'),
+    schema: {
+      tags,
+      summary: 'Generate user-data that installs the agent on a stock image; nothing is stored',
+      ...needsAccount('contexts:read'),
+      body: NewUserData,
+      response: {
+        200: success(IssuedUserData, 'Anyone with access to the machine or its cloud account can read it.'),
+        ...problems(...account, 'right-missing', ...unusable),
+      },
+    },
+    handler: async (request) => {
+      const { format, context, join, mirrors } = request.body
+      const { release, keys } = await usableChannel(parts, request.body.channel ?? DEFAULT_CHANNEL)
+      const text = context === undefined ? undefined : await contextText(parts, accountOf(request), context)
+      const { text: userData, sizeBytes } = render({
+        coordinatorUrl: parts.publicUrl(),
+        release,
+        releaseKeys: keys,
+        format,
+        ...withoutUndefined({ context: text, join, mirrors }),
+      })
+      return { text: userData, sizeBytes, channel: release.channel, version: release.version }
+    },
+  })
+}
+
+async function usableChannel(parts: Parts, name: string): Promise<Channel & { readonly state: 'usable' }> {
+  const channel = await parts.releases?.channel(name)
+  if (channel === undefined) {
+    throw new ApiError('no-release', `This coordinator serves no release in the channel "${name}".`)
+  }
+  if (channel.state === 'broken') throw new ApiError('release-broken', channel.detail)
+  return channel
+}
+
+async function contextText(
+  { store: { read } }: Parts,
+  caller: Caller,
+  requested: NonNullable<NewUserData['context']>,
+): Promise<string> {
+  const { context, versions } = await findReadable(read, caller, requested.id, 'use')
+  const number = requested.version ?? context.latest.version
+  const version = await read.versions.find(context.id, number)
+  const body = await read.versions.body(context.id, number)
+  if (version === undefined || body === undefined || versions?.includes(number) === false) throw notFound()
+  if (version.format === 'age') throw new ApiError('sealed-context')
+  return body
+}
+
+const API_CODES: Readonly<Record<BootstrapErrorCode, ApiErrorCode>> = {
+  'too-large': 'user-data-too-large',
+  'no-agent': 'no-release',
+  'bad-address': 'invalid-user-data',
+  'bad-join': 'invalid-user-data',
+  sealed: 'sealed-context',
+}
+
+function render(input: UserDataInput): UserData {
+  try {
+    const userData = renderUserData(input)
+    checkUserDataSize(userData.sizeBytes, false)
+    return userData
+  } catch (error) {
+    if (!(error instanceof BootstrapError)) throw error
+    throw new ApiError(API_CODES[error.code], error.message, { cause: error })
+  }
+}

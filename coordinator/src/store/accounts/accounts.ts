@@ -1,0 +1,86 @@
+import type { Db } from '../query.ts'
+
+/** A user account. Its sign-in methods are stored separately. */
+export interface StoredAccount {
+  readonly id: string
+  readonly login: string
+  readonly createdAt: number
+}
+
+/**
+ * The system account that owns the built-in market entries. It cannot sign in, and is excluded from login lookups and
+ * user lists.
+ */
+export const PUBLISHER_ID = `acc_${'0'.repeat(26)}`
+/** The publisher's reserved login. */
+const PUBLISHER_LOGIN = 'muster'
+
+/** Queries for accounts. */
+export interface AccountStore {
+  /** @returns false if the login is taken or reserved */
+  insert(account: StoredAccount): Promise<boolean>
+  byLogin(login: string): Promise<StoredAccount | undefined>
+  byId(id: string): Promise<StoredAccount | undefined>
+  /** Returns the ids of the accounts that match these ids or logins. */
+  idsOf(names: readonly string[]): Promise<readonly string[]>
+  /** Sign-in names by id. */
+  loginsOf(ids: readonly string[]): Promise<ReadonlyMap<string, string>>
+  /** Records a sign-in at an identity provider, for accounts without a password. */
+  prove(id: string, at: number): Promise<void>
+  /** Deletes the account. Everything that it owns must be deleted first. */
+  remove(id: string): Promise<void>
+  count(): Promise<number>
+  /**
+   * Creates the publisher account if it is missing. If an existing user has its login, the publisher is named
+   * `muster-2`.
+   */
+  addPublisher(now: number): Promise<void>
+}
+
+/** Creates the queries for accounts. */
+export function createAccountStore(db: Db): AccountStore {
+  const columns = ['id', 'login', 'created_at as createdAt'] as const
+  const people = () => db.selectFrom('accounts').where('id', '!=', PUBLISHER_ID)
+  const add = async ({ id, login, createdAt }: StoredAccount) => {
+    const result = await db
+      .insertInto('accounts')
+      .values({ id, login, created_at: createdAt })
+      .onConflict((conflict) => conflict.column('login').doNothing())
+      .executeTakeFirst()
+    return (result.numInsertedOrUpdatedRows ?? 0n) > 0n
+  }
+  return {
+    insert: async (account) => account.login !== PUBLISHER_LOGIN && (await add(account)),
+    byLogin: (login) => people().select(columns).where('login', '=', login).executeTakeFirst(),
+    byId: (id) => db.selectFrom('accounts').select(columns).where('id', '=', id).executeTakeFirst(),
+    async idsOf(names) {
+      if (names.length === 0) return []
+      const query = people().select('id')
+      const rows = await query.where((eb) => eb.or([eb('id', 'in', names), eb('login', 'in', names)])).execute()
+      return rows.map(({ id }) => id)
+    },
+    async loginsOf(ids) {
+      if (ids.length === 0) return new Map()
+      const rows = await db.selectFrom('accounts').select(['id', 'login']).where('id', 'in', ids).execute()
+      return new Map(rows.map(({ id, login }) => [id, login]))
+    },
+    async prove(id, at) {
+      await db.updateTable('accounts').set({ proven_at: at }).where('id', '=', id).execute()
+    },
+    async remove(id) {
+      await db.deleteFrom('accounts').where('id', '=', id).execute()
+    },
+    async count() {
+      const row = await people()
+        .select((eb) => eb.fn.countAll<number>().as('count'))
+        .executeTakeFirstOrThrow()
+      return Number(row.count)
+    },
+    async addPublisher(createdAt) {
+      const query = db.selectFrom('accounts').select('id').where('id', '=', PUBLISHER_ID)
+      if ((await query.executeTakeFirst()) !== undefined) return
+      let [login, number] = [PUBLISHER_LOGIN, 1]
+      while (!(await add({ id: PUBLISHER_ID, login, createdAt }))) login = `${PUBLISHER_LOGIN}-${++number}`
+    },
+  }
+}

@@ -1,0 +1,128 @@
+import type { OperatorBasis } from '@muster/protocol/wire/coordinator/administration.ts'
+import type { MachineStatus } from '@muster/protocol/wire/machines/machines.ts'
+import type { Expression } from 'kysely'
+import type { Db, PageRequest } from '../query.ts'
+import { PUBLISHER_ID, type StoredAccount } from './accounts.ts'
+
+/** An account with its resource counts. */
+export interface CountedAccount extends StoredAccount {
+  readonly lastSeenAt: number | null
+  /** Null unless the account is an operator. */
+  readonly operator: OperatorBasis | null
+  readonly issuers: readonly string[]
+  readonly contexts: number
+  readonly machines: number
+  readonly clusters: number
+}
+
+/** A machine of any account, for operators. */
+export interface AdminMachine {
+  readonly id: string
+  readonly owner: string
+  readonly pairedAt: number
+  readonly lastSeenAt: number
+  readonly status: MachineStatus
+}
+
+/** A group of any account, for operators. */
+export interface AdminGroup {
+  readonly id: string
+  readonly owner: string
+  readonly name: string
+  readonly createdAt: number
+  readonly memberCount: number
+}
+
+/** Operators' queries across all accounts. Lists are newest first. */
+export interface AdministrationStore {
+  /** @param login - a substring of the login */
+  accounts(login: string, page: PageRequest): Promise<readonly CountedAccount[]>
+  /** @param hasFailed - only machines whose last apply failed */
+  machines(hasFailed: boolean, page: PageRequest): Promise<readonly AdminMachine[]>
+  groups(page: PageRequest): Promise<readonly AdminGroup[]>
+}
+
+/** LIKE pattern for a failed state in a status's JSON. It cannot match inside a string, where quotes are escaped. */
+export const FAILED_APPLY = '%"state":"failed"%'
+
+/** Creates the operators' queries. */
+export function createAdministrationStore(db: Db): AdministrationStore {
+  const countOf = (table: 'contexts' | 'machines' | 'clusters', owner: Expression<string>) =>
+    db
+      .selectFrom(table)
+      .where('owner_id', '=', owner)
+      .select((eb) => eb.fn.countAll<number>().as('count'))
+  const issuersOf = async (accountIds: readonly string[]) =>
+    accountIds.length === 0
+      ? []
+      : db
+          .selectFrom('identities')
+          .select(['account_id as accountId', 'issuer'])
+          .where('account_id', 'in', accountIds)
+          .orderBy('issuer')
+          .execute()
+  return {
+    async accounts(login, { after, limit }) {
+      let query = db
+        .selectFrom('accounts')
+        .leftJoin('operators', 'operators.account_id', 'accounts.id')
+        .where('id', '!=', PUBLISHER_ID)
+        .select(['id', 'login', 'created_at as createdAt', 'operators.basis as operator'])
+        .select((eb) => [
+          eb
+            .selectFrom('sessions')
+            .whereRef('sessions.account_id', '=', 'accounts.id')
+            .select((inner) => inner.fn.max('last_used_at').as('at'))
+            .as('lastSeenAt'),
+          countOf('contexts', eb.ref('accounts.id')).as('contexts'),
+          countOf('machines', eb.ref('accounts.id')).as('machines'),
+          countOf('clusters', eb.ref('accounts.id')).as('clusters'),
+        ])
+      // The only LIKE wildcard that a login can contain is the underscore, which matches any character.
+      if (login !== '') query = query.where('login', 'like', `%${login}%`)
+      if (after !== undefined) query = query.where('id', '<', after)
+      const rows = await query.orderBy('id', 'desc').limit(limit).execute()
+      const issuers = await issuersOf(rows.map(({ id }) => id))
+      return rows.map(({ contexts, machines, clusters, lastSeenAt, ...account }) => ({
+        ...account,
+        lastSeenAt: lastSeenAt === null ? null : Number(lastSeenAt),
+        issuers: issuers.filter(({ accountId }) => accountId === account.id).map(({ issuer }) => issuer),
+        contexts: Number(contexts),
+        machines: Number(machines),
+        clusters: Number(clusters),
+      }))
+    },
+    async machines(hasFailed, { after, limit }) {
+      let query = db
+        .selectFrom('machines')
+        .innerJoin('accounts', 'accounts.id', 'machines.owner_id')
+        .select([
+          'machines.id as id',
+          'login as owner',
+          'paired_at as pairedAt',
+          'last_seen_at as lastSeenAt',
+          'status',
+        ])
+      if (hasFailed) query = query.where('status', 'like', FAILED_APPLY)
+      if (after !== undefined) query = query.where('machines.id', '<', after)
+      const rows = await query.orderBy('machines.id', 'desc').limit(limit).execute()
+      return rows.map((row) => ({ ...row, status: JSON.parse(row.status) }))
+    },
+    async groups({ after, limit }) {
+      let query = db
+        .selectFrom('groups')
+        .innerJoin('accounts', 'accounts.id', 'groups.owner_id')
+        .select(['groups.id as id', 'login as owner', 'name', 'groups.created_at as createdAt'])
+        .select((eb) =>
+          eb
+            .selectFrom('group_members')
+            .whereRef('group_id', '=', 'groups.id')
+            .select((inner) => inner.fn.countAll<number>().as('count'))
+            .as('memberCount'),
+        )
+      if (after !== undefined) query = query.where('groups.id', '<', after)
+      const rows = await query.orderBy('groups.id', 'desc').limit(limit).execute()
+      return rows.map((row) => ({ ...row, memberCount: Number(row.memberCount) }))
+    },
+  }
+}

@@ -1,0 +1,217 @@
+import type { CloudReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import type { CloudCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
+import type { ExpressionBuilder, Selectable } from 'kysely'
+import type { Access } from '../../access.ts'
+import { prepareQuery } from '../database/prepared-query.ts'
+import type { Db, PageRequest } from '../query.ts'
+import type { CloudsTable } from '../schema/cluster-tables.ts'
+import type { Tables } from '../schema/tables.ts'
+import { sharedResourceIds } from '../sharing/shares.ts'
+
+/** The agent that serves a cloud. */
+export interface StoredCloudAgent {
+  readonly tokenHash: string
+  readonly peer: string
+  /** Public key to which contexts for its machines are sealed. */
+  readonly sealing: string
+  readonly seenAt: number
+  /** Null while it is offline. */
+  readonly onlineSince: number | null
+  /** Null before its first exchange. */
+  readonly report: CloudReport | null
+  /** Number of the last event that it reported. */
+  readonly eventNumber: number
+}
+
+/** An account at a cloud provider in which clusters can run. */
+export interface StoredCloud {
+  readonly id: string
+  readonly ownerId: string
+  readonly name: string
+  readonly createdAt: number
+  /** Null while it is enabled. */
+  readonly disabledAt: number | null
+  /** The enrollment token, until it is used. */
+  readonly enrollment: { readonly tokenHash: string; readonly expiresAt: number } | null
+  readonly agent: StoredCloudAgent | null
+}
+
+/** A cloud that an agent serves. */
+export interface EnrolledCloud extends StoredCloud {
+  readonly agent: StoredCloudAgent
+}
+
+/** A cloud's latest catalog. `reportedAt` is in epoch milliseconds. */
+export interface LatestCatalog {
+  readonly catalog: CloudCatalog
+  readonly reportedAt: number
+}
+
+/** Queries for clouds. */
+export interface CloudStore {
+  /** @returns false when the owner has a cloud of this name */
+  insert(cloud: StoredCloud): Promise<boolean>
+  find(access: Access, id: string): Promise<StoredCloud | undefined>
+  list(access: Access, name: string | undefined, page: PageRequest): Promise<readonly StoredCloud[]>
+  count(ownerId: string): Promise<number>
+  byToken(tokenHash: string): Promise<EnrolledCloud | undefined>
+  byEnrollment(tokenHash: string, now: number): Promise<StoredCloud | undefined>
+  /** Returns the accessible clouds that these agents serve. */
+  byPeers(access: Access, peers: readonly string[]): Promise<readonly EnrolledCloud[]>
+  /** Returns the clouds that a cluster is deployed in. */
+  ofCluster(clusterId: string): Promise<readonly StoredCloud[]>
+  /** Updates everything except the owner. */
+  update(cloud: StoredCloud): Promise<void>
+  /** Transfers the cloud to another account, which must not have a cloud with this name. */
+  setOwner(id: string, ownerId: string): Promise<void>
+  seen(ids: readonly string[], at: number): Promise<void>
+  /** Returns the clouds that are marked online but have not been seen since `at`. */
+  silentSince(at: number): Promise<readonly EnrolledCloud[]>
+  remove(id: string): Promise<void>
+  removeOfOwner(ownerId: string): Promise<number>
+  catalog(id: string): Promise<LatestCatalog | undefined>
+  saveCatalog(id: string, latest: LatestCatalog): Promise<void>
+}
+
+/** Creates the queries for clouds. */
+export function createCloudStore(db: Db): CloudStore {
+  const from = () => db.selectFrom('clouds').selectAll()
+  const within = (access: Access) => from().where(reachOf(db, access))
+  const byToken = prepareQuery(db, (tokenHash: string) => from().where('token_hash', '=', tokenHash))
+  return {
+    async insert(cloud) {
+      const result = await db
+        .insertInto('clouds')
+        .values(toRow(cloud))
+        .onConflict((conflict) => conflict.columns(['owner_id', 'name']).doNothing())
+        .executeTakeFirst()
+      return (result.numInsertedOrUpdatedRows ?? 0n) > 0n
+    },
+    async find(access, id) {
+      const row = await within(access).where('id', '=', id).executeTakeFirst()
+      return row === undefined ? undefined : fromRow(row)
+    },
+    async list(access, name, page) {
+      let query = within(access)
+      if (name !== undefined) query = query.where('name', '=', name)
+      if (page.after !== undefined) query = query.where('id', '<', page.after)
+      return (await query.orderBy('id', 'desc').limit(page.limit).execute()).map(fromRow)
+    },
+    async count(ownerId) {
+      const count = db.selectFrom('clouds').select((eb) => eb.fn.countAll<number>().as('count'))
+      return Number((await count.where('owner_id', '=', ownerId).executeTakeFirstOrThrow()).count)
+    },
+    async byToken(tokenHash) {
+      return (await byToken(tokenHash)).flatMap(enrolledFrom)[0]
+    },
+    async byEnrollment(tokenHash, now) {
+      const query = from().where('enrollment_hash', '=', tokenHash).where('enrollment_expires_at', '>', now)
+      const row = await query.executeTakeFirst()
+      return row === undefined ? undefined : fromRow(row)
+    },
+    async byPeers(access, peers) {
+      if (peers.length === 0) return []
+      return (await within(access).where('peer', 'in', peers).execute()).flatMap(enrolledFrom)
+    },
+    async ofCluster(clusterId) {
+      const ids = db.selectFrom('deployed_clouds').select('cloud_id').where('cluster_id', '=', clusterId)
+      return (await from().where('id', 'in', ids).execute()).map(fromRow)
+    },
+    async update(cloud) {
+      const { id: _id, owner_id: _owner, ...changed } = toRow(cloud)
+      await db.updateTable('clouds').set(changed).where('id', '=', cloud.id).execute()
+    },
+    async setOwner(id, ownerId) {
+      await db.updateTable('clouds').set({ owner_id: ownerId }).where('id', '=', id).execute()
+    },
+    async seen(ids, at) {
+      if (ids.length > 0) await db.updateTable('clouds').set({ seen_at: at }).where('id', 'in', ids).execute()
+    },
+    async silentSince(at) {
+      const query = from().where('online_since', 'is not', null).where('seen_at', '<', at)
+      return (await query.execute()).flatMap(enrolledFrom)
+    },
+    async remove(id) {
+      await db.deleteFrom('clouds').where('id', '=', id).execute()
+    },
+    async removeOfOwner(ownerId) {
+      const removed = await db.deleteFrom('clouds').where('owner_id', '=', ownerId).executeTakeFirst()
+      return Number(removed.numDeletedRows)
+    },
+
+    async catalog(id) {
+      const row = await db.selectFrom('cloud_catalogs').selectAll().where('cloud_id', '=', id).executeTakeFirst()
+      return row === undefined ? undefined : { catalog: JSON.parse(row.catalog), reportedAt: row.reported_at }
+    },
+    async saveCatalog(id, { catalog, reportedAt }) {
+      const values = { catalog: JSON.stringify(catalog), reported_at: reportedAt }
+      await db
+        .insertInto('cloud_catalogs')
+        .values({ cloud_id: id, ...values })
+        .onConflict((conflict) => conflict.column('cloud_id').doUpdateSet(values))
+        .execute()
+    },
+  }
+}
+
+/** Filters for the clouds that the account owns or that are shared with it. */
+function reachOf(db: Db, access: Access) {
+  return (eb: ExpressionBuilder<Tables, 'clouds'>) => {
+    const isOwn = eb('owner_id', '=', access.owner)
+    return access.audiences.length === 0 ? isOwn : eb.or([isOwn, eb('id', 'in', sharedResourceIds(db, access))])
+  }
+}
+
+function toRow({ enrollment, agent, ...cloud }: StoredCloud): Selectable<CloudsTable> {
+  return {
+    id: cloud.id,
+    owner_id: cloud.ownerId,
+    name: cloud.name,
+    created_at: cloud.createdAt,
+    disabled_at: cloud.disabledAt,
+    enrollment_hash: enrollment?.tokenHash ?? null,
+    enrollment_expires_at: enrollment?.expiresAt ?? null,
+    token_hash: agent?.tokenHash ?? null,
+    peer: agent?.peer ?? null,
+    sealing: agent?.sealing ?? null,
+    seen_at: agent?.seenAt ?? null,
+    online_since: agent?.onlineSince ?? null,
+    report: agent === null || agent.report === null ? null : JSON.stringify(agent.report),
+    event_number: agent?.eventNumber ?? 0,
+  }
+}
+
+function fromRow(row: Selectable<CloudsTable>): StoredCloud {
+  const { enrollment_hash, enrollment_expires_at } = row
+  return {
+    id: row.id,
+    ownerId: row.owner_id,
+    name: row.name,
+    createdAt: row.created_at,
+    disabledAt: row.disabled_at,
+    enrollment:
+      enrollment_hash === null || enrollment_expires_at === null
+        ? null
+        : { tokenHash: enrollment_hash, expiresAt: enrollment_expires_at },
+    agent: agentOf(row),
+  }
+}
+
+function enrolledFrom(row: Selectable<CloudsTable>): EnrolledCloud[] {
+  const { agent, ...cloud } = fromRow(row)
+  return agent === null ? [] : [{ ...cloud, agent }]
+}
+
+function agentOf(row: Selectable<CloudsTable>): StoredCloudAgent | null {
+  const { token_hash, peer, sealing, seen_at, report } = row
+  if (token_hash === null || peer === null || sealing === null || seen_at === null) return null
+  return {
+    tokenHash: token_hash,
+    peer,
+    sealing,
+    seenAt: seen_at,
+    onlineSince: row.online_since,
+    report: report === null ? null : JSON.parse(report),
+    eventNumber: row.event_number,
+  }
+}

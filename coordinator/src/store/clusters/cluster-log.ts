@@ -1,0 +1,55 @@
+import type { ClusterLogEntry } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { Db } from '../query.ts'
+
+/** Log size retained per cluster: about the newest 5000 entries, or fewer if they have long details. */
+const MAX_LOG_BYTES = 2_000_000
+/** Estimated overhead per entry. */
+const ROW_BYTES = 200
+
+/** Queries for the user-facing events that agents report, numbered from 1 per cluster. */
+export interface ClusterLogStore {
+  /** Adds entries, and drops the oldest when there are too many. The cluster must exist. */
+  append(clusterId: string, entries: readonly Omit<ClusterLogEntry, 'number'>[]): Promise<void>
+  /** Returns the entries after `number`, oldest first. */
+  after(clusterId: string, number: number, limit: number): Promise<readonly ClusterLogEntry[]>
+}
+
+/** Creates the queries. */
+export function createClusterLogStore(db: Db): ClusterLogStore {
+  return {
+    async append(clusterId, entries) {
+      const last = await db
+        .selectFrom('cluster_log')
+        .select(['number', 'through_bytes'])
+        .where('cluster_id', '=', clusterId)
+        .orderBy('number', 'desc')
+        .limit(1)
+        .executeTakeFirst()
+      let [number, bytes] = [last?.number ?? 0, last?.through_bytes ?? 0]
+      const rows = entries.map((reported) => {
+        const entry = JSON.stringify(reported)
+        number += 1
+        bytes += Buffer.byteLength(entry) + ROW_BYTES
+        return { cluster_id: clusterId, number, through_bytes: bytes, entry }
+      })
+      if (rows.length === 0) return
+      await db.insertInto('cluster_log').values(rows).execute()
+      await db
+        .deleteFrom('cluster_log')
+        .where('cluster_id', '=', clusterId)
+        .where('through_bytes', '<=', bytes - MAX_LOG_BYTES)
+        .execute()
+    },
+    async after(clusterId, number, limit) {
+      const rows = await db
+        .selectFrom('cluster_log')
+        .select(['number', 'entry'])
+        .where('cluster_id', '=', clusterId)
+        .where('number', '>', number)
+        .orderBy('number')
+        .limit(limit)
+        .execute()
+      return rows.map((row): ClusterLogEntry => ({ number: row.number, ...JSON.parse(row.entry) }))
+    },
+  }
+}

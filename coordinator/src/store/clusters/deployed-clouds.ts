@@ -1,0 +1,166 @@
+import type { DeploymentRequest, MachineReport, NeededMachines } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { CloudPhase } from '@muster/protocol/wire/clusters/scaling.ts'
+import type { ClusterUse } from '@muster/protocol/wire/clusters/usage.ts'
+import type { Selectable } from 'kysely'
+import { prepareQuery } from '../database/prepared-query.ts'
+import type { Db } from '../query.ts'
+import type { DeployedCloudsTable } from '../schema/cluster-tables.ts'
+
+/** An agent's latest report on a cluster. */
+export interface ClusterCloudReport {
+  readonly machines: readonly MachineReport[]
+  readonly needed?: readonly NeededMachines[]
+  readonly phase?: CloudPhase
+  readonly use?: ClusterUse
+  readonly problem?: string
+}
+
+/** Identifies one cloud of one cluster. */
+export interface DeployedCloudKey {
+  readonly clusterId: string
+  readonly cloudId: string
+}
+
+/** The state of one cluster in one cloud. */
+export interface StoredDeployedCloud extends DeployedCloudKey {
+  /** The cloud's name in the definition. */
+  readonly name: string
+  /** PeerId of the agent in the definition. */
+  readonly peer: string
+  /**
+   * `leaving`: the cluster's machines in this cloud are being deleted. `forgotten`: the same, but written off, so
+   * nothing waits for it.
+   */
+  readonly state: DeployedCloudsTable['state']
+  /** The revision that the agent last reported; null before its first report. */
+  readonly reportedRevision: number | null
+  readonly machineCount: number
+  readonly report: ClusterCloudReport
+  /** The final revision for a cloud that was removed from the cluster; otherwise null. */
+  readonly farewellRevision: number | null
+}
+
+/** A summary of a cluster that an agent serves, without the signed documents. */
+export interface CloudCluster
+  extends Pick<StoredDeployedCloud, 'clusterId' | 'state' | 'reportedRevision' | 'machineCount'> {
+  readonly ownerId: string
+  /** The latest revision for this agent. */
+  readonly revision: number
+  /** Size of the signed documents and the bundle. */
+  readonly bytes: number
+}
+
+/** Queries for the clouds that each cluster is deployed in, and their agents' reports. */
+export interface DeployedCloudStore {
+  ofCluster(clusterId: string): Promise<readonly StoredDeployedCloud[]>
+  find(key: DeployedCloudKey): Promise<StoredDeployedCloud | undefined>
+  /** Returns a cloud's clusters whose definition lists this agent. */
+  clustersOf(cloudId: string, peer: string): Promise<readonly CloudCluster[]>
+  /**
+   * Returns the names of the clusters that may have machines in a cloud and have not written it off.
+   *
+   * @param ownerId - @default all owners
+   */
+  usersOf(cloudId: string, ownerId?: string): Promise<readonly string[]>
+  /** Adds a cloud to a cluster, or updates its agent. The latest report is kept. */
+  assign(part: Pick<StoredDeployedCloud, 'clusterId' | 'cloudId' | 'name' | 'peer'>): Promise<void>
+  /** Stores the final revision for a cloud that was removed from the cluster. */
+  dismiss(key: DeployedCloudKey, farewell: DeploymentRequest): Promise<void>
+  farewell(key: DeployedCloudKey): Promise<DeploymentRequest | undefined>
+  setState(key: DeployedCloudKey, state: StoredDeployedCloud['state']): Promise<void>
+  saveReport(key: DeployedCloudKey, revision: number, report: ClusterCloudReport): Promise<void>
+  remove(key: DeployedCloudKey): Promise<void>
+}
+
+/** Creates the queries. */
+export function createDeployedCloudStore(db: Db): DeployedCloudStore {
+  const clustersOf = prepareQuery(db, (cloudId: string, peer: string) =>
+    db
+      .selectFrom('deployed_clouds')
+      .innerJoin('deployments', 'deployments.cluster_id', 'deployed_clouds.cluster_id')
+      .select([
+        'deployed_clouds.cluster_id as clusterId',
+        'deployed_clouds.state as state',
+        'deployments.owner_id as ownerId',
+        'size_bytes as bytes',
+        'deployed_clouds.revision as reportedRevision',
+        'machine_count as machineCount',
+      ])
+      .select((eb) => eb.fn.coalesce('farewell_revision', 'deployments.revision').as('revision'))
+      .where('cloud_id', '=', cloudId)
+      .where('peer', '=', peer)
+      .orderBy('deployed_clouds.cluster_id'),
+  )
+  const update = (key: DeployedCloudKey) =>
+    db.updateTable('deployed_clouds').where('cluster_id', '=', key.clusterId).where('cloud_id', '=', key.cloudId)
+  return {
+    async ofCluster(clusterId) {
+      const query = db.selectFrom('deployed_clouds').selectAll().where('cluster_id', '=', clusterId)
+      return (await query.orderBy('name').orderBy('cloud_id').execute()).map(fromRow)
+    },
+    async find({ clusterId, cloudId }) {
+      const query = db.selectFrom('deployed_clouds').selectAll().where('cluster_id', '=', clusterId)
+      const row = await query.where('cloud_id', '=', cloudId).executeTakeFirst()
+      return row === undefined ? undefined : fromRow(row)
+    },
+    clustersOf,
+    async usersOf(cloudId, ownerId) {
+      const query = db
+        .selectFrom('deployed_clouds')
+        .innerJoin('deployments', 'deployments.cluster_id', 'deployed_clouds.cluster_id')
+        .innerJoin('clusters', 'clusters.id', 'deployed_clouds.cluster_id')
+        .select('clusters.name')
+        .where('cloud_id', '=', cloudId)
+        .where('deployed_clouds.state', '!=', 'forgotten')
+        .where('deployments.state', '!=', 'ended')
+        .orderBy('clusters.name')
+      const own = ownerId === undefined ? query : query.where('clusters.owner_id', '=', ownerId)
+      return (await own.execute()).map(({ name }) => name)
+    },
+    async assign({ clusterId, cloudId, name, peer }) {
+      const values = { name, peer, state: 'serving', farewell: null, farewell_revision: null } as const
+      const nothing = { revision: null, machine_count: 0, report: JSON.stringify({ machines: [] }) }
+      await db
+        .insertInto('deployed_clouds')
+        .values({ cluster_id: clusterId, cloud_id: cloudId, ...values, ...nothing })
+        .onConflict((conflict) => conflict.columns(['cluster_id', 'cloud_id']).doUpdateSet(values))
+        .execute()
+    },
+    async dismiss(key, farewell) {
+      const text = JSON.stringify(farewell)
+      await update(key).set({ farewell: text, farewell_revision: farewell.revision }).execute()
+    },
+    async farewell({ clusterId, cloudId }) {
+      const query = db.selectFrom('deployed_clouds').select('farewell').where('cluster_id', '=', clusterId)
+      const text = (await query.where('cloud_id', '=', cloudId).executeTakeFirst())?.farewell ?? null
+      return text === null ? undefined : JSON.parse(text)
+    },
+    async setState(key, state) {
+      await update(key).set({ state }).execute()
+    },
+    async saveReport(key, revision, report) {
+      const machine_count = report.machines.length
+      await update(key)
+        .set({ revision, machine_count, report: JSON.stringify(report) })
+        .execute()
+    },
+    async remove({ clusterId, cloudId }) {
+      const query = db.deleteFrom('deployed_clouds').where('cluster_id', '=', clusterId)
+      await query.where('cloud_id', '=', cloudId).execute()
+    },
+  }
+}
+
+function fromRow(row: Selectable<DeployedCloudsTable>): StoredDeployedCloud {
+  return {
+    clusterId: row.cluster_id,
+    cloudId: row.cloud_id,
+    name: row.name,
+    peer: row.peer,
+    state: row.state,
+    reportedRevision: row.revision,
+    machineCount: row.machine_count,
+    report: JSON.parse(row.report),
+    farewellRevision: row.farewell_revision,
+  }
+}

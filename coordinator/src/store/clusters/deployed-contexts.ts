@@ -1,0 +1,50 @@
+import { prepareQuery } from '../database/prepared-query.ts'
+import type { Db } from '../query.ts'
+import type { DeployedCloudKey } from './deployed-clouds.ts'
+
+/** A version of a context. */
+export interface ContextVersionKey {
+  readonly id: string
+  readonly version: number
+}
+
+/** Machines with one version of a context, in one cloud of one cluster. */
+export interface DeployedContext extends ContextVersionKey {
+  readonly machines: number
+  /** How many of these machines failed to apply it. */
+  readonly failed: number
+}
+
+/**
+ * Queries for machine counts by context version. They are stored separately because full reports are too large to scan.
+ */
+export interface DeployedContextStore {
+  /** Replaces the counts for this cluster and cloud. */
+  set(key: DeployedCloudKey, contexts: readonly DeployedContext[]): Promise<void>
+  /** Returns the distinct context versions in use in a cloud, sorted. */
+  inCloud(cloudId: string): Promise<readonly ContextVersionKey[]>
+}
+
+/** Creates the queries. */
+export function createDeployedContextStore(db: Db): DeployedContextStore {
+  const inCloud = prepareQuery(db, (cloudId: string) =>
+    db
+      .selectFrom('deployed_contexts')
+      .select(['context_id as id', 'version'])
+      .distinct()
+      .where('cloud_id', '=', cloudId)
+      .orderBy('context_id')
+      .orderBy('version'),
+  )
+  return {
+    inCloud,
+    async set({ clusterId, cloudId }, contexts) {
+      const query = db.deleteFrom('deployed_contexts').where('cluster_id', '=', clusterId)
+      await query.where('cloud_id', '=', cloudId).execute()
+      if (contexts.length === 0) return
+      const row = { cluster_id: clusterId, cloud_id: cloudId }
+      const rows = contexts.map(({ id, ...counts }) => ({ ...row, context_id: id, ...counts }))
+      await db.insertInto('deployed_contexts').values(rows).execute()
+    },
+  }
+}

@@ -1,0 +1,205 @@
+import type { MachineStatus } from '@muster/protocol/wire/machines/machines.ts'
+import type { ExpressionBuilder, Selectable } from 'kysely'
+import type { Access } from '../../access.ts'
+import { prepareQuery } from '../database/prepared-query.ts'
+import type { Db, PageRequest } from '../query.ts'
+import type { MachinesTable, Tables } from '../schema/tables.ts'
+import { type OwnerFilter, sharedResourceIds } from '../sharing/shares.ts'
+
+/** The owner's latest request to show a PIN on the machine's console. */
+export interface StoredPinRequest {
+  readonly id: string
+  /** Epoch ms after which the request is no longer delivered. */
+  readonly expiresAt: number
+}
+
+/** A paired machine. */
+export interface StoredMachine {
+  readonly id: string
+  readonly ownerId: string
+  readonly name: string
+  readonly publicKey: string
+  readonly tokenHash: string
+  /** Incremented on each edit by the owner; used in the ETag. */
+  readonly revision: number
+  readonly pairedAt: number
+  readonly lastSeenAt: number
+  readonly status: MachineStatus
+  /** A `MachineKeys` statement, signed by the client that paired the machine. */
+  readonly keys: string | null
+  readonly pinRequest: StoredPinRequest | null
+  /** Set until the machine has confirmed its transfer to a new owner. */
+  readonly formerOwnerId: string | null
+  /** The latest guest list version that the machine has reported; 0 if none. */
+  readonly accessSeen: number
+}
+
+/** How many machines run one version of a context. */
+export interface VersionUse {
+  readonly contextId: string
+  readonly version: number
+  readonly machineCount: number
+}
+
+/** Queries for paired machines. */
+export interface MachineStore {
+  insert(machine: StoredMachine): Promise<void>
+  find(access: Access, id: string): Promise<StoredMachine | undefined>
+  byToken(tokenHash: string): Promise<StoredMachine | undefined>
+  byPublicKey(ownerId: string, publicKey: string): Promise<StoredMachine | undefined>
+  list(access: Access, filter: OwnerFilter, page: PageRequest): Promise<readonly StoredMachine[]>
+  /** Returns those of the ids that are accessible machines. */
+  reachable(access: Access, ids: readonly string[]): Promise<ReadonlySet<string>>
+  count(ownerId: string): Promise<number>
+  /** Updates everything except the owner. */
+  update(machine: StoredMachine): Promise<void>
+  setOwner(id: string, ownerId: string): Promise<void>
+  seen(ids: readonly string[], at: number): Promise<void>
+  remove(id: string): Promise<void>
+  removeOfOwner(ownerId: string): Promise<number>
+  /** Counts accessible machines by version of these contexts. Unused versions are omitted. */
+  usesOf(access: Access, contextIds: readonly string[]): Promise<readonly VersionUse[]>
+  /** Counts the machines of all accounts that have this context and were seen after `seenAfter`. */
+  countWith(contextId: string, seenAfter: number): Promise<number>
+}
+
+/** Maximum ids per statement. */
+const BATCH = 1000
+
+/** Creates the queries for machines. */
+export function createMachineStore(db: Db): MachineStore {
+  const from = () => db.selectFrom('machines').selectAll()
+  const byToken = prepareQuery(db, (tokenHash: string) => from().where('token_hash', '=', tokenHash))
+  const usesOf = prepareQuery(db, (owner: string, contextIds: readonly string[]) =>
+    db
+      .selectFrom('machines')
+      .select(['context_id as contextId', 'context_version as version'])
+      .select((eb) => eb.fn.countAll<number>().as('machineCount'))
+      .where('owner_id', '=', owner)
+      .where('context_id', 'in', contextIds)
+      .groupBy(['context_id', 'context_version']),
+  )
+  return {
+    async insert(machine) {
+      await db.insertInto('machines').values(toRow(machine)).execute()
+    },
+    async find(access, id) {
+      const row = await from().where('id', '=', id).where(reachOf(db, access)).executeTakeFirst()
+      return row === undefined ? undefined : fromRow(row)
+    },
+    async byToken(tokenHash) {
+      const [row] = await byToken(tokenHash)
+      return row === undefined ? undefined : fromRow(row)
+    },
+    async byPublicKey(ownerId, publicKey) {
+      const row = await from().where('owner_id', '=', ownerId).where('public_key', '=', publicKey).executeTakeFirst()
+      return row === undefined ? undefined : fromRow(row)
+    },
+    async list(access, { from: whose }, page) {
+      const within = from().where(reachOf(db, access))
+      let query = within.where('owner_id', whose === 'others' ? '!=' : '=', access.owner)
+      if (typeof whose === 'object') {
+        const person = db.selectFrom('accounts').select('accounts.id').where('login', '=', whose.login)
+        query = within.where('owner_id', 'in', person)
+      }
+      if (page.after !== undefined) query = query.where('id', '<', page.after)
+      const rows = await query.orderBy('id', 'desc').limit(page.limit).execute()
+      return rows.map(fromRow)
+    },
+    async reachable(access, ids) {
+      const query = db.selectFrom('machines').select('id').where(reachOf(db, access))
+      return new Set((await query.where('id', 'in', [...ids]).execute()).map(({ id }) => id))
+    },
+    async count(ownerId) {
+      const row = await db
+        .selectFrom('machines')
+        .select((eb) => eb.fn.countAll<number>().as('count'))
+        .where('owner_id', '=', ownerId)
+        .executeTakeFirstOrThrow()
+      return Number(row.count)
+    },
+    async update(machine) {
+      const { id: _id, owner_id: _owner, ...changed } = toRow(machine)
+      await db.updateTable('machines').set(changed).where('id', '=', machine.id).execute()
+    },
+    async setOwner(id, ownerId) {
+      await db.updateTable('machines').set({ owner_id: ownerId }).where('id', '=', id).execute()
+    },
+    async seen(ids, at) {
+      for (let from = 0; from < ids.length; from += BATCH) {
+        const batch = ids.slice(from, from + BATCH)
+        await db.updateTable('machines').set({ last_seen_at: at }).where('id', 'in', batch).execute()
+      }
+    },
+    async remove(id) {
+      await db.deleteFrom('machines').where('id', '=', id).execute()
+    },
+    async removeOfOwner(ownerId) {
+      const removed = await db.deleteFrom('machines').where('owner_id', '=', ownerId).executeTakeFirst()
+      return Number(removed.numDeletedRows)
+    },
+    async countWith(contextId, seenAfter) {
+      const row = await db
+        .selectFrom('machines')
+        .select((eb) => eb.fn.countAll<number>().as('count'))
+        .where('context_id', '=', contextId)
+        .where('last_seen_at', '>', seenAfter)
+        .executeTakeFirstOrThrow()
+      return Number(row.count)
+    },
+    async usesOf({ owner }, contextIds) {
+      if (contextIds.length === 0) return []
+      return (await usesOf(owner, contextIds)).map((row) => ({
+        contextId: row.contextId ?? '',
+        version: row.version ?? 0,
+        machineCount: Number(row.machineCount),
+      }))
+    },
+  }
+}
+
+/** Filters for the machines that the account owns or that are shared with it. */
+function reachOf(db: Db, access: Access) {
+  return (eb: ExpressionBuilder<Tables, 'machines'>) => {
+    const isOwn = eb('owner_id', '=', access.owner)
+    return access.audiences.length === 0 ? isOwn : eb.or([isOwn, eb('id', 'in', sharedResourceIds(db, access))])
+  }
+}
+
+function toRow(machine: StoredMachine): Selectable<MachinesTable> {
+  return {
+    id: machine.id,
+    owner_id: machine.ownerId,
+    name: machine.name,
+    public_key: machine.publicKey,
+    token_hash: machine.tokenHash,
+    revision: machine.revision,
+    paired_at: machine.pairedAt,
+    last_seen_at: machine.lastSeenAt,
+    status: JSON.stringify(machine.status),
+    context_id: machine.status.context?.id ?? null,
+    context_version: machine.status.context?.version ?? null,
+    keys: machine.keys,
+    pin_request: machine.pinRequest === null ? null : JSON.stringify(machine.pinRequest),
+    former_owner_id: machine.formerOwnerId,
+    access_seen: machine.accessSeen,
+  }
+}
+
+function fromRow(row: Selectable<MachinesTable>): StoredMachine {
+  return {
+    id: row.id,
+    ownerId: row.owner_id,
+    name: row.name,
+    publicKey: row.public_key,
+    tokenHash: row.token_hash,
+    revision: row.revision,
+    pairedAt: row.paired_at,
+    lastSeenAt: row.last_seen_at,
+    status: JSON.parse(row.status),
+    keys: row.keys,
+    pinRequest: row.pin_request === null ? null : JSON.parse(row.pin_request),
+    formerOwnerId: row.former_owner_id,
+    accessSeen: row.access_seen,
+  }
+}

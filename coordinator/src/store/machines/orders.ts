@@ -1,0 +1,290 @@
+import type { DeliveryState } from '@muster/protocol/wire/machines/orders.ts'
+import { sql } from 'kysely'
+import { prepareQuery } from '../database/prepared-query.ts'
+import type { Db } from '../query.ts'
+
+/** Estimated overhead per order, delivery and response, so that many small ones also count toward the limit. */
+export const ORDER_ROW_BYTES = 1024
+
+/** A sealed message of an account for machines. */
+export interface StoredOrder {
+  readonly id: string
+  readonly accountId: string
+  readonly delivery: 'now' | 'later'
+  readonly topic: string | null
+  readonly createdAt: number
+  /** When it expires for machines that have not fetched it. */
+  readonly expiresAt: number
+  readonly body: string
+}
+
+/** Identifies the delivery of an order to one machine. */
+export interface DeliveryKey {
+  readonly orderId: string
+  readonly machineId: string
+}
+
+/**
+ * The state of an order at one machine. An open delivery is expired after `endsAt`, even if that is not recorded yet.
+ */
+export interface StoredDelivery {
+  readonly accountId: string
+  readonly delivery: 'now' | 'later'
+  readonly state: DeliveryState
+  /** When it expires, while open; afterwards, when it is deleted. */
+  readonly endsAt: number
+  /** Total size of its responses. */
+  readonly sizeBytes: number
+  /** Number of the final response; null while more can arrive. */
+  readonly lastNumber: number | null
+  /** When the machine was last seen. */
+  readonly machineSeenAt: number
+  readonly machineOwnerId: string
+}
+
+/** An order to which a machine has not sent its final response. */
+export interface OpenOrder {
+  readonly orderId: string
+  /** The sender's account. */
+  readonly accountId: string
+  readonly delivery: 'now' | 'later'
+  readonly state: DeliveryState
+  readonly endsAt: number
+  /** Size of the body. */
+  readonly bytes: number
+}
+
+/** The mutable fields of a delivery. */
+export type DeliveryChange = Partial<Pick<StoredDelivery, 'state' | 'endsAt' | 'sizeBytes' | 'lastNumber'>>
+
+/** One response. */
+export interface StoredResponse {
+  readonly number: number
+  readonly body: string
+}
+
+/** One response without its body. */
+export interface ResponseSize {
+  readonly number: number
+  readonly bytes: number
+}
+
+/** Queries for orders and their responses. An order's body is stored once for all its machines. */
+export interface OrderStore {
+  insert(order: StoredOrder, machineIds: readonly string[]): Promise<void>
+  isOf(accountId: string, orderId: string): Promise<boolean>
+  find(key: DeliveryKey): Promise<StoredDelivery | undefined>
+  /** Open orders of a machine, oldest first. */
+  openOf(machineId: string, now: number): Promise<readonly OpenOrder[]>
+  /** Returns the machines that have at least `max` open orders. */
+  crowded(machineIds: readonly string[], now: number, max: number): Promise<readonly string[]>
+  bodies(orderIds: readonly string[]): Promise<ReadonlyMap<string, string>>
+  change(key: DeliveryKey, change: DeliveryChange): Promise<void>
+  /** @returns false if a response with this number exists */
+  addResponse(key: DeliveryKey, response: StoredResponse): Promise<boolean>
+  /** Returns the sizes of up to `limit` responses after a number. */
+  responseSizes(key: DeliveryKey, after: number, limit: number): Promise<readonly ResponseSize[]>
+  /** Returns the responses after `after`, up to and including `through`. */
+  responses(key: DeliveryKey, after: number, through: number): Promise<readonly StoredResponse[]>
+  /** Returns the total size of an account's orders and responses. */
+  storedBytes(accountId: string): Promise<number>
+  /**
+   * Cancels an order for all machines that have not fetched it.
+   *
+   * @param keptUntil - when its remaining rows are deleted
+   */
+  withdraw(orderId: string, keptUntil: number): Promise<void>
+  /** Cancels the `later` orders with this topic for these machines. @returns the affected order ids */
+  supersede(topic: AccountTopic, machineIds: readonly string[], keptUntil: number): Promise<readonly string[]>
+  /** Cancels all of an account's orders that a machine has not fetched. @returns the affected order ids */
+  expireFrom(accountId: string, machineId: string, keptUntil: number): Promise<readonly string[]>
+  /** Marks overdue deliveries as expired. @returns the affected order ids */
+  expire(now: number, keptUntil: number): Promise<readonly string[]>
+  /** Deletes the bodies that no machine needs any more. */
+  releaseBodies(orderIds: readonly string[]): Promise<void>
+  /** Deletes ended deliveries with their responses, and orders without deliveries. */
+  deleteEnded(now: number): Promise<void>
+}
+
+/** The topic of an account's `later` orders. */
+export interface AccountTopic {
+  readonly accountId: string
+  readonly topic: string
+}
+
+const OPEN = ['waiting', 'taken'] as const
+
+/** Creates the queries for orders. */
+export function createOrderStore(db: Db): OrderStore {
+  const openDeliveries = (now: number) =>
+    db.selectFrom('order_deliveries').where('state', 'in', OPEN).where('ends_at', '>', now)
+  const openOf = prepareQuery(db, (machineId: string, now: number) =>
+    openDeliveries(now)
+      .innerJoin('orders', 'orders.id', 'order_deliveries.order_id')
+      .select([
+        'orders.id as orderId',
+        'account_id as accountId',
+        'delivery',
+        'state',
+        'ends_at as endsAt',
+        'orders.size_bytes as bytes',
+      ])
+      .where('machine_id', '=', machineId)
+      .orderBy('orders.id'),
+  )
+  const responsesAbove = ({ orderId, machineId }: DeliveryKey, after: number) =>
+    db
+      .selectFrom('order_responses')
+      .where('order_id', '=', orderId)
+      .where('machine_id', '=', machineId)
+      .where('number', '>', after)
+      .orderBy('number')
+  const expire = (keptUntil: number) =>
+    db.updateTable('order_deliveries').set({ state: 'expired', ends_at: keptUntil }).returning('order_id')
+  return {
+    async insert({ id, accountId, delivery, topic, createdAt, expiresAt, body }, machineIds) {
+      const size_bytes = body.length + ORDER_ROW_BYTES
+      const row = { id, account_id: accountId, delivery, topic, created_at: createdAt, size_bytes, body }
+      await db.insertInto('orders').values(row).execute()
+      const deliveries = machineIds.map((machine_id) => ({
+        order_id: id,
+        machine_id,
+        state: 'waiting' as const,
+        ends_at: expiresAt,
+        size_bytes: ORDER_ROW_BYTES,
+        last_number: null,
+      }))
+      await db.insertInto('order_deliveries').values(deliveries).execute()
+    },
+    async isOf(accountId, orderId) {
+      const query = db.selectFrom('orders').select('id').where('id', '=', orderId).where('account_id', '=', accountId)
+      return (await query.executeTakeFirst()) !== undefined
+    },
+    openOf,
+    async crowded(machineIds, now, max) {
+      const rows = await openDeliveries(now)
+        .select('machine_id as machineId')
+        .where('machine_id', 'in', [...machineIds])
+        .groupBy('machine_id')
+        .having((eb) => eb.fn.countAll(), '>=', max)
+        .execute()
+      return rows.map(({ machineId }) => machineId)
+    },
+    async bodies(orderIds) {
+      if (orderIds.length === 0) return new Map()
+      const rows = await db
+        .selectFrom('orders')
+        .select(['id', 'body'])
+        .where('id', 'in', [...orderIds])
+        .execute()
+      return new Map(rows.map(({ id, body }) => [id, body]))
+    },
+    async storedBytes(accountId) {
+      const bodies = await db
+        .selectFrom('orders')
+        .select((eb) => eb.fn.sum<number | null>('size_bytes').as('bytes'))
+        .where('account_id', '=', accountId)
+        .executeTakeFirstOrThrow()
+      const responses = await db
+        .selectFrom('order_deliveries')
+        .innerJoin('orders', 'orders.id', 'order_deliveries.order_id')
+        .select((eb) => eb.fn.sum<number | null>('order_deliveries.size_bytes').as('bytes'))
+        .where('account_id', '=', accountId)
+        .executeTakeFirstOrThrow()
+      return Number(bodies.bytes ?? 0) + Number(responses.bytes ?? 0)
+    },
+
+    find: ({ orderId, machineId }) =>
+      db
+        .selectFrom('order_deliveries')
+        .innerJoin('orders', 'orders.id', 'order_deliveries.order_id')
+        .innerJoin('machines', 'machines.id', 'order_deliveries.machine_id')
+        .select(['account_id as accountId', 'delivery', 'state', 'ends_at as endsAt', 'last_number as lastNumber'])
+        .select(['order_deliveries.size_bytes as sizeBytes', 'last_seen_at as machineSeenAt'])
+        .select('machines.owner_id as machineOwnerId')
+        .where('order_id', '=', orderId)
+        .where('machine_id', '=', machineId)
+        .executeTakeFirst(),
+    async change({ orderId, machineId }, { state, endsAt, sizeBytes, lastNumber }) {
+      await db
+        .updateTable('order_deliveries')
+        // Undefined fields are left unchanged.
+        .set({ state, ends_at: endsAt, size_bytes: sizeBytes, last_number: lastNumber })
+        .where('order_id', '=', orderId)
+        .where('machine_id', '=', machineId)
+        .execute()
+    },
+    async addResponse({ orderId, machineId }, { number, body }) {
+      const result = await db
+        .insertInto('order_responses')
+        .values({ order_id: orderId, machine_id: machineId, number, body })
+        .onConflict((conflict) => conflict.columns(['order_id', 'machine_id', 'number']).doNothing())
+        .executeTakeFirst()
+      return (result.numInsertedOrUpdatedRows ?? 0n) > 0n
+    },
+    responseSizes: (key, after, limit) =>
+      responsesAbove(key, after)
+        .select(['number', sql<number>`octet_length(body)`.as('bytes')])
+        .limit(limit)
+        .execute(),
+    responses: (key, after, through) =>
+      responsesAbove(key, after).select(['number', 'body']).where('number', '<=', through).execute(),
+
+    async withdraw(orderId, keptUntil) {
+      await expire(keptUntil).where('order_id', '=', orderId).where('state', '=', 'waiting').execute()
+    },
+    async supersede({ accountId, topic }, machineIds, keptUntil) {
+      const earlier = db
+        .selectFrom('orders')
+        .select('id')
+        .where('account_id', '=', accountId)
+        .where('delivery', '=', 'later')
+        .where('topic', '=', topic)
+      const rows = await expire(keptUntil)
+        .where('order_id', 'in', earlier)
+        .where('machine_id', 'in', [...machineIds])
+        .where('state', '=', 'waiting')
+        .execute()
+      return distinct(rows)
+    },
+    async expireFrom(accountId, machineId, keptUntil) {
+      const sent = db.selectFrom('orders').select('id').where('account_id', '=', accountId)
+      const waiting = expire(keptUntil).where('machine_id', '=', machineId).where('state', '=', 'waiting')
+      return distinct(await waiting.where('order_id', 'in', sent).execute())
+    },
+    async expire(now, keptUntil) {
+      return distinct(await expire(keptUntil).where('state', 'in', OPEN).where('ends_at', '<=', now).execute())
+    },
+    async releaseBodies(orderIds) {
+      if (orderIds.length === 0) return
+      await db
+        .updateTable('orders')
+        .set({ body: '', size_bytes: ORDER_ROW_BYTES })
+        .where('id', 'in', [...orderIds])
+        .where(({ not, exists, selectFrom }) =>
+          not(
+            exists(
+              selectFrom('order_deliveries')
+                .select('order_id')
+                .whereRef('order_id', '=', 'orders.id')
+                .where('state', 'in', OPEN),
+            ),
+          ),
+        )
+        .execute()
+    },
+    async deleteEnded(now) {
+      await db.deleteFrom('order_deliveries').where('state', 'not in', OPEN).where('ends_at', '<=', now).execute()
+      await db
+        .deleteFrom('orders')
+        .where(({ not, exists, selectFrom }) =>
+          not(exists(selectFrom('order_deliveries').select('order_id').whereRef('order_id', '=', 'orders.id'))),
+        )
+        .execute()
+    },
+  }
+}
+
+function distinct(rows: readonly { readonly order_id: string }[]): readonly string[] {
+  return [...new Set(rows.map((row) => row.order_id))]
+}

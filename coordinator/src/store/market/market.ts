@@ -1,0 +1,226 @@
+import type { DeprecationRequest } from '@muster/protocol/wire/contexts/entry-notices.ts'
+import { prepareQuery } from '../database/prepared-query.ts'
+import type { Db, PageRequest } from '../query.ts'
+
+/** A context or cluster definition in the market, without its description. */
+export interface StoredEntry {
+  /** The id of the context or cluster. */
+  readonly id: string
+  readonly ownerId: string
+  /** Sign-in name of its owner. */
+  readonly owner: string
+  readonly name: string
+  readonly summary: string
+  readonly tags: readonly string[]
+  readonly license: string
+  /** Latest version that was not withdrawn; 0 when all were. */
+  readonly version: number
+  /** When it was published. */
+  readonly publishedAt: number
+  /** Why it should no longer be used. */
+  readonly deprecation: string | null
+  /** The entry to use instead. */
+  readonly successorId: string | null
+  /** Operators have endorsed it. */
+  readonly isOfficial: boolean
+  /** Operators have hidden it. */
+  readonly isHidden: boolean
+}
+
+/** The listing that the owner wrote. */
+export interface EntryTexts extends Pick<StoredEntry, 'id' | 'ownerId' | 'name' | 'summary' | 'tags' | 'license'> {
+  readonly description: string
+  readonly sizeBytes: number
+}
+
+/** A version in the market. */
+export interface PublishedVersion {
+  readonly version: number
+  readonly publishedAt: number
+  readonly isWithdrawn: boolean
+}
+
+/** Filters entries by owner and exact name. */
+export interface EntryFilter {
+  readonly owner?: string
+  readonly name?: string
+}
+
+/** Queries for market entries. */
+export interface MarketStore {
+  /** Finds an entry even if all its versions were withdrawn, because existing users keep them. */
+  find(id: string): Promise<StoredEntry | undefined>
+  description(id: string): Promise<string>
+  /** Returns entries in the order of `ids`. Missing ones are omitted. */
+  byIds(ids: readonly string[]): Promise<readonly StoredEntry[]>
+  /** Entries with these names, also withdrawn and hidden ones. */
+  named(names: readonly Required<EntryFilter>[]): Promise<readonly StoredEntry[]>
+  /** Lists entries, most recently published first. `after` is a value from `cursorOf`. */
+  list(filter: EntryFilter, page: PageRequest): Promise<readonly StoredEntry[]>
+  /** Publishes a version and replaces the listing. */
+  publish(texts: EntryTexts, version: number, publishedAt: number): Promise<void>
+  /** @returns false if the version was not published */
+  withdraw(id: string, version: number, withdrawnAt: number): Promise<boolean>
+  /** Newest first, with those that were withdrawn. */
+  versions(id: string): Promise<readonly PublishedVersion[]>
+  /** The withdrawn versions of all these entries. */
+  withdrawn(ids: readonly string[]): Promise<readonly { readonly id: string; readonly version: number }[]>
+  /** Changes the owner and removes the official status. */
+  setOwner(id: string, ownerId: string): Promise<void>
+  /** Moves an entry to a resource that replaces it and has a new owner. */
+  move(id: string, next: Pick<StoredEntry, 'id' | 'ownerId'>): Promise<void>
+  /** Deletes the entry and all related rows, when its resource is deleted. */
+  remove(id: string): Promise<void>
+  /** @param deprecation - undefined removes it */
+  setDeprecation(id: string, deprecation: DeprecationRequest | undefined): Promise<void>
+}
+
+/** Whether an entry is publicly listed: it has a published version and is not hidden. */
+export function isListed({ version, isHidden }: Pick<StoredEntry, 'version' | 'isHidden'>): boolean {
+  return version > 0 && !isHidden
+}
+
+/** Returns an entry's pagination key. */
+export function cursorOf({ publishedAt, id }: StoredEntry): string {
+  return `${publishedAt}/${id}`
+}
+
+/** Creates the queries for market. */
+export function createMarketStore(db: Db): MarketStore {
+  const from = () =>
+    db
+      .selectFrom('market_entries')
+      .innerJoin('accounts', 'accounts.id', 'market_entries.owner_id')
+      .select(['market_entries.id', 'owner_id as ownerId', 'login as owner', 'name', 'summary', 'tags', 'license'])
+      .select(['version', 'published_at as publishedAt', 'deprecation', 'successor_id as successorId'])
+      .select(['official_at as officialAt', 'hidden_at as hiddenAt'])
+
+  const byIds = prepareQuery(db, (ids: readonly string[]) => from().where('market_entries.id', 'in', ids))
+  const withdrawn = prepareQuery(db, (ids: readonly string[]) =>
+    db
+      .selectFrom('market_versions')
+      .select(['entry_id as id', 'version'])
+      .where('entry_id', 'in', ids)
+      .where('withdrawn_at', 'is not', null),
+  )
+
+  /** Makes the latest version that was not withdrawn the one that is shown. */
+  async function showLatest(id: string): Promise<void> {
+    const latest = (await versions(id)).find(({ isWithdrawn }) => !isWithdrawn)
+    const shown = latest === undefined ? { version: 0 } : { version: latest.version, published_at: latest.publishedAt }
+    await db.updateTable('market_entries').set(shown).where('id', '=', id).execute()
+  }
+
+  async function versions(id: string): Promise<readonly PublishedVersion[]> {
+    const columns = ['version', 'published_at as publishedAt', 'withdrawn_at as withdrawnAt'] as const
+    const rows = await db
+      .selectFrom('market_versions')
+      .select(columns)
+      .where('entry_id', '=', id)
+      .orderBy('version', 'desc')
+      .execute()
+    return rows.map(({ withdrawnAt, ...row }) => ({ ...row, isWithdrawn: withdrawnAt !== null }))
+  }
+
+  return {
+    versions,
+    withdrawn: async (ids) => (ids.length === 0 ? [] : await withdrawn(ids)),
+    async find(id) {
+      const row = await from().where('market_entries.id', '=', id).executeTakeFirst()
+      return row === undefined ? undefined : fromRow(row)
+    },
+    async description(id) {
+      const query = db.selectFrom('market_entries').select('description').where('id', '=', id)
+      return (await query.executeTakeFirst())?.description ?? ''
+    },
+    async byIds(ids) {
+      if (ids.length === 0) return []
+      const found = new Map((await byIds(ids)).map(fromRow).map((row) => [row.id, row]))
+      return ids.flatMap((id) => found.get(id) ?? [])
+    },
+    async named(names) {
+      if (names.length === 0) return []
+      const query = from().where((eb) =>
+        eb.or(names.map(({ owner, name }) => eb.and([eb('login', '=', owner), eb('name', '=', name)]))),
+      )
+      return (await query.execute()).map(fromRow)
+    },
+    async list({ owner, name }, { limit, after }) {
+      let query = from().where('version', '>', 0).where('hidden_at', 'is', null)
+      if (owner !== undefined) query = query.where('login', '=', owner)
+      if (name !== undefined) query = query.where('name', '=', name)
+      if (after !== undefined) {
+        const [at = '', id = ''] = after.split('/')
+        query = query.where((eb) =>
+          eb.or([
+            eb('published_at', '<', Number(at)),
+            eb.and([eb('published_at', '=', Number(at)), eb('market_entries.id', '<', id)]),
+          ]),
+        )
+      }
+      const sorted = query.orderBy('published_at', 'desc').orderBy('market_entries.id', 'desc')
+      return (await sorted.limit(limit).execute()).map(fromRow)
+    },
+    async publish({ id, ownerId, tags, sizeBytes, ...texts }, version, publishedAt) {
+      const changed = { ...texts, owner_id: ownerId, tags: JSON.stringify(tags), size_bytes: sizeBytes }
+      await db
+        .insertInto('market_entries')
+        .values({ id, ...changed, version, published_at: publishedAt })
+        .onConflict((conflict) => conflict.column('id').doUpdateSet(changed))
+        .execute()
+      await db
+        .insertInto('market_versions')
+        .values({ entry_id: id, version, published_at: publishedAt, withdrawn_at: null })
+        .onConflict((conflict) => conflict.columns(['entry_id', 'version']).doUpdateSet({ withdrawn_at: null }))
+        .execute()
+      await showLatest(id)
+    },
+    async withdraw(id, version, withdrawnAt) {
+      const result = await db
+        .updateTable('market_versions')
+        .set({ withdrawn_at: withdrawnAt })
+        .where('entry_id', '=', id)
+        .where('version', '=', version)
+        .where('withdrawn_at', 'is', null)
+        .executeTakeFirst()
+      await showLatest(id)
+      return result.numUpdatedRows > 0n
+    },
+    async setDeprecation(id, deprecation) {
+      const changed = { deprecation: deprecation?.reason ?? null, successor_id: deprecation?.successor ?? null }
+      await db.updateTable('market_entries').set(changed).where('id', '=', id).execute()
+    },
+    async remove(id) {
+      await db.deleteFrom('market_entries').where('id', '=', id).execute()
+    },
+    async move(id, next) {
+      const row = await db.selectFrom('market_entries').selectAll().where('id', '=', id).executeTakeFirst()
+      if (row === undefined) return
+      const moved = { ...row, id: next.id, owner_id: next.ownerId, official_at: null }
+      await db.insertInto('market_entries').values(moved).execute()
+      for (const table of ['market_versions', 'market_stars', 'market_reports'] as const) {
+        await db.updateTable(table).set({ entry_id: next.id }).where('entry_id', '=', id).execute()
+      }
+      const successor = { successor_id: next.id }
+      await db.updateTable('market_entries').set(successor).where('successor_id', '=', id).execute()
+      await db.deleteFrom('market_entries').where('id', '=', id).execute()
+    },
+    async setOwner(id, ownerId) {
+      await db
+        .updateTable('market_entries')
+        .set({ owner_id: ownerId, official_at: null })
+        .where('id', '=', id)
+        .execute()
+    },
+  }
+}
+
+interface EntryRow extends Omit<StoredEntry, 'tags' | 'isOfficial' | 'isHidden'> {
+  readonly tags: string
+  readonly officialAt: number | null
+  readonly hiddenAt: number | null
+}
+
+function fromRow({ tags, officialAt, hiddenAt, ...row }: EntryRow): StoredEntry {
+  return { ...row, tags: JSON.parse(tags), isOfficial: officialAt !== null, isHidden: hiddenAt !== null }
+}

@@ -1,0 +1,208 @@
+import type { Generated } from 'kysely'
+
+/** Tables of clusters, and of the clouds that they run in. */
+export interface ClusterTables {
+  clusters: ClustersTable
+  cluster_definitions: ClusterDefinitionsTable
+  join_token_entries: JoinTokenEntriesTable
+  cluster_revocations: ClusterRevocationsTable
+  cluster_notes: ClusterNotesTable
+  cluster_log: ClusterLogTable
+  cluster_costs: ClusterCostsTable
+  cluster_history: ClusterHistoryTable
+  clouds: CloudsTable
+  cloud_catalogs: CloudCatalogsTable
+  cloud_access: CloudAccessTable
+  declined_clouds: DeclinedCloudsTable
+  deployments: DeploymentsTable
+  deployed_clouds: DeployedCloudsTable
+  deployed_contexts: DeployedContextsTable
+  console_requests: ConsoleRequestsTable
+}
+
+export interface ClustersTable {
+  id: string
+  owner_id: string
+  name: string
+  coordinator: string
+  version: number
+  approved_version: Generated<number>
+  created_at: number
+  updated_at: number
+}
+
+interface ClusterDefinitionsTable {
+  cluster_id: string
+  version: number
+  token: string
+  content: string
+  /** Size of the token and content. */
+  size_bytes: number
+  created_at: number
+}
+
+/** The issuer's journal of join tokens. Tokens are stored as hashes. */
+interface JoinTokenEntriesTable {
+  cluster_id: string
+  sequence: number
+  entry: string
+}
+
+interface ClusterRevocationsTable {
+  cluster_id: string
+  issuer: string
+  version: number
+  token: string
+}
+
+interface ClusterNotesTable {
+  cluster_id: string
+  name: string
+  value: string
+}
+
+interface ClusterLogTable {
+  cluster_id: string
+  number: number
+  /** Cumulative size of the cluster's entries up to this one, including deleted entries. */
+  through_bytes: number
+  /** JSON of a `ClusterLogEntry` without its number. */
+  entry: string
+}
+
+interface ClusterCostsTable {
+  cluster_id: string
+  /** In UTC, such as `2026-01-31`. */
+  day: string
+  /** The cloud's name in the definition. */
+  cloud: string
+  /** JSON of `ServiceCosts`. */
+  services: string
+}
+
+interface ClusterHistoryTable {
+  cluster_id: string
+  /** The cloud's name in the definition. */
+  cloud: string
+  at: number
+  /** JSON of a `UsagePoint` without its time. */
+  point: string
+}
+
+export interface CloudsTable {
+  id: string
+  owner_id: string
+  name: string
+  created_at: number
+  /** Null while the cloud is enabled. */
+  disabled_at: number | null
+  enrollment_hash: string | null
+  enrollment_expires_at: number | null
+  /** This and the following columns describe the enrolled agent; null without one. */
+  token_hash: string | null
+  peer: string | null
+  sealing: string | null
+  seen_at: number | null
+  /** When the agent came online; null while it is offline. */
+  online_since: number | null
+  report: string | null
+  /** Number of the last event that the agent reported. */
+  event_number: number
+}
+
+interface CloudCatalogsTable {
+  cloud_id: string
+  catalog: string
+  reported_at: number
+}
+
+interface CloudAccessTable {
+  cloud_id: string
+  version: number
+  /** Signed by a client of the owner. */
+  statement: string
+  /** The decoded statement, as JSON of `CloudAccess`. */
+  list: string
+  /** JSON of a `CloudTransfer` for the agent. */
+  transfer: string | null
+}
+
+interface DeclinedCloudsTable {
+  cloud_id: string
+  account_id: string
+  granted: 'use' | 'own'
+}
+
+export interface DeploymentsTable {
+  /** The row outlives the cluster while a written-off agent may still have its machines. */
+  cluster_id: string
+  owner_id: string
+  revision: number
+  state: 'running' | 'ending' | 'ended'
+  definition_version: number
+  changed_at: number
+  ends_at: number | null
+  /** When the owner paused the cluster; null if it is not paused. */
+  paused_at: number | null
+  /** JSON list of the clouds that workers are moving out of; null if none. */
+  leaving: string | null
+  /** Name of the cloud that workers are moving to. */
+  destination: string | null
+  /** JSON of `DeployedMachines`. */
+  machines: string
+  /** JSON of `DrainedMachines`. */
+  drained: string
+  /** JSON of `SettledAmendment`. */
+  amended: string | null
+  /** This and the next two columns are sent to agents: two compact JWS and a JSON document. */
+  signed: string
+  definition: string
+  document: string
+  bundle: string | null
+  /** Total size of the text columns. */
+  size_bytes: number
+}
+
+export interface DeployedCloudsTable {
+  cluster_id: string
+  cloud_id: string
+  /** The cloud's name in the definition. */
+  name: string
+  /** PeerId of the agent in the definition. */
+  peer: string
+  /**
+   * `leaving`: the cluster's machines in this cloud are being deleted. `forgotten`: the same, but written off, so
+   * nothing waits for it.
+   */
+  state: 'serving' | 'leaving' | 'forgotten'
+  /** The revision that the agent last reported; null before its first report. */
+  revision: number | null
+  machine_count: number
+  /** JSON of the agent's latest report. */
+  report: string
+  /** JSON of the final `DeploymentRequest` for a cloud that was removed from the cluster. */
+  farewell: string | null
+  farewell_revision: number | null
+}
+
+/** Machine counts by context version. */
+interface DeployedContextsTable {
+  cluster_id: string
+  cloud_id: string
+  context_id: string
+  version: number
+  machines: number
+  failed: number
+}
+
+/** Console requests for cloud agents, stored only while a client waits. */
+interface ConsoleRequestsTable {
+  id: string
+  cloud_id: string
+  expires_at: number
+  /** When the request is next delivered, unless the agent has responded. */
+  due_at: number
+  request: string
+  /** Sealed; null until the agent responds. */
+  response: string | null
+}

@@ -1,0 +1,104 @@
+import { RIGHTS, type Right } from '@muster/protocol/wire/accounts/sharing.ts'
+import type { Access } from '../../access.ts'
+import type { Db } from '../query.ts'
+
+/** A right to a resource, granted to a user or group. */
+export interface StoredShare {
+  /** Id of an account or group. */
+  readonly audience: string
+  readonly right: Right
+  readonly sharedAt: number
+}
+
+/** Filters a list by owner. */
+export interface OwnerFilter {
+  /** `others`: accessible resources of other users. A login: that user's resources. @default the caller's own */
+  readonly from?: 'others' | { readonly login: string }
+}
+
+/** Queries for the shares of all kinds of resources, by resource id. */
+export interface ShareStore {
+  /** Returns a resource's shares, oldest first. */
+  of(resourceId: string): Promise<readonly StoredShare[]>
+  /** Returns those of the resources that are shared with one of these rights. */
+  allowing(resourceIds: readonly string[], rights: readonly Right[]): Promise<readonly string[]>
+  /** Creates or replaces the share for an audience. */
+  set(resourceId: string, share: StoredShare): Promise<void>
+  /** @returns false when there was none */
+  end(resourceId: string, audience: string): Promise<boolean>
+  endAll(resourceId: string): Promise<void>
+  /** Deletes all shares with a user or group. */
+  removeWith(audience: string): Promise<void>
+  /** Deletes the shares of an account's resources, and the shares with the account and its groups. */
+  removeOfAccount(accountId: string): Promise<void>
+  /** Groups of an identity provider with which anything is shared, as `PROVIDER:NAME`. */
+  audiencesOf(provider: string): Promise<readonly string[]>
+  /** Returns each resource's strongest share with one of these audiences. The earlier audience wins a tie. */
+  strongest(
+    resourceIds: readonly string[],
+    audiences: readonly string[],
+  ): Promise<ReadonlyMap<string, Pick<StoredShare, 'audience' | 'right'>>>
+}
+
+/** Creates the queries for shares. */
+export function createShareStore(db: Db): ShareStore {
+  async function removeWith(audience: string): Promise<void> {
+    await db.deleteFrom('shares').where('audience', '=', audience).execute()
+  }
+
+  return {
+    async of(resourceId) {
+      const query = db.selectFrom('shares').select(['audience', 'granted as right', 'shared_at as sharedAt'])
+      return query.where('thing_id', '=', resourceId).orderBy('shared_at').orderBy('audience').execute()
+    },
+    async allowing(resourceIds, rights) {
+      if (resourceIds.length === 0) return []
+      const query = db.selectFrom('shares').select('thing_id').distinct().where('thing_id', 'in', resourceIds)
+      return (await query.where('granted', 'in', rights).execute()).map(({ thing_id }) => thing_id)
+    },
+    async set(resourceId, { audience, right, sharedAt }) {
+      const changed = { granted: right, shared_at: sharedAt }
+      await db
+        .insertInto('shares')
+        .values({ thing_id: resourceId, audience, ...changed })
+        .onConflict((conflict) => conflict.columns(['thing_id', 'audience']).doUpdateSet(changed))
+        .execute()
+    },
+    async end(resourceId, audience) {
+      const query = db.deleteFrom('shares').where('thing_id', '=', resourceId).where('audience', '=', audience)
+      return (await query.executeTakeFirst()).numDeletedRows > 0n
+    },
+    async endAll(resourceId) {
+      await db.deleteFrom('shares').where('thing_id', '=', resourceId).execute()
+    },
+    async removeOfAccount(accountId) {
+      for (const kind of ['contexts', 'clusters', 'clouds', 'machines'] as const) {
+        const things = db.selectFrom(kind).select('id').where('owner_id', '=', accountId)
+        await db.deleteFrom('shares').where('thing_id', 'in', things).execute()
+      }
+      const groups = db.selectFrom('groups').select('id').where('owner_id', '=', accountId)
+      await db.deleteFrom('shares').where('audience', 'in', groups).execute()
+      await removeWith(accountId)
+    },
+    removeWith,
+    async audiencesOf(provider) {
+      const query = db.selectFrom('shares').select('audience').distinct().where('audience', 'like', `${provider}:%`)
+      return (await query.execute()).map(({ audience }) => audience)
+    },
+    async strongest(resourceIds, audiences) {
+      if (resourceIds.length === 0 || audiences.length === 0) return new Map()
+      const query = db.selectFrom('shares').select(['thing_id', 'audience', 'granted as right'])
+      const found = await query.where('thing_id', 'in', resourceIds).where('audience', 'in', audiences).execute()
+      // The strongest comes last, so it overwrites the others.
+      const rank = ({ audience, right }: Pick<StoredShare, 'audience' | 'right'>) =>
+        RIGHTS.indexOf(right) * audiences.length - audiences.indexOf(audience)
+      const ordered = found.toSorted((one, other) => rank(one) - rank(other))
+      return new Map(ordered.map(({ thing_id, ...share }) => [thing_id, share]))
+    },
+  }
+}
+
+/** Selects the ids of other users' resources that are accessible. */
+export function sharedResourceIds(db: Db, { audiences, rights }: Pick<Access, 'audiences' | 'rights'>) {
+  return db.selectFrom('shares').select('thing_id').where('audience', 'in', audiences).where('granted', 'in', rights)
+}

@@ -1,0 +1,222 @@
+import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
+import { signKeyring } from '@muster/protocol/orders/keyring.ts'
+import { generateParty, openParty, type Party } from '@muster/protocol/orders/party.ts'
+import { signStatement } from '@muster/protocol/orders/statement.ts'
+import { createSeededRandom } from '@muster/runtime/time/random.ts'
+import { expect, test } from 'vitest'
+import { passRounds } from '../../pass-rounds.ts'
+import { createTestApp, listAt, pick, type TestPerson } from '../../test-app.ts'
+import { createCloud, createCluster, deploy, REPORT, sendReport, workers } from '../../test-cloud.ts'
+import { silentMeshes } from '../../test-meshes.ts'
+
+const CLOUDS = '/api/v2/clouds'
+const newParty = async (seed: number) => openParty(await generateParty(createSeededRandom(seed)))
+
+/** Alice has a cloud and one client. */
+async function start() {
+  const testApp = await createTestApp({ createMeshes: silentMeshes })
+  const [alice, bob] = [await testApp.signUp('alice'), await testApp.signUp('bob')]
+  const [laptop, phone] = [await newParty(1), await newParty(2)]
+  const clients = [{ ...laptop.keys, name: 'a laptop', addedAt: '2026-01-01T00:00:00Z' }]
+  const keyring = signKeyring({ accountId: alice.id, version: 1, clients }, laptop.signer)
+  await alice.call('PUT', '/api/v2/keyring', { body: { version: 1, statement: keyring } })
+  const cloud = await createCloud(testApp, alice)
+  const path = `${CLOUDS}/${cloud.id}`
+  const sign = (version: number, users: readonly object[], by: Party = laptop, change: object = {}) => {
+    const value = { accountId: alice.id, cloudId: cloud.id, version, users, ...change }
+    return encodeBase64url(signStatement('cloud-access', value, by.signer))
+  }
+  const put = (version: number, statement: string) =>
+    alice.call('PUT', `${path}/access`, { body: { version, statement } })
+  /** The agent follows what it was given, and says so. */
+  const follow = (version: number, ...accounts: string[]) => {
+    const use = { allowance: {}, machines: 0, cpus: 0, memoryMiB: 0, spent: [], isSigned: true }
+    const users = accounts.map((account) => ({ account, ...use }))
+    return sendReport(cloud, { report: { ...REPORT, access: version, users }, access: version })
+  }
+  return { testApp, alice, bob, phone, cloud, path, keyring, sign, put, follow }
+}
+
+const codeOf = ({ json }: { readonly json: Readonly<Record<string, unknown>> }) => json['code']
+const namesFor = async (person: TestPerson) => listAt(await person.call('GET', CLOUDS), 'items').map(({ name }) => name)
+
+test('the agent gets the list and the clients of the owner, and the cloud is open as soon as it follows', async () => {
+  const { alice, bob, cloud, path, keyring, sign, put, follow } = await start()
+  expect((await alice.call('GET', `${path}/access?with=bob`)).json).toEqual({
+    version: 0,
+    found: { account: 'bob', id: bob.id, clients: [] },
+  })
+  const statement = sign(1, [{ account: 'bob', id: bob.id, allowance: { machines: 3 } }])
+  expect((await put(1, statement)).status).toBe(204)
+  expect((await alice.call('GET', `${path}/access`)).json).toEqual({ version: 1, statement })
+  const known = { access: 0, keyrings: [{ account: alice.id, version: 0 }] }
+  expect((await sendReport(cloud, known)).json).toMatchObject({ access: statement, keyrings: [keyring] })
+  expect(await namesFor(bob)).toEqual([])
+  expect((await follow(1, 'bob')).json['access']).toBeUndefined()
+  expect(await namesFor(bob)).toEqual(['north'])
+  // An older agent, or one whose settings forbid it, is not asked.
+  expect((await sendReport(cloud)).json['access']).toBeUndefined()
+})
+
+test('an agent that waits hears of a change at once', async () => {
+  const { cloud, sign, put } = await start()
+  await sendReport(cloud, { access: 0 })
+  const waiting = sendReport(cloud, { access: 0, isEnabled: true, waitMs: 50_000 })
+  const statement = sign(1, [])
+  await put(1, statement)
+  expect((await waiting).json['access']).toBe(statement)
+})
+
+test('who is taken from the list loses the cloud at once, whatever the agent still says', async () => {
+  const { alice, bob, path, sign, put, follow } = await start()
+  await put(1, sign(1, [{ account: 'bob', id: bob.id, allowance: {} }]))
+  await follow(1, 'bob')
+  expect((await put(2, sign(2, []))).status).toBe(204)
+  expect(await namesFor(bob)).toEqual([])
+  await follow(1, 'bob')
+  expect([await namesFor(bob), (await bob.call('GET', path)).status]).toEqual([[], 404])
+  expect(pick(await alice.call('GET', path), 'report.users.0.account')).toBe('bob')
+})
+
+test('only the next list, signed by a client of the owner, is taken', async () => {
+  const { phone, sign, put, follow } = await start()
+  expect(codeOf(await put(1, sign(1, [], phone)))).toBe('wrong-statement')
+  expect(codeOf(await put(1, sign(2, [])))).toBe('wrong-statement')
+  expect(codeOf(await put(2, sign(2, [])))).toBe('keyring-changed')
+  const first = sign(1, [])
+  expect([(await put(1, first)).status, (await put(1, first)).status]).toEqual([204, 204])
+  // The store came from a backup: the agent has a later list, and would not take the second.
+  await follow(6)
+  expect([codeOf(await put(2, sign(2, []))), (await put(7, sign(7, []))).status]).toEqual(['keyring-changed', 204])
+})
+
+/** Bob has a phone, to which alice can offer her cloud. */
+async function startTransfer() {
+  const started = await start()
+  const { bob, phone, cloud, path, sign } = started
+  const clients = [{ ...phone.keys, name: 'a phone', addedAt: '2026-01-01T00:00:00Z' }]
+  const hers = { accountId: bob.id, version: 1, clients }
+  await bob.call('PUT', '/api/v2/keyring', { body: { version: 1, statement: signKeyring(hers, phone.signer) } })
+  const heir = { accountId: bob.id, login: 'bob', clients: [phone.keys] }
+  const proposal = (version: number, users: readonly object[] = []) => sign(version, users, undefined, { heir })
+  const take = (version: number, by = phone) => {
+    const accepted = { cloudId: cloud.id, transferVersion: version, keyring: hers }
+    const statement = encodeBase64url(signStatement('take-over', accepted, by.signer))
+    return bob.call('POST', `${path}/owner`, { body: { statement } })
+  }
+  return { ...started, transferVersion: proposal, take }
+}
+
+test('a cloud has its new owner at once, and its agent gets the proof whenever it names another one', async () => {
+  const {
+    testApp,
+    alice,
+    bob,
+    cloud,
+    path,
+    keyring,
+    sign,
+    put,
+    follow,
+    transferVersion: proposal,
+    take,
+  } = await startTransfer()
+  const carol = await testApp.signUp('carol')
+  await put(1, sign(1, [{ account: 'carol', id: carol.id, allowance: {} }]))
+  await follow(1, 'carol')
+  expect((await take(1)).status).toBe(404)
+  const proposed = proposal(2, [{ account: 'carol', id: carol.id, allowance: {} }])
+  await put(2, proposed)
+  expect((await bob.call('GET', path)).json).toMatchObject({ owner: 'alice', transferVersion: 2 })
+  expect([codeOf(await take(1)), codeOf(await take(2, await newParty(3)))]).toEqual([
+    'wrong-statement',
+    'wrong-statement',
+  ])
+
+  const cluster = await createCluster(alice, [cloud])
+  await deploy(alice, cluster, { machines: [workers(1)] })
+  expect((await take(2)).json).toMatchObject({ code: 'cloud-in-use', detail: expect.stringContaining('of alice') })
+  await alice.call('DELETE', `/api/v2/clusters/${cluster}/deployment`)
+  await sendReport(cloud, { report: { ...REPORT, access: 2 }, clusters: [{ cluster, revision: 2, machines: [] }] })
+  expect([(await take(2)).status, (await take(2)).status]).toEqual([204, 204])
+
+  expect([await namesFor(alice), await namesFor(bob), await namesFor(carol)]).toEqual([[], ['north'], []])
+  const known = { access: 1, owner: alice.id, keyrings: [{ account: alice.id, version: 0 }] }
+  const reported = { newOwner: { accessList: proposed, takeOver: expect.any(String) }, keyrings: [keyring] }
+  expect((await sendReport(cloud, known)).json).toMatchObject(reported)
+  expect((await sendReport(cloud, { ...known, access: 2, owner: bob.id })).json['newOwner']).toBeUndefined()
+  expect((await sendReport(cloud, known)).json, 'its journal was lost').toMatchObject(reported)
+  expect((await bob.call('GET', `${path}/access`)).json).toMatchObject({ version: 2 })
+})
+
+test('an agent gets the proof, though it names the former owner while the cloud is taken over', async () => {
+  const { testApp, alice, cloud, put, transferVersion: proposal, take } = await startTransfer()
+  const known = { report: { ...REPORT, access: 1 }, access: 1, owner: alice.id }
+  await put(1, proposal(1))
+  await sendReport(cloud, { ...known, access: 0 })
+
+  // While somebody else writes, the take-over waits, and the agent is still known as one of alice.
+  const writing = Promise.withResolvers<void>()
+  const other = testApp.store.write(() => writing.promise)
+  const taken = take(1)
+  await passRounds()
+  const reported = sendReport(cloud, { ...known, report: { ...known.report, machines: 1 } })
+  await passRounds()
+  writing.resolve()
+  await Promise.all([other, reported])
+  expect((await taken).status).toBe(204)
+  expect((await sendReport(cloud, known)).json).toHaveProperty('newOwner')
+})
+
+test('an offer that the agent no longer has does not count after a restore of the store', async () => {
+  const { put, transferVersion: proposal, take, follow } = await startTransfer()
+  await put(1, proposal(1))
+  await follow(2)
+  expect(codeOf(await take(1))).toBe('wrong-statement')
+})
+
+test('a cloud is given back once no cluster has machines there, until its owner offers it anew', async () => {
+  const { alice, bob, cloud, path, sign, put, follow } = await start()
+  const user = { account: 'bob', id: bob.id, allowance: {} }
+  await put(1, sign(1, [user]))
+  await follow(1, 'bob')
+  const giveBack = () => bob.call('DELETE', `${path}/share`)
+  const named = { ...cloud, inDefinition: { ...cloud.inDefinition, cloud: 'alice/north' } }
+  const cluster = await createCluster(bob, [named])
+  await deploy(bob, cluster, { machines: [workers(1)] })
+  expect((await bob.call('GET', path)).json['clusters']).toEqual(['farm'])
+  expect((await giveBack()).json).toMatchObject({ code: 'cloud-in-use', detail: expect.stringContaining('farm') })
+  await bob.call('DELETE', `/api/v2/clusters/${cluster}/deployment`)
+  await sendReport(cloud, { report: { ...REPORT, access: 1 }, clusters: [{ cluster, revision: 2, machines: [] }] })
+  await follow(1, 'bob')
+  expect([(await giveBack()).status, (await giveBack()).status]).toEqual([204, 404])
+
+  const declined = async () => (await alice.call('GET', `${path}/access`)).json['declined']
+  await put(2, sign(2, [user, { account: 'carol', allowance: {} }]))
+  await follow(2, 'bob', 'carol')
+  expect([await namesFor(bob), await declined()]).toEqual([[], [{ accountId: bob.id, login: 'bob', right: 'use' }]])
+  await put(3, sign(3, []))
+  await put(4, sign(4, [user]))
+  expect([await namesFor(bob), await declined()]).toEqual([['north'], undefined])
+  expect((await alice.call('DELETE', `${path}/share`)).status).toBe(400)
+})
+
+test('whoever declines to take a cloud over still uses it', async () => {
+  const { alice, bob, path, put, follow, transferVersion: proposal, take } = await startTransfer()
+  await put(1, proposal(1, [{ account: 'bob', id: bob.id, allowance: {} }]))
+  await follow(1, 'bob')
+  const decline = () => bob.call('DELETE', `${path}/owner`)
+  expect((await decline()).status).toBe(204)
+  expect((await bob.call('GET', path)).json).toMatchObject({ owner: 'alice' })
+  expect([codeOf(await decline()), codeOf(await take(1))]).toEqual(['right-missing', 'right-missing'])
+  expect((await alice.call('GET', `${path}/access`)).json['declined']).toMatchObject([{ login: 'bob', right: 'own' }])
+})
+
+test('names that mean nobody are told, and counted', async () => {
+  const { alice, path } = await start()
+  expect(codeOf(await alice.call('GET', `${path}/access?with=alice`))).toBe('invalid-request')
+  const responses = []
+  for (let tries = 0; tries < 11; tries += 1)
+    responses.push(codeOf(await alice.call('GET', `${path}/access?with=nobody`)))
+  expect([...new Set(responses)]).toEqual(['unknown-person', 'slow-down'])
+})

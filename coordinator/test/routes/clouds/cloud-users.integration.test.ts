@@ -1,0 +1,156 @@
+import { verifyDeployment } from '@muster/mesh/trust/deployment.ts'
+import { createIdentity } from '@muster/mesh/trust/identity.ts'
+import { expect, test } from 'vitest'
+import { bearer, createTestApp, listAt, pick, type TestPerson, textAt } from '../../test-app.ts'
+import {
+  addCloud,
+  CATALOG,
+  createCloud,
+  createCluster,
+  deploy,
+  drawAgent,
+  enroll,
+  ordersOf,
+  REPORT,
+  sendReport,
+  workers,
+} from '../../test-cloud.ts'
+import { SEED, silentMeshes } from '../../test-meshes.ts'
+
+const PATH = '/api/v2/clouds'
+const PROBLEM = { code: 'auth', message: 'no such project: secret-project', since: '2026-11-22T12:00:00.000Z' }
+
+/** What an agent tells of somebody who may use its cloud. */
+const userOf = (account: string) => ({
+  ...{ account, allowance: { machines: 5 }, machines: 0, cpus: 0 },
+  ...{ memoryMiB: 0, spent: [] },
+})
+
+async function start() {
+  const testApp = await createTestApp({ createMeshes: silentMeshes, limits: { clustersPerGuest: 2 } })
+  const [bob, alice, mallory] = [
+    await testApp.signUp('bob'),
+    await testApp.signUp('alice'),
+    await testApp.signUp('mallory'),
+  ]
+  const cloud = await createCloud(testApp, bob, 'desy')
+  const openTo = (...accounts: string[]) => {
+    const account = { id: 'secret-project' }
+    const report = { ...REPORT, account, problems: [PROBLEM], users: accounts.map(userOf) }
+    return sendReport(cloud, { report, catalog: CATALOG })
+  }
+  return { testApp, bob, alice, mallory, cloud, openTo }
+}
+
+const namesFor = async (person: TestPerson) =>
+  listAt(await person.call('GET', PATH), 'items').map(({ owner, name }) => [owner, name])
+
+test('a cloud is open to the accounts that its agent names, by name or id, as long as it does', async () => {
+  const { bob, alice, mallory, openTo } = await start()
+  await openTo('alice', mallory.id)
+  expect([await namesFor(bob), await namesFor(alice), await namesFor(mallory)]).toEqual([
+    [[undefined, 'desy']],
+    [['bob', 'desy']],
+    [['bob', 'desy']],
+  ])
+  await openTo('alice')
+  expect([await namesFor(alice), await namesFor(mallory)]).toEqual([[['bob', 'desy']], []])
+})
+
+test('who may use a cloud sees what that takes and the own share, and changes nothing', async () => {
+  const { bob, alice, cloud, openTo } = await start()
+  await openTo('alice', 'carol')
+  const path = `${PATH}/${cloud.id}`
+  const seen = await alice.call('GET', path)
+  expect(seen.json).toMatchObject({ owner: 'bob', peer: cloud.identity.peer })
+  expect(pick(seen, 'report.users')).toEqual([userOf('alice')])
+  expect(seen.text).not.toContain('secret-project')
+  expect((await bob.call('GET', path)).text).toContain('secret-project')
+  expect((await alice.call('GET', `${path}/catalog`)).status).toBe(200)
+  const attempts = [
+    alice.call('PATCH', path, { body: { isEnabled: false } }),
+    alice.call('POST', `${path}/token`),
+    alice.call('DELETE', path),
+  ]
+  expect((await Promise.all(attempts)).map(({ status }) => status)).toEqual([404, 404, 404])
+  await bob.call('POST', `${path}/token`)
+  expect(await namesFor(alice)).toEqual([])
+})
+
+test('a cluster runs in the cloud of somebody else when the definition says whose it is', async () => {
+  const { alice, cloud, openTo } = await start()
+  await openTo('alice')
+  const inDefinition = { ...cloud.inDefinition, name: 'north' }
+  const nameless = await createCluster(alice, [{ ...cloud, inDefinition }], 'first')
+  expect((await deploy(alice, nameless, { machines: [workers(1)] })).json['code']).toBe('cloud-not-yours')
+  const named = { ...cloud, inDefinition: { ...inDefinition, cloud: 'bob/desy' } }
+  const cluster = await createCluster(alice, [named], 'second')
+  expect((await deploy(alice, cluster, { machines: [workers(1)] })).status).toBe(200)
+  const order = ordersOf(await sendReport(cloud)).get(cluster)
+  const trust = { cluster, coordinator: createIdentity(SEED).peer }
+  expect(await verifyDeployment(String(order?.['order']), trust)).toMatchObject({ owner: alice.id, login: 'alice' })
+  await openTo()
+  expect((await deploy(alice, cluster, { after: 1, machines: [workers(2)] })).json['code']).toBe('cloud-not-yours')
+  expect((await alice.call('DELETE', `/api/v2/clusters/${cluster}/deployment`)).status).toBeLessThan(300)
+})
+
+test('a guest leaves room for the clusters of others in a cloud', async () => {
+  const { alice, bob, cloud, openTo } = await start()
+  await openTo('alice')
+  const { inDefinition } = cloud
+  const named = { ...cloud, inDefinition: { ...inDefinition, name: 'north', cloud: 'bob/desy' } }
+  const responses: unknown[] = []
+  for (const name of ['one', 'two', 'three']) {
+    const cluster = await createCluster(alice, [named], name)
+    responses.push((await deploy(alice, cluster, { machines: [workers(1)] })).json['code'] ?? 'deployed')
+  }
+  expect(responses).toEqual(['deployed', 'deployed', 'too-many'])
+  for (const name of ['one', 'two', 'three']) {
+    const cluster = await createCluster(bob, [cloud], name)
+    expect((await deploy(bob, cluster, { machines: [workers(1, 'desy')] })).status).toBe(200)
+  }
+})
+
+test('an agent that claims the key of another one gets none of its clusters', async () => {
+  const { testApp, alice, mallory, cloud, openTo } = await start()
+  const { keys } = await drawAgent()
+  const token = textAt(await addCloud(mallory, 'desy'), 'token')
+  const fake = await enroll(testApp, token, { ...keys, peer: cloud.identity.peer })
+  expect(fake.status).toBe(201)
+  const report = { ...REPORT, users: [userOf('alice')] }
+  await sendReport({ call: bearer(testApp.app, textAt(fake, 'token')) }, { report })
+  await openTo('alice')
+  const named = { ...cloud, inDefinition: { ...cloud.inDefinition, cloud: 'bob/desy' } }
+  const cluster = await createCluster(alice, [named])
+  expect((await deploy(alice, cluster, { machines: [workers(1, 'desy')] })).status).toBe(200)
+  expect(ordersOf(await sendReport(cloud)).has(cluster)).toBe(true)
+})
+
+test('a cloud is open to the members of a group, whose agent is told by whom they come', async () => {
+  const { testApp, bob, alice, mallory, cloud, openTo } = await start()
+  const made = await bob.call('POST', '/api/v2/groups', { body: { name: 'pool' }, headers: { 'idempotency-key': 'g' } })
+  const group = `/api/v2/groups/${textAt(made, 'id')}`
+  await openTo('bob/pool', 'cern:atlas')
+  expect([await namesFor(alice), await namesFor(mallory)]).toEqual([[], []])
+  const token = textAt(await bob.call('POST', `${group}/invitations`, { body: {} }), 'token')
+  await alice.call('POST', '/api/v2/group-invitations/accept', { body: { token } })
+  await testApp.store.write((tx) => tx.providerGroups.replace(mallory.id, 'cern', ['atlas'], testApp.clock.now()))
+  expect([await namesFor(alice), await namesFor(mallory)]).toEqual([[['bob', 'desy']], [['bob', 'desy']]])
+  expect(pick(await alice.call('GET', `${PATH}/${cloud.id}`), 'report.users')).toEqual([userOf('bob/pool')])
+  expect((await alice.call('GET', `${PATH}/${cloud.id}`)).json['through']).toBe('bob/pool')
+  expect((await alice.call('DELETE', `${PATH}/${cloud.id}/share`)).json).toMatchObject({
+    detail: 'It is shared with bob/pool, not with you directly.',
+    hint: expect.stringContaining('muster group leave bob/pool'),
+  })
+  const named = { ...cloud, inDefinition: { ...cloud.inDefinition, cloud: 'bob/desy' } }
+  const cluster = await createCluster(alice, [named])
+  expect((await deploy(alice, cluster, { machines: [workers(1, 'desy')] })).status).toBe(200)
+  const order = ordersOf(await sendReport(cloud, { report: { ...REPORT, users: [userOf('bob/pool')] } })).get(cluster)
+  const trust = { cluster, coordinator: createIdentity(SEED).peer }
+  expect(await verifyDeployment(String(order?.['order']), trust)).toMatchObject({ groups: ['bob/pool'] })
+  await alice.call('DELETE', `${group}/members/alice`)
+  expect(await namesFor(alice)).toEqual([])
+  expect((await deploy(alice, cluster, { after: 1, machines: [workers(2, 'desy')] })).json['code']).toBe(
+    'cloud-not-yours',
+  )
+})

@@ -1,0 +1,36 @@
+import { expect, test } from 'vitest'
+import { createTestApp, listAt } from '../../test-app.ts'
+import { createCloud, createCluster, deploy, machinesOf, sendReport, workers } from '../../test-cloud.ts'
+import { silentMeshes } from '../../test-meshes.ts'
+
+const PATH = '/api/v2/cluster-machines'
+
+test('the machines of all clusters of an account are listed by cluster, the newest first', async () => {
+  const testApp = await createTestApp({ createMeshes: silentMeshes })
+  const alice = await testApp.signUp('alice')
+  const north = await createCloud(testApp, alice, 'north')
+  const cluster = await createCluster(alice, [north], 'farm')
+  await createCluster(alice, [north], 'later')
+  await deploy(alice, cluster, { machines: [workers(2)] })
+  await sendReport(north, { clusters: [{ cluster, revision: 1, machines: machinesOf('worker', 2) }] })
+
+  const machine = { service: 'worker', cloud: 'north', generation: 0, state: 'starting', address: '192.0.2.20' }
+  expect(listAt(await alice.call('GET', PATH), 'items')).toMatchObject([
+    { name: 'later', machines: [] },
+    {
+      clusterId: cluster,
+      name: 'farm',
+      machines: [
+        { ...machine, slot: 0 },
+        { ...machine, slot: 1 },
+      ],
+    },
+  ])
+  const first = await alice.call('GET', `${PATH}?limit=1`)
+  expect(listAt(first, 'items').map(({ name }) => name)).toEqual(['later'])
+  const next = await alice.call('GET', `${PATH}?limit=1&cursor=${String(first.json['nextCursor'])}`)
+  expect(listAt(next, 'items').map(({ name }) => name)).toEqual(['farm'])
+
+  const mallory = await testApp.signUp('mallory')
+  expect(listAt(await mallory.call('GET', PATH), 'items')).toEqual([])
+})

@@ -1,0 +1,74 @@
+import { beforeEach, expect, test, vi } from 'vitest'
+import { createTestApp, listAt, type TestApp, type TestPerson, textAt } from '../../test-app.ts'
+import { createCloud, createCluster, deploy, sendReport, type TestCloud, workers } from '../../test-cloud.ts'
+import { silentMeshes } from '../../test-meshes.ts'
+
+const LIMIT = { count: 3, windowMs: 60_000 }
+
+let testApp: TestApp
+let alice: TestPerson
+let north: TestCloud
+let cluster = ''
+beforeEach(async () => {
+  testApp = await createTestApp({
+    createMeshes: silentMeshes,
+    limits: { consolesPerAccount: LIMIT },
+  })
+  alice = await testApp.signUp('alice')
+  north = await createCloud(testApp, alice, 'north')
+  cluster = await createCluster(alice, [north])
+  await deploy(alice, cluster, { machines: [workers(1)] })
+  await sendReport(north)
+})
+
+const send = (change: object = {}, person: Pick<TestPerson, 'call'> = alice) => {
+  const body = { cloud: 'north', request: 'c2lnbmVk', ...change }
+  return person.call('POST', `/api/v2/clusters/${cluster}/console`, { body })
+}
+const reply = (id: string, agent = north) =>
+  agent.call('POST', `/api/v2/clouds/self/console-requests/${id}`, { body: { response: 'c2VhbGVk' } })
+
+/** Asks for what there is to do until there is a question. */
+async function consoleRequestFor(agent: TestCloud): Promise<string> {
+  const hasConsoleRequests = async () => {
+    const response = await sendReport(agent)
+    return response.json['consoleRequests'] === undefined ? undefined : response
+  }
+  const response = await vi.waitUntil(hasConsoleRequests, { timeout: 10_000, interval: 1 })
+  expect(textAt(response, 'questions.0.question')).toBe('c2lnbmVk')
+  return textAt(response, 'questions.0.id')
+}
+
+test('a question reaches the agent of the cloud, and its answer whoever has asked', async () => {
+  const responded = send()
+  const id = await consoleRequestFor(north)
+  // Given once, and again only when the agent has had time to answer.
+  expect((await sendReport(north)).json['consoleRequests']).toBeUndefined()
+  await testApp.clock.advance(2_000)
+  expect(listAt(await sendReport(north), 'consoleRequests').map((one) => one['id'])).toEqual([id])
+  const stranger = await createCloud(testApp, await testApp.signUp('bob'), 'north')
+  expect((await reply(id, stranger)).status).toBe(404)
+  expect((await reply(id)).status).toBe(204)
+  expect((await responded).json).toEqual({ response: 'c2VhbGVk' })
+  expect((await reply(id)).status).toBe(404)
+})
+
+test('nobody waits for an agent that does not answer, or that is known to be away', async () => {
+  const responded = send()
+  await consoleRequestFor(north)
+  await testApp.clock.advance(10_000)
+  expect((await responded).json['code']).toBe('agent-silent')
+  await testApp.clock.advance(10 * 60_000)
+  expect((await send()).json['code']).toBe('agent-silent')
+  expect((await send({ cloud: 'south' })).json['code']).toBe('not-deployed')
+})
+
+test('a person has a limit, and no part in the clusters of others', async () => {
+  for (let requested = 0; requested < LIMIT.count; requested += 1) {
+    const responded = send()
+    await reply(await consoleRequestFor(north))
+    expect((await responded).status).toBe(200)
+  }
+  expect((await send()).json['code']).toBe('slow-down')
+  expect((await send({}, await testApp.signUp('bob'))).json['code']).toBe('not-found')
+})

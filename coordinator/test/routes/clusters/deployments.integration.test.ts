@@ -1,0 +1,344 @@
+import { createHash } from 'node:crypto'
+import { verifyDefinition } from '@muster/mesh/trust/definition.ts'
+import { verifyDeployment } from '@muster/mesh/trust/deployment.ts'
+import { createIdentity } from '@muster/mesh/trust/identity.ts'
+import { describe, expect, test, vi } from 'vitest'
+import {
+  bearer,
+  createCall,
+  createTestApp,
+  listAt,
+  pick,
+  type TestApp,
+  type TestPerson,
+  textAt,
+} from '../../test-app.ts'
+import {
+  createCloud,
+  createCluster,
+  deploy,
+  drawAgent,
+  enroll,
+  machinesOf,
+  ordersOf,
+  sendReport,
+  type TestCloud,
+  workers,
+} from '../../test-cloud.ts'
+import { SEED, silentMeshes } from '../../test-meshes.ts'
+
+const BUNDLE = 'c2VhbGVk'
+const pathOf = (clusterId: string, rest = '/deployment') => `/api/v2/clusters/${clusterId}${rest}`
+
+/** A person with a cloud and a cluster in it. */
+async function start() {
+  const testApp = await createTestApp({ createMeshes: silentMeshes })
+  const alice = await testApp.signUp('alice')
+  const north = await createCloud(testApp, alice, 'north')
+  return { testApp, alice, north, cluster: await createCluster(alice, [north]) }
+}
+
+/** Resolves when a request waits for news. */
+async function untilOpen({ call }: TestApp): Promise<void> {
+  const line = 'muster_coordinator_waiting_requests 1\n'
+  await vi.waitUntil(async () => (await call('GET', '/metrics')).text.includes(line), { timeout: 60_000, interval: 1 })
+}
+
+async function typesOf({ store }: TestApp, person: TestPerson): Promise<readonly string[]> {
+  const events = await store.read.events.after(person.id, 0, 100)
+  return events.map(({ type }) => type).filter((type) => type.startsWith('deployment-'))
+}
+
+/** Deletes a cluster, whatever its version. */
+const deleteCluster = (person: Pick<TestPerson, 'call'>, cluster: string) =>
+  person.call('DELETE', pathOf(cluster, ''), { headers: { 'if-match': '*' } })
+
+/** An agent tells that it follows a revision, with so many workers. */
+const follow = (cloud: TestCloud, cluster: string, revision: number, count: number, change = {}) =>
+  sendReport(cloud, {
+    clusters: [{ cluster, revision, machines: machinesOf('worker', count) }],
+    received: [{ cluster, revision }],
+    ...change,
+  })
+
+describe('a deployment', () => {
+  test('reaches the agent that waits, signed, with its definition and the sealed contexts', async () => {
+    const { testApp, alice, north, cluster } = await start()
+    expect((await alice.call('GET', pathOf(cluster))).json['code']).toBe('not-deployed')
+    const waiting = sendReport(north, { waitMs: 50_000 })
+    await untilOpen(testApp)
+    const deployed = await deploy(alice, cluster, { machines: [workers(2)], bundle: BUNDLE })
+    expect(deployed.json).toMatchObject({ revision: 1, state: 'running', definitionVersion: 1, machines: [workers(2)] })
+    expect(pick(deployed, 'clouds.0')).toMatchObject({ name: 'north', cloudId: north.id, isOnline: true, machines: [] })
+    const order = ordersOf(await waiting).get(cluster)
+    expect(order).toMatchObject({ revision: 1, bundle: BUNDLE })
+
+    const trust = { cluster, coordinator: createIdentity(SEED).peer }
+    const signed = await verifyDeployment(String(order?.['order']), trust)
+    expect(signed).toMatchObject({
+      owner: alice.id,
+      revision: 1,
+      definition: 1,
+      isEnding: false,
+      machines: [workers(2)],
+    })
+    expect(signed.bundle).toBe(createHash('sha256').update(BUNDLE).digest('hex'))
+    const definition = await verifyDefinition(String(order?.['definition']), trust)
+    expect(definition.document).toBe(createHash('sha256').update(String(order?.['document'])).digest('hex'))
+  })
+
+  test('is given again until the agent holds it, then only its next revision, which keeps the sealed contexts', async () => {
+    const { alice, north, cluster } = await start()
+    await deploy(alice, cluster, { machines: [workers(2)], bundle: BUNDLE })
+    expect(ordersOf(await sendReport(north)).size).toBe(1)
+    expect(ordersOf(await sendReport(north)).size).toBe(1)
+    const holding = [{ cluster, revision: 1 }]
+    expect(ordersOf(await sendReport(north, { received: holding })).size).toBe(0)
+    expect((await deploy(alice, cluster, { machines: [workers(3)] })).json['code']).toBe('deployment-changed')
+    await deploy(alice, cluster, { after: 1, machines: [workers(3)] })
+    expect(ordersOf(await sendReport(north, { received: holding })).get(cluster)).toMatchObject({
+      revision: 2,
+      bundle: BUNDLE,
+    })
+  })
+
+  test('shows what its agent tells, of clusters that it has a part in alone', async () => {
+    const { testApp, alice, north, cluster } = await start()
+    await deploy(alice, cluster, { machines: [workers(2)] })
+    await sendReport(north)
+    const bob = await testApp.signUp('bob')
+    const foreign = await createCloud(testApp, bob, 'north')
+    await follow(foreign, cluster, 1, 2)
+    expect(pick(await alice.call('GET', pathOf(cluster)), 'clouds.0.machines')).toEqual([])
+    await follow(north, cluster, 1, 2)
+    const shown = pick(await alice.call('GET', pathOf(cluster)), 'clouds.0')
+    expect(shown).toMatchObject({ revision: 1, machines: machinesOf('worker', 2) })
+    const reported = await typesOf(testApp, alice)
+    expect(reported).toEqual(['deployment-changed', 'deployment-changed'])
+    await follow(north, cluster, 1, 2)
+    expect(await typesOf(testApp, alice)).toEqual(reported)
+  })
+
+  test('has a log, in which what an agent repeats is found once', async () => {
+    const { alice, north, cluster } = await start()
+    await deploy(alice, cluster, { machines: [workers(1)] })
+    const event = (number: number, change = {}) => ({
+      number,
+      cluster,
+      at: '2026-11-22T12:00:00Z',
+      machine: 'worker-0',
+      text: `step ${number}`,
+      isProblem: false,
+      ...change,
+    })
+    await sendReport(north, { events: [event(1), event(2, { details: 'No quota', isProblem: true })] })
+    await sendReport(north, { events: [event(2), event(3), event(4, { cluster: `clu_${'0'.repeat(26)}` })] })
+    const log = listAt(await alice.call('GET', pathOf(cluster, '/log')), 'items')
+    expect(log.map(({ number, text }) => [number, text])).toEqual([
+      [1, 'step 1'],
+      [2, 'step 2'],
+      [3, 'step 3'],
+    ])
+    expect(log[1]).toMatchObject({ cloud: 'north', machine: 'worker-0', details: 'No quota', isProblem: true })
+    expect(listAt(await alice.call('GET', pathOf(cluster, '/log?after=2')), 'items')).toHaveLength(1)
+  })
+
+  test('that does not fit the definition is refused, each machine at its place', async () => {
+    const { testApp, alice, north } = await start()
+    const bare = { ...north, inDefinition: { name: 'bare', agents: [] } }
+    const cluster = await createCluster(alice, [north, bare], 'other')
+    const machines = [
+      workers(1),
+      workers(1),
+      workers(1, 'nowhere'),
+      { ...workers(1), service: 'none' },
+      workers(1, 'bare'),
+      { ...workers(0, 'bare'), service: 'head' },
+    ]
+    const refused = await deploy(alice, cluster, { machines })
+    expect([refused.status, refused.json['code']]).toEqual([422, 'invalid-deployment'])
+    expect(listAt(refused, 'errors').map(({ pointer }) => pointer)).toEqual([
+      '/machines/1',
+      '/machines/2/cloud',
+      '/machines/3/service',
+      '/machines/4/cloud',
+    ])
+    const foreign = await createCloud(testApp, await testApp.signUp('bob'), 'south')
+    const borrowed = await createCluster(alice, [foreign], 'borrowed')
+    expect((await deploy(alice, borrowed, { machines: [workers(1, 'south')] })).json['code']).toBe('cloud-not-yours')
+    expect(ordersOf(await sendReport(foreign)).size).toBe(0)
+  })
+
+  test('leaves a cloud that the definition no longer has, and the cluster goes on', async () => {
+    const { testApp, alice, north } = await start()
+    const south = await createCloud(testApp, alice, 'south')
+    const cluster = await createCluster(alice, [north, south], 'both')
+    await deploy(alice, cluster, { machines: [workers(1), workers(1, 'south')] })
+    await follow(south, cluster, 1, 1)
+    const body = { services: [{ name: 'worker', kind: 'scalable' }], clouds: [north.inDefinition] }
+    await alice.call('PUT', pathOf(cluster, '/definition'), { body, headers: { 'if-match': '*' } })
+    const changed = await deploy(alice, cluster, { after: 1, machines: [workers(1)] })
+    expect(listAt(changed, 'clouds').map(({ name, ending }) => [name, ending])).toEqual([
+      ['north', undefined],
+      ['south', 'waiting'],
+    ])
+    const order = ordersOf(await sendReport(south, { received: [{ cluster, revision: 1 }] })).get(cluster)
+    const trust = { cluster, coordinator: createIdentity(SEED).peer }
+    const end = await verifyDeployment(String(order?.['order']), trust)
+    expect(end).toMatchObject({ revision: 2, isEnding: true, definition: 1 })
+    // Its agent believes only a definition that names it.
+    const definition = await verifyDefinition(String(order?.['definition']), trust)
+    expect(definition.clouds.map(({ name }) => name)).toEqual(['north', 'south'])
+    await deploy(alice, cluster, { after: 2, machines: [workers(2)] })
+    expect(ordersOf(await sendReport(south, { received: [{ cluster, revision: 2 }] })).size).toBe(0)
+    expect((await follow(south, cluster, 2, 0)).json['ended']).toEqual([cluster])
+    await sendReport(south)
+    const left = await alice.call('GET', pathOf(cluster))
+    expect(left.json['state']).toBe('running')
+    expect(listAt(left, 'clouds').map(({ name }) => name)).toEqual(['north'])
+  })
+
+  test('may come before the last one has ended, and in other clouds', async () => {
+    const { testApp, alice, north, cluster } = await start()
+    await deploy(alice, cluster, { machines: [workers(1)] })
+    await follow(north, cluster, 1, 1)
+    await alice.call('DELETE', pathOf(cluster))
+    const south = await createCloud(testApp, alice, 'south')
+    const body = { services: [{ name: 'worker', kind: 'scalable' }], clouds: [south.inDefinition] }
+    await alice.call('PUT', pathOf(cluster, '/definition'), { body, headers: { 'if-match': '*' } })
+    expect((await deploy(alice, cluster, { after: 2, machines: [workers(1, 'south')] })).json['state']).toBe('running')
+    const order = ordersOf(await sendReport(north, { received: [{ cluster, revision: 1 }] })).get(cluster)
+    const trust = { cluster, coordinator: createIdentity(SEED).peer }
+    expect(await verifyDeployment(String(order?.['order']), trust)).toMatchObject({ isEnding: true, definition: 1 })
+    expect((await follow(north, cluster, 3, 0)).json['ended']).toEqual([cluster])
+    expect(ordersOf(await sendReport(south)).get(cluster)).toMatchObject({ revision: 3 })
+  })
+
+  test('goes to a new agent of the cloud only once the definition names it', async () => {
+    const { testApp, alice, north, cluster } = await start()
+    await deploy(alice, cluster, { machines: [workers(1)] })
+    const renewed = await alice.call('POST', `/api/v2/clouds/${north.id}/token`)
+    const { keys } = await drawAgent()
+    const enrolled = await enroll(testApp, textAt(renewed, 'token'), keys)
+    const agent = { call: bearer(testApp.app, textAt(enrolled, 'token')) }
+    expect(ordersOf(await sendReport(agent)).size).toBe(0)
+    expect(pick(await alice.call('GET', pathOf(cluster)), 'clouds.0')).toMatchObject({
+      isOnline: false,
+      problem: expect.stringContaining('Deploy again'),
+    })
+    const clouds = [{ name: 'north', agents: [{ peer: keys.peer, addresses: [] }] }]
+    const body = { services: [{ name: 'worker', kind: 'scalable' }], clouds }
+    await alice.call('PUT', pathOf(cluster, '/definition'), { body, headers: { 'if-match': '*' } })
+    await deploy(alice, cluster, { after: 1, machines: [workers(1)] })
+    expect(ordersOf(await sendReport(agent)).get(cluster)).toMatchObject({ revision: 2 })
+  })
+})
+
+describe('the end of a deployment', () => {
+  test('comes when every agent has said that nothing is left; then the cluster can be deleted', async () => {
+    const { testApp, alice, north, cluster } = await start()
+    await deploy(alice, cluster, { machines: [workers(2)], bundle: BUNDLE })
+    await follow(north, cluster, 1, 2)
+    const refused = await deleteCluster(alice, cluster)
+    expect([refused.status, refused.json['code']]).toEqual([409, 'cluster-deployed'])
+    expect((await alice.call('DELETE', `/api/v2/clouds/${north.id}`)).json['code']).toBe('cloud-in-use')
+    const account = await alice.call('DELETE', '/api/v2/account', { body: { password: 'correct horse battery' } })
+    expect(account.json['code']).toBe('cluster-deployed')
+
+    const ending = await alice.call('DELETE', pathOf(cluster))
+    expect(ending.json).toMatchObject({ revision: 2, state: 'ending', machines: [workers(0)] })
+    const order = ordersOf(await sendReport(north, { received: [{ cluster, revision: 1 }] })).get(cluster)
+    const trust = { cluster, coordinator: createIdentity(SEED).peer }
+    expect(await verifyDeployment(String(order?.['order']), trust)).toMatchObject({ revision: 2, isEnding: true })
+    expect(order?.['bundle']).toBeUndefined()
+    expect((await follow(north, cluster, 2, 1)).json['ended']).toEqual([])
+    expect((await alice.call('GET', pathOf(cluster))).json['state']).toBe('ending')
+    expect((await follow(north, cluster, 2, 0)).json['ended']).toEqual([cluster])
+    expect((await alice.call('GET', pathOf(cluster))).json).toMatchObject({
+      state: 'ended',
+      clouds: [{ ending: 'gone' }],
+    })
+    expect((await typesOf(testApp, alice)).at(-1)).toBe('deployment-ended')
+    expect((await deleteCluster(alice, cluster)).status).toBe(204)
+    // The agent has not forgotten it yet, and is told so until it has.
+    expect((await sendReport(north, { received: [{ cluster, revision: 2 }] })).json['ended']).toEqual([cluster])
+    expect((await sendReport(north)).json).toEqual({ isEnabled: true, deployments: [], ended: [] })
+    await testApp.app.sweep()
+    expect(await testApp.store.read.deployments.find(cluster)).toBeUndefined()
+  })
+
+  test('does not wait for a cloud that was written off, whose agent still ends its machines if it comes back', async () => {
+    const { testApp, alice, north, cluster } = await start()
+    await deploy(alice, cluster, { machines: [workers(2)], bundle: BUNDLE })
+    await follow(north, cluster, 1, 2)
+    expect((await alice.call('DELETE', `${pathOf(cluster)}?forget=south`)).json['code']).toBe('invalid-request')
+    expect((await alice.call('DELETE', pathOf(cluster))).json['state']).toBe('ending')
+    expect((await alice.call('DELETE', `${pathOf(cluster)}?forget=north`)).json).toMatchObject({
+      revision: 2,
+      state: 'ended',
+      clouds: [{ name: 'north', ending: 'written-off' }],
+    })
+    expect((await alice.call('DELETE', `${pathOf(cluster)}?forget=north`)).json['state']).toBe('ended')
+    expect((await deleteCluster(alice, cluster)).status).toBe(204)
+    await testApp.app.sweep()
+    const order = ordersOf(await sendReport(north, { received: [{ cluster, revision: 1 }] })).get(cluster)
+    expect(order).toMatchObject({ revision: 2 })
+    expect((await follow(north, cluster, 2, 0)).json['ended']).toEqual([cluster])
+    await sendReport(north)
+    await testApp.app.sweep()
+    expect(await testApp.store.read.deployments.find(cluster)).toBeUndefined()
+  })
+
+  test('can be had without the key that its agents trust, if all clouds are written off', async () => {
+    const { testApp, alice, cluster } = await start()
+    await deploy(alice, cluster, { machines: [workers(2)] })
+    await testApp.close()
+    const { folder, clock } = testApp
+    const { app } = await createTestApp({ folder, clock })
+    const call = createCall(app, { cookie: alice.cookie, 'sec-fetch-site': 'same-origin' })
+    expect((await call('DELETE', pathOf(cluster))).json['code']).toBe('mesh-off')
+    expect((await call('DELETE', `${pathOf(cluster)}?forget=north`)).json).toMatchObject({
+      revision: 1,
+      state: 'ended',
+    })
+    expect((await deleteCluster({ call }, cluster)).status).toBe(204)
+  })
+
+  test('comes by itself when the definition says so, and waits while the key is away', async () => {
+    const { testApp, alice, north } = await start()
+    const cluster = await createCluster(alice, [north], 'short', { endsAt: '2026-11-22T13:00:00Z' })
+    await deploy(alice, cluster, { machines: [workers(1)] })
+    await testApp.app.sweep()
+    expect((await alice.call('GET', pathOf(cluster))).json['state']).toBe('running')
+    await testApp.close()
+    const { folder, clock } = testApp
+    await clock.advance(60 * 60_000)
+    const withoutKey = await createTestApp({ folder, clock })
+    await withoutKey.app.sweep()
+    expect(withoutKey.log()).toContain('cannot be ended')
+    await withoutKey.close()
+    const again = await createTestApp({ folder, clock, createMeshes: silentMeshes })
+    await again.app.sweep()
+    const call = createCall(again.app, { cookie: alice.cookie, 'sec-fetch-site': 'same-origin' })
+    expect((await call('GET', pathOf(cluster))).json).toMatchObject({ state: 'ending', machines: [workers(0)] })
+  })
+
+  test('is no obstacle to deploying again', async () => {
+    const { alice, north, cluster } = await start()
+    await deploy(alice, cluster, { machines: [workers(1)] })
+    await alice.call('DELETE', pathOf(cluster))
+    await follow(north, cluster, 2, 0)
+    await sendReport(north)
+    const again = await deploy(alice, cluster, { after: 2, machines: [workers(1)] })
+    expect(again.json).toMatchObject({ revision: 3, state: 'running' })
+    expect(ordersOf(await sendReport(north)).get(cluster)).toMatchObject({ revision: 3 })
+  })
+})
+
+test('a deployment counts as stored by its owner', async () => {
+  const { testApp, alice, cluster } = await start()
+  const used = () => testApp.store.read.storedBytes.kept(alice.id)
+  const before = await used()
+  await deploy(alice, cluster, { machines: [workers(1)], bundle: 'x'.repeat(100_000) })
+  expect(await used()).toBeGreaterThan(before + 100_000)
+})

@@ -1,0 +1,128 @@
+import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
+import { signKeyring } from '@muster/protocol/orders/keyring.ts'
+import { generateParty, openParty, type Party } from '@muster/protocol/orders/party.ts'
+import { signStatement } from '@muster/protocol/orders/statement.ts'
+import { createSeededRandom } from '@muster/runtime/time/random.ts'
+import { describe, expect, test } from 'vitest'
+import { bearer, createTestApp, listAt, type TestPerson } from '../../test-app.ts'
+import { exchange, pairMachine, untilWaiting } from '../../test-pairing.ts'
+
+const PATH = '/api/v2/keyring'
+
+async function newParty(seed: number): Promise<Party> {
+  return openParty(await generateParty(createSeededRandom(seed)))
+}
+
+async function start() {
+  const testApp = await createTestApp()
+  const [alice, laptop, phone] = [await testApp.signUp('alice'), await newParty(1), await newParty(2)]
+  return { testApp, alice, laptop, phone }
+}
+
+/** A signed list of clients. */
+function listOf(person: TestPerson, version: number, clients: readonly Party[], by: Party): string {
+  const entries = clients.map(({ keys }) => ({ ...keys, name: 'a client', addedAt: '2026-01-01T00:00:00Z' }))
+  return signKeyring({ accountId: person.id, version, clients: entries }, by.signer)
+}
+
+function publish(person: TestPerson, version: number, statement: string, more = {}) {
+  return person.call('PUT', PATH, { body: { version, statement, ...more } })
+}
+
+describe('the list of clients that may give orders', () => {
+  test('grows version by version, and a machine that waits gets what it has missed', async () => {
+    const { testApp, alice, laptop, phone } = await start()
+    expect((await alice.call('GET', PATH)).json).toEqual({ version: 0, statements: [] })
+    const machine = await pairMachine(testApp, alice)
+    const waiting = exchange(machine, { waitMs: 50_000 })
+    await untilWaiting(testApp)
+    const [one, two] = [listOf(alice, 1, [laptop], laptop), listOf(alice, 2, [laptop, phone], laptop)]
+    expect((await publish(alice, 1, one)).status).toBe(204)
+    expect((await waiting).json).toEqual({ orders: [], keyrings: [one] })
+    expect((await publish(alice, 2, two)).status).toBe(204)
+    expect((await alice.call('GET', `${PATH}?after=1`)).json).toEqual({ version: 2, statements: [two] })
+    expect((await exchange(machine)).json['keyrings']).toEqual([one, two])
+    expect((await exchange(machine, { keyring: 2 })).json['keyrings']).toEqual([])
+  })
+
+  test('is changed by one client at a time, and a repeated change counts once', async () => {
+    const { alice, laptop, phone } = await start()
+    const one = listOf(alice, 1, [laptop], laptop)
+    for (let turn = 0; turn < 2; turn += 1) expect((await publish(alice, 1, one)).status).toBe(204)
+    const late = await publish(alice, 1, listOf(alice, 1, [phone], phone))
+    expect([late.status, late.json['code']]).toEqual([409, 'keyring-changed'])
+    expect((await publish(alice, 3, listOf(alice, 3, [laptop], laptop))).json['code']).toBe('keyring-changed')
+  })
+
+  test('goes on above versions that were lost with a backup, and leaves room for later ones', async () => {
+    const { alice, laptop } = await start()
+    await publish(alice, 1, listOf(alice, 1, [laptop], laptop))
+    const skip = (version: number, after: number) =>
+      publish(alice, version, listOf(alice, version, [laptop], laptop), { after })
+    for (const refused of [await skip(5, 2), await skip(Number.MAX_SAFE_INTEGER, 1)]) {
+      expect(refused.json['code']).toBe('keyring-changed')
+    }
+    expect([(await skip(5, 1)).status, (await alice.call('GET', PATH)).json['version']]).toEqual([204, 5])
+  })
+
+  test('is not changed by whom the version before does not list, even with a token of the account', async () => {
+    const { testApp, alice, laptop, phone } = await start()
+    const bob = await testApp.signUp('bob')
+    await publish(alice, 1, listOf(alice, 1, [laptop], laptop))
+    for (const statement of [
+      listOf(alice, 2, [laptop, phone], phone),
+      listOf(alice, 3, [laptop], laptop),
+      listOf(bob, 2, [laptop], laptop),
+      'bm8gc3RhdGVtZW50',
+      'A',
+    ]) {
+      expect((await publish(alice, 2, statement)).json['code']).toBe('wrong-statement')
+    }
+    expect((await alice.call('GET', PATH)).json['version']).toBe(1)
+  })
+
+  test('keeps twenty versions, and a welcome for a day for the client that it is for', async () => {
+    const { testApp, alice: person, laptop, phone } = await start()
+    // A session would end meanwhile.
+    const alice = { ...person, call: bearer(testApp.app, await person.token('machines:read', 'machines:write')) }
+    const welcome = { for: phone.keys.signing, body: 'd2VsY29tZQ' }
+    await publish(alice, 1, listOf(alice, 1, [laptop], laptop))
+    await publish(alice, 2, listOf(alice, 2, [laptop, phone], laptop), { welcome })
+    const welcomeFor = async ({ keys }: Party) =>
+      (await alice.call('GET', `${PATH}?for=${keys.signing}`)).json['welcome']
+    expect([await welcomeFor(phone), await welcomeFor(laptop)]).toEqual([welcome.body, undefined])
+    await testApp.clock.advance(24 * 60 * 60_000)
+    expect(await welcomeFor(phone)).toBeUndefined()
+    const statements = Array.from({ length: 22 }, (_, index) => listOf(alice, index + 3, [laptop], laptop))
+    for (const [index, statement] of statements.entries()) await publish(alice, index + 3, statement)
+    expect(listAt(await alice.call('GET', PATH), 'statements')).toEqual(statements.slice(-20))
+  })
+
+  test('of one account is nothing to another', async () => {
+    const { testApp, alice, laptop } = await start()
+    await publish(alice, 1, listOf(alice, 1, [laptop], laptop))
+    expect((await (await testApp.signUp('bob')).call('GET', PATH)).json).toEqual({ version: 0, statements: [] })
+  })
+})
+
+describe('the keys of a machine', () => {
+  test('are left by the client that paired it, for the others of its owner', async () => {
+    const { testApp, alice, laptop } = await start()
+    const [machine, bob] = [await pairMachine(testApp, alice), await testApp.signUp('bob')]
+    const path = `/api/v2/machines/${machine.id}`
+    const keys = { accountId: alice.id, machineId: machine.id, ...(await newParty(3)).keys }
+    const put = (person: TestPerson, value: object) => {
+      const statement = encodeBase64url(signStatement('machine-keys', value, laptop.signer))
+      return person.call('PUT', `${path}/keys`, { body: { statement } })
+    }
+    expect((await alice.call('GET', path)).json['keys']).toBeUndefined()
+    expect((await put(bob, keys)).status).toBe(404)
+    expect((await put(alice, { ...keys, accountId: bob.id })).json['code']).toBe('wrong-statement')
+    expect((await put(alice, keys)).status).toBe(204)
+    const { etag } = (await alice.call('GET', path)).headers
+    expect((await put(alice, { ...keys, ...(await newParty(4)).keys })).status).toBe(204)
+    const read = await alice.call('GET', path)
+    expect(read.json['keys']).toMatch(/^[A-Za-z0-9_-]{200,}$/)
+    expect(read.headers['etag']).toBe(etag)
+  })
+})

@@ -1,0 +1,339 @@
+import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
+import { expect, test } from 'vitest'
+import { describedOperations } from '../contract.ts'
+import { bearer, type Call, createTestApp, listAt, type TestPerson, type TestResponse, textAt } from '../test-app.ts'
+import { addCloud, CATALOG } from '../test-cloud.ts'
+import { silentMeshes } from '../test-meshes.ts'
+import { claimPairing, issuePairing, pairMachine, sendOrder } from '../test-pairing.ts'
+import { OPEN_ONCE_PUBLISHED, RULES, SESSION_ONLY } from './rules.ts'
+
+const API = '/api/v2'
+const PEER = '12D3KooWGC6TvWhfapngX6wvJHMYvKpDMXPb3ZnCZ6dMoaMtimQ5'
+const CLUSTER = { services: [{ name: 'web', kind: 'singleton' }], clouds: [{ name: 'here' }] }
+const PUBLICATION = { version: 1, summary: 'mine now', description: '', tags: [], license: 'MIT' }
+/** Bodies that would be valid there. */
+const BODIES: Readonly<Record<string, object>> = {
+  'PATCH /contexts/{id}': { description: 'mine now' },
+  'POST /contexts/{id}/versions': { format: 'plain', body: 'mine now' },
+  'PUT /contexts/{id}/shares': { with: 'spare', right: 'read' },
+  'PUT /contexts/{id}/origin': { version: 1 },
+  'PUT /clusters/{id}/origin': { version: 1 },
+  'PUT /market/{id}/report': { reason: 'mine now' },
+  'PUT /administration/market/{id}': { isOfficial: true, isHidden: false },
+  'PUT /contexts/{id}/deprecation': { reason: 'mine now' },
+  'PUT /contexts/{id}/publication': PUBLICATION,
+  'PUT /clusters/{id}/publication': PUBLICATION,
+  'PUT /clusters/{id}/deprecation': { reason: 'mine now' },
+  'PUT /clusters/{id}/shares': { with: 'spare', right: 'read' },
+  'PUT /machines/{id}/shares': { with: 'spare', right: 'read' },
+  'POST /groups/{id}/invitations': {},
+  'PUT /clusters/{id}/definition': CLUSTER,
+  'POST /clusters/{id}/machines': { service: 'web', cloud: 'here' },
+  'PUT /clusters/{id}/deployment': { after: 0, machines: [] },
+  'PATCH /clusters/{id}/deployment': { after: 1, drained: [] },
+  'POST /clusters/{id}/console': { cloud: 'here', request: 'bWluZQ' },
+  'PATCH /clouds/{id}': { isEnabled: false },
+  'PUT /clouds/{id}/access': { version: 1, statement: 'bWluZQ' },
+  'POST /clouds/{id}/owner': { statement: 'bWluZQ' },
+  'PATCH /machines/{id}': { name: 'mine now' },
+  'PUT /machines/{id}/keys': { statement: 'bWluZQ' },
+  'PUT /machines/{id}/access': { version: 1, statement: 'bWluZQ' },
+  'POST /machines/{id}/owner': { statement: 'bWluZQ', keys: 'bWluZQ' },
+}
+/**
+ * What each role may do with the context, the definition of the cluster, the machine, the cloud, and the group `alice/pool`. An
+ * operator sees no more of them than a stranger.
+ */
+const ROLES = {
+  owner: { contexts: 'manage', clusters: 'manage', machines: 'manage', clouds: 'manage', groups: 'manage' },
+  heir: { contexts: 'own', clusters: 'own', machines: 'own', clouds: 'own' },
+  editor: { contexts: 'edit', clusters: 'edit' },
+  user: { contexts: 'use', clusters: 'use', machines: 'use', clouds: 'use' },
+  reader: { contexts: 'read', clusters: 'read', machines: 'read' },
+  member: { contexts: 'read', clusters: 'read', machines: 'read', groups: 'read' },
+  'former-member': {},
+  'former-editor': {},
+  operator: {},
+  stranger: {},
+} as const satisfies Readonly<Record<string, Readonly<Partial<Record<SharedKind | 'clouds' | 'groups', string>>>>>
+const SHARED = ['contexts', 'clusters', 'machines'] as const
+type SharedKind = (typeof SHARED)[number]
+/** The random part of an id that nothing has. */
+const NO_ID = `_${'0'.repeat(26)}`
+const ORDER = ['read', 'use', 'edit', 'own', 'manage']
+
+/** People with whom the owner stops sharing, once by session and once by token. */
+const EXTRA = { session: 'spare', token: 'another-spare' } as const
+
+type Role = keyof typeof ROLES
+
+/** Alice has one thing of each kind. The others have an account, and what their role says. */
+async function start() {
+  const testApp = await createTestApp({ createMeshes: silentMeshes })
+  const alice = await testApp.signUp('alice')
+  const people = new Map<Role, TestPerson>([['owner', alice]])
+  for (const role of Object.keys(ROLES) as Role[]) {
+    if (role !== 'owner') people.set(role, await testApp.signUp(role))
+  }
+  for (const name of Object.values(EXTRA)) await testApp.signUp(name)
+  let keys = 0
+  const make = async (path: string, body: object) => {
+    const headers = { 'idempotency-key': `${path}-${keys++}` }
+    const made = await alice.call('POST', `${API}${path}`, { body, headers })
+    expect(made.status, path).toBe(201)
+    return textAt(made, 'id')
+  }
+  const origin = { id: await make('/contexts', { name: 'original', format: 'plain', body: '' }), version: 1 }
+  const context = await make('/contexts', { name: 'web', format: 'plain', body: 'secret text', origin })
+  const group = await make('/groups', { name: 'pool' })
+  const machine = await pairMachine(testApp, alice)
+  const agent = await issuePairing(testApp)
+  const claimId = await claimPairing(alice, agent)
+  await alice.token('contexts:read')
+  const identity = { id: `idn_${'1'.repeat(26)}`, issuer: 'https://lab.test', subject: '7', name: '', linkedAt: 1 }
+  await testApp.store.write((tx) => tx.identities.link({ ...identity, accountId: alice.id }))
+  const cluster = await make('/clusters', { name: 'farm', ...CLUSTER })
+  const copied = { id: await make('/clusters', { name: 'original', ...CLUSTER }), version: 1 }
+  expect((await alice.call('PUT', `${API}/clusters/${cluster}/origin`, { body: copied })).status).toBe(204)
+  const things: Readonly<Record<string, string>> = {
+    identities: identity.id,
+    contexts: context,
+    groups: group,
+    clusters: cluster,
+    clouds: textAt(await addCloud(alice, 'north'), 'cloud.id'),
+    machines: machine.id,
+    orders: textAt(await sendOrder(alice, [machine]), 'orderId'),
+    pairings: agent.pairingId,
+    tokens: textAt(await alice.call('GET', `${API}/tokens`), 'items.0.id'),
+    sessions: textAt(await alice.call('GET', `${API}/sessions`), 'items.0.id'),
+  }
+  const share = async (kind: SharedKind, name: string, right: string) => {
+    const shared = await alice.call('PUT', `${API}/${kind}/${things[kind]}/shares`, { body: { with: name, right } })
+    expect(shared.status, name).toBe(204)
+  }
+  for (const kind of SHARED) {
+    await share(kind, 'heir', 'own')
+    for (const role of ['editor', 'user', 'reader'] as const) {
+      const right = rightOf(role, kind)
+      if (right !== undefined) await share(kind, role, right)
+    }
+    for (const name of Object.values(EXTRA)) await share(kind, name, 'read')
+    await share(kind, 'former-editor', kind === 'machines' ? 'read' : 'edit')
+    await alice.call('DELETE', `${API}/${kind}/${things[kind]}/shares?with=former-editor`)
+  }
+  const invitation = await alice.call('POST', `${API}/groups/${group}/invitations`, { body: { uses: 2 } })
+  for (const role of ['member', 'former-member'] as const) {
+    const body = { token: textAt(invitation, 'token') }
+    const joined = await people.get(role)?.call('POST', `${API}/group-invitations/accept`, { body })
+    expect(joined?.status).toBe(200)
+  }
+  for (const kind of SHARED) await share(kind, 'alice/pool', 'read')
+  await alice.call('DELETE', `${API}/groups/${group}/members/former-member`)
+  await testApp.store.write(async (tx) => {
+    const [operator, user, cloud] = [
+      people.get('operator')?.id ?? '',
+      people.get('user')?.id ?? '',
+      things['clouds'] ?? '',
+    ]
+    await tx.operators.set({ accountId: operator, basis: 'appointed', provenAt: null })
+    // As the agent of the cloud tells it.
+    await tx.shares.set(cloud, { audience: user, right: 'use', sharedAt: 1 })
+    await tx.shares.set(cloud, { audience: people.get('heir')?.id ?? '', right: 'own', sharedAt: 1 })
+    await tx.clouds.saveCatalog(cloud, { catalog: CATALOG, reportedAt: 1 })
+  })
+  /** Another thing of Alice, in the market. */
+  const publish = async (kind: 'contexts' | 'clusters') => {
+    const id = await make(`/${kind}`, {
+      name: 'open',
+      ...(kind === 'contexts' ? { format: 'plain', body: '' } : CLUSTER),
+    })
+    const published = await alice.call('PUT', `${API}/${kind}/${id}/publication`, { body: PUBLICATION })
+    expect(published.status, published.text).toBe(200)
+    return id
+  }
+  return {
+    testApp,
+    people,
+    things,
+    about: { claimId, machineId: machine.id, guestId: people.get('user')?.id ?? '' },
+    publish,
+  }
+}
+
+test('every route does for each role, by session and by token, what the table says, and tells others nothing', async () => {
+  const { testApp, people, things, about } = await start()
+  const routes = describedOperations(testApp.app)
+    .filter(({ method, path }) => method !== 'HEAD' && path.startsWith(API))
+    .map(({ method, path }) => `${method} ${path.slice(API.length)}`)
+  expect(routes.toSorted()).toEqual(Object.keys(RULES).toSorted())
+
+  const expectSilence = createSilence()
+  for (const [role, person] of people) {
+    const calls = { session: person.call, token: bearer(testApp.app, await person.token(...ALL_SCOPES)) }
+    for (const way of ['session', 'token'] as const) {
+      for (const route of routes.filter((one) => one.includes('{id}') && RULES[one] !== 'program')) {
+        const name = `${role}, ${way}: ${route}`
+        const expected = expectationFor(role, route)
+        if (expected === 'not tried') continue
+        const id = things[kindOf(route)] ?? ''
+        const response = await send(calls[way], { way, route, id, ...about })
+        if (expected === 'allowed') expect([401, 403, 404], `${name}: ${response.text}`).not.toContain(response.status)
+        else if (expected === 'too little')
+          expect(response.json, name).toMatchObject({ code: 'right-missing', status: 403 })
+        else await expectSilence(name, response, { way, route, id, ...about }, calls[way])
+      }
+    }
+  }
+})
+
+test('what is published everybody may use, and for the rest of it hears what is said of nothing', async () => {
+  const { testApp, people, about, publish } = await start()
+  const things = { contexts: await publish('contexts'), clusters: await publish('clusters') }
+  const expectSilence = createSilence()
+  for (const role of ['operator', 'stranger', 'editor'] as const) {
+    const person = people.get(role)
+    if (person === undefined) throw new Error(`nobody is ${role}`)
+    const calls = { session: person.call, token: bearer(testApp.app, await person.token(...ALL_SCOPES)) }
+    for (const way of ['session', 'token'] as const) {
+      for (const route of Object.keys(RULES).filter((one) => one.includes('{id}'))) {
+        const kinds = (['contexts', 'clusters'] as const).filter((kind) => [kind, 'market'].includes(kindOf(route)))
+        for (const kind of kinds) {
+          const name = `${role}, ${way}, published: ${route} of ${kind}`
+          const query = { way, route, id: things[kind], ...about }
+          const response = await send(calls[way], query)
+          if (OPEN_ONCE_PUBLISHED.has(route)) expect([200, 204], `${name}: ${response.text}`).toContain(response.status)
+          else await expectSilence(name, response, query, calls[way])
+        }
+      }
+    }
+  }
+})
+
+test('no token reaches what would make a stolen one last, or take the account over', async () => {
+  const testApp = await createTestApp()
+  const needSession = describedOperations(testApp.app)
+    .filter(({ method, credentials }) => method !== 'HEAD' && credentials.join() === 'session')
+    .map(({ method, path }) => `${method} ${path.slice(API.length)}`)
+  expect(needSession.toSorted()).toEqual(SESSION_ONLY.toSorted())
+  const alice = await testApp.signUp('alice')
+  await testApp.store.write((tx) => tx.operators.set({ accountId: alice.id, basis: 'appointed', provenAt: null }))
+  const token = bearer(testApp.app, await alice.token(...ALL_SCOPES))
+  for (const route of SESSION_ONLY) {
+    const [method = '', path = ''] = route.split(' ')
+    const response = await token(method as 'GET', `${API}${path.replaceAll(/\{[^}]+\}/g, 'alice')}`)
+    expect([response.status, response.json['code']], route).toEqual([403, 'scope-missing'])
+  }
+})
+
+/** Compares what a route says of a thing with what it says of one that does not exist, which is the same to everybody. */
+function createSilence() {
+  const absences = new Map<string, TestResponse>()
+  return async (name: string, response: TestResponse, query: Probe, call: Call) => {
+    const { way, route, id } = query
+    const absentId = id.replace(/_.*/, NO_ID)
+    const key = `${way} ${route} ${absentId}`
+    const known = absences.get(key)
+    const absent = known ?? (await send(call, { ...query, id: absentId, claimId: `clm${NO_ID}` }))
+    absences.set(key, absent)
+    expect([403, 404], name).toContain(response.status)
+    expect(response.text.replaceAll(id, 'ID'), name).toBe(absent.text.replaceAll(absentId, 'ID'))
+    expect(withoutTime(response), name).toEqual(withoutTime(absent))
+  }
+}
+
+/** What a route has to say to somebody about the thing of its kind. */
+function expectationFor(role: Role, route: string): 'allowed' | 'too little' | 'absent' | 'not tried' {
+  const [rule, kind] = [RULES[route] ?? 'owner', kindOf(route)]
+  // What the owner may do is tried by the tests of each route: here it would end what the others are asked about.
+  if (rule === 'owner') return role === 'owner' ? 'not tried' : 'absent'
+  if (rule === 'operator' && role === 'operator') return 'not tried'
+  const right = rightOf(role, kind)
+  if (right === undefined) return 'absent'
+  if (ORDER.indexOf(right) < ORDER.indexOf(rule)) return 'too little'
+  const isLeaving = route === 'DELETE /clouds/{id}/share'
+  return rule === 'own' || isLeaving || (kind === 'groups' && rule === 'manage') ? 'not tried' : 'allowed'
+}
+
+interface Probe {
+  readonly way: 'session' | 'token'
+  readonly route: string
+  readonly id: string
+  readonly claimId: string
+  readonly machineId: string
+  /** Account of somebody who may use the machine. */
+  readonly guestId: string
+}
+
+/** What a route answers about a thing. An old ETag changes nothing, and is looked at after the right. */
+function send(call: Call, { way, route, id, claimId, machineId, guestId }: Probe): Promise<TestResponse> {
+  const [method = '', template = ''] = route.split(' ')
+  const path = template
+    .replace('{id}', id)
+    .replace('{version}', '1')
+    .replace('{peer}', PEER)
+    .replace('{login}', 'spare')
+    .replace('{accountId}', guestId)
+    .replace('{invitation}', `inv${NO_ID}`)
+  const isPairing = kindOf(route) === 'pairings'
+  const body = isPairing && method === 'POST' ? { claimId, body: 'eA' } : BODIES[route]
+  const queries: readonly (readonly [boolean, string])[] = [
+    [isPairing && method !== 'POST', `?claim=${claimId}`],
+    [route === 'GET /orders/{id}', `?machine=${machineId}`],
+    [method === 'DELETE' && path.endsWith('/shares'), `?with=${EXTRA[way]}`],
+    [method === 'DELETE' && path.endsWith('/publication'), '?version=1'],
+  ]
+  const query = queries.find(([isNeeded]) => isNeeded)?.[1] ?? ''
+  return call(method as 'GET', `${API}${path}${query}`, {
+    headers: { 'if-match': '"old"', 'idempotency-key': 'mine', 'x-request-id': 'the-same-id' },
+    ...(body === undefined ? {} : { body }),
+  })
+}
+
+function kindOf(route: string): string {
+  return route.split('/')[1] ?? ''
+}
+
+test('lists show each role what it may see, and nothing else', async () => {
+  const { people, things } = await start()
+  for (const [role, person] of people) {
+    if (role === 'owner') continue
+    for (const list of ['contexts', 'clusters', 'machines', 'cluster-machines', 'tokens']) {
+      expect((await person.call('GET', `${API}/${list}`)).json, `${role}: ${list}`).toEqual({ items: [] })
+    }
+    for (const kind of SHARED) {
+      const shared = listAt(await person.call('GET', `${API}/${kind}?isShared=true`), 'items').map(({ id }) => id)
+      expect(shared, `${role}: ${kind}`).toEqual(rightOf(role, kind) === undefined ? [] : [things[kind]])
+    }
+    for (const kind of ['groups', 'clouds']) {
+      const listed = listAt(await person.call('GET', `${API}/${kind}`), 'items').map(({ id }) => id)
+      expect(listed, `${role}: ${kind}`).toEqual(rightOf(role, kind) === undefined ? [] : [things[kind]])
+    }
+    const sessions = await person.call('GET', `${API}/sessions`)
+    expect(listAt(sessions, 'items').map((item) => item['isCurrent'])).toEqual([true])
+  }
+})
+
+test('on every route that needs somebody, nobody is told 401 before anything else is looked at', async () => {
+  const testApp = await createTestApp()
+  for (const [route, rule] of Object.entries(RULES)) {
+    if (rule === 'anybody') continue
+    const [method = '', path = ''] = route.split(' ')
+    const url = `${API}${path.replaceAll(/\{[^}]+\}/g, 'no-such-thing')}`
+    const response = await testApp.call(
+      method as 'GET',
+      url,
+      method === 'GET' || method === 'DELETE' ? {} : { body: [] },
+    )
+    expect([response.status, response.json['code']], route).toEqual([401, 'not-signed-in'])
+  }
+})
+
+function rightOf(role: Role, kind: string): string | undefined {
+  const rights: Readonly<Record<string, string>> = ROLES[role]
+  return rights[kind]
+}
+
+function withoutTime({ headers }: TestResponse): Readonly<Record<string, string>> {
+  const { date: _date, 'content-length': _length, ...rest } = headers
+  return rest
+}

@@ -1,0 +1,101 @@
+import { expect, test } from 'vitest'
+import { createTestApp, listAt, pick, type TestPerson } from '../../test-app.ts'
+import { createCloud, createCluster, deploy, sendReport, workers } from '../../test-cloud.ts'
+import { silentMeshes } from '../../test-meshes.ts'
+
+/** Alice has a cluster with an agent in its definition. */
+async function start() {
+  const testApp = await createTestApp({ createMeshes: silentMeshes })
+  const [alice, bob] = [await testApp.signUp('alice'), await testApp.signUp('bob')]
+  const cloud = await createCloud(testApp, alice)
+  const path = `/api/v2/clusters/${await createCluster(alice, [cloud])}`
+  const share = async (right: string) =>
+    (await alice.call('PUT', `${path}/shares`, { body: { with: 'bob', right } })).status
+  const define = async (person: TestPerson, clouds: readonly object[], contexts: readonly string[] = []) => {
+    const workers = contexts.map((context, index) => ({ name: `part-${index}`, kind: 'scalable', context }))
+    const services = workers.length === 0 ? [{ name: 'head', kind: 'singleton' }] : workers
+    const headers = { 'if-match': (await person.call('GET', path)).headers['etag'] ?? '' }
+    return person.call('PUT', `${path}/definition`, { body: { services, clouds }, headers })
+  }
+  return { testApp, alice, bob, cloud, path, share, define }
+}
+
+test('others get the definition of a cluster without its agents, and nothing of its machines', async () => {
+  const { alice, bob, cloud, path, share } = await start()
+  expect(await share('use')).toBe(204)
+  const seen = await bob.call('GET', path)
+  expect(seen.json).toMatchObject({ owner: 'alice', right: 'use', definition: { clouds: [{ name: 'north' }] } })
+  expect(seen.text).not.toContain(cloud.identity.peer)
+  expect((await alice.call('GET', path)).text).toContain(cloud.identity.peer)
+  for (const part of ['mesh', 'log', 'costs', 'history', 'deployment']) {
+    expect((await bob.call('GET', `${path}/${part}`)).json['code'], part).toBe('not-found')
+  }
+  expect(listAt(await bob.call('GET', '/api/v2/clusters'), 'items')).toEqual([])
+  expect(listAt(await bob.call('GET', '/api/v2/clusters?name=farm&owner=alice'), 'items')).toHaveLength(1)
+})
+
+test('who may edit a definition does not choose the agents that admit members', async () => {
+  const { alice, bob, cloud, path, share, define } = await start()
+  await share('edit')
+  const stranger = { peer: '12D3KooWGC6TvWhfapngX6wvJHMYvKpDMXPb3ZnCZ6dMoaMtimQ5', addresses: [] }
+  const defined = await define(bob, [
+    { name: 'north', agents: [stranger], max: 5 },
+    { name: 'south', agents: [stranger] },
+  ])
+  expect([defined.status, defined.json['version']]).toEqual([200, 2])
+  expect(pick(await alice.call('GET', path), 'definition.clouds')).toEqual([
+    { name: 'north', max: 5, agents: cloud.inDefinition.agents },
+    { name: 'south' },
+  ])
+  expect((await define(alice, [{ name: 'north', agents: [stranger] }])).status).toBe(200)
+  expect((await alice.call('GET', path)).text).toContain(stranger.peer)
+})
+
+test('a definition is handed over with its versions, and nothing of what was made from it', async () => {
+  const { testApp, alice, bob, cloud, path, share, define } = await start()
+  const carol = await testApp.signUp('carol')
+  const once = (key: string) => ({ headers: { 'idempotency-key': key } })
+  const context = { format: 'plain', body: '' }
+  await alice.call('POST', '/api/v2/contexts', { body: { name: 'web', ...context }, ...once('web') })
+  // Handed over before.
+  await bob.call('POST', '/api/v2/contexts', { body: { name: 'queue', ...context }, ...once('queue') })
+  await define(alice, [{ name: 'north' }], ['web@3', 'queue', 'bob/own', 'carol/other@2'])
+  await alice.call('PUT', `${path}/shares`, { body: { with: 'carol', right: 'own' } })
+  const copied = `/api/v2/clusters/${await createCluster(carol, [cloud], 'copy')}/origin`
+  await carol.call('PUT', copied, { body: { id: path.split('/').at(-1), version: 2 } })
+  await share('own')
+  expect((await bob.call('POST', `${path}/owner`)).status).toBe(204)
+  expect([(await alice.call('GET', path)).status, (await bob.call('GET', path)).status]).toEqual([404, 404])
+  const [taken, ...others] = listAt(await bob.call('GET', '/api/v2/clusters'), 'items')
+  expect([taken, others]).toMatchObject([{ name: 'farm', version: 2 }, []])
+  const next = `/api/v2/clusters/${taken?.['id']}`
+  const { text, ...found } = await bob.call('GET', next)
+  expect(listAt(found as never, 'definition.services').map((service) => service['context'])).toEqual([
+    ...['alice/web@3', 'queue', 'own', 'carol/other@2'],
+  ])
+  expect(text).not.toContain(cloud.identity.peer)
+  expect((await carol.call('GET', next)).json).toMatchObject({ owner: 'bob', right: 'edit' })
+  expect((await carol.call('GET', copied)).json).toMatchObject({ origin: { id: taken?.['id'], version: 2 } })
+  expect(listAt(await bob.call('GET', `${next}/costs`), 'items')).toEqual([])
+})
+
+test('a cluster with machines stays with its owner, who is told what to do', async () => {
+  const { alice, bob, cloud, path, share } = await start()
+  await share('own')
+  const clusterId = path.split('/').at(-1) ?? ''
+  expect((await deploy(alice, clusterId, { machines: [workers(1)] })).status).toBe(200)
+  const refused = await bob.call('POST', `${path}/owner`)
+  expect(refused.json).toMatchObject({ code: 'cluster-deployed', hint: expect.stringContaining('make your own copy') })
+  expect(await share('own')).toBe(400)
+  await alice.call('DELETE', `${path}/deployment`)
+  const reports = [{ cluster: clusterId, revision: 2, machines: [] }]
+  await sendReport(cloud, { clusters: reports })
+  expect((await bob.call('POST', `${path}/owner`)).status).toBe(204)
+})
+
+test('the shares of a deleted cluster end', async () => {
+  const { alice, bob, path, share } = await start()
+  await share('read')
+  expect((await alice.call('DELETE', path, { headers: { 'if-match': '*' } })).status).toBe(204)
+  expect(listAt(await bob.call('GET', '/api/v2/clusters?isShared=true'), 'items')).toEqual([])
+})

@@ -1,0 +1,164 @@
+import { expect, test } from 'vitest'
+import { bearer, createTestApp, listAt, pick, type TestAppOptions, type TestPerson, textAt } from '../../test-app.ts'
+
+const PATH = '/api/v2/contexts'
+let keys = 0
+
+function write(person: TestPerson, path: string, body: object, key = `key-${keys++}`) {
+  return person.call('POST', path, { body, headers: { 'idempotency-key': key, 'if-match': '*' } })
+}
+
+/** Alice has the context `web`; bob and mallory have accounts. */
+async function start(options: TestAppOptions = {}) {
+  const testApp = await createTestApp(options)
+  const [alice, bob, mallory] = [
+    await testApp.signUp('alice'),
+    await testApp.signUp('bob'),
+    await testApp.signUp('mallory'),
+  ]
+  const made = await write(alice, PATH, { name: 'web', format: 'plain', body: 'the first text' }, 'first')
+  const path = `${PATH}/${textAt(made, 'id')}`
+  const share = (name: string, right: string, by = alice) =>
+    by.call('PUT', `${path}/shares`, { body: { with: name, right } })
+  const unshare = (name: string, by = alice) => by.call('DELETE', `${path}/shares?with=${name}`)
+  return { testApp, alice, bob, mallory, path, share, unshare }
+}
+
+const sharedWith = async (person: TestPerson) =>
+  listAt(await person.call('GET', `${PATH}?isShared=true`), 'items').map(({ owner, name, right }) => [
+    owner,
+    name,
+    right,
+  ])
+
+test('each right allows what it says, and includes those before it', async () => {
+  const { bob, path, share } = await start()
+  const version = { format: 'plain', body: 'of bob' }
+  const tries = async () => [
+    (await bob.call('GET', `${path}/versions/1`)).status,
+    (await write(bob, `${path}/versions`, version)).status,
+    (await bob.call('PATCH', path, { body: { name: 'bobs' }, headers: { 'if-match': '*' } })).status,
+    (await bob.call('DELETE', path, { headers: { 'if-match': '*' } })).status,
+    (await bob.call('GET', `${path}/shares`)).status,
+    (await bob.call('PUT', `${path}/shares`, { body: { with: 'mallory', right: 'read' } })).status,
+  ]
+  expect(await tries()).toEqual([404, 404, 404, 404, 404, 404])
+  for (const right of ['read', 'use']) {
+    expect((await share('bob', right)).status).toBe(204)
+    expect(await tries(), right).toEqual([200, 403, 403, 403, 403, 403])
+  }
+  for (const right of ['edit', 'own']) {
+    await share('bob', right)
+    expect(await tries(), right).toEqual([200, 201, 403, 403, 403, 403])
+  }
+  expect((await bob.call('GET', path)).json).toMatchObject({ owner: 'alice', right: 'own', latest: { version: 3 } })
+})
+
+test('lists tell what is shared, by whom and for what; names of others take the place of no own one', async () => {
+  const { alice, bob, mallory, share } = await start()
+  await share('bob', 'use')
+  await write(bob, PATH, { name: 'web', format: 'plain', body: 'my own' })
+  expect(await sharedWith(bob)).toEqual([['alice', 'web', 'use']])
+  expect([await sharedWith(alice), await sharedWith(mallory)]).toEqual([[], []])
+  const own = await bob.call('GET', `${PATH}?name=web`)
+  expect(listAt(own, 'items').map(({ owner }) => owner)).toEqual([undefined])
+  const ofAlice = (person: TestPerson) => person.call('GET', `${PATH}?name=web&owner=alice`)
+  expect(listAt(await ofAlice(bob), 'items')).toHaveLength(1)
+  expect(listAt(await ofAlice(alice), 'items')).toHaveLength(1)
+  expect((await ofAlice(mallory)).text).toBe((await mallory.call('GET', `${PATH}?owner=nobody-here`)).text)
+})
+
+test('a right that was taken back is gone at the next request, also for tokens and stored answers', async () => {
+  const { testApp, bob, path, share, unshare } = await start()
+  await share('bob', 'edit')
+  const token = bearer(testApp.app, await bob.token('contexts:read', 'contexts:write'))
+  const publish = () => write(bob, `${path}/versions`, { format: 'plain', body: 'of bob' }, 'the-same')
+  expect([(await publish()).status, (await publish()).headers['idempotency-replayed']]).toEqual([201, 'true'])
+  expect((await token('GET', path)).status).toBe(200)
+  await share('bob', 'read')
+  expect([(await publish()).status, (await token('GET', path)).status]).toEqual([403, 200])
+  await unshare('bob')
+  expect([(await publish()).status, (await token('GET', path)).status, await sharedWith(bob)]).toEqual([404, 404, []])
+  expect((await unshare('bob')).status).toBe(404)
+})
+
+test('events of a context go to those who see it at that moment', async () => {
+  const { testApp, alice, bob, mallory, path, share, unshare } = await start()
+  const publish = () => write(alice, `${path}/versions`, { format: 'plain', body: `text ${keys}` })
+  const reported = async (person: TestPerson) =>
+    (await testApp.store.read.events.after(person.id, 0, 100))
+      .filter(({ subject }) => path.endsWith(subject))
+      .map(({ type, data }) => `${type} ${data['right'] ?? data['version'] ?? ''}`)
+  await publish()
+  await share('bob', 'read')
+  await publish()
+  await unshare('bob')
+  await publish()
+  expect(await reported(bob)).toEqual(['share-changed read', 'context-version-published 3', 'share-changed '])
+  expect(await reported(mallory)).toEqual([])
+  expect(await reported(alice)).toHaveLength(6)
+})
+
+test('whoever guesses names has to wait soon, also for those that exist', async () => {
+  const { testApp, bob, share } = await start({ limits: { wrongNamesPerAccount: { count: 2, windowMs: 60_000 } } })
+  const codes = []
+  for (const name of ['carol', 'dave', 'bob']) codes.push((await share(name, 'read')).json['code'])
+  expect(codes).toEqual(['unknown-person', 'unknown-person', 'slow-down'])
+  expect(await sharedWith(bob)).toEqual([])
+  await testApp.clock.advance(60_000)
+  expect((await share('bob', 'read')).status).toBe(204)
+})
+
+test('a context is handed over when the other one accepts; then its former owner has nothing left of it', async () => {
+  const { alice, bob, mallory, path, share } = await start()
+  await share('mallory', 'read')
+  await share('bob', 'edit')
+  expect((await bob.call('POST', `${path}/owner`)).status).toBe(403)
+  await share('bob', 'own')
+  const usedBefore = pick(await bob.call('GET', '/api/v2/session'), 'storage.usedBytes')
+  expect((await alice.call('GET', path)).json['owner']).toBeUndefined()
+  expect((await bob.call('POST', `${path}/owner`)).status).toBe(204)
+  expect((await bob.call('GET', path)).json['owner']).toBeUndefined()
+  expect((await alice.call('GET', path)).status).toBe(404)
+  // Her answer to making it is still stored, and no longer hers.
+  expect((await write(alice, PATH, { name: 'web', format: 'plain', body: 'the first text' }, 'first')).status).toBe(404)
+  expect(pick(await bob.call('GET', '/api/v2/session'), 'storage.usedBytes')).toBeGreaterThan(Number(usedBefore))
+  expect(pick(await alice.call('GET', '/api/v2/session'), 'storage.usedBytes')).toBe(0)
+  expect(await sharedWith(mallory)).toEqual([['bob', 'web', 'read']])
+  expect(listAt(await bob.call('GET', `${path}/shares`), 'items').map(({ with: name }) => name)).toEqual(['mallory'])
+})
+
+test('whoever else it was offered to cannot take a context from its new owner', async () => {
+  const { bob, mallory, path, share } = await start()
+  await share('bob', 'own')
+  await share('mallory', 'own')
+  expect((await bob.call('POST', `${path}/owner`)).status).toBe(204)
+  expect((await mallory.call('POST', `${path}/owner`)).json['code']).toBe('right-missing')
+  expect((await mallory.call('GET', path)).json).toMatchObject({ owner: 'bob', right: 'edit' })
+})
+
+test('nobody gets a context for which there is no room or no name', async () => {
+  const { bob, path, share } = await start({ limits: { contextsPerAccount: 1 } })
+  await share('bob', 'own')
+  const own = await write(bob, PATH, { name: 'web', format: 'plain', body: 'my own' })
+  const take = async () => (await bob.call('POST', `${path}/owner`)).json['code']
+  expect(await take()).toBe('name-taken')
+  await bob.call('PATCH', `${PATH}/${textAt(own, 'id')}`, { body: { name: 'mine' }, headers: { 'if-match': '*' } })
+  expect(await take()).toBe('too-many')
+  expect(await sharedWith(bob)).toEqual([['alice', 'web', 'own']])
+})
+
+test('what somebody shares can be given back, and goes with the account on either side', async () => {
+  const { testApp, alice, bob, mallory, path, share, unshare } = await start()
+  await share('bob', 'use')
+  await share('mallory', 'use')
+  expect((await unshare('mallory', bob)).status).toBe(403)
+  expect((await unshare('bob', bob)).status).toBe(204)
+  expect(await sharedWith(bob)).toEqual([])
+  await mallory.call('DELETE', '/api/v2/account', { body: { password: 'correct horse battery' } })
+  expect(listAt(await alice.call('GET', `${path}/shares`), 'items')).toEqual([])
+  await share('bob', 'use')
+  await alice.call('DELETE', '/api/v2/account', { body: { password: 'correct horse battery' } })
+  expect(await sharedWith(bob)).toEqual([])
+  expect(await testApp.store.read.shares.of(path.split('/').at(-1) ?? '')).toEqual([])
+})
