@@ -59,10 +59,10 @@ describe.skipIf(condorMissing() !== undefined || !canUseConda())('an HTCondor po
   test('jobs in containers see the software of the experiments', async () => {
     const head = start('boss', 'condor-head')
     start('near', 'condor-lhc-worker')
-    const untilSaid = (what: string, ...argv: readonly string[]) =>
+    const untilPrinted = (what: string, ...argv: readonly string[]) =>
       until(what, async () => (await head.output(argv)) || undefined, { everyMs: 500 })
-    await untilSaid('the worker', 'condor_status', '-autoformat', 'Machine')
+    await untilPrinted('the worker', 'condor_status', '-autoformat', 'Machine')
     await head.submit(JOB)
-    expect(await untilSaid('its job', 'cat', '/tmp/seen')).toBe('sft.cern.ch\n')
+    expect(await untilPrinted('its job', 'cat', '/tmp/seen')).toBe('sft.cern.ch\n')
   })
 })

@@ -3,15 +3,15 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import type { QueueReport } from '@muster/clusters/autoscaler/queue-report.ts'
-import { createBell } from '@muster/runtime/async/bell.ts'
+import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { runServices } from '@muster/runtime/lifecycle/service.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
-import { createCondorJobs } from '@muster/vm-agent/assignment/htcondor-jobs.ts'
-import { condorEnded, decodeCondorEnded } from '@muster/vm-agent/demand/ended-jobs.ts'
-import { createForgetWorkers } from '@muster/vm-agent/demand/forget-workers.ts'
-import { CONDOR_JOBS, CONDOR_MACHINES } from '@muster/vm-agent/demand/htcondor-pool.ts'
-import { decodeCondorQueue, FIRST_CONDOR_LOOK } from '@muster/vm-agent/demand/htcondor-queue.ts'
+import { createCondorJobs } from '@muster/vm-agent/batch/htcondor/drain.ts'
+import { condorEnded, decodeCondorEnded } from '@muster/vm-agent/batch/htcondor/parse-history.ts'
+import { CONDOR_JOBS, CONDOR_MACHINES } from '@muster/vm-agent/batch/htcondor/parse-pool.ts'
+import { decodeCondorQueue, INITIAL_CONDOR_STATE } from '@muster/vm-agent/batch/htcondor/parse-queue.ts'
+import { createQueueClient } from '@muster/vm-agent/batch/queue-client.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { createLab, type Lab } from '../rig/lab.ts'
 import { copyTree, type TreeCopy } from '../trees/debian-tree.ts'
@@ -52,7 +52,7 @@ describe.skipIf(condorMissing() !== undefined)('an HTCondor pool of the ready co
   let near: CondorMachine
   let far: CondorMachine
   let headAddress: string = HOSTS.boss
-  let memory = FIRST_CONDOR_LOOK
+  let memory = INITIAL_CONDOR_STATE
   const machines: CondorMachine[] = []
 
   /** A machine in a cloud, as if its agent had applied the context. */
@@ -103,9 +103,9 @@ describe.skipIf(condorMissing() !== undefined)('an HTCondor pool of the ready co
   const read = async (): Promise<QueueReport | undefined> => {
     const texts = { jobs: await head.output(CONDOR_JOBS), machines: await head.output(CONDOR_MACHINES) }
     if (texts.machines === undefined || texts.jobs === undefined) return undefined
-    const look = decodeCondorQueue({ machines: texts.machines, jobs: texts.jobs }, memory, systemClock.now())
-    memory = look.memory
-    return look.report
+    const poll = decodeCondorQueue({ machines: texts.machines, jobs: texts.jobs }, memory, systemClock.now())
+    memory = poll.memory
+    return poll.report
   }
   const untilReport = (what: string, isRight: (report: QueueReport) => boolean) =>
     until(
@@ -146,7 +146,7 @@ describe.skipIf(condorMissing() !== undefined)('an HTCondor pool of the ready co
 
   test('a worker that drains finishes its job, gets no other one, and is taken back', async () => {
     let isDraining = false
-    const changed = createBell()
+    const changed = createNotifier()
     const shared = { clock: systemClock, log: silentLog }
     const jobs = createCondorJobs({
       ...shared,
@@ -157,9 +157,9 @@ describe.skipIf(condorMissing() !== undefined)('an HTCondor pool of the ready co
     })
     const stop = new AbortController()
     const ended = runServices([jobs.service], { ...shared, signal: stop.signal, stopTimeoutMs: 10_000 })
-    const drain = (wanted: boolean) => {
-      isDraining = wanted
-      changed.ring()
+    const drain = (desired: boolean) => {
+      isDraining = desired
+      changed.notify()
     }
     drain(true)
     await until(
@@ -195,11 +195,11 @@ describe.skipIf(condorMissing() !== undefined)('an HTCondor pool of the ready co
 
   test('jobs that fail at once are told with their machine', async () => {
     await head.submit(`executable = /bin/false\n${SMALL}queue 1`)
-    const look = async () => {
+    const poll = async () => {
       const jobs = [...decodeCondorEnded((await head.output(condorEnded(systemClock.now()))) ?? '').values()]
       return jobs.some(({ failed }) => failed > 0) ? jobs : undefined
     }
-    const jobs = await until('the end of the job', look, EVERY)
+    const jobs = await until('the end of the job', poll, EVERY)
     expect(jobs.reduce((sum, { ended }) => sum + ended, 0)).toBe(2)
     expect(jobs.reduce((sum, { failed }) => sum + failed, 0)).toBe(1)
     await removeJobs()
@@ -226,11 +226,15 @@ describe.skipIf(condorMissing() !== undefined)('an HTCondor pool of the ready co
     for (const change of ['ShadowBday 1', 'Requirements true']) {
       await head.output(['condor_qedit', '-constraint', 'JobStatus == 2', ...change.split(' ')])
     }
-    const forget = createForgetWorkers(async (argv, _signal, { input } = {}) => {
-      const text = await head.output(argv, input)
-      if (text === undefined) throw new Error(`${argv.join(' ')} has failed`)
-      return text
-    })
+    const forget = createQueueClient({
+      clock: systemClock,
+      log: silentLog,
+      run: async (argv, _signal, { input } = {}) => {
+        const text = await head.output(argv, input)
+        if (text === undefined) throw new Error(`${argv.join(' ')} has failed`)
+        return text
+      },
+    }).removeMachines
     await forget({ source: 'htcondor' }, new Set([HOSTS.lost]), new AbortController().signal)
     const host = async () => (await head.output(['condor_q', '-allusers', '-autoformat', 'RemoteHost']))?.trim()
     await until('its job to run elsewhere', async () => /@(near|far)$/.test((await host()) ?? '') || undefined, EVERY)

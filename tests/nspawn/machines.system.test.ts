@@ -23,9 +23,9 @@ describe.skipIf(missing !== undefined)('machines in systemd-nspawn', () => {
 
   for (const { key, title, run } of CASES) {
     test(`(${key}) ${title}`, { timeout: CASE_LIMIT_MS }, async () => {
-      const said: string[] = []
-      await run(site, (line) => said.push(line))
-      expect(said).not.toEqual([])
+      const printed: string[] = []
+      await run(site, (line) => printed.push(line))
+      expect(printed).not.toEqual([])
     })
   }
 })

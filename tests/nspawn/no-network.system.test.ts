@@ -25,10 +25,10 @@ describe.skipIf(missing !== undefined)('a machine that is switched on before its
     await testImage('baked')
     site = await createSite({
       ...nspawnMaker,
-      make(place, parts) {
-        namespace = place.namespace
-        gateway = place.gateway
-        return nspawnMaker.make(place, parts)
+      make(location, parts) {
+        namespace = location.namespace
+        gateway = location.gateway
+        return nspawnMaker.make(location, parts)
       },
     })
   }, IMAGE_LIMIT_MS)
@@ -45,7 +45,7 @@ describe.skipIf(missing !== undefined)('a machine that is switched on before its
     await machine.start()
     const console = machine.console()
     await console.expect(
-      /is starting, and has no network address yet\.[\s\S]*eth0 +[0-9a-f:]{17} +waits for an address/,
+      /is starting and has no network address yet\.[\s\S]*eth0 +[0-9a-f:]{17} +is waiting for an address/,
     )
     expect(console.text()).not.toMatch(/login: |PIN {2}/)
     await ip(namespace, 'address', 'add', `${machine.address}/24`, 'dev', 'eth0')

@@ -22,15 +22,15 @@ afterEach(async () => {
 
 /** A script that sleeps far longer than any test, as the last of two changes; the mark tells its processes. */
 function contextWith(scriptStart: string) {
-  const mark = `muster-${randomUUID()}`
-  const script = `#!/bin/bash\n${scriptStart}\n(exec -a ${mark} sleep 100000)\nexit 0\n`
-  return { mark, text: `${script}\n[amiconfig]\nplugins=hostname\n[hostname]\nhostname=paired\n` }
+  const marker = `muster-${randomUUID()}`
+  const script = `#!/bin/bash\n${scriptStart}\n(exec -a ${marker} sleep 100000)\nexit 0\n`
+  return { fingerprint: marker, text: `${script}\n[amiconfig]\nplugins=hostname\n[hostname]\nhostname=paired\n` }
 }
 
-function processesOf(mark: string): readonly string[] {
+function processesOf(marker: string): readonly string[] {
   return readdirSync('/proc').filter((name) => {
     try {
-      return /^\d+$/.test(name) && readFileSync(`/proc/${name}/cmdline`, 'latin1').startsWith(mark)
+      return /^\d+$/.test(name) && readFileSync(`/proc/${name}/cmdline`, 'latin1').startsWith(marker)
     } catch {
       return false
     }
@@ -60,10 +60,13 @@ async function pairedScene(): Promise<Scene> {
 }
 
 /** Has the context applied as far as its script, which then runs. */
-async function applyUntilScriptRuns({ owned, hostname }: Scene, { mark, text }: ReturnType<typeof contextWith>) {
+async function applyUntilScriptRuns(
+  { owned, hostname }: Scene,
+  { fingerprint: marker, text }: ReturnType<typeof contextWith>,
+) {
   const finished = planAndApply(owned, proposalOf('long', text))
   finished.catch(() => undefined)
-  await until('the script to run', () => (processesOf(mark).length > 0 ? true : undefined))
+  await until('the script to run', () => (processesOf(marker).length > 0 ? true : undefined))
   expect(hostname()).toBe('paired')
   return { finished }
 }
@@ -78,10 +81,10 @@ describe.runIf(canBuildTrees())('SIGTERM during an apply', () => {
     machine.program.child.kill('SIGTERM')
     const finished = await apply.finished
     expect(finished.summary).toMatchObject({ outcome: 'rolled-back', errorCode: 'aborted' })
-    expect(finished.report.join('\n')).toContain('the apply was told to stop')
+    expect(finished.report.join('\n')).toContain('the apply was canceled')
     expect((await machine.program.ended).code).toBe(0)
     expect(hostname()).toBe(before)
-    expect(processesOf(context.mark)).toEqual([])
+    expect(processesOf(context.fingerprint)).toEqual([])
     expect(machine.console()).toMatch(/asked to stop[\s\S]*taken back[\s\S]*Last apply: [\s\S]*The agent has stopped/)
     const [listed] = (await person.api.machines.list()).items
     expect(listed?.status).toMatchObject({ state: 'failed', lastApply: { outcome: 'rolled-back' } })
@@ -99,7 +102,7 @@ describe.runIf(canBuildTrees())('SIGTERM during an apply', () => {
     machine.program.child.kill('SIGTERM')
     expect(await machine.program.ended).toMatchObject({ code: 1, signal: null })
     expect(hostname()).toBe('paired')
-    await until('the script to be gone', () => (processesOf(context.mark).length === 0 ? true : undefined))
+    await until('the script to be gone', () => (processesOf(context.fingerprint).length === 0 ? true : undefined))
     const next = startMachine(url, machine.root)
     stops.push(() => next.stop())
     await next.shows(/An apply that had been interrupted was taken back/)

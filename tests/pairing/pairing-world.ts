@@ -15,10 +15,10 @@ import { readAgentHistory } from '@muster/vm-agent/agent/agent-history.ts'
 import { runAgent } from '@muster/vm-agent/agent/run-agent.ts'
 import type { ConsoleDevice } from '@muster/vm-agent/console/device.ts'
 import { createScreenSurface, createSerialSurface } from '@muster/vm-agent/console/surface.ts'
-import { askAgent } from '@muster/vm-agent/control/ask-agent.ts'
+import { requestAgent } from '@muster/vm-agent/control/control-client.ts'
 import { readFacts } from '@muster/vm-agent/machine/read-facts.ts'
 import { createMachineWork } from '@muster/vm-agent/orders/machine-work.ts'
-import { type EndedHere, runHere } from '../cli/here.ts'
+import { type EndedHere, runHere } from '../cli/harness/in-process-cli.ts'
 import { until } from '../until.ts'
 
 const URL_OF_COORDINATOR = 'https://muster.example.org'
@@ -31,7 +31,7 @@ export interface WorldAgent {
   readonly log: () => string
   readonly stateDir: string
   /** As `muster-agent pair --yes` does, or `pair --add`. */
-  askForPin(purpose: 'owner' | 'client'): Promise<void>
+  requestPin(purpose: 'owner' | 'client'): Promise<void>
   /** PINs in the order in which the serial console said them. */
   pins(): readonly string[]
   stop(): Promise<void>
@@ -66,11 +66,11 @@ function untilAdvanced<T>(
   what: string,
   find: () => T | undefined | Promise<T | undefined>,
 ): Promise<T> {
-  const look = async () => {
+  const poll = async () => {
     await clock.advance(50)
     return find()
   }
-  return until(what, look, { everyMs: 5 })
+  return until(what, poll, { everyMs: 5 })
 }
 
 /** A world whose coordinator runs. */
@@ -172,7 +172,7 @@ function fetchFrom(server: () => App | undefined): typeof fetch {
     }
     const { pathname, search } = new URL(String(url))
     const signal = init.signal ?? undefined
-    const answered = app.inject({
+    const settled = app.inject({
       method: (init.method ?? 'GET') as 'GET',
       url: pathname + search,
       headers: init.headers as Record<string, string>,
@@ -180,7 +180,7 @@ function fetchFrom(server: () => App | undefined): typeof fetch {
       ...(signal === undefined ? {} : { signal }),
     })
     // `inject` notices the end of a request only when it is answered.
-    const reply = await Promise.race([answered, ...(signal === undefined ? [] : [aborted(signal)])])
+    const reply = await Promise.race([settled, ...(signal === undefined ? [] : [aborted(signal)])])
     const body = reply.statusCode === 204 || reply.body === '' ? null : reply.body
     return new Response(body, { status: reply.statusCode, headers: reply.headers as Record<string, string> })
   }
@@ -196,9 +196,9 @@ function aborted(signal: AbortSignal): Promise<never> {
 
 async function startAgent(clock: VirtualClock, root: string, fetch: typeof globalThis.fetch): Promise<WorldAgent> {
   const stateDir = join(root, 'var/lib/muster')
-  const said = { serial: '', screen: '', log: '' }
-  const collect = (where: keyof typeof said) => (text: string) => {
-    said[where] += text
+  const printed = { serial: '', screen: '', log: '' }
+  const collect = (where: keyof typeof printed) => (text: string) => {
+    printed[where] += text
   }
   const log = createLog({ level: 'debug', format: 'json', destination: { write: collect('log') } })
   const stop = new AbortController()
@@ -237,15 +237,15 @@ async function startAgent(clock: VirtualClock, root: string, fetch: typeof globa
   // A failure is seen by who stops the agent; until then it must not end the tests.
   ended.catch(() => undefined)
   return {
-    serial: () => said.serial,
-    screen: () => said.screen,
-    log: () => said.log,
+    serial: () => printed.serial,
+    screen: () => printed.screen,
+    log: () => printed.log,
     stateDir,
-    async askForPin(purpose) {
-      const place = { runtimeDirectory: join(root, 'run/muster'), stateDirectory: stateDir }
-      await Array.fromAsync(askAgent(place, { ask: 'pair', purpose, isConfirmed: true }, stop.signal))
+    async requestPin(purpose) {
+      const location = { runtimeDirectory: join(root, 'run/muster'), stateDirectory: stateDir }
+      await Array.fromAsync(requestAgent(location, { command: 'pair', purpose, isConfirmed: true }, stop.signal))
     },
-    pins: () => [...said.serial.matchAll(/PIN {2}([A-Z]{4}-[A-Z]{4})/g)].map((match) => match[1] ?? ''),
+    pins: () => [...printed.serial.matchAll(/PIN {2}([A-Z]{4}-[A-Z]{4})/g)].map((match) => match[1] ?? ''),
     async stop() {
       stop.abort(new DOMException('the test is over', 'AbortError'))
       let isOver = false

@@ -3,18 +3,17 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { workerShapes } from '@muster/clusters/autoscaler/worker-shapes.ts'
-import { STATE_FOLDER } from '@muster/contexts/plugins/slurm-config.ts'
-import type { ClusterDefinition, FlavorWish } from '@muster/protocol/wire/clusters.ts'
-import { createBell } from '@muster/runtime/async/bell.ts'
+import { STATE_FOLDER } from '@muster/contexts/plugins/slurm.ts'
+import type { ClusterDefinition, FlavorSpec } from '@muster/protocol/wire/clusters/clusters.ts'
+import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { runServices } from '@muster/runtime/lifecycle/service.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
-import { createSlurmJobs } from '@muster/vm-agent/assignment/slurm-jobs.ts'
-import { decodeSlurmEnded, SLURM_ENDED } from '@muster/vm-agent/demand/ended-jobs.ts'
-import { createForgetWorkers } from '@muster/vm-agent/demand/forget-workers.ts'
-import type { RunQueueProgram } from '@muster/vm-agent/demand/queue-program.ts'
-import { createQueueReader } from '@muster/vm-agent/demand/read-queue.ts'
-import { createPlaceholderKeeper } from '@muster/vm-agent/demand/slurm-placeholders.ts'
+import { createQueueClient } from '@muster/vm-agent/batch/queue-client.ts'
+import type { RunQueueProgram } from '@muster/vm-agent/batch/queue-program.ts'
+import { createSlurmJobs } from '@muster/vm-agent/batch/slurm/drain.ts'
+import { decodeSlurmEnded, SLURM_ENDED } from '@muster/vm-agent/batch/slurm/parse-history.ts'
+import { createPlaceholderReconciler } from '@muster/vm-agent/batch/slurm/placeholders.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { createLab, type Lab } from '../rig/lab.ts'
 import { until } from '../until.ts'
@@ -60,12 +59,12 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready cont
   const { signal } = new AbortController()
   const runInHead: RunQueueProgram = (argv, _signal, { environment = {} } = {}) =>
     run(['env', ...Object.entries(environment).map((variable) => variable.join('=')), ...argv])
-  const readQueue = createQueueReader(systemClock, runInHead)
+  const readQueue = createQueueClient({ clock: systemClock, log: silentLog, run: runInHead }).readQueue
   const read = () => readQueue({ source: 'slurm' }, signal)
   const submit = (options: string) => head.run(`sbatch -D / -o /dev/null ${options} --wrap 'sleep 600'`)
-  const keeper = createPlaceholderKeeper({ clock: systemClock, log: silentLog, run })
+  const reconciler = createPlaceholderReconciler({ clock: systemClock, log: silentLog, run })
   /** As the head does it for a definition whose large workers have this flavor. */
-  const keepPlaceholders = (large: FlavorWish) => {
+  const reconcilePlaceholders = (large: FlavorSpec) => {
     const definition: ClusterDefinition = {
       services: [
         { name: 'small', kind: 'scalable', max: 20, flavor: { cpus: 2, memoryMiB: 4000 } },
@@ -73,7 +72,7 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready cont
       ],
       clouds: [{ name: 'north' }, { name: 'south' }, { name: 'west' }],
     }
-    return keeper(workerShapes({ definition, clouds: new Map() }, new Map()), signal)
+    return reconciler(workerShapes({ definition, clouds: new Map() }, new Map()), signal)
   }
   const placeholders = async () => (await head.run('scontrol --future show nodes')).match(/State=FUTURE/g)?.length
 
@@ -92,7 +91,7 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready cont
   test('accepts a job for a cloud before there is any worker, and counts no placeholder as a machine', async () => {
     await until('the head', () => head.output(['sinfo']))
     expect(await submit('--constraint=south')).toContain('Invalid feature specification')
-    await keepPlaceholders(LARGE)
+    await reconcilePlaceholders(LARGE)
     expect(await submit('--constraint=south')).toContain('Submitted')
     const waiting = [{ slots: 1, jobs: 1, memoryMiB: 100, needs: [['south']] }]
     expect(await read()).toEqual({ waiting, machines: [], unfit: 0, awaited: [] })
@@ -108,8 +107,8 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready cont
       async () => (await nodes()).filter((line) => line.includes(' idle ')).length === 2 || undefined,
     )
     expect(await nodes()).toEqual(['far idle 1 1800 south', 'near idle 2 3600 north'])
-    const said = await head.run('srun --nodes=2 hostname')
-    expect(said.trim().split('\n').sort()).toEqual(['far', 'near'])
+    const printed = await head.run('srun --nodes=2 hostname')
+    expect(printed.trim().split('\n').sort()).toEqual(['far', 'near'])
     expect(await head.run('srun --constraint=south hostname')).toBe('far\n')
   })
 
@@ -120,7 +119,7 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready cont
 
   test('drains a worker: its job runs to the end, the next one goes elsewhere, and then it is resumed', async () => {
     let isDraining = false
-    const changed = createBell()
+    const changed = createNotifier()
     const shared = { clock: systemClock, log: silentLog }
     const jobs = createSlurmJobs({
       ...shared,
@@ -131,9 +130,9 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready cont
     })
     const stop = new AbortController()
     const ended = runServices([jobs.service], { ...shared, signal: stop.signal, stopTimeoutMs: 10_000 })
-    const drain = (wanted: boolean) => {
-      isDraining = wanted
-      changed.ring()
+    const drain = (desired: boolean) => {
+      isDraining = desired
+      changed.notify()
     }
     const untilNear = (state: string) =>
       until(
@@ -172,7 +171,7 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready cont
     await before.program.stop('SIGKILL')
     const after = begin(1)
     await untilState('inval')
-    const shared = { clock: systemClock, log: silentLog, changed: createBell(), isDraining: () => true }
+    const shared = { clock: systemClock, log: silentLog, changed: createNotifier(), isDraining: () => true }
     const jobs = createSlurmJobs({ ...shared, nodeName: async () => 'resized', run: (argv) => after.output(argv) })
     const stop = new AbortController()
     const ended = runServices([jobs.service], { ...shared, signal: stop.signal, stopTimeoutMs: 10_000 })
@@ -241,11 +240,11 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready cont
   test('follows a changed flavor: a job that fits no more is told, and runs when its worker has come', async () => {
     const job = '--constraint=fast --mem=1500'
     await submit(job)
-    await keepPlaceholders({ cpus: 8, memoryMiB: 1000 })
+    await reconcilePlaceholders({ cpus: 8, memoryMiB: 1000 })
     expect(await placeholders()).toBe(3 * (20 + 3))
     expect(await submit(job)).toContain('submission failed')
     await until('the job to be held', async () => (await read()).unfit === 1 || undefined)
-    await keepPlaceholders(LARGE)
+    await reconcilePlaceholders(LARGE)
     expect(await read()).toMatchObject({ waiting: [{ memoryMiB: 1500 }], unfit: 0 })
     // Its context takes the name of the cloud as a feature.
     const parts = { context: 'slurm-worker', cpus: 1, memoryMiB: 2000, values: valuesIn('fast') } as const
@@ -266,7 +265,7 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready cont
     const jobs = () => head.run(`squeue --noheader --format='%t %N'`)
     await until('its job', async () => (await jobs()) === 'R lost\n' || undefined)
     await lost.program.stop('SIGKILL')
-    const forget = createForgetWorkers(run)
+    const forget = createQueueClient({ clock: systemClock, log: silentLog, run }).removeMachines
     await forget({ source: 'slurm' }, new Set([addresses.get('lost') ?? '']), signal)
     expect((await nodes()).join()).not.toContain('lost')
     expect(await jobs()).toBe('PD \n')

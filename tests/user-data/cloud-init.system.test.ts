@@ -8,7 +8,7 @@ import { copyTree } from '../trees/debian-tree.ts'
 import { WITH_CLOUD_INIT } from '../trees/recipe.ts'
 import { until } from '../until.ts'
 
-const LIMIT_MS = 300_000
+const TIMEOUT_MS = 300_000
 /** Nothing listens there. */
 const NOBODY = 'http://127.0.0.1:9'
 const HOSTNAME = '[amiconfig]\nplugins=hostname\n[hostname]\nhostname=from-user-data\n'
@@ -22,7 +22,7 @@ done
 case $callers in *amiconfig*) ;; *) exit 0 ;; esac
 `
 
-vi.setConfig({ testTimeout: LIMIT_MS })
+vi.setConfig({ testTimeout: TIMEOUT_MS })
 
 /** A machine of Debian with cloud-init, of which the agent and cloud-init run what they would at a boot. */
 interface CloudTree {
@@ -75,7 +75,7 @@ async function cloudTree(userData: string, options: { readonly isStock?: boolean
       const running = startMuster('muster-agent', args)
       try {
         await until(`${pattern} in the log of the agent`, () => (pattern.test(running.stderr()) ? true : undefined), {
-          timeoutMs: LIMIT_MS / 3,
+          timeoutMs: TIMEOUT_MS / 3,
         })
       } finally {
         await running.stop()

@@ -5,14 +5,14 @@ import { type StopSignals, stopSignals } from '@muster/runtime/lifecycle/signals
 import { COMMAND_LINE } from './commands/program.ts'
 
 let signals: StopSignals | undefined
-/** The daemon listens for signals in its own way, so nothing listens before a command asks. */
+/** Installs signal handlers lazily, because the daemon installs its own. */
 function listen(): StopSignals {
   signals ??= stopSignals()
   return signals
 }
 
 const io: CommandIo = {
-  // Made when it is asked for: the daemon hardly ever reads it, and streams of files take a part of its start.
+  // Opened lazily: the daemon rarely reads it, and opening it slows startup.
   get input() {
     return process.stdin
   },
@@ -29,11 +29,11 @@ const io: CommandIo = {
   },
 }
 
-// A reader that has seen enough (head, less) is no failure.
+// A closed pipe (head, less) is not a failure.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code === 'EPIPE') process.exit(EXIT.done)
   throw error
 })
 
-// Not awaited at the top level: the single executable holds CommonJS, which has no such await.
+// Not awaited, because the single executable is CommonJS, which has no top-level await.
 void runCommandLine(COMMAND_LINE, io, process.argv.slice(2))

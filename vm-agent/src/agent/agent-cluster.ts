@@ -1,5 +1,5 @@
 import type { JoinSettings } from '@muster/contexts/join/join-section.ts'
-import { createBell } from '@muster/runtime/async/bell.ts'
+import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { createFetch } from '@muster/runtime/http/create-fetch.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
@@ -8,13 +8,12 @@ import type { Random } from '@muster/runtime/time/random.ts'
 import type { ApplyContext } from '../apply/apply-context.ts'
 import { type ApplyGate, createApplyGate } from '../apply/apply-gate.ts'
 import type { ApplyDeps } from '../apply/apply-report.ts'
-import type { AskingWaits } from '../assignment/ask-cloud-agent.ts'
 import { type Assignments, createAssignments } from '../assignment/assignment-service.ts'
-import { createCondorJobs } from '../assignment/htcondor-jobs.ts'
-import { installedQueues } from '../assignment/installed-queues.ts'
-import { createProgramJobs } from '../assignment/program-jobs.ts'
+import type { PollTimeouts } from '../assignment/poll-assignment.ts'
 import { workOfApplies } from '../assignment/remaining-work.ts'
-import { createSlurmJobs } from '../assignment/slurm-jobs.ts'
+import { createBackupService } from '../backup/backup-service.ts'
+import { createDrainRunner } from '../batch/drain-service.ts'
+import { BATCH_SYSTEMS } from '../batch/registry.ts'
 import { readJoinFile } from '../cluster/join-file.ts'
 import { createMembership, type Membership } from '../cluster/membership.ts'
 import type { MeshSession } from '../cluster/mesh-session.ts'
@@ -24,23 +23,22 @@ import { createDemandService } from '../demand/demand-service.ts'
 import { createEc2Evictions } from '../eviction/ec2-evictions.ts'
 import type { EvictionSource } from '../eviction/eviction-source.ts'
 import { createEvictionWatch, type EvictionWatch, isEvicted } from '../eviction/eviction-watch.ts'
-import { createKeepService } from '../keep/keep-service.ts'
 import { createLeaseService } from '../lease/lease-service.ts'
-import { switchOff } from '../lease/switch-off.ts'
+import { powerOff } from '../lease/power-off.ts'
 import { createWorkMeter, MACHINE_WORK, NO_WORK } from '../lease/work-meter.ts'
 import { createTreeReader } from '../machine/small-file.ts'
 import type { AgentSettings } from './agent-settings.ts'
 
-/** The part of the agent that deals with its cluster. */
+/** The agent's cluster-related services. */
 export interface AgentCluster {
   readonly membership: Membership
   readonly replanning: Replanning
   readonly assignments: Assignments
-  /** All applies of this agent pass it, so that none is planned beside another. */
+  /** Every apply of this agent goes through the gate, so replanning never overlaps another apply. */
   readonly gate: ApplyGate
-  /** With the answers of the cluster. */
+  /** Apply dependencies that resolve placeholders from the cluster. */
   readonly applyDeps: ApplyDeps
-  /** In the order in which they start. */
+  /** In start order. */
   readonly services: readonly Service[]
 }
 
@@ -51,15 +49,17 @@ export interface AgentClusterDeps {
   readonly log: Log
   readonly settings: Pick<AgentSettings, 'root' | 'stateDir' | 'address' | 'dnsListen' | 'metricsListen'>
   readonly readFacts: ApplyDeps['readFacts']
-  /** @default over the network of this machine */
+  /** @default a libp2p session over this machine's network */
   readonly openMesh?: (settings: JoinSettings) => Promise<MeshSession>
-  /** Who tells that the cloud takes this machine back. @default the metadata of EC2, on its machines */
+  /** Source of spot eviction notices. @default the EC2 metadata service, on EC2 machines */
   readonly evictions?: EvictionSource
-  /** For the cloud agent. @default DEFAULT_WAITS */
-  readonly waits?: AskingWaits
+  /** Timeouts for requests to the cloud agent. @default DEFAULT_TIMEOUTS */
+  readonly waits?: PollTimeouts
 }
 
-/** A machine in no cluster loads nothing for it, and watches for one file. */
+/**
+ * Wires up the cluster services. A machine outside any cluster only watches for the join file and loads no mesh code.
+ */
 export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentCluster> {
   const { clock, random, log, settings } = deps
   const { root, stateDir } = settings
@@ -81,28 +81,28 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
     readPlaceholders: async () => withSecrets(await membership.placeholders(), assignments.secrets()),
   }
   // An apply may have written the join file.
-  gate.onChange(() => membership.look())
-  const replanning = createReplanning({ clock, log, gate, applyDeps, onAnswers: membership.onAnswers })
+  gate.onChange(() => membership.recheck())
+  const replanning = createReplanning({ clock, log, gate, applyDeps, onValues: membership.onValues })
   const evictions = openEvictions(deps, membership)
-  const isDraining = () => assignments.words()?.draining !== undefined || isEvicted(evictions)
-  const drainChanged = createBell()
-  evictions.onChange(drainChanged.ring)
-  const installed = installedQueues(root, clock, () => assignments.words() !== undefined)
-  const queues = { clock, log, ...installed, isDraining, changed: drainChanged }
-  const jobs = [createSlurmJobs(queues), createCondorJobs(queues), createProgramJobs(queues)]
-  const keep = createKeepService({
+  const isDraining = () => assignments.view()?.draining !== undefined || isEvicted(evictions)
+  const drainChanged = createNotifier()
+  evictions.onChange(drainChanged.notify)
+  const isAssigned = () => assignments.view() !== undefined
+  const drainDeps = { clock, log, root, isAssigned, isDraining, changed: drainChanged, run: createDrainRunner(clock) }
+  const jobs = Object.values(BATCH_SYSTEMS).map((system) => system.createDrain(drainDeps))
+  const backup = createBackupService({
     ...{ clock, random, log, root, membership, isDraining },
-    kept: () => assignments.kept(),
+    backupSpec: () => assignments.backupSpec(),
     onAssignment: (listener) => assignments.onChange(listener),
   })
-  const work = [workOfApplies(gate), ...jobs, keep]
-  const { restore } = keep
+  const work = [workOfApplies(gate), ...jobs, backup]
+  const { restore } = backup
   const assignments = createAssignments({ ...deps, gate, applyDeps, membership, replanning, restore, work, evictions })
-  assignments.onChange(drainChanged.ring)
-  // Contexts that are planned again may need the secrets of the assignment.
+  assignments.onChange(drainChanged.notify)
+  // Start order matters: replanning may need the secrets of the assignment.
   const demand = createDemandService({ clock, log, membership })
   const lease = openLease(deps, gate, membership)
-  const services = [membership, assignments, ...jobs, replanning, keep, evictions].map(({ service }) => service)
+  const services = [membership, assignments, ...jobs, replanning, backup, evictions].map(({ service }) => service)
   return { membership, replanning, assignments, gate, applyDeps, services: [...services, demand, lease] }
 }
 
@@ -131,17 +131,17 @@ function openLease(
       return file.kind === 'join' && file.settings.issuer !== file.settings.coordinator
     },
     hasWorked: async () => (await hasWorked()) || gate.isApplying(),
-    switchOff: () => switchOff(root, clock),
+    powerOff: () => powerOff(root, clock),
   })
 }
 
-/** Loaded for the first context: before it, an agent that waits with its PIN would carry all that changes machines. */
+/** Imports the apply engine on first use, to keep an unpaired agent small. */
 async function applyWhenLoaded(...request: Parameters<ApplyContext>): ReturnType<ApplyContext> {
   const { applyContext } = await import('../apply/apply-context.ts')
   return applyContext(...request)
 }
 
-/** Loaded at the first need: what the network brings with it is more than all the rest. */
+/** Imports the network stack on first use: it is larger than the rest of the agent. */
 async function openOverNetwork(deps: AgentClusterDeps, join: JoinSettings): Promise<MeshSession> {
   const { openNetworkSession } = await import('../cluster/open-network-session.ts')
   return openNetworkSession(deps, join)

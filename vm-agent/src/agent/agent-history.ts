@@ -1,11 +1,9 @@
 import type { ApplyDeps, Recovery } from '../apply/apply-report.ts'
-import { readApplyStatus } from '../apply/apply-status.ts'
+import { readApplyStatus } from '../apply/state/apply-status.ts'
 import type { AgentHistory } from './run-agent.ts'
 
 /**
- * Reads the state of earlier runs. An apply that did not end, for example because the machine was switched off, is taken
- * back first.
- *
+ * Reads the state left by earlier runs. An interrupted apply (after a power cut, for example) is rolled back first.
  * @throws {ApplyError} locked, not-permitted, journal-damaged
  */
 export async function readAgentHistory(deps: ApplyDeps, signal: AbortSignal): Promise<AgentHistory> {
@@ -15,7 +13,7 @@ export async function readAgentHistory(deps: ApplyDeps, signal: AbortSignal): Pr
   return {
     context,
     lastApply: lastApply?.summary,
-    notices: recovery === undefined ? [] : [recoveryWords(recovery)],
+    notices: recovery === undefined ? [] : [formatRecovery(recovery)],
   }
 }
 
@@ -24,8 +22,8 @@ async function recover(deps: ApplyDeps, signal: AbortSignal): Promise<Recovery |
   return recoverApply(deps, signal)
 }
 
-function recoveryWords({ isComplete, problems }: Recovery): string {
+function formatRecovery({ isComplete, problems }: Recovery): string {
   return isComplete
-    ? 'An apply that had been interrupted was taken back: the machine is as before it.'
-    : `An apply that had been interrupted could NOT be taken back whole: ${problems.slice(0, 3).join('; ')}`
+    ? 'An interrupted apply was rolled back: the machine is back in its previous state.'
+    : `An interrupted apply could NOT be fully rolled back: ${problems.slice(0, 3).join('; ')}`
 }

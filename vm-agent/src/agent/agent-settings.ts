@@ -9,15 +9,15 @@ import {
   readConfigText,
 } from '@muster/runtime/config/config.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
-import { defaultStateDirectory } from '../apply/state-directory.ts'
-import { chooseDnsEndpoint, dnsEndpoint, type Endpoint, loopbackEndpoint } from '../cluster/endpoint.ts'
+import { defaultStateDirectory } from '../apply/state/state-directory.ts'
+import { chooseDnsAddress, dnsAddress, type ListenAddress, loopbackAddress } from '../cluster/listen-address.ts'
 import { UPDATE_FIELDS, type UpdateSettings, updateSettingsOf } from '../update/update-settings.ts'
 
-/** How the agent of this machine runs. */
+/** The agent's configuration, merged from its file and its flags. */
 export interface AgentSettings {
-  /** Base URL without a slash at its end. */
+  /** Base URL without a trailing slash. */
   readonly coordinatorUrl: string
-  /** `/`, or a tree that is the machine. */
+  /** `/`, or a directory that is treated as the machine's root. */
   readonly root: string
   readonly stateDir: string
   /** A path, `stdout` or `none`. */
@@ -26,21 +26,21 @@ export interface AgentSettings {
   readonly issue: string | undefined
   readonly logFormat: 'json' | 'human'
   readonly logLevel: 'debug' | 'info' | 'warn' | 'error'
-  /** Address of this machine inside its cluster; undefined: of the interface that leads outside. */
+  /** This machine's address in its cluster. Undefined selects the address of the default route's interface. */
   readonly address: string | undefined
-  /** Where names of services are answered when the machine is in a cluster; undefined: nowhere. */
-  readonly dnsListen: Endpoint | undefined
-  /** Where metrics are given when the machine is in a cluster; undefined: nowhere. */
-  readonly metricsListen: Endpoint | undefined
-  /** Whether the context in the user-data of the machine is applied. */
+  /** Listen address of the service DNS server; undefined disables it. Used only in a cluster. */
+  readonly dnsListen: ListenAddress | undefined
+  /** Listen address of the metrics endpoint; undefined disables it. Used only in a cluster. */
+  readonly metricsListen: ListenAddress | undefined
+  /** Whether to apply the context in the machine's user-data. */
   readonly isUserDataUsed: boolean
   readonly updates: UpdateSettings
 }
 
-/** `auto`: a screen where the console can be redrawn, else serial. */
+/** `auto` selects `screen` if the console can be redrawn, and `serial` otherwise. */
 export type ConsoleMode = 'auto' | 'screen' | 'serial'
 
-/** Options of the command line, which win over the file. */
+/** Command-line flags. They override the configuration file. */
 export interface AgentFlags {
   readonly config?: string
   readonly coordinator?: string
@@ -57,7 +57,7 @@ export interface AgentFlags {
   readonly userData?: string
 }
 
-/** The file that is read when no other is named; it may be missing. */
+/** Default configuration file. It is optional. */
 export const DEFAULT_CONFIG_PATH = '/etc/muster/agent.conf'
 
 const url: FieldDecoder<string> = (value) => {
@@ -65,7 +65,7 @@ const url: FieldDecoder<string> = (value) => {
   const isUsable =
     parsed !== null && /^https?:$/.test(parsed.protocol) && parsed.username === '' && parsed.password === ''
   if (!isUsable || parsed.search !== '' || parsed.hash !== '') {
-    return { problem: 'must be an address like https://muster.example.org' }
+    return { problem: 'must be a URL such as https://muster.example.org' }
   }
   return { value: value.replace(/\/+$/, '') }
 }
@@ -91,17 +91,16 @@ const FIELDS = {
   log_format: { decode: oneOf('json', 'human'), default: 'json' },
   log_level: { decode: oneOf('debug', 'info', 'warn', 'error'), default: 'info' },
   address: { decode: ipAddress, default: '' },
-  dns_listen: { decode: dnsEndpoint, default: 'auto' },
-  metrics_listen: { decode: loopbackEndpoint, default: 'off' },
+  dns_listen: { decode: dnsAddress, default: 'auto' },
+  metrics_listen: { decode: loopbackAddress, default: 'off' },
   user_data: { decode: oneOf('auto', 'on', 'off'), default: 'auto' },
   ...UPDATE_FIELDS,
 } as const satisfies Readonly<Record<string, Field<unknown>>>
 
 /**
- * The settings from the configuration file, with what the command line says in place of it.
- *
- * @throws {ConfigError} unreadable - a named file that cannot be read; invalid - a bad value or unknown key; missing -
- * no coordinator and `needsCoordinator`
+ * Loads the configuration file and overrides it with the flags.
+ * @throws {ConfigError} unreadable - the given file cannot be read; invalid - bad value or unknown key; missing -
+ *   `needsCoordinator` is set and none is configured
  */
 export async function loadAgentSettings(
   flags: AgentFlags,
@@ -115,7 +114,7 @@ export async function loadAgentSettings(
   const root = resolve(merged.root)
   if (options.needsCoordinator && merged.coordinator === '') {
     throw new ConfigError('missing', 'No coordinator is configured', {
-      hint: `Give --coordinator URL, or write "coordinator = https://…" into ${path}.`,
+      hint: `Pass --coordinator URL, or add "coordinator = https://…" to ${path}.`,
     })
   }
   return Object.freeze({
@@ -128,27 +127,27 @@ export async function loadAgentSettings(
     logFormat: merged.log_format,
     logLevel: merged.log_level,
     address: merged.address === '' ? undefined : merged.address,
-    dnsListen: chooseDnsEndpoint(merged.dns_listen, { root, isPrivileged: process.geteuid?.() === 0 }),
+    dnsListen: chooseDnsAddress(merged.dns_listen, { root, isPrivileged: process.geteuid?.() === 0 }),
     metricsListen: merged.metrics_listen === 'off' ? undefined : merged.metrics_listen,
-    // A tree has no cloud of its own; what lies in it may be an image that is being made.
+    // With --root, the tree may be an image under construction, so its user-data is ignored by default.
     isUserDataUsed: merged.user_data === 'auto' ? root === '/' : merged.user_data === 'on',
     updates: updateSettingsOf(merged),
   })
 }
 
 type Settings = ConfigOf<typeof FIELDS>
-/** How a machine is updated stands in its file alone. */
+/** Update settings have no flags; they come only from the file. */
 type FlagKey = Exclude<keyof Settings, keyof typeof UPDATE_FIELDS>
 
-/** Flags have the names and rules of the file's keys; paths may be relative to where the command is typed. */
+/** Flags are validated like the file's keys, except that paths may be relative to the working directory. */
 function decodeFlags(flags: AgentFlags): Partial<Settings> {
   const asPath = (value: string | undefined) => (value === undefined ? undefined : resolve(value))
-  const isWord = flags.console === 'stdout' || flags.console === 'none'
+  const isKeyword = flags.console === 'stdout' || flags.console === 'none'
   const texts: Readonly<Record<FlagKey, string | undefined>> = {
     coordinator: flags.coordinator,
     root: asPath(flags.root),
     state: asPath(flags.state),
-    console: isWord ? flags.console : asPath(flags.console),
+    console: isKeyword ? flags.console : asPath(flags.console),
     console_mode: flags.consoleMode,
     issue: asPath(flags.issue),
     log_format: flags.logFormat,

@@ -4,73 +4,74 @@ import { readHolder } from '@muster/runtime/lifecycle/state-lock.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
-import { APPLY_LOCK } from '../apply/apply-lock.ts'
+import { APPLY_LOCK } from '../apply/state/apply-lock.ts'
 import type { ConsoleBody } from '../console/view.ts'
 import { openUpdates } from '../update/open-updates.ts'
-import type { Reach } from '../update/reach.ts'
+import type { Reachability } from '../update/reachability.ts'
 import type { UpdateService } from '../update/update-service.ts'
 import type { AgentCluster } from './agent-cluster.ts'
 import type { AgentSettings } from './agent-settings.ts'
 
-/** Parts of the running agent that updates need. */
+/** Dependencies of `createAgentUpdates`. */
 export interface AgentUpdatesDeps {
   readonly clock: Clock
   readonly random: Random
   readonly log: Log
   readonly cluster: AgentCluster
-  readonly reach: Reach
+  readonly reachability: Reachability
 }
 
-/** How it runs. */
+/** Options of `createAgentUpdates`. */
 export interface AgentUpdatesOptions {
   readonly settings: AgentSettings
-  /** Folder that the launcher has started this agent from; undefined: it was not the launcher. */
+  /** Version folder that the launcher started this agent from; undefined if it was started another way. */
   readonly runs: string | undefined
-  /** Ends the agent. */
+  /** Stops the agent. */
   readonly signal: AbortSignal
 }
 
-/** The part of the agent that replaces it with a newer version. */
+/** Self-update support for the running agent. */
 export interface AgentUpdates {
-  /** For the console. */
+  /** Messages to show on the console. */
   readonly notices: readonly string[]
-  /** Aborts when the agent shall end, for good or to start again as another version. */
+  /** Aborts when the agent must exit, either to stop or to restart as another version. */
   readonly signal: AbortSignal
-  /** Whether another version is to be started. */
-  isToStartAgain(): boolean
-  /** @param body - what the console is about */
+  /** Whether the agent is exiting to restart as another version. */
+  shouldRestart(): boolean
+  /** @param body - returns the current console state, which shows whether pairing or an apply is in progress */
   service(body: () => ConsoleBody): UpdateService
 }
 
 /** @throws {AgentError} state-unusable */
 export async function createAgentUpdates(deps: AgentUpdatesDeps, options: AgentUpdatesOptions): Promise<AgentUpdates> {
-  const { cluster, reach } = deps
+  const { cluster, reachability } = deps
   const { settings, runs, signal } = options
   const again = new AbortController()
   const updates = await openUpdates({ ...deps, fetch: createFetch() }, { ...settings, runs })
   return {
     notices: updates.notices,
     signal: AbortSignal.any([signal, again.signal]),
-    isToStartAgain: () => again.signal.aborted,
+    shouldRestart: () => again.signal.aborted,
     service: (body) =>
       updates.service({
-        occupation: async () => {
+        busyReason: async () => {
           if (cluster.gate.isApplying()) return 'a context is being applied'
-          if ((await readHolder(join(settings.stateDir, APPLY_LOCK))) !== undefined) return 'somebody applies a context'
+          if ((await readHolder(join(settings.stateDir, APPLY_LOCK))) !== undefined)
+            return 'another process is applying a context'
           return pairingWork(body())
         },
         reached: () => ({
-          coordinator: reach.hasAnswered(),
+          coordinator: reachability.hasResponded(),
           mesh: cluster.membership.view()?.phase === 'member',
         }),
-        restart: () => again.abort(new DOMException('another version is to be started', 'AbortError')),
+        restart: () => again.abort(new DOMException('restarting with another version', 'AbortError')),
       }),
   }
 }
 
-/** Work on this machine by PIN or by its owner, in words. */
+/** Describes pairing or owner activity that a restart would interrupt; undefined if there is none. */
 function pairingWork(body: ConsoleBody): string | undefined {
-  if (body.kind === 'pin' && body.claimant !== undefined) return 'somebody is using the PIN'
+  if (body.kind === 'pin' && body.claimant !== undefined) return 'someone is using the PIN'
   if (body.kind === 'completing') return 'the machine is being paired'
-  return body.kind === 'paired' && body.activity.step !== 'idle' ? 'its owner configures the machine' : undefined
+  return body.kind === 'paired' && body.activity.step !== 'idle' ? 'the owner is configuring the machine' : undefined
 }

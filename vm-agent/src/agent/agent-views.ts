@@ -1,5 +1,5 @@
-import type { MachineFacts } from '@muster/protocol/wire/pairings.ts'
-import { createBell } from '@muster/runtime/async/bell.ts'
+import type { MachineFacts } from '@muster/protocol/wire/machines/pairings.ts'
+import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { ViewSource } from '../console/console-service.ts'
 import type { MachineView } from '../console/view.ts'
@@ -7,14 +7,17 @@ import type { MachineViewSource } from '../pairing/machine-pairing.ts'
 import type { UserData } from '../user-data/user-data-service.ts'
 import type { AgentCluster } from './agent-cluster.ts'
 
-/** Facts about a machine without a coordinator. */
+/** Console state of a machine without a coordinator. */
 export interface MemberParts {
   readonly facts: MachineFacts
   readonly notices: readonly string[]
   readonly isMember: boolean
 }
 
-/** The console of a machine without a coordinator: it cannot be paired, and is a member of its cluster or alone. */
+/**
+ * Builds the console view of a machine without a coordinator. It cannot be paired: it is a cluster member or
+ * standalone.
+ */
 export function memberView(deps: { readonly clock: Clock }, { facts, notices, isMember }: MemberParts): MachineView {
   return {
     body: { kind: isMember ? 'member' : 'alone' },
@@ -26,29 +29,33 @@ export function memberView(deps: { readonly clock: Clock }, { facts, notices, is
   }
 }
 
-/** Further sources of the console. */
+/** Additional sources of console state. */
 export interface ViewParts {
   readonly cluster: AgentCluster
   readonly userData: UserData | undefined
 }
 
-/** Adds the state of cluster and user-data to what `base` shows on the console. */
+/** Adds the cluster and user-data state to the console view of `base`. */
 export function consoleSource(base: MachineViewSource, { cluster, userData }: ViewParts): ViewSource {
   return {
     view: () => ({
       ...base.view(),
       cluster: cluster.membership.view(),
       waitingFor: cluster.replanning.standing()?.waitingFor ?? [],
-      assignment: cluster.assignments.words(),
+      assignment: cluster.assignments.view(),
       userData: userData?.view(),
     }),
     async changed(signal) {
-      const bell = createBell()
+      const notifier = createNotifier()
       const turn = new AbortController()
       const either = AbortSignal.any([signal, turn.signal])
-      const ring = () => bell.ring()
-      const stops = [cluster.membership.onChange(ring), cluster.assignments.onChange(ring), userData?.onChange(ring)]
-      const waits = [base.changed(either), bell.rung(either)]
+      const notify = () => notifier.notify()
+      const stops = [
+        cluster.membership.onChange(notify),
+        cluster.assignments.onChange(notify),
+        userData?.onChange(notify),
+      ]
+      const waits = [base.changed(either), notifier.next(either)]
       try {
         await Promise.race(waits)
       } finally {

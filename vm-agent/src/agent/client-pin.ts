@@ -1,6 +1,6 @@
-import type { Keyring, PartyKeys } from '@muster/protocol/wire/keyring.ts'
-import { PIN_LIFE_MS } from '@muster/protocol/wire/pairings.ts'
-import { createBell } from '@muster/runtime/async/bell.ts'
+import type { Keyring, PartyKeys } from '@muster/protocol/wire/accounts/keyring.ts'
+import { PIN_TTL_MS } from '@muster/protocol/wire/machines/pairings.ts'
+import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
 import type { ConsoleBody } from '../console/view.ts'
@@ -8,60 +8,67 @@ import { AgentError } from '../machine/agent-error.ts'
 import { createMachinePairing, type MachinePairing, type PairingDeps } from '../pairing/machine-pairing.ts'
 import type { PairedMachine } from '../pairing/pairing-state.ts'
 
-/** What a PIN for another client stands on. */
+/** Dependencies of `createClientPin`. */
 export interface ClientPinDeps extends Omit<PairingDeps, 'machineToken' | 'remember' | 'forget'> {
-  /** Undefined: the machine has no owner, and shows a PIN of its own. */
+  /** Returns undefined while the machine has no owner and shows its regular PIN. */
   readonly machine: () => PairedMachine | undefined
   /** Whether a context was ever applied to this machine. */
   readonly hadContext: () => Promise<boolean>
-  /** Makes the clients known. @throws {AgentError} other-account, state-unusable, state-damaged */
+  /** Stores the owner's trusted clients. @throws {AgentError} other-account, state-unusable, state-damaged */
   readonly introduce: (keyring: Keyring) => Promise<PartyKeys>
   readonly onChange: () => void
 }
 
-/** A PIN by which the owner makes another browser or command line known to a machine that stays hers. */
+/** A PIN that lets the owner of a paired machine add another trusted client (a browser or CLI). */
 export interface ClientPin {
   readonly service: Service
-  /** Shows one, as root has asked; a new one in place of one that is there. */
+  /** Shows a PIN at the request of root, replacing any that is already shown. */
   show(): void
   /**
-   * Shows one that a page has asked for. Three wrong tries end it for good, and it is worth nothing as soon as a context was
-   * applied.
+   * Shows a PIN requested from the web UI. It is not renewed after three wrong attempts, and becomes invalid once a
+   * context is applied.
    */
   showRequested(): void
-  /** Whether one is shown, or about to be. */
+  /** Whether a PIN is shown or about to be. */
   isActive(): boolean
-  /** The owner changes. */
+  /** Withdraws the PIN, for example when the owner changes. */
   hide(): void
-  /** What the console shows meanwhile; undefined: there is none. */
+  /** The console body for the PIN; undefined if none is shown. */
   body(): Extract<ConsoleBody, { readonly kind: 'pin' }> | undefined
 }
 
-type Asker = 'root' | 'page'
+type Requester = 'root' | 'page'
 
 interface ShownPin {
   readonly pairing: MachinePairing
-  readonly asker: Asker
+  readonly requester: Requester
   /** Login name. */
   readonly owner: string
   hide(): void
 }
 
-/** It is a pairing like the first, but for what comes of it: nobody becomes the owner, and the machine keeps all it has. */
+/**
+ * Runs the same handshake as the first pairing, but keeps the owner and the configuration and only updates the trusted
+ * clients.
+ */
 export function createClientPin(deps: ClientPinDeps): ClientPin {
-  const bell = createBell()
-  /** Who has asked for the next one. */
-  let wanted: Asker | undefined
+  const notifier = createNotifier()
+  /** Who requested the next PIN. */
+  let requestedBy: Requester | undefined
   let shown: ShownPin | undefined
 
-  async function showTo({ machineToken, owner }: PairedMachine, asker: Asker, signal: AbortSignal): Promise<void> {
+  async function showTo(
+    { machineToken, owner }: PairedMachine,
+    requester: Requester,
+    signal: AbortSignal,
+  ): Promise<void> {
     const facts = await deps.readMachineFacts(signal)
-    // Another PIN was asked for meanwhile: that one is shown.
-    if (wanted !== undefined) return
-    const limit = timeoutSignal(deps.clock, PIN_LIFE_MS, signal)
+    // A newer request arrived in the meantime and takes precedence.
+    if (requestedBy !== undefined) return
+    const limit = timeoutSignal(deps.clock, PIN_TTL_MS, signal)
     const done = new AbortController()
     const either = AbortSignal.any([limit.signal, done.signal])
-    const hide = () => done.abort(new DOMException('the PIN is not needed any more', 'AbortError'))
+    const hide = () => done.abort(new DOMException('the PIN is no longer needed', 'AbortError'))
     const own: PairingDeps = {
       ...deps,
       api: deps.api.withToken(machineToken),
@@ -69,12 +76,12 @@ export function createClientPin(deps: ClientPinDeps): ClientPin {
       forget: async () => undefined,
       async remember(_, keyring) {
         try {
-          if (asker === 'page' && (await deps.hadContext())) throw hadContext()
+          if (requester === 'page' && (await deps.hadContext())) throw hadContext()
           const keys = await deps.introduce(keyring)
-          deps.log.info({ clients: keyring.clients.length }, 'the owner has made another client known by a PIN')
+          deps.log.info({ clients: keyring.clients.length }, 'the owner added a trusted client with a PIN')
           return keys
         } finally {
-          // What was said goes out before the end.
+          // Pending messages are still sent before the pairing stops.
           hide()
         }
       },
@@ -83,7 +90,7 @@ export function createClientPin(deps: ClientPinDeps): ClientPin {
       ...{ machine: undefined, context: undefined, lastApply: undefined },
       ...{ facts, notices: [] },
     })
-    shown = { pairing, asker, owner: owner.login, hide }
+    shown = { pairing, requester, owner: owner.login, hide }
     const watched = watch(shown, either)
     try {
       await pairing.service.run({ signal: either, ready: () => undefined })
@@ -96,11 +103,11 @@ export function createClientPin(deps: ClientPinDeps): ClientPin {
     }
   }
 
-  async function watch({ pairing: { source }, asker, hide }: ShownPin, signal: AbortSignal): Promise<void> {
+  async function watch({ pairing: { source }, requester, hide }: ShownPin, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       deps.onChange()
-      // Its PIN was guessed at: whoever needs another one asks again, as often as the machine allows.
-      if (asker === 'page' && source.view().body.kind === 'pausing') hide()
+      // Someone guessed at the PIN. A new one needs a new request, which is rate-limited.
+      if (requester === 'page' && source.view().body.kind === 'pausing') hide()
       await source.changed(signal).catch(() => undefined)
     }
   }
@@ -111,26 +118,26 @@ export function createClientPin(deps: ClientPinDeps): ClientPin {
       async run({ signal, ready }) {
         ready()
         while (!signal.aborted) {
-          const asker = wanted
+          const requester = requestedBy
           const machine = deps.machine()
-          wanted = undefined
-          if (asker === undefined || machine === undefined) await bell.rung(signal).catch(() => undefined)
-          else await showTo(machine, asker, signal)
+          requestedBy = undefined
+          if (requester === undefined || machine === undefined) await notifier.next(signal).catch(() => undefined)
+          else await showTo(machine, requester, signal)
         }
       },
     },
     show() {
-      if (shown?.asker === 'root') return shown.pairing.renew()
-      wanted = 'root'
+      if (shown?.requester === 'root') return shown.pairing.renew()
+      requestedBy = 'root'
       shown?.hide()
-      bell.ring()
+      notifier.notify()
     },
     showRequested() {
-      if (shown !== undefined || wanted !== undefined) return
-      wanted = 'page'
-      bell.ring()
+      if (shown !== undefined || requestedBy !== undefined) return
+      requestedBy = 'page'
+      notifier.notify()
     },
-    isActive: () => shown !== undefined || wanted !== undefined,
+    isActive: () => shown !== undefined || requestedBy !== undefined,
     hide: () => shown?.hide(),
     body() {
       const body = shown?.pairing.source.view().body
@@ -140,7 +147,7 @@ export function createClientPin(deps: ClientPinDeps): ClientPin {
 }
 
 function hadContext(): AgentError {
-  return new AgentError('had-context', 'A context was applied after a page had asked for this PIN', {
-    hint: 'Run muster-agent pair --add as root, and type the PIN that it shows.',
+  return new AgentError('had-context', 'A context was applied after this PIN was requested from the web UI', {
+    hint: 'Run muster-agent pair --add as root, and enter the PIN that it shows.',
   })
 }

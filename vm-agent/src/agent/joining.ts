@@ -1,5 +1,5 @@
 import { hasJoinFile } from '../cluster/join-file.ts'
-import { lookForContext } from '../user-data/look-for-context.ts'
+import { searchUserData } from '../user-data/search-user-data.ts'
 import type { AgentDeps } from './run-agent.ts'
 
 /** Whether this machine belongs to a cluster, or is about to join one. */
@@ -10,14 +10,13 @@ export interface Joining {
 }
 
 /**
- * Knows from the start what the user-data says: that is applied while the agent runs, and nobody shall take the machine over
- * before.
+ * Checks the user-data at startup. It is applied later, and no PIN may be shown in the meantime if it joins a cluster.
  */
 export async function openJoining({ cluster, userData }: Pick<AgentDeps, 'cluster' | 'userData'>, root: string) {
   const isNamed = userData !== undefined && (await isMadeMember(root))
   let hasFile = await hasJoinFile(root)
   const joining: Joining = {
-    // A context that has failed may need its owner, who needs a PIN.
+    // If the user-data context failed, the owner may need a PIN to fix the machine.
     isMember: () => hasFile || (isNamed && userData?.view()?.phase !== 'failed'),
     follow(listener) {
       cluster.membership.onChange(() => {
@@ -31,6 +30,6 @@ export async function openJoining({ cluster, userData }: Pick<AgentDeps, 'cluste
 }
 
 async function isMadeMember(root: string): Promise<boolean> {
-  const found = await lookForContext(root)
+  const found = await searchUserData(root)
   return found.kind === 'context' && found.namesCluster
 }

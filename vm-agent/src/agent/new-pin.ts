@@ -3,18 +3,17 @@ import { dropPairingRecord, loadPairingRecord } from '../machine/pairing-record.
 import type { MachinePairing } from '../pairing/machine-pairing.ts'
 import type { ClientPin } from './client-pin.ts'
 
-/** A PIN that root asks for. */
+/** A request by root for a new PIN. */
 export interface NewPin {
-  /** `owner` whoever types it owns the machine · `client` its owner makes another client known */
+  /** `owner`: whoever enters the PIN becomes the owner. `client`: the current owner adds a trusted client. */
   readonly purpose: 'owner' | 'client'
-  /** The present pairing may be ended. */
+  /** Whether root confirmed that the current pairing may be removed. */
   readonly isConfirmed: boolean
 }
 
 /**
- * Shows a PIN that root asks for; a pairing that it ends is removed from the disk first.
- *
- * @returns login name of the owner, or of the owner until now; undefined when there is none
+ * Shows a new PIN at the request of root. For a new owner, the current pairing is deleted from disk first.
+ * @returns the login of the current or previous owner; undefined if there is none
  * @throws {AgentError} already-paired, not-paired, state-unusable; pin-pausing - after wrong guesses
  */
 export async function showNewPin(
@@ -35,16 +34,15 @@ export async function showNewPin(
 }
 
 /**
- * Removes the pairing of a machine from its disk.
- *
- * @returns login name of the owner until now; undefined when there was none
- * @throws {AgentError} already-paired - and not confirmed; state-unusable
+ * Deletes the machine's pairing from disk.
+ * @returns the login of the previous owner; undefined if there was none
+ * @throws {AgentError} already-paired - paired and not confirmed; state-unusable
  */
 export async function endPairing(stateDir: string, isConfirmed: boolean): Promise<string | undefined> {
   const owner = await ownerOf(stateDir)
   if (owner !== undefined && !isConfirmed) {
     throw new AgentError('already-paired', `This machine belongs to ${owner}`, {
-      hint: 'To end the pairing and show a new PIN, run muster-agent pair --yes. What was configured stays as it is.',
+      hint: 'To unpair it and show a new PIN, run muster-agent pair --yes. Its configuration is not affected.',
     })
   }
   await dropPairingRecord(stateDir)
@@ -53,24 +51,25 @@ export async function endPairing(stateDir: string, isConfirmed: boolean): Promis
 
 function pausing(resumeInMs: number): AgentError {
   const seconds = Math.ceil(resumeInMs / 1000)
-  return new AgentError('pin-pausing', `After wrong guesses this machine shows no PIN for another ${seconds} s`, {
-    hint: 'A new PIN comes by itself then.',
+  return new AgentError('pin-pausing', `Too many wrong attempts: this machine shows no PIN for another ${seconds} s`, {
+    hint: 'A new PIN then appears automatically.',
   })
 }
 
-/** The error of a command that is for machines with an owner. */
+/** The error for a command that requires a paired machine. */
 export function notPaired(): AgentError {
   return new AgentError('not-paired', 'This machine has no owner yet', {
-    hint: 'Its console shows a PIN already: whoever types it becomes the owner.',
+    hint: 'Its console already shows a PIN. Whoever enters it becomes the owner.',
   })
 }
 
-/** A damaged record is a pairing too: it is not given up without a word. */
+/** A damaged record still counts as a pairing, so removing it also needs confirmation. */
 async function ownerOf(stateDir: string): Promise<string | undefined> {
   try {
     return (await loadPairingRecord(stateDir))?.owner.login
   } catch (error) {
-    if (error instanceof AgentError && error.code === 'state-damaged') return 'somebody (its record is damaged)'
+    if (error instanceof AgentError && error.code === 'state-damaged')
+      return 'an unknown owner (the pairing record is damaged)'
     throw error
   }
 }

@@ -1,5 +1,5 @@
 import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
-import { contextWords } from '../console/words.ts'
+import { formatContext } from '../console/format.ts'
 import type { AgentKey } from '../machine/agent-key.ts'
 import { loadPairingRecord, type PairingRecord, savePairingRecord } from '../machine/pairing-record.ts'
 import type { Report } from '../orders/exchange-service.ts'
@@ -10,28 +10,31 @@ import type { PairedMachine } from '../pairing/pairing-state.ts'
 import type { ClientPin } from './client-pin.ts'
 import type { AgentDeps } from './run-agent.ts'
 
-/** Of which machine the orders are. */
-export interface OrdersPlace {
+/** The machine whose orders `createOwnerOrders` handles. */
+export interface OwnerOrdersOptions {
   readonly stateDir: string
   readonly key: AgentKey
-  /** Undefined: it has no owner yet. */
+  /** Undefined if it has no owner yet. */
   readonly machine: PairedMachine | undefined
-  /** Told what an order has changed; asked after the start only. */
+  /** Returns the pairing to notify of changes. Not called before the agent has started. */
   readonly pairing: () => MachinePairing
-  /** Hides a PIN for another client of the former owner. */
+  /** Withdraws a client PIN shown for the previous owner. */
   readonly hidePin: () => void
 }
 
-/** The orders of the owner of this machine. @throws {AgentError} state-damaged, state-unusable */
-export async function createOwnerOrders(deps: AgentDeps, place: OrdersPlace): Promise<MachineOrders> {
-  const { stateDir, key, machine, pairing, hidePin } = place
+/**
+ * Creates the service that handles orders from this machine's owner.
+ * @throws {AgentError} state-damaged, state-unusable
+ */
+export async function createOwnerOrders(deps: AgentDeps, options: OwnerOrdersOptions): Promise<MachineOrders> {
+  const { stateDir, key, machine, pairing, hidePin } = options
   return createMachineOrders(
     {
       log: deps.log,
       work: deps.work,
       stateDir,
-      drawTicket: () => encodeBase64url(deps.random.bytes(16)),
-      // Loaded at the first need: what seals is slow to load, and a PIN needs none of it.
+      generateTicket: () => encodeBase64url(deps.random.bytes(16)),
+      // Imported on first use: the encryption library is slow to load, and showing a PIN does not need it.
       async openEnvelopes() {
         const { openEnvelopes } = await import('../orders/envelopes.ts')
         return openEnvelopes(stateDir, key, deps.random)
@@ -50,9 +53,8 @@ export async function createOwnerOrders(deps: AgentDeps, place: OrdersPlace): Pr
 }
 
 /**
- * Writes the new owner of a machine into its record, if the record of the orders names one: also at the start, since the agent may
- * have been killed between the two.
- *
+ * Updates the pairing record if the orders record names a new owner. Also runs at startup, because the agent may have
+ * been killed between the two writes.
  * @throws {AgentError} state-damaged, state-unusable
  */
 export async function withNewOwner(
@@ -61,12 +63,12 @@ export async function withNewOwner(
 ): Promise<PairingRecord | undefined> {
   const owner = record === undefined ? undefined : await newOwnerOf(stateDir, record)
   if (record === undefined || owner === undefined) return record
-  const mended = { ...record, owner }
-  await savePairingRecord(stateDir, mended)
-  return mended
+  const updated = { ...record, owner }
+  await savePairingRecord(stateDir, updated)
+  return updated
 }
 
-/** Adds the work on orders to the report for the coordinator. */
+/** Adds the order in progress to the status report for the coordinator. */
 export function reportWith(orders: MachineOrders, { token, status: about }: Report): Report {
   const status = { ...about, canChangeOwner: true }
   const isFollowing = orders.isFollowing(status.context)
@@ -76,7 +78,7 @@ export function reportWith(orders: MachineOrders, { token, status: about }: Repo
   return { token, status: { ...status, isFollowing, state: 'applying', ...progress } }
 }
 
-/** Adds the work on orders, and a PIN for another client, to what the console shows. */
+/** Adds the order in progress, or a client PIN, to the console view. */
 export function sourceWith(
   { orders, clientPin }: { readonly orders: MachineOrders; readonly clientPin: ClientPin },
   source: MachineViewSource,
@@ -93,11 +95,11 @@ export function sourceWith(
       const work = orders.work()
       if (work === undefined) return { ...view, body: { ...body, isFollowing } }
       const { type, context, progress = { done: 0, total: 0 } } = work
-      const words = context === undefined ? 'a context' : contextWords(context)
+      const text = context === undefined ? 'a context' : formatContext(context)
       const activity =
         type === 'undo'
-          ? ({ step: 'undoing', context: words } as const)
-          : ({ step: 'applying', context: words, ...progress } as const)
+          ? ({ step: 'undoing', context: text } as const)
+          : ({ step: 'applying', context: text, ...progress } as const)
       return { ...view, body: { ...body, isFollowing, activity } }
     },
   }

@@ -1,4 +1,5 @@
-import type { MachineStatus, PinRequestOutcome } from '@muster/protocol/wire/machines.ts'
+import { HOUR_MS } from '@muster/protocol/time/units.ts'
+import type { MachineStatus, PinRequestOutcome } from '@muster/protocol/wire/machines/machines.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Report } from '../orders/exchange-service.ts'
@@ -8,34 +9,35 @@ import type { ClientPin } from './client-pin.ts'
 export interface PinRequestsDeps {
   readonly clock: Clock
   readonly log: Log
-  /** Whether a context was ever applied to this machine, by its own memory. */
+  /** Whether the machine's own records show that a context was ever applied. */
   readonly hadContext: () => Promise<boolean>
   readonly clientPin: Pick<ClientPin, 'isActive' | 'showRequested'>
   readonly onChange: () => void
 }
 
 /**
- * PINs that pages ask for. Anybody may have asked: such a request is signed by no client that the machine knows, and comes
- * by way of the coordinator. So a PIN is shown only on a machine that has nothing to lose yet.
+ * Handles PIN requests from the web UI. They arrive through the coordinator and are not signed by a trusted client, so
+ * they are granted only on a machine that has never had a context.
  */
 export interface PinRequests {
-  /** Answers a request; once, however often it comes. */
+  /** Handles a request. Repeats of the same request are ignored. */
   take(requestId: string): Promise<void>
-  /** The report with what pages have to know of these requests. */
+  /** Adds the state of PIN requests to a status report. */
   addTo(report: Report): Report
 }
 
-/** With three guesses for each PIN: 216 guesses of 160,000 in a day. */
+/**
+ * Rate limit for requested PINs. At three attempts per PIN, it allows 216 guesses a day out of 160,000 possibilities.
+ */
 const MAX_PINS_PER_HOUR = 3
-const HOUR_MS = 60 * 60_000
 
-/** Requests for PINs while the agent runs. */
+/** Creates the handler for PIN requests. */
 export function createPinRequests(deps: PinRequestsDeps): PinRequests {
   const { clock, clientPin } = deps
   let last: NonNullable<MachineStatus['pinRequests']>['last']
   let shownAt: readonly number[] = []
 
-  async function answer(): Promise<PinRequestOutcome> {
+  async function decide(): Promise<PinRequestOutcome> {
     if (await deps.hadContext()) return 'had-context'
     if (clientPin.isActive()) return 'shown'
     const now = clock.monotonic()
@@ -49,8 +51,8 @@ export function createPinRequests(deps: PinRequestsDeps): PinRequests {
   return {
     async take(requestId) {
       if (last?.id === requestId) return
-      const outcome = await answer()
-      deps.log.info({ requestId, outcome }, 'a page has asked for a PIN')
+      const outcome = await decide()
+      deps.log.info({ requestId, outcome }, 'PIN requested from the web UI')
       last = { id: requestId, outcome }
       deps.onChange()
     },

@@ -1,18 +1,17 @@
 import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
 import { transactionDepsOf } from '../apply/apply-context.ts'
 import { ApplyError } from '../apply/apply-error.ts'
-import { rememberRecovery } from '../apply/apply-history.ts'
-import { takeApplyLock } from '../apply/apply-lock.ts'
 import type { ApplyDeps, Recovery } from '../apply/apply-report.ts'
-import { recoverJournal } from '../apply/open-journal.ts'
+import { recoverJournal } from '../apply/journal/recover-journal.ts'
+import { recordRecovery } from '../apply/state/apply-history.ts'
+import { takeApplyLock } from '../apply/state/apply-lock.ts'
 
-/** Wait for an apply that a person runs by hand while the agent starts. */
+/** How long to wait for a manual apply that is running while the agent starts. */
 const LOCK_WAIT_SECONDS = 30
 
 /**
- * Takes back an apply that did not end, and notes it.
- *
- * @returns undefined when somebody else has done so
+ * Rolls back an interrupted apply and records that in the history.
+ * @returns undefined if another process already did
  * @throws {ApplyError} locked, not-permitted, journal-damaged
  */
 export async function recoverApply(deps: ApplyDeps, signal: AbortSignal): Promise<Recovery | undefined> {
@@ -28,7 +27,7 @@ export async function recoverApply(deps: ApplyDeps, signal: AbortSignal): Promis
     const recovery = await recoverJournal(transactionDepsOf(deps, { path, clock: deps.clock }))
     if (recovery !== undefined) {
       const { isComplete, problems, contextDigest } = recovery
-      deps.log.warn({ isComplete, problems, contextDigest }, 'took back an apply that had not ended')
+      deps.log.warn({ isComplete, problems, contextDigest }, 'rolled back an interrupted apply')
       await remember(deps, recovery)
     }
     return recovery
@@ -37,12 +36,12 @@ export async function recoverApply(deps: ApplyDeps, signal: AbortSignal): Promis
   }
 }
 
-/** A full disk must not keep the agent from its work. */
+/** Only logs a failure: a full disk must not stop the agent. */
 async function remember(deps: ApplyDeps, recovery: Recovery): Promise<void> {
   try {
-    await rememberRecovery(deps.stateDirectory, recovery, deps.clock.now())
+    await recordRecovery(deps.stateDirectory, recovery, deps.clock.now())
   } catch (error) {
     if (!(error instanceof ApplyError)) throw error
-    deps.log.warn({ code: error.code }, 'cannot save the record of this undo')
+    deps.log.warn({ code: error.code }, 'cannot record the rollback in the history')
   }
 }

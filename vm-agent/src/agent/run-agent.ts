@@ -1,7 +1,11 @@
 import type { Fetch } from '@muster/protocol/api/requester.ts'
-import type { ApplySummary, ContextReference } from '@muster/protocol/wire/machines.ts'
-import { createBell } from '@muster/runtime/async/bell.ts'
-import { createNotifier, createNotifyService, type NotifyEnvironment } from '@muster/runtime/lifecycle/sd-notify.ts'
+import type { ApplySummary, ContextReference } from '@muster/protocol/wire/machines/machines.ts'
+import { createNotifier } from '@muster/runtime/async/notifier.ts'
+import {
+  createNotifyService,
+  createSystemdNotifier,
+  type NotifyEnvironment,
+} from '@muster/runtime/lifecycle/sd-notify.ts'
 import { runServices, type Service } from '@muster/runtime/lifecycle/service.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
@@ -20,7 +24,7 @@ import type { AgentCluster } from './agent-cluster.ts'
 import type { AgentSettings } from './agent-settings.ts'
 import type { AgentUpdates } from './agent-updates.ts'
 import { consoleSource, memberView } from './agent-views.ts'
-import { createPairingFront, type PairingFront } from './pairing-front.ts'
+import { createPairingServices, type PairingServices } from './pairing-services.ts'
 import { statusLine } from './status-line.ts'
 
 /** Dependencies of `runAgent`. */
@@ -32,41 +36,41 @@ export interface AgentDeps {
   /** Carries out the orders of the owner. */
   readonly work: MachineWork
   readonly cluster: AgentCluster
-  /** Without, the agent stays the version that it is. */
+  /** If omitted, the agent does not update itself. */
   readonly updates?: Pick<AgentUpdates, 'service'>
-  /** Undefined: not used. */
+  /** Undefined if user-data is disabled. */
   readonly userData: UserData | undefined
   readonly surfaces: readonly ConsoleSurface[]
   readonly notify: NotifyEnvironment
 }
 
-/** State of earlier runs. */
+/** State left by earlier runs. */
 export interface AgentHistory {
   readonly context: ContextReference | undefined
   readonly lastApply: ApplySummary | undefined
-  /** For the console, for example that an interrupted apply was taken back. */
+  /** Messages for the console, for example that an interrupted apply was rolled back. */
   readonly notices: readonly string[]
 }
 
-/** How the agent runs. */
+/** Options of `runAgent`. */
 export interface AgentOptions {
-  /** Without a coordinator the machine is nothing but a member of its cluster. */
+  /** Without a coordinator URL, the machine cannot be paired and acts only as a cluster member. */
   readonly settings: AgentSettings
   readonly history: AgentHistory
-  /** Given a function that redraws the console, for keys and sizes. */
+  /** Receives a function that redraws the console, to call on key presses and resizes. */
   readonly onRedraw?: (redraw: () => void) => void
   readonly signal: AbortSignal
 }
 
-/** How long an apply may take to end its change and take back what it did. */
-const STOP_LIMIT_MS = 90_000
+/** Shutdown timeout. It allows an apply to finish its current step and roll back. */
+const STOP_TIMEOUT_MS = 90_000
 
-/** The machine as its console shows it, and the services behind that. */
-interface Front {
+/** The console view of the machine, and the services that produce it. */
+interface Frontend {
   readonly source: MachineViewSource
   readonly services: readonly Service[]
-  readonly showPin: PairingFront['showPin']
-  /** Takes note of an apply. */
+  readonly showPin: PairingServices['showPin']
+  /** Records the result of an apply. */
   readonly refresh: (report: Pick<ApplyReport, 'summary' | 'context'>) => void
   redraw(): void
 }
@@ -78,62 +82,62 @@ interface Front {
  */
 export async function runAgent(deps: AgentDeps, options: AgentOptions): Promise<void> {
   const { cluster, userData } = deps
-  const front =
-    options.settings.coordinatorUrl === '' ? await memberFront(deps, options) : await pairFront(deps, options)
-  options.onRedraw?.(() => front.redraw())
-  const source = consoleSource(front.source, { cluster, userData })
+  const frontend =
+    options.settings.coordinatorUrl === '' ? await memberFrontend(deps, options) : await pairedFrontend(deps, options)
+  options.onRedraw?.(() => frontend.redraw())
+  const source = consoleSource(frontend.source, { cluster, userData })
   const updates = deps.updates?.service(() => source.view().body)
   const control = createAgentControl({
     ...deps,
     updates,
-    showPin: front.showPin,
-    onApplied: front.refresh,
+    showPin: frontend.showPin,
+    onApplied: frontend.refresh,
     stateDirectory: options.settings.stateDir,
   })
   const services = [
     createConsoleService({ ...deps, source }),
     ...cluster.services,
     ...(userData === undefined ? [] : [userData.service]),
-    ...front.services,
+    ...frontend.services,
     control,
     ...(updates === undefined ? [] : [updates]),
     createNotifyService({
       clock: deps.clock,
-      notifier: createNotifier({ log: deps.log, environment: deps.notify }),
+      notifier: createSystemdNotifier({ log: deps.log, environment: deps.notify }),
       environment: deps.notify,
       status: () => statusLine(source.view()),
       changed: source.changed,
     }),
   ]
   const { signal } = options
-  await runServices(services, { signal, stopTimeoutMs: STOP_LIMIT_MS, clock: deps.clock, log: deps.log })
+  await runServices(services, { signal, stopTimeoutMs: STOP_TIMEOUT_MS, clock: deps.clock, log: deps.log })
 }
 
-async function pairFront(deps: AgentDeps, options: AgentOptions): Promise<Front> {
-  const { pairing, source, services, showPin } = await createPairingFront(deps, options)
-  const refresh: Front['refresh'] = ({ summary, context }) => pairing.refreshed(summary, context)
+async function pairedFrontend(deps: AgentDeps, options: AgentOptions): Promise<Frontend> {
+  const { pairing, source, services, showPin } = await createPairingServices(deps, options)
+  const refresh: Frontend['refresh'] = ({ summary, context }) => pairing.refreshed(summary, context)
   deps.cluster.replanning.onApplied(refresh)
   deps.cluster.assignments.onApplied(refresh)
   deps.userData?.onApplied(refresh)
   return { source, services, showPin, refresh, redraw: () => pairing.redraw() }
 }
 
-async function memberFront(deps: AgentDeps, { settings, history, signal }: AgentOptions): Promise<Front> {
+async function memberFrontend(deps: AgentDeps, { settings, history, signal }: AgentOptions): Promise<Frontend> {
   const { notices } = history
   const isToJoin = await hasJoinFile(settings.root)
   const facts = await readMachineFacts(deps, { root: settings.root, signal })
-  const bell = createBell()
+  const notifier = createNotifier()
   const isMember = () => isToJoin || deps.cluster.membership.view() !== undefined
   const view = () => memberView(deps, { facts, notices, isMember: isMember() })
   return {
-    source: { view, changed: (abort) => bell.rung(abort) },
+    source: { view, changed: (abort) => notifier.next(abort) },
     services: [],
     async showPin() {
-      throw new AgentError('no-coordinator', 'this machine has no coordinator at which it could be paired', {
+      throw new AgentError('no-coordinator', 'this machine cannot be paired because it has no coordinator', {
         hint: 'Set coordinator in /etc/muster/agent.conf, and restart the agent.',
       })
     },
-    refresh: () => bell.ring(),
-    redraw: () => bell.ring(),
+    refresh: () => notifier.notify(),
+    redraw: () => notifier.notify(),
   }
 }

@@ -1,36 +1,36 @@
+import { formatActivity, formatContext, formatUserData } from '../console/format.ts'
 import type { ConsoleBody, ConsoleView } from '../console/view.ts'
-import { activityWords, contextWords, userDataWords } from '../console/words.ts'
 
-/** The state of the machine in one line, for `systemctl status` and logs; never has the PIN. */
+/** Formats the machine's state as one line for `systemctl status` and logs. Never includes the PIN. */
 export function statusLine({ body, userData }: Pick<ConsoleView, 'body' | 'userData'>): string {
-  const said = bodyLine(body)
+  const summary = bodyLine(body)
   return userData === undefined || userData.phase === 'applied'
-    ? said
-    : `${said}; user-data: ${userDataWords(userData)}`
+    ? summary
+    : `${summary}; user-data: ${formatUserData(userData)}`
 }
 
 function bodyLine(body: ConsoleBody): string {
   switch (body.kind) {
     case 'starting':
-      return 'not paired, asking for a PIN'
+      return 'not paired, requesting a PIN'
     case 'offline':
-      return `not paired: ${body.trouble.detail}`
+      return `not paired: ${body.problem.detail}`
     case 'pausing':
-      return 'not paired, pausing after wrong PINs'
+      return 'not paired, paused after wrong PINs'
     case 'pin':
       return body.owner === undefined
         ? 'not paired, a PIN is on the console'
         : `paired with ${body.owner}, a PIN for another client is on the console`
     case 'completing':
-      return `being paired with ${body.login}`
+      return `pairing with ${body.login}`
     case 'paired': {
-      const context = body.context === undefined ? 'no context' : contextWords(body.context)
-      return `paired with ${body.owner}, ${context}, ${activityWords(body.activity)}`
+      const context = body.context === undefined ? 'no context' : formatContext(body.context)
+      return `paired with ${body.owner}, ${context}, ${formatActivity(body.activity)}`
     }
     case 'forgotten':
-      return `${body.owner} has removed this machine`
+      return `${body.owner} removed this machine`
     case 'member':
-      return 'works in a cluster'
+      return 'member of a cluster'
     case 'alone':
       return 'has no coordinator'
     case 'stopped':

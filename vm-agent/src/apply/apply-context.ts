@@ -3,27 +3,27 @@ import type { Plan, PlanResult } from '@muster/contexts/plan/plan.ts'
 import { planContext } from '@muster/contexts/plan/plan-context.ts'
 import { hasEffect } from '@muster/contexts/resources/change.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
-import { type Diagnostic, isError } from '@muster/contexts/userdata/diagnostic.ts'
-import type { ApplySummary } from '@muster/protocol/wire/machines.ts'
+import { type Diagnostic, isError } from '@muster/contexts/userdata/diagnostics/diagnostic.ts'
+import type { ApplySummary } from '@muster/protocol/wire/machines/machines.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
-import { ApplyError, fileFault } from './apply-error.ts'
-import { rememberApply } from './apply-history.ts'
-import { takeApplyLock } from './apply-lock.ts'
+import { ApplyError, toApplyError } from './apply-error.ts'
 import type { ApplyDeps, ApplyPreview, ApplyReport, ApplyRequest, Recovery } from './apply-report.ts'
 import { commitApply } from './commit-apply.ts'
-import { createApplyMachine, createPreviewMachine, type NotedMachine, runTool } from './create-machine.ts'
-import { type ExecuteOptions, type Execution, executePlan, type PlanLack } from './executor.ts'
-import { createJournal } from './journal.ts'
-import { parametersFor } from './kept-parameters.ts'
+import { createApplyMachine, createPreviewMachine, type RecordingMachine, runTool } from './create-machine.ts'
+import { type ExecuteOptions, type Execution, executePlan, type IncompleteReason } from './executor.ts'
+import { reportLines } from './format-report.ts'
+import { loadPriorState, removeUnneededContents } from './inventory/prior-state.ts'
+import { createJournal } from './journal/journal.ts'
+import { recoverJournal } from './journal/recover-journal.ts'
+import { createTransaction, type Transaction, type TransactionDeps } from './journal/transaction.ts'
 import type { ApplySetting } from './machine.ts'
-import { recollect, removeUnneededContents } from './memory/recollect.ts'
-import { recoverJournal } from './open-journal.ts'
-import { rememberRefusal } from './remember-refusal.ts'
-import { reportLines } from './report-lines.ts'
-import { prepareStateDirectory } from './state-directory.ts'
-import { createTransaction, type Transaction, type TransactionDeps } from './transaction.ts'
+import { recordApply } from './state/apply-history.ts'
+import { takeApplyLock } from './state/apply-lock.ts'
+import { recordRefusal } from './state/record-refusal.ts'
+import { parametersFor } from './state/saved-parameters.ts'
+import { prepareStateDirectory } from './state/state-directory.ts'
 import { countFailures } from './warning-codes.ts'
 
 /** Options of a preview. */
@@ -36,14 +36,12 @@ export type PreviewRequest = Pick<
 export type ApplyContext = typeof applyContext
 
 /**
- * Makes the machine what a context says, or leaves it as it was.
- *
- * An apply that had not ended is taken back first. Then each resource is compared and changed in the order of the plan;
- * a failure takes everything back. A context with errors is refused before anything is touched.
- *
+ * Applies a context atomically. Any interrupted apply is rolled back first. Each resource is then compared and changed
+ * in plan order, and a failure rolls everything back. A context that cannot be planned is rejected before anything
+ * changes.
  * @returns the report, whatever the outcome
- * @throws {ApplyError} locked, not-permitted, disk-full, write-failed - before anything was changed: the lock or the
- *   state directory cannot be had
+ * @throws {ApplyError} locked, not-permitted, disk-full, write-failed - the lock or the state directory is unavailable;
+ *   nothing was changed
  */
 export async function applyContext(deps: ApplyDeps, request: ApplyRequest): Promise<ApplyReport> {
   const startedAt = deps.clock.monotonic()
@@ -52,7 +50,7 @@ export async function applyContext(deps: ApplyDeps, request: ApplyRequest): Prom
     const error = refusalOf(planned.diagnostics, request.isStrict)
     const nothing = { execution: newExecution(), runs: [], outcome: 'refused' } as const
     const report = closeReport(deps, request, { ...planned, ...nothing, error, startedAt })
-    await rememberRefusal(deps, report)
+    await recordRefusal(deps, report)
     return report
   }
   const setting = settingOf(deps, request, plan)
@@ -78,23 +76,25 @@ export async function applyContext(deps: ApplyDeps, request: ApplyRequest): Prom
 }
 
 /**
- * Returns the changes that applying a context would make. Reads only: nothing is written, not even the state directory,
- * and nothing is run but questions to the service manager.
- *
- * @throws {ApplyError} when the machine cannot be read or a resource cannot be made at all
+ * Returns the changes that applying a context would make (a dry run). Writes nothing, not even to the state directory,
+ * and runs only read-only queries of the service manager.
+ * @throws {ApplyError} if the machine cannot be read or a resource cannot be created at all
  */
 export async function previewContext(deps: ApplyDeps, request: PreviewRequest): Promise<ApplyPreview> {
   const { plan, diagnostics, waitingFor, origins } = await planFor(deps, request)
   const planned = { diagnostics, waitingFor, parameters: origins.map(stateOf) }
   if (plan === undefined) return { changes: undefined, notDone: [], warnings: [], ...planned }
-  const machine = createPreviewMachine(settingOf(deps, request, plan), await recollect(deps, { isPreview: true }))
+  const machine = createPreviewMachine(settingOf(deps, request, plan), await loadPriorState(deps, { isPreview: true }))
   const execution = newExecution()
-  const lack = lackOf({ diagnostics, waitingFor })
-  await executePlan(plan, machine, execution, { isStrict: false, lack, canLeaveOut: true })
+  const incomplete = incompleteReason({ diagnostics, waitingFor })
+  await executePlan(plan, machine, execution, { isStrict: false, incomplete, canLeaveOut: true })
   return { ...execution, ...planned }
 }
 
-function lackOf({ diagnostics, waitingFor }: Pick<PlanResult, 'diagnostics' | 'waitingFor'>): PlanLack | undefined {
+function incompleteReason({
+  diagnostics,
+  waitingFor,
+}: Pick<PlanResult, 'diagnostics' | 'waitingFor'>): IncompleteReason | undefined {
   if (diagnostics.some(isError)) return 'errors'
   return waitingFor.length > 0 ? 'waiting' : undefined
 }
@@ -106,7 +106,7 @@ interface ApplyWork {
   readonly planned: PlannedApply
 }
 
-/** All of a plan but its resources, and the values that were filled in for it. */
+/** A plan result without its resources, plus the parameter values used. */
 type PlannedApply = Omit<PlanResult, 'plan'> & { readonly origins: readonly ParameterOrigin[] }
 
 interface ApplyResult {
@@ -118,10 +118,10 @@ interface ApplyResult {
 
 async function applyLocked(deps: ApplyDeps, request: ApplyRequest, work: ApplyWork): Promise<ApplyResult> {
   const { setting, transactionDeps, plan, planned } = work
-  const options = { ...request, lack: lackOf(planned), canLeaveOut: !request.isStrict }
+  const options = { ...request, incomplete: incompleteReason(planned), canLeaveOut: !request.isStrict }
   const execution = newExecution()
   if (request.isStrict) {
-    const rehearsal = createPreviewMachine(setting, await recollect(deps, { isPreview: true }))
+    const rehearsal = createPreviewMachine(setting, await loadPriorState(deps, { isPreview: true }))
     const refusal = await strictRefusal(plan, rehearsal, { execution, options })
     if (refusal !== undefined) return { execution, runs: [], outcome: 'refused', error: refusal }
   }
@@ -131,25 +131,25 @@ async function applyLocked(deps: ApplyDeps, request: ApplyRequest, work: ApplyWo
     startedAt: deps.clock.now(),
   }
   const transaction = createTransaction(transactionDeps, title)
-  const recollection = await recollect(deps, { isPreview: false })
-  const machine = createApplyMachine(setting, recollection, transaction)
+  const priorState = await loadPriorState(deps, { isPreview: false })
+  const machine = createApplyMachine(setting, priorState, transaction)
   try {
     await executePlan(plan, machine, execution, options)
-    await commitApply(deps, transaction, { request, planned, machine, ledger: recollection.ledger })
+    await commitApply(deps, transaction, { request, planned, machine, runState: priorState.runState })
     const outcome = hasEffect(execution.changes) ? 'applied' : 'unchanged'
     return { execution, runs: machine.runs, outcome, error: undefined }
   } catch (error) {
-    const ending = await takeBack(transaction, execution)
-    // Anything but a failure of the machine is a fault of this program, and must be seen as one.
+    const ending = await rollBack(transaction, execution)
+    // Any other error is a bug in the agent and must surface as one.
     if (!(error instanceof ApplyError) && systemCode(error) === undefined) throw error
-    return { execution, runs: machine.runs, outcome: ending, error: fileFault(error, deps.stateDirectory, 'used') }
+    return { execution, runs: machine.runs, outcome: ending, error: toApplyError(error, deps.stateDirectory, 'used') }
   }
 }
 
-/** A strict apply is refused before it touches anything when something in it cannot be done. */
+/** Does a dry run first, so that a strict apply that cannot be completed is rejected before it changes anything. */
 async function strictRefusal(
   plan: Plan,
-  machine: NotedMachine,
+  machine: RecordingMachine,
   { execution, options }: { readonly execution: Execution; readonly options: ExecuteOptions },
 ): Promise<ApplyError | undefined> {
   const rehearsal = newExecution()
@@ -164,10 +164,10 @@ async function strictRefusal(
   }
 }
 
-async function takeBack(transaction: Transaction, execution: Execution) {
+async function rollBack(transaction: Transaction, execution: Execution) {
   const { problems, irreversible } = await transaction.rollback()
   for (const message of [...problems, ...irreversible])
-    execution.warnings.push({ address: 'rollback', code: 'not-taken-back', message })
+    execution.warnings.push({ address: 'rollback', code: 'not-rolled-back', message })
   return problems.length === 0 ? 'rolled-back' : 'rollback-failed'
 }
 
@@ -181,17 +181,18 @@ async function planFor(deps: ApplyDeps, request: PreviewRequest) {
   return { ...result, origins: originsOf(document, parameters) }
 }
 
-/** Why nothing of a context is applied. */
+/** Builds the error that explains why a context was rejected. */
 function refusalOf(diagnostics: readonly Diagnostic[], isStrict: boolean): ApplyError {
   const missing = diagnostics.find(({ code }) => code === 'parameter-missing')
   if (missing !== undefined) {
-    const hint = 'Apply it from its page or with "muster machine apply", and fill it in there.'
+    const hint = 'Apply it from its web page or with "muster machine apply", and enter the value there.'
     return new ApplyError('parameters-missing', lowerFirst(missing.message), { hint })
   }
   const unfit = diagnostics.find(({ code }) => code === 'parameter-refused')
-  if (unfit !== undefined) return new ApplyError('refused', lowerFirst(unfit.message), { hint: 'Give another value.' })
-  const message = isStrict ? 'the context has errors' : 'nothing of the context can be used'
-  return new ApplyError('refused', message, { hint: 'Correct what is listed; each problem has its line.' })
+  if (unfit !== undefined)
+    return new ApplyError('refused', lowerFirst(unfit.message), { hint: 'Use a different value.' })
+  const message = isStrict ? 'the context has errors' : 'no part of the context can be used'
+  return new ApplyError('refused', message, { hint: 'Fix the problems listed; each shows its line number.' })
 }
 
 function lowerFirst(text: string): string {
@@ -215,10 +216,10 @@ function settingOf(deps: ApplyDeps, request: PreviewRequest, plan: Plan): ApplyS
   }
 }
 
-/** Dependencies of the journal, taken from those of an apply. */
+/** Derives the journal's dependencies from those of an apply. */
 export function transactionDepsOf(deps: ApplyDeps, setting: Pick<ApplySetting, 'path' | 'clock'>): TransactionDeps {
   const { root, stateDirectory } = deps
-  // The way back must not be stopped by what stopped the way there.
+  // The signal that aborted the apply must not abort its rollback.
   const undoSetting = { path: setting.path, clock: setting.clock, signal: new AbortController().signal }
   return {
     root,
@@ -270,15 +271,15 @@ function errorFacts(error: ApplyError) {
   return { code, message, ...(hint === undefined ? {} : { hint }) }
 }
 
-/** Keeps the report, and clears away what only earlier undos needed. The apply is done by then, whatever comes of this. */
+/** Saves the report and deletes originals that are no longer needed. A failure here does not fail the apply. */
 async function remember(deps: ApplyDeps, { journal }: TransactionDeps, report: ApplyReport): Promise<void> {
   const { outcome, changes, warnings, notDone, durationMs } = report.summary
   deps.log.info(
     { outcome, changes, warnings, notDone, durationMs, contextDigest: report.context.digest },
-    'apply ended',
+    'apply finished',
   )
   try {
-    await rememberApply(deps.stateDirectory, report)
+    await recordApply(deps.stateDirectory, report)
     await removeUnneededContents(deps.stateDirectory, journal)
   } catch (error) {
     if (!(error instanceof ApplyError)) throw error

@@ -3,16 +3,25 @@ import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 
 /**
- * Why an apply or a rollback did not do what was asked.
- *
- * `refused` the context has errors · `parameters-missing` it has to be filled in first · `locked` another apply holds the lock · `not-permitted` the process may not read
- * or write here · `not-done` strict, and something could not be done · `disk-full` no space left · `link-loop` too many
- * symbolic links in a path · `wrong-type` something else is where a file, directory or link shall be ·
- * `unknown-account` a user or group that the machine does not have · `accounts-full` no free id left ·
- * `write-failed` another failure of the file system · `command-failed` a program failed and the resource does not
- * allow that · `too-large` a file above the limit · `aborted` stopped by a signal · `rollback-failed` the way back
- * failed, so the machine is neither as before nor as wanted · `changed-since` what shall be taken back was changed by
- * somebody else since · `nothing-to-roll-back` no apply to take back · `journal-damaged` the undo log cannot be read
+ * Why an apply or rollback failed.
+ * - `refused`: the context has errors
+ * - `parameters-missing`: a required parameter has no value
+ * - `locked`: another apply holds the lock
+ * - `not-permitted`: the process lacks read or write permission
+ * - `not-done`: something could not be done in strict mode
+ * - `disk-full`: no space left
+ * - `link-loop`: too many symbolic links in a path
+ * - `wrong-type`: a path exists but is the wrong type of file
+ * - `unknown-account`: a user or group does not exist
+ * - `accounts-full`: no free ID left
+ * - `write-failed`: any other file system error
+ * - `command-failed`: a program that must succeed failed
+ * - `too-large`: a file exceeds the size limit
+ * - `aborted`: stopped by a signal
+ * - `rollback-failed`: the rollback failed and left the machine partly changed
+ * - `changed-since`: a file to roll back was modified after the apply
+ * - `nothing-to-roll-back`: there is no apply to roll back
+ * - `journal-damaged`: the journal cannot be read
  */
 export type ApplyErrorCode =
   | 'refused'
@@ -34,7 +43,7 @@ export type ApplyErrorCode =
   | 'nothing-to-roll-back'
   | 'journal-damaged'
 
-/** An apply or rollback that failed; `EXIT_BY_CODE` has the exit codes. */
+/** A failed apply or rollback. `EXIT_BY_CODE` maps it to an exit code. */
 export class ApplyError extends CodedError<ApplyErrorCode> {}
 
 /** Exit code of each failure. */
@@ -59,43 +68,46 @@ export const EXIT_BY_CODE: Readonly<Record<ApplyErrorCode, ExitCode>> = {
   'journal-damaged': EXIT.internal,
 }
 
-/** @throws {ApplyError} aborted - the apply was told to stop */
+/** @throws {ApplyError} aborted - the signal has aborted */
 export function throwIfStopped(signal: AbortSignal): void {
   if (!signal.aborted) return
-  throw new ApplyError('aborted', 'the apply was told to stop', {
+  throw new ApplyError('aborted', 'the apply was canceled', {
     cause: signal.reason,
-    hint: 'Apply again when you like.',
+    hint: 'You can apply the context again at any time.',
   })
 }
 
-/** Turns a failed system call on `path` into the error that people can act on; an `ApplyError` stays as it is. */
-export function fileFault(error: unknown, path: string, verb: string): ApplyError {
+/** Converts a failed system call on `path` into an `ApplyError` with a hint. An `ApplyError` is returned unchanged. */
+export function toApplyError(error: unknown, path: string, verb: string): ApplyError {
   if (error instanceof ApplyError) return error
   const code = systemCode(error)
   const options = { cause: error, details: { path, ...(code === undefined ? {} : { systemCode: code }) } }
   switch (code) {
     case 'ENOSPC':
     case 'EDQUOT':
-      return new ApplyError('disk-full', `${path} cannot be ${verb}: no space is left on the disk`, {
+      return new ApplyError('disk-full', `${path} cannot be ${verb}: no space left on the disk`, {
         ...options,
-        hint: 'Free some space and apply again.',
+        hint: 'Free up some space and apply again.',
       })
     case 'EACCES':
     case 'EPERM':
     case 'EROFS':
       return new ApplyError('not-permitted', `${path} cannot be ${verb} (${code})`, {
         ...options,
-        hint: code === 'EROFS' ? 'The file system is read-only.' : 'Run as root, or use --root on a tree of your own.',
+        hint:
+          code === 'EROFS'
+            ? 'The file system is read-only.'
+            : 'Run as root, or use --root with a directory that you own.',
       })
     case 'ELOOP':
-      return new ApplyError('link-loop', `${path} cannot be ${verb}: its symbolic links never end`, {
+      return new ApplyError('link-loop', `${path} cannot be ${verb}: too many levels of symbolic links`, {
         ...options,
-        hint: 'Correct the links on the machine.',
+        hint: 'Fix the links on the machine.',
       })
     default:
       return new ApplyError('write-failed', `${path} cannot be ${verb}${code === undefined ? '' : ` (${code})`}`, {
         ...options,
-        hint: 'Look at the path on the machine, then apply again.',
+        hint: 'Check the path on the machine, then apply again.',
       })
   }
 }

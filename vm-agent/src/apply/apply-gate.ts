@@ -1,17 +1,17 @@
 import type { ApplyContext } from './apply-context.ts'
 
-/** Tells whether somebody in this process applies a context just now. */
+/** Tracks whether this process is currently changing the machine. */
 export interface ApplyGate {
-  /** `applyContext`, seen by the others. */
+  /** Runs `applyContext` and tracks it. */
   readonly applyContext: ApplyContext
-  /** Any other change of the machine, an undo for example, seen by the others likewise. */
+  /** Runs and tracks any other change to the machine, such as an undo. */
   during<T>(change: () => Promise<T>): Promise<T>
   isApplying(): boolean
-  /** Told when an apply begins and after it has ended. @returns stops */
+  /** Calls the listener when an apply starts and after it ends. @returns a function that unsubscribes */
   onChange(listener: () => void): () => void
 }
 
-/** A gate that nobody goes through yet. */
+/** Creates an idle gate. */
 export function createApplyGate(applyContext: ApplyContext): ApplyGate {
   const listeners = new Set<() => void>()
   let under = 0

@@ -1,39 +1,39 @@
 import type { PlaceholderSource } from '@muster/contexts/plan/placeholders.ts'
 import type { Change } from '@muster/contexts/resources/change.ts'
 import type { InstanceFacts } from '@muster/contexts/resources/facts.ts'
-import type { Diagnostic } from '@muster/contexts/userdata/diagnostic.ts'
-import type { ApplySummary, ContextReference } from '@muster/protocol/wire/machines.ts'
-import type { ParameterState } from '@muster/protocol/wire/parameters.ts'
+import type { Diagnostic } from '@muster/contexts/userdata/diagnostics/diagnostic.ts'
+import type { ParameterState } from '@muster/protocol/wire/contexts/parameters.ts'
+import type { ApplySummary, ContextReference } from '@muster/protocol/wire/machines/machines.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import type { ApplyErrorCode } from './apply-error.ts'
-import type { JournalStep } from './journal.ts'
+import type { JournalStep } from './journal/journal.ts'
 import type { WarningCode } from './warning-codes.ts'
 
-/** Dependencies of an apply; the entry file makes them once. */
+/** Dependencies of an apply. */
 export interface ApplyDeps {
-  /** Absolute directory that is the machine: `/`, or a tree. */
+  /** Absolute path of the machine's root: `/`, or another directory tree. */
   readonly root: string
-  /** Where journal, lock and last report live; absolute, on this machine (not below `root` by meaning). */
+  /** Directory of the journal, lock and history. An absolute host path, not relative to `root`. */
   readonly stateDirectory: string
   readonly clock: Clock
   readonly random: Random
   readonly log: Log
   readonly readFacts: (options: { readonly root: string; readonly signal?: AbortSignal }) => Promise<InstanceFacts>
-  /** Values from the cluster of this machine. @default no cluster */
+  /** Reads placeholder values from the machine's cluster. @default no cluster */
   readonly readPlaceholders?: () => Promise<PlaceholderSource>
   /** Search path for the tools of the distribution. @default the usual system directories */
   readonly path?: string
-  /** Called around each step of the journal, before it and after it; the crash tests stop the process here. */
+  /** Called before and after each journal step. Crash tests kill the process here. */
   readonly onJournalStep?: (step: JournalStep) => void
 }
 
-/** One step of the apply as people see it; `index` counts from 1. Never holds a secret. */
+/** Progress of one step of an apply; `index` starts at 1. Never contains a secret. */
 export interface ApplyProgress {
   readonly index: number
   readonly total: number
-  /** Steps so far that change something. */
+  /** Number of steps so far that changed something. */
   readonly changes?: number
   /** `addressOf` of the resource; keys are shortened. */
   readonly address: string
@@ -45,26 +45,26 @@ export interface ApplyProgress {
 export interface ApplyRequest {
   /** Plain text of the context, already decompressed. */
   readonly text: string
-  /** Problems with the bytes of the text; reported with all others. @default none */
+  /** Diagnostics from decoding the raw bytes, reported along with all others. @default none */
   readonly found?: readonly Diagnostic[]
   readonly context: ContextReference
-  /** Sign-in name of a guest who applies it, for the history. @default the owner, or the machine itself */
+  /** Login of the guest who applies it, for the history. @default the owner, or the machine itself */
   readonly by?: string | undefined
-  /** Values for its parameters, by name; those that the machine has from an earlier version need not come again. */
+  /** Parameter values by name. Values saved from an earlier version of the context may be omitted. */
   readonly parameters?: Readonly<Record<string, string>> | undefined
   /** Warnings are errors, and anything that cannot be done fails the apply. */
   readonly isStrict: boolean
-  /** How long to wait for another apply to end. @default 0 */
+  /** How long to wait for another apply to finish. @default 0 */
   readonly waitSeconds?: number
   /** Run scripts and once-only commands again even if they ran for this context. @default false */
   readonly isForced?: boolean
   readonly onProgress?: (progress: ApplyProgress) => void
-  /** Told once, when another process holds the lock and this one waits. */
+  /** Called once if another process holds the lock and this one starts waiting. */
   readonly onWait?: (holder: string) => void
   readonly signal?: AbortSignal
 }
 
-/** Something that a context asks for and this run could not do. */
+/** A part of the context that this apply could not carry out. */
 export interface NotDone {
   readonly address: string
   readonly reason: string
@@ -72,17 +72,17 @@ export interface NotDone {
   readonly needsRoot: boolean
 }
 
-/** Something that went otherwise than wished, although the apply went on. */
+/** A problem that did not stop the apply. */
 export interface ApplyWarning {
   readonly address: string
   readonly code: WarningCode
   readonly message: string
 }
 
-/** How one script or command ended. */
+/** The result of one script or command. */
 export interface ProgramRun {
   readonly address: string
-  /** Exit code, or undefined when a signal or the time limit ended it. */
+  /** Undefined if the program was killed by a signal or timed out. */
   readonly exitCode: number | undefined
   readonly isTimedOut: boolean
   readonly durationMs: number
@@ -91,44 +91,46 @@ export interface ProgramRun {
   readonly outputPath: string | undefined
 }
 
-/** Recovery from an earlier apply that did not end. */
+/** The result of recovering from an interrupted apply or rollback. */
 export interface Recovery {
-  /** The interrupted operation: the apply, or the rollback that was to take it back. */
+  /** The operation that was interrupted. */
   readonly of: 'apply' | 'rollback'
-  /** `unknown` when the journal does not tell. */
+  /** `unknown` if the journal does not record it. */
   readonly contextDigest: string
   readonly contextName: string
-  /** Epoch milliseconds; 0 when the journal does not tell. */
+  /** Epoch milliseconds; 0 if the journal does not record it. */
   readonly startedAt: number
-  /** Files, and settings of the running system, that had been changed before it was cut off; the last perhaps in part. */
+  /** Number of files and system settings changed before the interruption. The last change may have been partial. */
   readonly changesMade: number
-  /** Whether everything it had changed was taken back. */
+  /** Whether all of its changes were rolled back. */
   readonly isComplete: boolean
   readonly problems: readonly string[]
 }
 
-/** The end of an apply. */
+/** The result of an apply. */
 export interface ApplyReport {
   readonly context: ContextReference
   /** As in `ApplyRequest`. */
   readonly by: string | undefined
   readonly summary: ApplySummary
   readonly diagnostics: readonly Diagnostic[]
-  /** All steps of the plan, `none` included, in order, up to a failure. */
+  /** All steps of the plan in order, including those with action `none`, up to any failure. */
   readonly changes: readonly Change[]
   readonly notDone: readonly NotDone[]
   readonly warnings: readonly ApplyWarning[]
   readonly runs: readonly ProgramRun[]
   readonly recovery: Recovery | undefined
-  /** Values that the cluster does not have yet, in words; then only the section [muster] was applied. */
+  /**
+   * Descriptions of the cluster values that are still missing. If there are any, only the [muster] section was applied.
+   */
   readonly waitingFor: readonly string[]
-  /** Why it failed, when it did. */
+  /** Set if the apply failed. */
   readonly error: { readonly code: ApplyErrorCode; readonly message: string; readonly hint?: string } | undefined
-  /** The report as lines for people, secrets masked. */
+  /** The report as human-readable lines, with secrets masked. */
   readonly lines: readonly string[]
 }
 
-/** The changes that an apply would make; nothing was written. */
+/** The result of a dry run. */
 export interface ApplyPreview {
   /** Undefined when the context has errors (or warnings, when strict). */
   readonly changes: readonly Change[] | undefined
@@ -137,6 +139,6 @@ export interface ApplyPreview {
   readonly warnings: readonly ApplyWarning[]
   /** As in `ApplyReport`. */
   readonly waitingFor: readonly string[]
-  /** Of the context, in its order. */
+  /** The context's parameters, in declaration order. */
   readonly parameters: readonly ParameterState[]
 }

@@ -1,32 +1,32 @@
 import { type ProgramResult, runProgram } from '@muster/runtime/process/run-program.ts'
 import { throwIfStopped } from './apply-error.ts'
 import type { ProgramRun } from './apply-report.ts'
-import { createDiskTree } from './disk-tree.ts'
+import { createDiskTree } from './filesystem/disk-tree.ts'
+import { createMemoryTree } from './filesystem/memory-tree.ts'
+import type { PriorState } from './inventory/prior-state.ts'
+import type { Transaction } from './journal/transaction.ts'
 import type { ApplySetting, Machine, ToolCall } from './machine.ts'
-import type { Recollection } from './memory/recollect.ts'
-import { createMemoryTree } from './memory-tree.ts'
-import type { RunLedger } from './run-ledger.ts'
-import type { Transaction } from './transaction.ts'
+import type { RunState } from './state/run-state.ts'
 
 const TOOL_TIMEOUT_MS = 60_000
 
-/** A machine with what an apply has noted about it. */
-export interface NotedMachine extends Machine {
+/** A `Machine` that also records what the apply did. */
+export interface RecordingMachine extends Machine {
   /** Scripts and commands that ran in this apply, in order. */
   readonly runs: readonly ProgramRun[]
-  /** Notes that a path (as the context names it) was changed. */
+  /** Records that a path, as written in the context, was changed. */
   noteChangedPath(path: string): void
 }
 
-/** The machine for an apply: every change goes through the transaction. */
+/** Creates the machine for a real apply: every change goes through the transaction. */
 export function createApplyMachine(
   setting: ApplySetting,
-  { ledger, memory }: Recollection,
+  { runState, inventory }: PriorState,
   transaction: Transaction,
-): NotedMachine {
+): RecordingMachine {
   return {
-    ...createNotes(ledger),
-    memory,
+    ...createRecorder(runState),
+    inventory,
     setting,
     isPreview: false,
     tree: createDiskTree(setting.root),
@@ -38,13 +38,13 @@ export function createApplyMachine(
   }
 }
 
-/** The machine for a dry run: changes are made in memory, nothing is run but questions. */
-export function createPreviewMachine(setting: ApplySetting, { ledger, memory }: Recollection): NotedMachine {
+/** Creates the machine for a dry run: changes are made in memory, and only read-only tools are run. */
+export function createPreviewMachine(setting: ApplySetting, { runState, inventory }: PriorState): RecordingMachine {
   const tree = createMemoryTree(createDiskTree(setting.root))
   const nothing = () => Promise.resolve(undefined)
   return {
-    ...createNotes(ledger),
-    memory,
+    ...createRecorder(runState),
+    inventory,
     setting,
     isPreview: true,
     tree,
@@ -57,10 +57,9 @@ export function createPreviewMachine(setting: ApplySetting, { ledger, memory }: 
 }
 
 /**
- * Runs a tool of the distribution with a clean environment. A stop lets it end: cut off in the middle it could leave its
- * lock files behind, which no journal knows.
- *
- * @throws {ApplyError} aborted - told to stop before or meanwhile
+ * Runs a system tool with a clean environment. An abort lets the tool finish, because killing it could leave lock files
+ * that the journal does not track.
+ * @throws {ApplyError} aborted - the signal aborted before or during the run
  */
 export async function runTool(
   setting: Pick<ApplySetting, 'path' | 'clock' | 'signal'>,
@@ -79,20 +78,20 @@ export async function runTool(
   return result
 }
 
-function createNotes(before: RunLedger) {
-  const ledger = new Map(before)
+function createRecorder(before: RunState) {
+  const runState = new Map(before)
   const changedPaths = new Set<string>()
   const runs: ProgramRun[] = []
   return {
-    ledger,
+    runState,
     changedPaths,
     runs,
     noteChangedPath: (path: string) => void changedPaths.add(path),
-    forgetRun: (address: string) => void ledger.delete(address),
+    forgetRun: (address: string) => void runState.delete(address),
     recordRun(address: string, digest: string, run: ProgramRun) {
       runs.push(run)
-      if (digest === '') ledger.delete(address)
-      else ledger.set(address, digest)
+      if (digest === '') runState.delete(address)
+      else runState.set(address, digest)
     },
   }
 }

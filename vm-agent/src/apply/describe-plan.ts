@@ -3,24 +3,24 @@ import { planContext } from '@muster/contexts/plan/plan-context.ts'
 import { describeResource } from '@muster/contexts/resources/describe.ts'
 import { addressOf } from '@muster/contexts/resources/resource.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
-import type { Diagnostic } from '@muster/contexts/userdata/diagnostic.ts'
+import type { Diagnostic } from '@muster/contexts/userdata/diagnostics/diagnostic.ts'
 import type { ApplyDeps } from './apply-report.ts'
 
-/** A context to be described. */
+/** Input of `describePlan`. */
 export interface DescribeRequest {
   /** Plain text. */
   readonly text: string
-  /** Problems of the bytes that the text came in. */
+  /** Diagnostics from decoding the raw bytes. */
   readonly found: readonly Diagnostic[]
   readonly isStrict: boolean
-  /** Values for its parameters; the others have examples. */
+  /** Parameter values. Missing ones are replaced by examples. */
   readonly parameters?: Readonly<Record<string, string>> | undefined
   readonly signal: AbortSignal
 }
 
 /**
- * Describes the resources that a context asks for; compares nothing with the machine but its facts. Until a cluster has
- * given values, placeholders have examples.
+ * Lists the resources that a context declares, using only the machine's facts and not its current state. Placeholders
+ * get example values until a cluster provides real ones.
  */
 export async function describePlan(
   { readFacts, readPlaceholders, root }: Pick<ApplyDeps, 'readFacts' | 'readPlaceholders' | 'root'>,

@@ -5,54 +5,54 @@ import { addressOf, type Resource, UNDO_BY_KIND } from '@muster/contexts/resourc
 import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
 import { ApplyError, type ApplyErrorCode, throwIfStopped } from './apply-error.ts'
 import type { ApplyProgress, ApplyWarning, NotDone } from './apply-report.ts'
-import type { NotedMachine } from './create-machine.ts'
+import type { RecordingMachine } from './create-machine.ts'
 import { type Finding, type HandlerWarning, type NotDoneNote, notDoneHere } from './handlers/handler.ts'
 import { inspectResource } from './handlers/registry.ts'
-import { inspectGivenUp, resourcesToGiveUp } from './memory/give-up.ts'
-import type { MadeResource } from './memory/machine-memory.ts'
-import { removeEmptyParents } from './memory/release-path.ts'
-import { performRemembered, rememberName, rememberResult } from './memory/remember-change.ts'
+import type { ManagedResource } from './inventory/inventory.ts'
+import { inspectPruned, resourcesToPrune } from './inventory/prune.ts'
+import { performAndRecord, recordResult, recordUnchanged } from './inventory/record-change.ts'
+import { removeEmptyParents } from './inventory/release-path.ts'
 import { isRefusedWhenStrict } from './warning-codes.ts'
 
-/** Longest address that is shown; keys of accounts are longer. */
+/** Maximum displayed length of a resource address. SSH key addresses exceed it. */
 const MAX_ADDRESS_LENGTH = 80
-/** How the addresses of files begin. */
+/** Prefix of file resource addresses. */
 const PATH = 'path:'
 
-/** Progress of an execution; grows while a plan is executed, and stays when that fails. */
+/** Results accumulated while a plan executes. They remain available if it fails. */
 export interface Execution {
   readonly changes: Change[]
   readonly notDone: NotDone[]
   readonly warnings: ApplyWarning[]
 }
 
-/** Why a plan is not all that its context asks for. */
-export type PlanLack = 'errors' | 'waiting'
+/** Why a plan is incomplete: its context has errors, or is waiting for cluster values. */
+export type IncompleteReason = 'errors' | 'waiting'
 
-/** Choices of `executePlan`. */
+/** Options of `executePlan`. */
 export interface ExecuteOptions {
   readonly isStrict: boolean
   /**
-   * Why the plan is not all that its context asks for: it has errors, or waits for its cluster. What is missing may be what an
-   * earlier context has made, so nothing of that goes. Undefined: the plan is whole.
+   * Set if the plan is incomplete. Nothing is then pruned, because the missing part might declare resources from an
+   * earlier context.
    */
-  readonly lack?: PlanLack | undefined
-  /** Resources that cannot be made are reported as not done, and the others are made. @default false */
+  readonly incomplete?: IncompleteReason | undefined
+  /** Skip resources that cannot be created and report them as not done, instead of failing. @default false */
   readonly canLeaveOut?: boolean
   readonly onProgress?: ((progress: ApplyProgress) => void) | undefined
 }
 
-/** Most resources that a warning names. */
+/** Maximum number of resources listed in a warning. */
 const MAX_NAMED = 5
 
-function nothingRemoved(unnamed: readonly MadeResource[]): ApplyWarning {
+function nothingRemoved(unnamed: readonly ManagedResource[]): ApplyWarning {
   const named = unnamed.slice(0, MAX_NAMED).map(({ address }) => shownAddress(address))
   const rest = unnamed.length > MAX_NAMED ? ` and ${unnamed.length - MAX_NAMED} more` : ''
-  const message = `while this context has errors, nothing of the previous one is removed: ${named.join(', ')}${rest}`
+  const message = `nothing from the previous context is removed while this one has errors: ${named.join(', ')}${rest}`
   return { address: 'context', code: 'nothing-removed', message }
 }
 
-/** One thing to do. @returns why something of it was not done, if so */
+/** One step of an apply. `run` returns the reason if part of it was not done. */
 interface Step {
   readonly address: string
   readonly summary: string
@@ -60,52 +60,50 @@ interface Step {
 }
 
 /**
- * Gives up what earlier contexts have made and this plan does not name, and then goes through the plan: looks at each
- * resource when its turn comes, since what came before may have changed what it needs, and makes the change. On a
- * dry-run machine that happens in memory.
- *
- * @throws {ApplyError} the first failure; what was done until then is in `execution`, and taking it back is the
- *   caller's part
+ * Prunes resources of earlier contexts that this plan no longer declares, then applies the plan's resources in order.
+ * Each is inspected just before it is changed, because earlier steps may affect it. In a dry run, all changes are made
+ * in memory.
+ * @throws {ApplyError} the first failure. `execution` holds what was done until then; the caller must roll it back.
  */
 export async function executePlan(
   plan: Plan,
-  machine: NotedMachine,
+  machine: RecordingMachine,
   execution: Execution,
   options: ExecuteOptions,
 ): Promise<void> {
-  const unnamed = resourcesToGiveUp(machine.memory, plan)
-  if (options.lack === 'errors' && unnamed.length > 0) execution.warnings.push(nothingRemoved(unnamed))
-  const goes = (options.lack === undefined ? unnamed : []).map(
-    (made): Step => ({
-      address: shownAddress(made.address),
-      summary: `remove ${made.summary}`,
-      run: () => giveUp(made, machine, execution),
+  const unnamed = resourcesToPrune(machine.inventory, plan)
+  if (options.incomplete === 'errors' && unnamed.length > 0) execution.warnings.push(nothingRemoved(unnamed))
+  const removals = (options.incomplete === undefined ? unnamed : []).map(
+    (managed): Step => ({
+      address: shownAddress(managed.address),
+      summary: `remove ${managed.summary}`,
+      run: () => prune(managed, machine, execution),
     }),
   )
-  const comes = plan.resources.map(
+  const changes = plan.resources.map(
     (resource): Step => ({
       address: shownAddress(addressOf(resource)),
       summary: describeResource(resource),
       run: () => executeResource(resource, machine, execution, options),
     }),
   )
-  const total = goes.length + comes.length
-  const place = { total, machine, options, countChanges: createChangeCount(execution) }
-  for (const [index, step] of goes.entries()) await runStep(step, { ...place, index })
-  if (goes.length > 0) await removeEmptyParents(machine)
-  for (const [index, step] of comes.entries()) await runStep(step, { ...place, index: goes.length + index })
-  await rememberResult(plan.resources, machine)
+  const total = removals.length + changes.length
+  const position = { total, machine, options, countChanges: createChangeCount(execution) }
+  for (const [index, step] of removals.entries()) await runStep(step, { ...position, index })
+  if (removals.length > 0) await removeEmptyParents(machine)
+  for (const [index, step] of changes.entries()) await runStep(step, { ...position, index: removals.length + index })
+  await recordResult(plan.resources, machine)
 }
 
-interface StepPlace {
+interface StepPosition {
   readonly index: number
   readonly total: number
-  readonly machine: NotedMachine
+  readonly machine: RecordingMachine
   readonly options: ExecuteOptions
   countChanges(): number
 }
 
-/** Looks at each entry once: a plan may have many thousands. */
+/** Counts incrementally, because a plan may have thousands of entries. */
 function createChangeCount({ changes }: Execution): () => number {
   let [seen, count] = [0, 0]
   return () => {
@@ -114,10 +112,10 @@ function createChangeCount({ changes }: Execution): () => number {
   }
 }
 
-async function runStep({ address, summary, run }: Step, place: StepPlace): Promise<void> {
-  const { index, total, machine, options, countChanges } = place
+async function runStep({ address, summary, run }: Step, position: StepPosition): Promise<void> {
+  const { index, total, machine, options, countChanges } = position
   throwIfStopped(machine.setting.signal)
-  const tell = (phase: ApplyProgress['phase'], message?: string) =>
+  const report = (phase: ApplyProgress['phase'], message?: string) =>
     options.onProgress?.({
       index: index + 1,
       total,
@@ -126,20 +124,20 @@ async function runStep({ address, summary, run }: Step, place: StepPlace): Promi
       phase,
       ...(message === undefined ? {} : { message }),
     })
-  tell('started', printable(summary))
+  report('started', printable(summary))
   try {
     const notDone = await run()
-    tell(notDone === undefined ? 'done' : 'not-done', notDone)
+    report(notDone === undefined ? 'done' : 'not-done', notDone)
   } catch (error) {
-    tell('failed', error instanceof ApplyError ? error.message : undefined)
+    report('failed', error instanceof ApplyError ? error.message : undefined)
     throw error
   }
 }
 
-/** Makes one resource so. @returns why something of it was not done, if so */
+/** Brings one resource to its desired state. @returns the reason if part of it was not done */
 async function executeResource(
   resource: Resource,
-  machine: NotedMachine,
+  machine: RecordingMachine,
   execution: Execution,
   options: ExecuteOptions,
 ): Promise<string | undefined> {
@@ -153,15 +151,15 @@ async function executeResource(
   const { perform } = finding
   const performed =
     finding.action === 'none' || perform === undefined
-      ? rememberName(resource, machine.memory)
-      : await performRemembered(resource, machine, perform)
+      ? recordUnchanged(resource, machine.inventory)
+      : await performAndRecord(resource, machine, perform)
   note(execution, address, performed?.notDone, performed?.warnings)
   refuseWhenStrict(performed?.notDone, performed?.warnings, options)
   if (finding.action !== 'none' && 'path' in resource) machine.noteChangedPath(resource.path)
   return finding.notDone?.[0]?.reason ?? performed?.notDone?.[0]?.reason
 }
 
-/** Failures that concern one resource, and show before anything of it is made. */
+/** Errors that affect a single resource and are detected before it is changed. */
 const LEFT_OUT: ReadonlySet<ApplyErrorCode> = new Set<ApplyErrorCode>([
   'accounts-full',
   'disk-full',
@@ -171,7 +169,7 @@ const LEFT_OUT: ReadonlySet<ApplyErrorCode> = new Set<ApplyErrorCode>([
   'wrong-type',
 ])
 
-async function inspectOrLeaveOut(resource: Resource, machine: NotedMachine): Promise<Finding> {
+async function inspectOrLeaveOut(resource: Resource, machine: RecordingMachine): Promise<Finding> {
   try {
     return await inspectResource(resource, machine)
   } catch (error) {
@@ -180,25 +178,29 @@ async function inspectOrLeaveOut(resource: Resource, machine: NotedMachine): Pro
   }
 }
 
-/** Failures after which nothing else can be done either. */
+/** Errors that stop the whole apply. */
 const FATAL = new Set<ApplyErrorCode>(['aborted', 'disk-full'])
 
-/** Gives up what an earlier context has made. What cannot go now is told, and tried again at the next apply. */
-async function giveUp(made: MadeResource, machine: NotedMachine, execution: Execution): Promise<string | undefined> {
-  const address = shownAddress(made.address)
+/** Removes a resource of an earlier context. If that fails, it warns, and the next apply tries again. */
+async function prune(
+  managed: ManagedResource,
+  machine: RecordingMachine,
+  execution: Execution,
+): Promise<string | undefined> {
+  const address = shownAddress(managed.address)
   try {
-    // They may be all that is left in it.
-    if (made.kind === 'directory') await removeEmptyParents(machine)
-    const finding = await inspectGivenUp(made, machine)
-    execution.changes.push(changeOf(made, finding))
+    // Empty parents of other resources may be all that the directory still contains.
+    if (managed.kind === 'directory') await removeEmptyParents(machine)
+    const finding = await inspectPruned(managed, machine)
+    execution.changes.push(changeOf(managed, finding))
     note(execution, address, [], finding.warnings)
     note(execution, address, [], (await finding.perform?.(machine))?.warnings)
-    if (finding.action !== 'none' && made.address.startsWith(PATH))
-      machine.noteChangedPath(made.address.slice(PATH.length))
+    if (finding.action !== 'none' && managed.address.startsWith(PATH))
+      machine.noteChangedPath(managed.address.slice(PATH.length))
     return undefined
   } catch (error) {
     if (!(error instanceof ApplyError) || FATAL.has(error.code)) throw error
-    note(execution, address, [], [{ code: 'not-given-up', message: `could not be removed: ${error.message}` }])
+    note(execution, address, [], [{ code: 'not-removed', message: `could not be removed: ${error.message}` }])
     return error.message
   }
 }
@@ -227,8 +229,7 @@ function refuseWhenStrict(
   const problem = notDone[0]?.reason ?? warnings.find(({ code }) => isRefusedWhenStrict(code))?.message
   if (problem === undefined) return
   throw new ApplyError('not-done', problem, {
-    hint:
-      notDone[0]?.needsRoot === true ? 'Run as root, or without --strict.' : 'Correct this, or run without --strict.',
+    hint: notDone[0]?.needsRoot === true ? 'Run as root, or without --strict.' : 'Fix this, or run without --strict.',
   })
 }
 

@@ -3,24 +3,24 @@ import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { ApplyError } from './apply-error.ts'
 import type { ProgramRun } from './apply-report.ts'
-import { childOf, type Mutation, type Owner, parentOf, type TreeReader } from './entry.ts'
-import type { EffectRecord } from './journal-record.ts'
-import type { MemoryDraft } from './memory/memory-draft.ts'
-import { type ResolveOptions, resolveInRoot } from './resolve-in-root.ts'
-import type { RunLedger } from './run-ledger.ts'
+import { childOf, type Mutation, type Owner, parentOf, type TreeReader } from './filesystem/entry.ts'
+import { type ResolveOptions, resolveInRoot } from './filesystem/resolve-in-root.ts'
+import type { InventoryDraft } from './inventory/inventory-draft.ts'
+import type { EffectRecord } from './journal/journal-record.ts'
+import type { RunState } from './state/run-state.ts'
 
 /** Settings of one apply, the same for all its steps. */
 export interface ApplySetting {
-  /** Absolute directory that is the machine: `/`, or a tree. */
+  /** Absolute path of the machine's root: `/`, or another directory tree. */
   readonly root: string
-  /** The machine is the running system. */
+  /** Whether the target is the running system rather than a tree. */
   readonly isLive: boolean
-  /** This process may do what root may: change owners, enter another root. */
+  /** Whether this process has root privileges, needed to change owners and to chroot. */
   readonly isRoot: boolean
   readonly stateDirectory: string
   readonly contextDigest: string
   readonly contextText: string
-  /** Run again what is to run once for each context. */
+  /** Whether to rerun scripts and commands that normally run once per context. */
   readonly isForced: boolean
   readonly clock: Clock
   readonly random: Random
@@ -29,61 +29,60 @@ export interface ApplySetting {
   readonly signal: AbortSignal
 }
 
-/** A tool of the distribution to run on the running system. */
+/** A call of a system tool on the running system. */
 export interface ToolCall {
   readonly argv: readonly [string, ...string[]]
   /** Standard input; secrets go here. */
   readonly input?: string
   /** @default 60 s */
   readonly timeoutMs?: number
-  /** It only waits for what goes on without it, so a stop may cut it off. @default false */
+  /** The tool only waits for work that continues without it, so an abort may kill it. @default false */
   readonly isWaiting?: boolean
 }
 
 /**
- * The machine as a handler sees and changes it. In a dry run the changes are made in memory, so that later steps find
- * them, and nothing is run.
+ * The interface through which handlers read and change the machine. In a dry run, changes are made in memory so that
+ * later steps see them, and nothing is run.
  */
 export interface Machine {
   readonly setting: ApplySetting
-  /** A dry run: the machine stays as it is. */
+  /** Whether this is a dry run. */
   readonly isPreview: boolean
   readonly tree: TreeReader
-  /** Scripts and once-only commands that ran, those of this apply included. */
-  readonly ledger: RunLedger
-  /** The machine's memory of its contexts; changes with this apply. */
-  readonly memory: MemoryDraft
-  /** Paths (as the context names them) that this apply has changed. */
+  /** Scripts and run-once commands that have run, including in this apply. */
+  readonly runState: RunState
+  /** The inventory of managed resources, which this apply updates. */
+  readonly inventory: InventoryDraft
+  /** Paths, as written in the context, that this apply has changed. */
   readonly changedPaths: ReadonlySet<string>
   change(mutations: readonly Mutation[]): Promise<void>
-  /** See `Transaction.around`; in a dry run `work` is not called and undefined comes back. */
+  /** See `Transaction.around`. A dry run skips `work` and returns undefined. */
   around<T>(paths: readonly string[], work: () => Promise<T>): Promise<T | undefined>
-  /** See `Transaction.effect`; in a dry run `work` is not called and undefined comes back. */
+  /** See `Transaction.effect`. A dry run skips `work` and returns undefined. */
   effect<T>(effect: Pick<EffectRecord, 'what' | 'undo'>, work: () => Promise<T>): Promise<T | undefined>
   /** See `Transaction.scratch`. */
   scratch(path: string): Promise<void>
-  /** Runs a tool on the running system; asks only (dry run) or within `around` or `effect`. */
+  /** Runs a tool on the running system. Tools that change anything must be called within `around` or `effect`. */
   runTool(call: ToolCall): Promise<ProgramResult>
-  /** Notes that something that runs once has run. */
+  /** Records that a run-once script or command has run. */
   recordRun(address: string, digest: string, run: ProgramRun): void
-  /** Notes that something that runs once is to run again when a context names it. */
+  /** Forgets a run, so that the script or command runs again if a later context declares it. */
   forgetRun(address: string): void
 }
 
-/** The canonical path of a path on the machine. */
+/** Resolves a path on the machine to its canonical form. */
 export function resolveOn(machine: Machine, path: string, options?: ResolveOptions): Promise<string> {
   return resolveInRoot(machine.tree, path, options)
 }
 
-/** Owner to give to something new: the wanted one when this process may, otherwise the kernel's choice. */
+/** Returns `owner` if this process can set ownership, or undefined to keep the kernel's default. */
 export function givenOwner(machine: Machine, owner: Owner): Owner | undefined {
   return machine.setting.isRoot ? owner : undefined
 }
 
 /**
- * Changes that make the directories above a canonical path which do not exist yet, 0755 root.
- *
- * @throws {ApplyError} wrong-type - something above the path is no directory
+ * Returns the changes that create the missing parents of a canonical path (0755, owned by root).
+ * @throws {ApplyError} wrong-type - a parent exists but is not a directory
  */
 export async function missingParents(machine: Machine, path: string): Promise<readonly Mutation[]> {
   const missing: string[] = []
@@ -98,13 +97,13 @@ export async function missingParents(machine: Machine, path: string): Promise<re
 }
 
 function belowNoDirectory(path: string, parent: string): ApplyError {
-  return new ApplyError('wrong-type', `${path} lies below ${parent}, which is no directory`, {
-    hint: `Move ${parent} away on the machine, or let the context name another path.`,
+  return new ApplyError('wrong-type', `${path} is under ${parent}, which is not a directory`, {
+    hint: `Move ${parent} out of the way on the machine, or use a different path in the context.`,
     details: { path, parent },
   })
 }
 
-/** Everything below a canonical directory, parents before children, without following links. */
+/** Yields every path under a canonical directory, parents first, without following links. */
 export async function* walkBelow(tree: TreeReader, directory: string): AsyncGenerator<string> {
   for (const name of await tree.names(directory)) {
     const path = childOf(directory, name)

@@ -1,25 +1,25 @@
-import type { ContextReference } from '@muster/protocol/wire/machines.ts'
+import type { ContextReference } from '@muster/protocol/wire/machines/machines.ts'
 import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
 import { transactionDepsOf } from './apply-context.ts'
 import { ApplyError } from './apply-error.ts'
-import { rememberRecovery, rememberUndo } from './apply-history.ts'
-import { takeApplyLock } from './apply-lock.ts'
 import type { ApplyDeps, Recovery } from './apply-report.ts'
-import { fingerprint } from './fingerprint.ts'
-import { createJournal, type StoredTransaction } from './journal.ts'
-import type { IntentRecord } from './journal-record.ts'
-import { decodeMemory, MEMORY_FILE } from './memory/machine-memory.ts'
-import { readPresentContext } from './memory/recollect.ts'
-import { recoverJournal } from './open-journal.ts'
-import { prepareStateDirectory } from './state-directory.ts'
-import { type TransactionDeps, undoTransaction } from './transaction.ts'
+import { decodeInventory, INVENTORY_FILE } from './inventory/inventory.ts'
+import { readPresentContext } from './inventory/prior-state.ts'
+import { fingerprint } from './journal/fingerprint.ts'
+import { createJournal, type StoredTransaction } from './journal/journal.ts'
+import type { IntentRecord } from './journal/journal-record.ts'
+import { recoverJournal } from './journal/recover-journal.ts'
+import { type TransactionDeps, undoTransaction } from './journal/transaction.ts'
+import { recordRecovery, recordUndo } from './state/apply-history.ts'
+import { takeApplyLock } from './state/apply-lock.ts'
+import { prepareStateDirectory } from './state/state-directory.ts'
 
-/** How to roll back. */
+/** Options of `rollbackApply`. */
 export interface RollbackRequest {
   readonly waitSeconds?: number
-  /** Sign-in name of a guest who wants it, for the history. @default the owner */
+  /** Login of the guest who requested it, for the history. @default the owner */
   readonly by?: string | undefined
-  /** Take back also what somebody else has changed since. */
+  /** Also revert files that were modified after the apply. */
   readonly isForced?: boolean
   readonly onWait?: (holder: string) => void
   readonly signal?: AbortSignal
@@ -29,38 +29,37 @@ export interface RollbackRequest {
 export interface RollbackReport {
   readonly contextDigest: string
   readonly contextName: string
-  /** The context that the machine has since. */
+  /** The machine's context after the rollback. */
   readonly present: ContextReference | undefined
-  /** Paths that were brought back. */
+  /** Paths that were restored. */
   readonly paths: readonly string[]
   /** Effects that cannot be undone, such as a script that ran on the live system. */
   readonly irreversible: readonly string[]
-  /** Set when this took back an apply that had not ended, instead of the last one that had. */
+  /** Set if an interrupted apply was rolled back instead of the last completed one. */
   readonly recovery: Recovery | undefined
 }
 
-/** The changes that an undo would make; nothing was written. */
+/** The changes that a rollback would make. */
 export interface RollbackPreview {
-  /** The context whose apply is taken back. */
+  /** The context whose apply would be rolled back. */
   readonly context: ContextReference
-  /** Epoch milliseconds at which that apply began. */
+  /** Start of that apply, in epoch milliseconds. */
   readonly startedAt: number
   /** The context that the machine has afterwards. */
   readonly comesBack: ContextReference | undefined
   readonly paths: readonly string[]
   /** Effects that cannot be undone, such as a script that ran on the live system. */
   readonly irreversible: readonly string[]
-  /** Paths that somebody has changed since the apply: the undo refuses to lose that, unless it is forced. */
+  /** Paths modified after the apply. The rollback refuses to overwrite them unless forced. */
   readonly changedSince: readonly string[]
 }
 
-/** Most paths that an error names. */
+/** Maximum number of paths listed in an error. */
 const MAX_NAMED = 10
 
 /**
- * Takes the last apply that changed something back.
- *
- * @throws {ApplyError} nothing-to-roll-back · changed-since - and not forced · rollback-failed · locked
+ * Rolls back the last apply that changed something.
+ * @throws {ApplyError} nothing-to-roll-back; changed-since - unless forced; rollback-failed; locked
  */
 export async function rollbackApply(deps: ApplyDeps, request: RollbackRequest = {}): Promise<RollbackReport> {
   const startedAt = deps.clock.monotonic()
@@ -79,17 +78,17 @@ export async function rollbackApply(deps: ApplyDeps, request: RollbackRequest = 
   try {
     const recovery = await recoverJournal(transactionDeps)
     if (recovery !== undefined) {
-      await rememberRecovery(deps.stateDirectory, recovery, deps.clock.now())
+      await recordRecovery(deps.stateDirectory, recovery, deps.clock.now())
       return recoveredReport(recovery, await readPresentContext(deps.stateDirectory))
     }
     const last = (await transactionDeps.journal.list()).findLast(({ state }) => state === 'committed')
     if (last === undefined) throw nothingToRollBack()
     if (request.isForced !== true) await refuseChanged(deps.root, last)
     const context = await contextOf(deps.stateDirectory, last)
-    const { problems, irreversible } = await takeBack(deps, transactionDeps, last)
+    const { problems, irreversible } = await rollBack(deps, transactionDeps, last)
     const [finishedAt, durationMs] = [deps.clock.now(), Math.round(deps.clock.monotonic() - startedAt)]
     const paths = pathsOf(last)
-    await rememberUndo(deps.stateDirectory, { context, by: request.by, paths, problems, finishedAt, durationMs })
+    await recordUndo(deps.stateDirectory, { context, by: request.by, paths, problems, finishedAt, durationMs })
     if (problems.length > 0) throw rollbackFailed(problems)
     const present = await readPresentContext(deps.stateDirectory)
     return { ...titleOf(last), present, paths, irreversible, recovery: undefined }
@@ -98,8 +97,11 @@ export async function rollbackApply(deps: ApplyDeps, request: RollbackRequest = 
   }
 }
 
-/** Says that the transaction is being taken back, so that a start after a crash goes on with that, and does it. */
-async function takeBack(deps: ApplyDeps, transactionDeps: TransactionDeps, last: StoredTransaction) {
+/**
+ * Writes a `rollback` record first, so that recovery finishes the rollback after a crash, and then undoes the
+ * transaction.
+ */
+async function rollBack(deps: ApplyDeps, transactionDeps: TransactionDeps, last: StoredTransaction) {
   const record = { type: 'rollback', startedAt: deps.clock.now() } as const
   const log = await transactionDeps.journal.reopen(last.directory)
   deps.onJournalStep?.({ when: 'before', what: 'rollback' })
@@ -110,9 +112,8 @@ async function takeBack(deps: ApplyDeps, transactionDeps: TransactionDeps, last:
 }
 
 /**
- * Returns the changes that `rollbackApply` would make now. Reads only.
- *
- * @returns undefined when there is nothing to take back
+ * Returns the changes that `rollbackApply` would make now, without making them.
+ * @returns undefined if there is nothing to roll back
  * @throws {ApplyError} not-permitted, journal-damaged
  */
 export async function previewRollback(
@@ -121,12 +122,12 @@ export async function previewRollback(
   const { root, stateDirectory } = deps
   const last = (await createJournal(stateDirectory).list()).findLast(({ state }) => state === 'committed')
   if (last === undefined) return undefined
-  const memory = last.records.find((record) => record.type === 'state' && record.name === MEMORY_FILE)
+  const inventory = last.records.find((record) => record.type === 'state' && record.name === INVENTORY_FILE)
   const present = await readPresentContext(stateDirectory)
   return {
     context: await contextOf(stateDirectory, last),
     startedAt: last.records.find((record) => record.type === 'begin')?.startedAt ?? 0,
-    comesBack: memory?.type === 'state' ? (decodeMemory(memory.before)?.context ?? undefined) : present,
+    comesBack: inventory?.type === 'state' ? (decodeInventory(inventory.before)?.context ?? undefined) : present,
     paths: pathsOf(last),
     irreversible: last.records.flatMap((one) => (one.type === 'effect' && one.undo.length === 0 ? [one.what] : [])),
     changedSince: await changedSince(root, last),
@@ -140,7 +141,7 @@ async function contextOf(stateDirectory: string, transaction: StoredTransaction)
   return present?.digest === digest ? present : { name, digest }
 }
 
-/** Paths of a transaction that are not as it left them, in order; empty when nobody has touched them. */
+/** Returns the sorted paths that were modified after the transaction. */
 export async function changedSince(root: string, transaction: StoredTransaction): Promise<readonly string[]> {
   const after = new Map<number, string>()
   for (const record of transaction.records) if (record.type === 'done') after.set(record.index, record.after)
@@ -148,8 +149,8 @@ export async function changedSince(root: string, transaction: StoredTransaction)
   for (const record of transaction.records) if (record.type === 'intent') last.set(record.path, record)
   const changed: string[] = []
   for (const [path, { index, isRecursive, before }] of last) {
-    const wanted = after.get(index)
-    if (wanted !== undefined && wanted !== (await fingerprint(root, path, isRecursive && before === null)))
+    const expected = after.get(index)
+    if (expected !== undefined && expected !== (await fingerprint(root, path, isRecursive && before === null)))
       changed.push(path)
   }
   return changed.sort()
@@ -161,7 +162,7 @@ async function refuseChanged(root: string, transaction: StoredTransaction): Prom
   const named = changed.slice(0, MAX_NAMED).join(', ')
   const more = changed.length > MAX_NAMED ? ` and ${changed.length - MAX_NAMED} more` : ''
   throw new ApplyError('changed-since', `changed since the apply: ${named}${more}`, {
-    hint: 'Look at them; --force brings them back to before the apply, and what was changed since is lost.',
+    hint: 'Check these files. --force restores them to their state before the apply and discards the later changes.',
     details: { paths: changed },
   })
 }
@@ -178,20 +179,20 @@ function pathsOf({ records }: StoredTransaction): readonly string[] {
 function recoveredReport(recovery: Recovery, present: ContextReference | undefined): RollbackReport {
   if (!recovery.isComplete) throw rollbackFailed(recovery.problems)
   const { contextDigest, problems } = recovery
-  const contextName = 'an apply that had not ended'
+  const contextName = 'an interrupted apply'
   return { contextDigest, contextName, present, paths: [], irreversible: problems, recovery }
 }
 
 function rollbackFailed(problems: readonly string[]): ApplyError {
-  return new ApplyError('rollback-failed', `not everything could be taken back: ${problems.join('; ')}`, {
-    hint: 'Bring these back by hand.',
+  return new ApplyError('rollback-failed', `some changes could not be rolled back: ${problems.join('; ')}`, {
+    hint: 'Restore these manually.',
     details: { problems },
   })
 }
 
-/** The error where there is none. */
+/** The error for a rollback when there is no apply to roll back. */
 export function nothingToRollBack(): ApplyError {
-  return new ApplyError('nothing-to-roll-back', 'there is no apply to take back', {
-    hint: 'The last apply that changed something can be taken back once.',
+  return new ApplyError('nothing-to-roll-back', 'there is no apply to roll back', {
+    hint: 'Only the last apply that changed something can be rolled back, and only once.',
   })
 }

@@ -1,8 +1,8 @@
-/** Codes of warnings: problems in spite of which an apply went on. */
+/** How a warning affects an apply. */
 interface WarningMeaning {
-  /** Something that the context asks for has failed, timed out, or is not there. */
+  /** Something in the context failed, timed out or is missing. */
   readonly isFailure: boolean
-  /** Refused when strict: it can be known beforehand, or the image would lack something. */
+  /** Fails a strict apply, because it is detectable in advance or would leave an image incomplete. */
   readonly isRefused: boolean
 }
 
@@ -24,8 +24,8 @@ const WARNINGS = {
   'script-failed': FAILURE,
   'script-timeout': FAILURE,
   'command-failed': FAILURE,
-  'not-given-up': FAILURE,
-  'not-taken-back': FAILURE,
+  'not-removed': FAILURE,
+  'not-rolled-back': FAILURE,
   'not-undoable': REMARK,
   kept: REMARK,
   'nothing-removed': REMARK,
@@ -34,12 +34,12 @@ const WARNINGS = {
 /** Kind of a warning; `docs/reference/apply.md` explains each. */
 export type WarningCode = keyof typeof WARNINGS
 
-/** How many warnings mean that something failed: with any, the apply has not done what was asked. */
+/** Counts the warnings that represent failures. If there are any, the context was not fully applied. */
 export function countFailures(warnings: readonly { readonly code: WarningCode }[]): number {
   return warnings.filter(({ code }) => WARNINGS[code].isFailure).length
 }
 
-/** Whether a strict apply ends at this warning. */
+/** Whether this warning fails a strict apply. */
 export function isRefusedWhenStrict(code: WarningCode): boolean {
   return WARNINGS[code].isRefused
 }

@@ -1,8 +1,8 @@
 import { digestText } from '@muster/contexts/context/digest.ts'
-import { hasSucceeded } from '@muster/protocol/wire/apply-success.ts'
-import type { Assignment, AssignmentRequest, MoveWish } from '@muster/protocol/wire/assignments.ts'
+import type { Assignment, AssignmentRequest, MoveRequest } from '@muster/protocol/wire/clusters/assignments.ts'
+import { hasSucceeded } from '@muster/protocol/wire/machines/apply-result.ts'
 import { aborted } from '@muster/runtime/async/aborted.ts'
-import { createBell } from '@muster/runtime/async/bell.ts'
+import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { runUnless } from '@muster/runtime/async/run-unless.ts'
 import { createTaskGroup, type TaskGroup } from '@muster/runtime/async/task-group.ts'
 import type { Service, ServiceScope } from '@muster/runtime/lifecycle/service.ts'
@@ -10,21 +10,21 @@ import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
-import { backoffMs } from '@muster/runtime/time/retry.ts'
+import { retryDelayMs } from '@muster/runtime/time/retry.ts'
 import type { ApplyGate } from '../apply/apply-gate.ts'
 import type { ApplyDeps, ApplyReport } from '../apply/apply-report.ts'
 import type { Membership } from '../cluster/membership.ts'
 import type { Replanning } from '../cluster/replan-service.ts'
 import type { EvictionNotice } from '../eviction/eviction-source.ts'
 import { type EvictionWatch, isEvicted } from '../eviction/eviction-watch.ts'
-import { type AskingWaits, agentsFor, createCloudAgentAsking, DEFAULT_WAITS } from './ask-cloud-agent.ts'
 import { type AssignmentRecord, reportOf } from './assignment-state.ts'
-import { type AssignmentWords, assignmentWords } from './assignment-words.ts'
-import { createKeptAssignment } from './kept-assignment.ts'
+import { createAssignmentStore } from './assignment-store.ts'
+import { type AssignmentView, assignmentViewOf } from './assignment-view.ts'
 import type { AssignmentEvent } from './next-assignment.ts'
+import { agentsFor, createAssignmentPoller, DEFAULT_TIMEOUTS, type PollTimeouts } from './poll-assignment.ts'
 import type { RemainingWork } from './remaining-work.ts'
 
-/** Reasons that are logged when a context was not applied whole. */
+/** Maximum number of problems logged when a context was not fully applied. */
 const MAX_REASONS = 20
 
 /** Dependencies of `createAssignments`. */
@@ -36,56 +36,56 @@ export interface AssignmentsDeps {
   readonly applyDeps: ApplyDeps
   readonly membership: Pick<Membership, 'session' | 'onChange'>
   readonly replanning: Pick<Replanning, 'onApplied'>
-  /** Gives this machine the folders that the one before it has kept. */
-  restore(kept: NonNullable<Assignment['keep']>, signal: AbortSignal): Promise<void>
-  /** All that a draining machine ends first. */
+  /** Restores the backup of this machine's predecessor. */
+  restore(store: NonNullable<Assignment['keep']>, signal: AbortSignal): Promise<void>
+  /** Work that must finish before a draining machine counts as drained. */
   readonly work: readonly RemainingWork[]
   readonly evictions: Pick<EvictionWatch, 'notice' | 'onChange'>
-  /** @default DEFAULT_WAITS */
-  readonly waits?: AskingWaits | undefined
+  /** @default DEFAULT_TIMEOUTS */
+  readonly waits?: PollTimeouts | undefined
 }
 
-/** An apply that has ended. */
+/** A finished apply. */
 type AppliedContext = Pick<ApplyReport, 'context' | 'summary'>
 
-/** The assignment that this machine has from its cloud agent, while the agent runs. */
+/** Runtime access to the assignment from this machine's cloud agent. */
 export interface Assignments {
   readonly service: Service
-  /** Of the cluster, by name. */
+  /** Cluster secrets by name. */
   secrets(): Assignment['secrets']
-  /** Folders to copy; undefined before those of a former machine are restored. */
-  kept(): Assignment['keep']
+  /** Folders to back up; undefined until the predecessor's backup has been restored. */
+  backupSpec(): Assignment['keep']
   /** Undefined without an assignment. */
-  words(): AssignmentWords | undefined
+  view(): AssignmentView | undefined
   /** Undefined without an assignment. */
   record(): AssignmentRecord | undefined
-  /** Asks for this machine to be moved; undefined withdraws that. Does nothing without an assignment. */
-  move(wish: MoveWish | undefined): Promise<void>
-  /** Calls the listener when the words may have changed. @returns stops */
+  /** Requests that this machine be moved; undefined withdraws the request. Does nothing without an assignment. */
+  move(request: MoveRequest | undefined): Promise<void>
+  /** Calls the listener when the assignment may have changed. @returns a function that unsubscribes */
   onChange(listener: () => void): () => void
-  /** Calls the listener after each apply of this service. @returns stops */
+  /** Calls the listener after each apply by this service. @returns a function that unsubscribes */
   onApplied(listener: (applied: AppliedContext) => void): () => void
 }
 
-/** Between two tries of a context that failed. */
+/** Backoff between attempts to apply a context that failed. */
 const RETRY = { baseMs: 30_000, maxMs: 60 * 60_000 } as const
 
 /**
- * Keeps a question open at the cloud agent that has made this machine, and makes the machine what the answer says. While no agent
- * answers, the machine stays as it is.
+ * Long-polls the cloud agent that created this machine and applies the assignment it returns. While no cloud agent
+ * responds, the machine is left unchanged.
  */
 export function createAssignments(deps: AssignmentsDeps): Assignments {
   const { clock, random, log, applyDeps, gate, membership } = deps
-  const kept = createKeptAssignment({ clock, log, stateDirectory: applyDeps.stateDirectory })
-  const askCloudAgent = createCloudAgentAsking(deps, deps.waits ?? DEFAULT_WAITS)
+  const store = createAssignmentStore({ clock, log, stateDirectory: applyDeps.stateDirectory })
+  const pollAssignment = createAssignmentPoller(deps, deps.waits ?? DEFAULT_TIMEOUTS)
   const listeners = { applied: new Set<(applied: AppliedContext) => void>(), change: new Set<() => void>() }
-  const bell = createBell()
-  listeners.change.add(bell.ring)
+  const notifier = createNotifier()
+  listeners.change.add(notifier.notify)
   let running: TaskGroup | undefined
-  const assignment = () => kept.state().record?.assignment
+  const assignment = () => store.state().record?.assignment
 
   async function take(event: AssignmentEvent, tasks: TaskGroup): Promise<void> {
-    for (const effect of await kept.take(event))
+    for (const effect of await store.take(event))
       tasks.start(async (signal) => {
         if (effect.type === 'apply') return apply(effect.context, tasks, signal)
         await clock.sleep(effect.ms, signal)
@@ -100,54 +100,55 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     signal: AbortSignal,
   ): Promise<void> {
     const context = { ...name, digest: digestText(text) }
-    const record = kept.state().record
+    const record = store.state().record
     if (record?.isRestored === false) {
-      // Before the services of the context begin to write there.
+      // Restore before the context's services start writing to these folders.
       if (record.assignment.keep !== undefined) await deps.restore(record.assignment.keep, signal)
       await take({ type: 'restored' }, tasks)
     }
-    log.info({ context: name.name, version: name.version }, 'applying the context of the cloud agent')
+    log.info({ context: name.name, version: name.version }, 'applying the context from the cloud agent')
     const { applyProposal } = await import('../orders/change-machine.ts')
     const proposal = { text, context, isStrict: false }
     const proposed = { applyDeps, gate, by: undefined, signal }
     const { summary, report } = await applyProposal(proposed, proposal, () => undefined)
-    // It was taken back, and begins again at the next start.
+    // The apply was rolled back and is retried at the next start.
     if (summary.errorCode === 'aborted') return
-    // Its console is what the owner of the cluster sees of the machine.
+    // Log the reasons, because the cluster's owner can see only the machine's console.
     const reasons = report.filter((line) => /^(?:not done|warning|error|hint):/.test(line)).slice(0, MAX_REASONS)
     if (!hasSucceeded(summary)) for (const reason of reasons) log.warn({}, reason)
     for (const listener of listeners.applied) listener({ context, summary })
-    const failures = kept.state().record?.outcome?.failures ?? 0
-    await take({ type: 'ended', summary, retryMs: backoffMs(failures, RETRY, random) }, tasks)
+    const failures = store.state().record?.outcome?.failures ?? 0
+    await take({ type: 'ended', summary, retryMs: retryDelayMs(failures, RETRY, random) }, tasks)
   }
 
   function request() {
-    const isBusy = kept.state().isApplying || deps.work.some((one) => one.isLeft())
+    const isBusy = store.state().isApplying || deps.work.some((one) => one.isLeft())
     const eviction = evictionOf(deps.evictions.notice())
     const isDrained = assignment()?.isDraining === true && !isBusy
     return {
-      ...reportOf(kept.state()),
-      ...moveOf(kept.state().record),
+      ...reportOf(store.state()),
+      ...moveOf(store.state().record),
       isDrained,
       ...(eviction === undefined ? {} : { eviction }),
     }
   }
 
-  /** One question, or a wait for somebody who can be asked. */
+  /** Sends one request, or waits until there is a cloud agent to poll. */
   async function turn(session: ReturnType<Membership['session']>, tasks: TaskGroup, signal: AbortSignal) {
     const agents = session === undefined ? [] : agentsFor(session.mesh)
-    if (session === undefined || agents.length === 0) return bell.rung(signal)
+    if (session === undefined || agents.length === 0) return notifier.next(signal)
     const isLeaving = assignment()?.isDraining === true || isEvicted(deps.evictions)
     session.node.setState(isLeaving ? 'draining' : 'ready')
-    const asked = request()
-    const isNews = () => membership.session() !== session || JSON.stringify(request()) !== JSON.stringify(asked)
-    const ask = async (either: AbortSignal) => {
-      const answer = await askCloudAgent({ node: session.node, agents, request: asked }, either)
-      if (answer === undefined) return
-      if (answer.digest !== asked.holding) log.info(factsOf(answer), 'the cloud agent has a new assignment')
-      await take({ type: 'answered', cluster: session.mesh.cluster, assignment: answer }, tasks)
+    const requested = request()
+    const isChanged = () => membership.session() !== session || JSON.stringify(request()) !== JSON.stringify(requested)
+    const send = async (either: AbortSignal) => {
+      const response = await pollAssignment({ node: session.node, agents, request: requested }, either)
+      if (response === undefined) return
+      if (response.digest !== requested.received)
+        log.info(factsOf(response), 'received a new assignment from the cloud agent')
+      await take({ type: 'received', cluster: session.mesh.cluster, assignment: response }, tasks)
     }
-    await runUnless(ask, { isOver: isNews, changed: bell.rung, signal })
+    await runUnless(send, { isOver: isChanged, changed: notifier.next, signal })
   }
 
   async function loop(tasks: TaskGroup, signal: AbortSignal): Promise<void> {
@@ -162,7 +163,7 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
   }
 
   async function run({ signal, ready }: ServiceScope): Promise<void> {
-    await kept.restore()
+    await store.restore()
     const tasks = createTaskGroup(signal)
     running = tasks
     const stopFollowing = deps.replanning.onApplied(({ context, summary }) => {
@@ -170,7 +171,10 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
       if (text === undefined || digestText(text) !== context.digest) return
       tasks.start(() => take({ type: 'followed', summary }, tasks))
     })
-    const stops = [stopFollowing, ...[membership, deps.evictions, ...deps.work].map((one) => one.onChange(bell.ring))]
+    const stops = [
+      stopFollowing,
+      ...[membership, deps.evictions, ...deps.work].map((one) => one.onChange(notifier.notify)),
+    ]
     ready()
     tasks.start((life) => loop(tasks, life))
     try {
@@ -184,12 +188,12 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
 
   return {
     secrets: () => assignment()?.secrets ?? {},
-    kept: () => (kept.state().record?.isRestored === true ? assignment()?.keep : undefined),
-    words: () => assignmentWords(kept.state().record),
-    record: () => (running === undefined ? undefined : kept.state().record),
-    async move(wish) {
+    backupSpec: () => (store.state().record?.isRestored === true ? assignment()?.keep : undefined),
+    view: () => assignmentViewOf(store.state().record),
+    record: () => (running === undefined ? undefined : store.state().record),
+    async move(request) {
       if (running === undefined) return
-      await take({ type: 'move', move: wish && { ...wish, since: isoTime(clock.now()) } }, running)
+      await take({ type: 'move', move: request && { ...request, since: isoTime(clock.now()) } }, running)
     },
     onChange: (listener) => listenTo(listeners.change, listener),
     onApplied: (listener) => listenTo(listeners.applied, listener),
@@ -207,10 +211,10 @@ function evictionOf(notice: EvictionNotice | null | undefined): AssignmentReques
   return { from: notice.from, ...(notice.endsAt === undefined ? {} : { endsAt: isoTime(notice.endsAt) }) }
 }
 
-function moveOf(record: AssignmentRecord | undefined): Pick<AssignmentRequest, 'move' | 'moveAnswer'> {
+function moveOf(record: AssignmentRecord | undefined): Pick<AssignmentRequest, 'move' | 'moveStatus'> {
   if (record?.move === undefined) return {}
-  const { since: _, answer = null, ...move } = record.move
-  return { move, moveAnswer: answer }
+  const { since: _, status = null, ...move } = record.move
+  return { move, moveStatus: status }
 }
 
 function factsOf({ context, isDraining }: Assignment) {

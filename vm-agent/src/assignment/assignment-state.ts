@@ -1,65 +1,71 @@
-import { type Assignment, type AssignmentRequest, MoveAnswer, MoveWish } from '@muster/protocol/wire/assignments.ts'
-import type { ApplySummary } from '@muster/protocol/wire/machines.ts'
+import {
+  type Assignment,
+  type AssignmentRequest,
+  MoveRequest,
+  MoveStatus,
+} from '@muster/protocol/wire/clusters/assignments.ts'
+import type { ApplySummary } from '@muster/protocol/wire/machines/machines.ts'
 import { type Static, Type } from 'typebox'
 
 /**
- * What the context of an assignment has come to.
- *
- * `begun` an apply runs, or was cut off · `waiting` for values of the cluster; it is applied with them by itself · `failed` to
- * be tried again · `given-up` only another context is tried
+ * Progress of applying an assignment's context.
+ * - `begun`: an apply is running or was interrupted
+ * - `waiting`: cluster values are missing; it is applied automatically when they arrive
+ * - `failed`: it will be retried
+ * - `given-up`: it is not retried until the context changes
  */
 export interface ContextOutcome {
   readonly phase: 'begun' | 'waiting' | 'configured' | 'failed' | 'given-up'
-  /** Applies in a row that failed. */
+  /** Consecutive failed applies. */
   readonly failures: number
-  /** Applies in a row at whose end the agent did not run any more. */
+  /** Consecutive applies during which the agent died. */
   readonly cuts: number
-  /** Of the last apply; null while one has begun. */
+  /** Summary of the last apply; null while one is in progress. */
   readonly summary: ApplySummary | null
 }
 
-/** What root of a worker has asked for. */
-export const MoveRequest = Type.Object({
-  ...MoveWish.properties,
+/** A request by root on a worker to move that worker. */
+export const PendingMove = Type.Object({
+  ...MoveRequest.properties,
   /** RFC 3339. */
   since: Type.String(),
-  /** The last word of its cloud agent; left out before the first. */
-  answer: Type.Optional(MoveAnswer),
+  /** The cloud agent's latest response; omitted until the first one. */
+  status: Type.Optional(MoveStatus),
 })
-export type MoveRequest = Static<typeof MoveRequest>
+export type PendingMove = Static<typeof PendingMove>
 
-/** The part that outlives a restart. */
+/** The part of the assignment state that is saved across restarts. */
 export interface AssignmentRecord {
-  /** Identifier of the cluster whose agent gave it. */
+  /** ID of the cluster that the assignment came from. */
   readonly cluster: string
   readonly assignment: Assignment
-  /** Null: its context was not begun. */
+  /** Null until the first apply of its context starts. */
   readonly outcome: ContextOutcome | null
   /**
-   * Whether the folders that the service keeps are as the machine before this one had them, or were never to be: from
-   * then on they are this machine's own. Set before the first context is applied, and never again.
+   * Whether the predecessor's backup has been restored, or there was none to restore. From then on this machine owns
+   * the folders. Set once, before the first context is applied.
    */
   readonly isRestored: boolean
-  /** Set while this machine asks to be moved. */
-  readonly move?: MoveRequest
+  /** Set while a move is requested. */
+  readonly move?: PendingMove
 }
 
 /** The assignment of this machine. Times are monotonic milliseconds. */
 export interface AssignmentState {
-  /** Undefined before the first. */
+  /** Undefined until the first assignment arrives. */
   readonly record: AssignmentRecord | undefined
-  /** Whether an apply runs, be it of an assignment that is outdated by now. */
+  /** Whether an apply is running, possibly of an outdated assignment. */
   readonly isApplying: boolean
-  /** When a failed context is tried again. */
+  /** When to retry a failed context. */
   readonly retryAt: number | undefined
 }
 
-/** The state at the start of the agent: a context that had failed is tried again at once. */
+/** Returns the state at agent startup. A context that had failed is retried immediately. */
 export function restoredState(record: AssignmentRecord | undefined): AssignmentState {
   return { record, isApplying: false, retryAt: Number.NEGATIVE_INFINITY }
 }
 
-const TOLD: Readonly<Record<ContextOutcome['phase'], AssignmentRequest['context']>> = {
+const REPORTED_PHASES: Readonly<Record<ContextOutcome['phase'], AssignmentRequest['context']>> = {
   begun: 'applying',
   waiting: 'applying',
   configured: 'configured',
@@ -67,12 +73,12 @@ const TOLD: Readonly<Record<ContextOutcome['phase'], AssignmentRequest['context'
   'given-up': 'failed',
 }
 
-/** What the cloud agent is told of it. */
-export function reportOf({ record }: AssignmentState): Pick<AssignmentRequest, 'holding' | 'context' | 'summary'> {
+/** Returns the assignment status to report to the cloud agent. */
+export function reportOf({ record }: AssignmentState): Pick<AssignmentRequest, 'received' | 'context' | 'summary'> {
   if (record === undefined) return { context: 'none' }
   const { assignment, outcome } = record
   const holding = assignment.digest
-  if (outcome === null) return { holding, context: 'none' }
+  if (outcome === null) return { received: holding, context: 'none' }
   const { phase, summary } = outcome
-  return { holding, context: TOLD[phase], ...(summary === null ? {} : { summary }) }
+  return { received: holding, context: REPORTED_PHASES[phase], ...(summary === null ? {} : { summary }) }
 }

@@ -1,39 +1,41 @@
-import type { Assignment, AssignmentNews } from '@muster/protocol/wire/assignments.ts'
-import type { ApplySummary } from '@muster/protocol/wire/machines.ts'
-import type { AssignmentRecord, AssignmentState, ContextOutcome, MoveRequest } from './assignment-state.ts'
+import type { Assignment, AssignmentResponse } from '@muster/protocol/wire/clusters/assignments.ts'
+import type { ApplySummary } from '@muster/protocol/wire/machines/machines.ts'
+import type { AssignmentRecord, AssignmentState, ContextOutcome, PendingMove } from './assignment-state.ts'
 
-/** Starts of the agent in a row at which an apply did not end, after which it is given up: it may be what ends the agent. */
-export const MAX_CUTS = 5
+/**
+ * Number of consecutive interrupted applies after which a context is abandoned, because it may be what kills the agent.
+ */
+export const MAX_INTERRUPTIONS = 5
 
 /** An event of `nextAssignment`. */
 export type AssignmentEvent =
-  /** The machine takes part in this cluster: at each start, and after a change of its join file. */
+  /** The machine joined this cluster. Sent at each start and when the join file changes. */
   | { readonly type: 'joined'; readonly cluster: string }
-  | { readonly type: 'answered'; readonly cluster: string; readonly assignment: AssignmentNews }
-  /** @param retryMs - wait before the next try, if one is needed */
+  | { readonly type: 'received'; readonly cluster: string; readonly assignment: AssignmentResponse }
+  /** @param retryMs - delay before a retry, if one is needed */
   | { readonly type: 'ended'; readonly summary: ApplySummary; readonly retryMs: number }
-  /** The context of the assignment was applied with new values of the cluster. */
+  /** The assignment's context was reapplied with new cluster values. */
   | { readonly type: 'followed'; readonly summary: ApplySummary }
-  /** The folders that the service keeps are in place. */
+  /** The backup has been restored. */
   | { readonly type: 'restored' }
-  /** Root asks for this machine to be moved; undefined withdraws that. */
-  | { readonly type: 'move'; readonly move: MoveRequest | undefined }
+  /** Root requested a move; undefined withdraws the request. */
+  | { readonly type: 'move'; readonly move: PendingMove | undefined }
   | { readonly type: 'tick' }
 
-/** `apply`: no other one comes before `ended` · `wait`: send `tick` then */
+/** `apply`: apply the context, then send `ended`; applies never overlap. `wait`: send `tick` after the delay. */
 export type AssignmentEffect =
   | { readonly type: 'apply'; readonly context: NonNullable<Assignment['context']> }
   | { readonly type: 'wait'; readonly ms: number }
 
-/** The state after an event, and what is to be done when the state is on disk. */
+/** The state after an event, and the effects to run once it is saved. */
 export interface AssignmentStep {
   readonly state: AssignmentState
   readonly effects: readonly AssignmentEffect[]
 }
 
 /**
- * Makes the machine what its newest assignment says: one apply at a time, none of a context that it has, and none while it is
- * draining.
+ * State machine that converges on the latest assignment. It runs one apply at a time, skips a context that is already
+ * applied, and starts no apply while draining.
  */
 export function nextAssignment(state: AssignmentState, event: AssignmentEvent, now: number): AssignmentStep {
   const noted = note(state, event, now)
@@ -46,7 +48,7 @@ export function nextAssignment(state: AssignmentState, event: AssignmentEvent, n
   const { outcome } = record
   const cuts = outcome?.phase === 'begun' ? outcome.cuts + 1 : 0
   const failures = outcome?.failures ?? 0
-  if (cuts >= MAX_CUTS)
+  if (cuts >= MAX_INTERRUPTIONS)
     return { state: withOutcome(noted, { phase: 'given-up', failures, cuts, summary: null }), effects: [] }
   const isRestored = record.isRestored || record.assignment.keep === undefined
   const begun = withOutcome(
@@ -71,50 +73,50 @@ function note(state: AssignmentState, event: AssignmentEvent, now: number): Assi
       return state.record === undefined || state.record.cluster === event.cluster
         ? state
         : { ...state, record: undefined }
-    case 'answered':
-      return noteAnswer(state, event)
+    case 'received':
+      return noteResponse(state, event)
     case 'restored':
       return state.record === undefined ? state : { ...state, record: { ...state.record, isRestored: true } }
     case 'move':
       return noteMove(state, event.move)
     case 'followed':
-      // Another try follows the next change of a value, and is not ours to make.
+      // The replan service handles its own retries.
       return withEnding(state, event.summary, undefined)
     case 'ended': {
       const ended = { ...state, isApplying: false }
-      // Of an assignment that was replaced meanwhile, it says nothing about the present one.
+      // If the assignment changed during the apply, the result does not apply to the new one.
       return state.record?.outcome?.phase === 'begun' ? withEnding(ended, event.summary, now + event.retryMs) : ended
     }
   }
 }
 
-function noteAnswer(state: AssignmentState, event: Extract<AssignmentEvent, { type: 'answered' }>) {
+function noteResponse(state: AssignmentState, event: Extract<AssignmentEvent, { type: 'received' }>) {
   const { cluster } = event
-  const { moveAnswer, ...assignment } = event.assignment
-  const record = withMoveAnswer(state.record, moveAnswer)
+  const { moveStatus, ...assignment } = event.assignment
+  const record = withMoveStatus(state.record, moveStatus)
   if (record?.assignment.digest === assignment.digest) return record === state.record ? state : { ...state, record }
   const outcome = record !== undefined && isSameContext(record.assignment, assignment) ? record.outcome : null
   return { ...state, record: { ...record, cluster, assignment, outcome, isRestored: record?.isRestored ?? false } }
 }
 
-function withMoveAnswer(
+function withMoveStatus(
   record: AssignmentRecord | undefined,
-  answer: MoveRequest['answer'],
+  status: PendingMove['status'],
 ): AssignmentRecord | undefined {
-  if (record?.move === undefined || record.move.answer?.state === answer?.state) return record
-  const { answer: _, ...move } = record.move
-  return { ...record, move: answer === undefined ? move : { ...move, answer } }
+  if (record?.move === undefined || record.move.status?.state === status?.state) return record
+  const { status: _, ...move } = record.move
+  return { ...record, move: status === undefined ? move : { ...move, status } }
 }
 
-/** A health check may ask every minute: the first request stands. */
-function noteMove(state: AssignmentState, move: MoveRequest | undefined): AssignmentState {
+/** A health check may repeat the request every minute, so keep the first one. */
+function noteMove(state: AssignmentState, move: PendingMove | undefined): AssignmentState {
   if (state.record === undefined) return state
   const { move: before, ...record } = state.record
   if ((before === undefined) === (move === undefined)) return state
   return { ...state, record: move === undefined ? record : { ...record, move } }
 }
 
-/** Whether the machine becomes the same by both: other secrets make other files. */
+/** Whether both assignments configure the machine identically. Secrets count, because they end up in files. */
 function isSameContext(left: Assignment, right: Assignment): boolean {
   const textOf = ({ context, secrets }: Assignment) =>
     JSON.stringify([
@@ -143,7 +145,7 @@ function withEnding(state: AssignmentState, summary: ApplySummary, retryAt: numb
 function phaseAfter({ outcome }: ApplySummary): ContextOutcome['phase'] {
   if (outcome === 'applied' || outcome === 'unchanged') return 'configured'
   if (outcome === 'waiting') return 'waiting'
-  // Half-way is no state to begin from by itself.
+  // Never retry automatically on a machine that is only partly rolled back.
   return outcome === 'rollback-failed' ? 'given-up' : 'failed'
 }
 

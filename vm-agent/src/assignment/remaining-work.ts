@@ -1,16 +1,13 @@
 import type { ApplyGate } from '../apply/apply-gate.ts'
 
-/**
- * Work that a machine ends before it may be deleted. Each kind has a source of its own: the applies of this agent, the jobs of a
- * batch queue.
- */
+/** Work that must finish before a machine may be deleted, such as an apply, batch jobs or a final backup. */
 export interface RemainingWork {
   isLeft(): boolean
-  /** Calls the listener when `isLeft` may have changed. @returns stops */
+  /** Calls the listener when `isLeft` may have changed. @returns a function that unsubscribes */
   onChange(listener: () => void): () => void
 }
 
-/** Changes of this machine that its agent makes. */
+/** Treats this agent's running applies as remaining work. */
 export function workOfApplies(gate: Pick<ApplyGate, 'isApplying' | 'onChange'>): RemainingWork {
   return { isLeft: gate.isApplying, onChange: gate.onChange }
 }

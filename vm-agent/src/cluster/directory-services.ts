@@ -4,20 +4,20 @@ import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { createDnsService } from './dns/dns-service.ts'
-import type { Endpoint } from './endpoint.ts'
+import type { ListenAddress } from './listen-address.ts'
 import { createMetricsService } from './metrics-service.ts'
 import { createServiceFiles } from './service-files.ts'
 
 /** Dependencies of `createDirectoryServices`, and where they listen and write. */
-export interface DirectoryParts {
+export interface DirectoryDeps {
   readonly mesh: Mesh
-  /** `runtimeDirectory(root)`: the files lie there. */
+  /** Directory for the service files, from `runtimeDirectory(root)`. */
   readonly runtimeDirectory: string
-  /** Undefined: no DNS. */
-  readonly dnsListen: Endpoint | undefined
-  /** Undefined: no metrics. */
-  readonly metricsListen: Endpoint | undefined
-  /** The metrics as they are now, in the text format of Prometheus. */
+  /** Undefined disables DNS. */
+  readonly dnsListen: ListenAddress | undefined
+  /** Undefined disables metrics. */
+  readonly metricsListen: ListenAddress | undefined
+  /** Renders the current metrics in Prometheus text format. */
   readonly renderMetrics: () => string
   readonly clock: Clock
   readonly random: Random
@@ -25,10 +25,10 @@ export interface DirectoryParts {
 }
 
 /**
- * The local interfaces of a cluster's directory: files, DNS, metrics. None of them can end the agent;
- * a failure is logged once, and retried. They run after the mesh is ready and end before it does.
+ * Creates the local interfaces to the cluster's service directory: files, DNS and metrics. Their failures are logged
+ * once and retried, and never stop the agent. They start after the mesh and stop before it.
  */
-export function createDirectoryServices(parts: DirectoryParts): readonly Service[] {
+export function createDirectoryServices(parts: DirectoryDeps): readonly Service[] {
   const { mesh, dnsListen, metricsListen, renderMetrics, clock, random, log } = parts
   const services = [createServiceFiles(parts)]
   if (dnsListen !== undefined) {

@@ -4,31 +4,30 @@ import { decodeJoinText, JOIN_FILE, type JoinSettings } from '@muster/contexts/j
 import type { PlaceholderSource } from '@muster/contexts/plan/placeholders.ts'
 import { readUpTo } from '@muster/runtime/files/read-file.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
-import { pathInRoot } from '../apply/disk-tree.ts'
+import { pathInRoot } from '../apply/filesystem/disk-tree.ts'
 
 /** Content of the file from which the agent joins a cluster. */
 export type JoinFile =
   | { readonly kind: 'absent' }
   | { readonly kind: 'join'; readonly digest: string; readonly settings: JoinSettings }
-  /** It cannot be used; `message` has the lines of its problems, and no secret. */
+  /** The file is unusable. `message` lists the problems by line and contains no secrets. */
   | { readonly kind: 'bad'; readonly digest: string; readonly message: string; readonly hint: string }
 
-/** A few lines; a larger file is not ours. */
+/** Maximum size of the join file, which normally has only a few lines. */
 const MAX_BYTES = 64 * 1024
 const PRIVATE = 0o600
 const OTHERS = 0o077
-/** Problems that a message lists. */
+/** Maximum number of problems listed in a message. */
 const MAX_SHOWN = 5
 
-/** The file of the machine below `root` as a path of this machine; links in the tree cannot lead it out. */
+/** Returns the host path of the join file under `root`. Links in the tree cannot escape `root`. */
 export async function joinFilePath(root: string): Promise<string> {
   return pathInRoot(root, JOIN_FILE)
 }
 
 /**
- * Reads it, and takes it from other users of the machine when somebody left it open to them: it holds a token, and
- * tools that write files of user-data make them readable for all unless told otherwise. Never fails: what is wrong with
- * the file is an answer too.
+ * Reads the join file and makes it private if it is not. It contains a token, and tools that write files from user-data
+ * default to world-readable. Never throws: problems are returned as `bad`.
  */
 export async function readJoinFile(root: string): Promise<JoinFile> {
   let text: string
@@ -38,7 +37,7 @@ export async function readJoinFile(root: string): Promise<JoinFile> {
     const code = systemCode(error)
     if (code === 'ENOENT' || code === 'ENOTDIR') return { kind: 'absent' }
     const message = `${JOIN_FILE} cannot be read (${code ?? 'error'})`
-    return { kind: 'bad', digest: message, message, hint: 'Check the file and its rights.' }
+    return { kind: 'bad', digest: message, message, hint: 'Check the file and its permissions.' }
   }
   const digest = createHash('sha256').update(text).digest('hex')
   const { settings, diagnostics } = decodeJoinText(text)
@@ -46,10 +45,10 @@ export async function readJoinFile(root: string): Promise<JoinFile> {
   const errors = diagnostics.filter(({ severity }) => severity === 'error')
   const shown = errors.slice(0, MAX_SHOWN).map(({ message, span }) => `line ${span.start.line}: ${message}`)
   const message = `${JOIN_FILE} cannot be used: ${shown.join('; ')}`
-  return { kind: 'bad', digest, message, hint: 'Correct it; the agent reads it again at once.' }
+  return { kind: 'bad', digest, message, hint: 'Fix the file; the agent reloads it automatically.' }
 }
 
-/** Whether the machine is to join a cluster. */
+/** Whether the machine is configured to join a cluster. */
 export async function hasJoinFile(root: string): Promise<boolean> {
   try {
     return (await stat(await joinFilePath(root))).isFile()
@@ -68,8 +67,11 @@ async function readAndClose(path: string): Promise<string> {
   }
 }
 
-/** The source of placeholders while no cluster has answered: a machine that is to join waits, and any other one has none. */
-export async function placeholdersWithoutAnswers(root: string): Promise<PlaceholderSource> {
+/**
+ * Returns the placeholder source to use before the mesh has values: an empty cluster if a join file exists, so that
+ * contexts wait, and otherwise no cluster.
+ */
+export async function placeholdersWithoutMesh(root: string): Promise<PlaceholderSource> {
   const { kind } = await readJoinFile(root)
   return kind === 'absent' ? { kind: 'no-cluster' } : { kind: 'cluster', values: new Map(), known: [] }
 }

@@ -2,19 +2,19 @@ import type { JoinSettings } from '@muster/contexts/join/join-section.ts'
 import type { PlaceholderSource } from '@muster/contexts/plan/placeholders.ts'
 import type { Mesh } from '@muster/mesh/mesh.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
-import { createBell } from '@muster/runtime/async/bell.ts'
+import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
-import { backoffMs } from '@muster/runtime/time/retry.ts'
-import { type JoinFile, placeholdersWithoutAnswers, readJoinFile } from './join-file.ts'
-import { joinFileChange } from './join-file-change.ts'
+import { retryDelayMs } from '@muster/runtime/time/retry.ts'
+import { type JoinFile, placeholdersWithoutMesh, readJoinFile } from './join-file.ts'
 import { type MeshSession, type OpenMeshSession, runMeshSession } from './mesh-session.ts'
 import { type MeshView, meshViewOf } from './mesh-view.ts'
 import { placeholderValues } from './placeholder-values.ts'
+import { joinFileChange } from './watch-join-file.ts'
 
-type ClusterAnswers = Extract<PlaceholderSource, { kind: 'cluster' }>
+type ClusterValues = Extract<PlaceholderSource, { kind: 'cluster' }>
 
 /** Dependencies of `createMembership`. */
 export interface MembershipDeps {
@@ -25,41 +25,41 @@ export interface MembershipDeps {
   readonly open: OpenMeshSession
 }
 
-/** Whether and how this machine is in a cluster, while the agent runs. */
+/** Runtime access to this machine's cluster membership. */
 export interface Membership {
   readonly service: Service
-  /** Undefined: there is nothing to join. */
+  /** Returns undefined if there is no join file. */
   view(): MeshView | undefined
-  /** Undefined while the machine takes part in none. */
+  /** Returns undefined while there is no mesh session. */
   mesh(): Mesh | undefined
-  /** The mesh with its node; another one after each change of the join file. */
+  /** Returns the mesh and its node. A change of the join file starts a new session. */
   session(): Pick<MeshSession, 'mesh' | 'node'> | undefined
-  /** Present values for the placeholders of a context. */
+  /** Returns the current placeholder values. */
   placeholders(): Promise<PlaceholderSource>
-  /** The file may be another: after an apply, for example. */
-  look(): void
-  /** Calls the listener when the view has changed. @returns stops */
+  /** Rereads the join file, for example after an apply. */
+  recheck(): void
+  /** Calls the listener when the view has changed. @returns a function that unsubscribes */
   onChange(listener: () => void): () => void
-  /** Calls the listener when these values have changed. @returns stops */
-  onAnswers(listener: () => void): () => void
+  /** Calls the listener when placeholder values have changed. @returns a function that unsubscribes */
+  onValues(listener: () => void): () => void
 }
 
-/** Mesh changes are gathered for 100 ms. */
-const GATHER_MS = 100
-const TRY_AGAIN = { baseMs: 1_000, maxMs: 5 * 60_000 } as const
+/** Debounce time for mesh changes. */
+const DEBOUNCE_MS = 100
+const RETRY_BACKOFF = { baseMs: 1_000, maxMs: 5 * 60_000 } as const
 
 /**
- * Makes the machine a member as soon as there is a join file, and another one when it changes. A failure
- * never ends the agent: the view shows it, and joining is retried with growing waits and at each change of the file.
+ * Joins the cluster as soon as a join file exists, and rejoins when it changes. A failure never stops the agent: it
+ * shows in the view, and joining is retried with backoff and on each change of the file.
  */
 export function createMembership(deps: MembershipDeps): Membership {
   const { clock, log } = deps
-  const touched = createBell()
-  const listeners = { change: new Set<() => void>(), answers: new Set<() => void>() }
-  /** While no session runs. */
+  const touched = createNotifier()
+  const listeners = { change: new Set<() => void>(), values: new Set<() => void>() }
+  /** The view while no session is running. */
   let resting: MeshView | undefined
   let session: MeshSession | undefined
-  let answers: ClusterAnswers | undefined
+  let values: ClusterValues | undefined
   let failures = 0
 
   const emit = (event: keyof typeof listeners) => {
@@ -77,18 +77,18 @@ export function createMembership(deps: MembershipDeps): Membership {
     const now = placeholderValues(current.mesh, current.userAddress())
     if (current.mesh.phase().phase === 'member') failures = 0
     emit('change')
-    if (answers !== undefined && isSame(answers, now)) return
-    answers = now
-    emit('answers')
+    if (values !== undefined && isSame(values, now)) return
+    values = now
+    emit('values')
   }
   const forget = () => {
-    if (answers === undefined) return
-    answers = undefined
-    emit('answers')
+    if (values === undefined) return
+    values = undefined
+    emit('values')
   }
   const fail = (error: unknown) => {
-    const view = troubleOf(error)
-    log.warn({ error, code: view.code, failures }, 'cannot take part in the cluster; retrying')
+    const view = problemOf(error)
+    log.warn({ error, code: view.code, failures }, 'cannot join the cluster; retrying')
     failures += 1
     show(view)
   }
@@ -98,7 +98,7 @@ export function createMembership(deps: MembershipDeps): Membership {
       show({ phase: 'starting', cluster: settings.cluster })
       const opened = await deps.open(settings)
       session = opened
-      log.info({ cluster: settings.cluster, peer: opened.mesh.self }, 'opened the mesh of the cluster')
+      log.info({ cluster: settings.cluster, peer: opened.mesh.self }, 'started the cluster mesh')
       await runMeshSession(deps, opened, [createNoteService(clock, opened.mesh, () => note(opened))], signal)
     } finally {
       session = undefined
@@ -106,7 +106,7 @@ export function createMembership(deps: MembershipDeps): Membership {
     }
   }
 
-  /** One look at the file, and what comes of it, until it is another. */
+  /** Reads the join file and acts on it until it changes. */
   async function turn(signal: AbortSignal): Promise<void> {
     const over = new AbortController()
     const either = AbortSignal.any([signal, over.signal])
@@ -137,7 +137,7 @@ export function createMembership(deps: MembershipDeps): Membership {
     stop.abort()
     await running
     if (!isFailed) return
-    const again = clock.sleep(backoffMs(failures - 1, TRY_AGAIN, deps.random), signal).catch(() => undefined)
+    const again = clock.sleep(retryDelayMs(failures - 1, RETRY_BACKOFF, deps.random), signal).catch(() => undefined)
     await Promise.race([change, again])
   }
 
@@ -145,10 +145,10 @@ export function createMembership(deps: MembershipDeps): Membership {
     view: () => (session === undefined ? resting : meshViewOf(session.mesh)),
     mesh: () => session?.mesh,
     session: () => session,
-    placeholders: async () => answers ?? placeholdersWithoutAnswers(deps.root),
-    look: () => touched.ring(),
+    placeholders: async () => values ?? placeholdersWithoutMesh(deps.root),
+    recheck: () => touched.notify(),
     onChange: listenTo('change'),
-    onAnswers: listenTo('answers'),
+    onValues: listenTo('values'),
     service: {
       name: 'membership',
       async run({ signal, ready }) {
@@ -161,23 +161,23 @@ export function createMembership(deps: MembershipDeps): Membership {
   }
 }
 
-/** Calls `note` at once and after changes of the mesh, many changes together. */
+/** Calls `note` at startup and, debounced, after mesh changes. */
 function createNoteService(clock: Clock, mesh: Mesh, note: () => Promise<void>): Service {
   return {
-    name: 'answers of the cluster',
+    name: 'cluster values',
     async run({ signal, ready }) {
-      const bell = createBell()
-      let isNews = true
+      const notifier = createNotifier()
+      let isChanged = true
       const stop = mesh.onChange(() => {
-        isNews = true
-        bell.ring()
+        isChanged = true
+        notifier.notify()
       })
       ready()
       try {
         while (!signal.aborted) {
-          if (!isNews) await bell.rung(signal)
-          await clock.sleep(GATHER_MS, signal)
-          isNews = false
+          if (!isChanged) await notifier.next(signal)
+          await clock.sleep(DEBOUNCE_MS, signal)
+          isChanged = false
           await note()
         }
       } catch (error) {
@@ -190,19 +190,19 @@ function createNoteService(clock: Clock, mesh: Mesh, note: () => Promise<void>):
 }
 
 function badFile({ message, hint }: Extract<JoinFile, { kind: 'bad' }>): MeshView {
-  return { phase: 'trouble', code: 'bad-join-file', message, hint }
+  return { phase: 'problem', code: 'bad-join-file', message, hint }
 }
 
-function troubleOf(error: unknown): Extract<MeshView, { phase: 'trouble' }> {
+function problemOf(error: unknown): Extract<MeshView, { phase: 'problem' }> {
   if (error instanceof CodedError) {
     const { code, message, hint } = error
-    return { phase: 'trouble', code: `${code}`, message, hint }
+    return { phase: 'problem', code: `${code}`, message, hint }
   }
-  const message = error instanceof Error ? error.message : 'the mesh ended in an unexpected way'
-  return { phase: 'trouble', code: 'internal', message, hint: 'Look at the log of the agent.' }
+  const message = error instanceof Error ? error.message : 'the mesh stopped unexpectedly'
+  return { phase: 'problem', code: 'internal', message, hint: "Check the agent's log." }
 }
 
-function isSame(left: ClusterAnswers, right: ClusterAnswers): boolean {
-  const textOf = ({ values, known }: ClusterAnswers) => JSON.stringify([[...values].sort(), known])
+function isSame(left: ClusterValues, right: ClusterValues): boolean {
+  const textOf = ({ values, known }: ClusterValues) => JSON.stringify([[...values].sort(), known])
   return textOf(left) === textOf(right)
 }

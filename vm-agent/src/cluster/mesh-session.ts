@@ -4,34 +4,32 @@ import { runServices, type Service } from '@muster/runtime/lifecycle/service.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 
-/** A mesh that is about to run. */
+/** A mesh connection that is set up but not yet running. */
 export interface MeshSession {
   readonly mesh: Mesh
   readonly node: Pick<MeshNode, 'programs' | 'setState' | 'leave'>
-  /** The node first, which says goodbye when it ends; then the services that use it. */
+  /** The node comes first, followed by the services that use it. The node announces its departure when it stops. */
   readonly services: readonly Service[]
-  /** IP address under which programs of other machines use this one. */
+  /** IP address that programs on other machines use to reach this one. */
   readonly userAddress: () => string | undefined
-  /** Closes sockets; after the services have ended. */
+  /** Closes the sockets. Call it after the services have stopped. */
   close(): Promise<void>
 }
 
 /**
- * Brings up what a machine needs as a member. The network is loaded here at the earliest: a machine in no cluster never
- * has it in memory.
- *
- * @throws {CodedError} why it cannot be
+ * Sets up a mesh session. The network stack is imported no earlier than this, so machines outside a cluster never load
+ * it.
+ * @throws {CodedError} if the session cannot be set up
  */
 export type OpenMeshSession = (settings: JoinSettings) => Promise<MeshSession>
 
-/** How long each part may take to end; the goodbye of the node among them. */
-const STOP_LIMIT_MS = 5_000
+/** Shutdown timeout of each service, including the node's departure announcement. */
+const STOP_TIMEOUT_MS = 5_000
 
 /**
- * Runs a session until the signal aborts, and closes it.
- *
- * @param more - further services, after those of the session
- * @throws what made it fail
+ * Runs a session until the signal aborts, then closes it.
+ * @param more - additional services, started after the session's own
+ * @throws the error of a failed service
  */
 export async function runMeshSession(
   deps: { readonly clock: Clock; readonly log: Log },
@@ -40,7 +38,7 @@ export async function runMeshSession(
   signal: AbortSignal,
 ): Promise<void> {
   try {
-    await runServices([...session.services, ...more], { signal, stopTimeoutMs: STOP_LIMIT_MS, ...deps })
+    await runServices([...session.services, ...more], { signal, stopTimeoutMs: STOP_TIMEOUT_MS, ...deps })
   } finally {
     await session.close()
   }

@@ -1,27 +1,27 @@
 import { machineName } from '@muster/clusters/definition/slots.ts'
 import type { Mesh } from '@muster/mesh/mesh.ts'
 
-/** The membership of this machine, for people and reports; no secrets. */
+/** This machine's membership, for display and reports. Contains no secrets. */
 export type MeshView =
-  /** `/etc/muster/join.conf` cannot be used, or the mesh could not be begun; the agent goes on without. */
+  /** `/etc/muster/join.conf` is unusable, or the mesh failed to start. The agent keeps running. */
   | {
-      readonly phase: 'trouble'
+      readonly phase: 'problem'
       readonly code: string
       readonly message: string
       readonly hint: string | undefined
     }
   | { readonly phase: 'starting' | 'left'; readonly cluster: string }
-  | { readonly phase: 'joining' | 'lapsed'; readonly cluster: string; readonly trouble: string | undefined }
+  | { readonly phase: 'joining' | 'lapsed'; readonly cluster: string; readonly problem: string | undefined }
   | { readonly phase: 'refused'; readonly cluster: string; readonly cause: string }
   | {
       readonly phase: 'member'
       readonly cluster: string
-      /** As people call the cluster; its identifier until the definition is known. */
+      /** The cluster's name, or its ID until the definition is known. */
       readonly name: string
       readonly service: string
       readonly cloud: string
       readonly slot: number
-      /** Members that are there now, this one included. */
+      /** Number of live members, including this one. */
       readonly members: number
     }
 
@@ -42,17 +42,17 @@ export function meshViewOf(mesh: Mesh): MeshView {
   }
 }
 
-/** One line for the console and `status`. */
-export function meshWords(view: MeshView): string {
+/** Formats the membership as one line for the console and `status`. */
+export function formatMembership(view: MeshView): string {
   switch (view.phase) {
-    case 'trouble':
+    case 'problem':
       return `NOT A MEMBER: ${view.message}`
     case 'starting':
       return `${view.cluster} (starting)`
     case 'joining':
-      return `${view.cluster} (joining${view.trouble === undefined ? '' : `: ${view.trouble}`})`
+      return `${view.cluster} (joining${view.problem === undefined ? '' : `: ${view.problem}`})`
     case 'lapsed':
-      return `${view.cluster} (MEMBERSHIP HAS EXPIRED${view.trouble === undefined ? '' : `: ${view.trouble}`})`
+      return `${view.cluster} (MEMBERSHIP HAS EXPIRED${view.problem === undefined ? '' : `: ${view.problem}`})`
     case 'refused':
       return `${view.cluster} (REFUSED: ${view.cause})`
     case 'left':

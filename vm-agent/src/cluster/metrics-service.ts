@@ -5,28 +5,28 @@ import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
-import { type Endpoint, endpointText } from './endpoint.ts'
+import { formatListenAddress, type ListenAddress } from './listen-address.ts'
 import { openListener } from './open-listener.ts'
 
 const MAX_CONNECTIONS = 16
-const REQUEST_LIMIT_MS = 5_000
+const REQUEST_TIMEOUT_MS = 5_000
 const MAX_HEADER_BYTES = 8 * 1024
 /** Prometheus text format. */
 const CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
 
 /** Dependencies of `createMetricsService`. */
-export interface MetricsParts {
-  readonly listen: Endpoint
-  /** The metrics as they are now, in the text format of Prometheus. */
+export interface MetricsDeps {
+  readonly listen: ListenAddress
+  /** Renders the current metrics in Prometheus text format. */
   readonly render: () => string
   readonly clock: Clock
   readonly random: Random
   readonly log: Log
-  readonly onListening?: (endpoint: Endpoint) => void
+  readonly onListening?: (endpoint: ListenAddress) => void
 }
 
-/** Gives the metrics of the agent at `/metrics` of a loopback address. A failure to listen is logged once, and retried. */
-export function createMetricsService(parts: MetricsParts): Service {
+/** Serves the agent's metrics at `/metrics` on a loopback address. A failure to listen is logged once and retried. */
+export function createMetricsService(parts: MetricsDeps): Service {
   const { listen, clock, random, log } = parts
   return {
     name: 'metrics',
@@ -36,9 +36,9 @@ export function createMetricsService(parts: MetricsParts): Service {
         clock,
         random,
         signal,
-        onTrouble(error) {
+        onError(error) {
           const code = systemCode(error) ?? 'error'
-          log.warn({ code, error }, `cannot serve metrics at ${endpointText(listen)} (${code}); retrying`)
+          log.warn({ code, error }, `cannot serve metrics at ${formatListenAddress(listen)} (${code}); retrying`)
         },
       })
       if (!signal.aborted) await once(signal, 'abort')
@@ -48,11 +48,15 @@ export function createMetricsService(parts: MetricsParts): Service {
   }
 }
 
-async function open({ listen, render, onListening }: MetricsParts): Promise<Server> {
-  // Most agents give no metrics, and start without it.
+async function open({ listen, render, onListening }: MetricsDeps): Promise<Server> {
+  // Imported on first use, since most agents serve no metrics.
   const { createServer } = await import('node:http')
-  const limits = { maxHeaderSize: MAX_HEADER_BYTES, headersTimeout: REQUEST_LIMIT_MS, requestTimeout: REQUEST_LIMIT_MS }
-  const server = createServer(limits, (request, response) => answer(request, response, render))
+  const limits = {
+    maxHeaderSize: MAX_HEADER_BYTES,
+    headersTimeout: REQUEST_TIMEOUT_MS,
+    requestTimeout: REQUEST_TIMEOUT_MS,
+  }
+  const server = createServer(limits, (request, response) => serve(request, response, render))
   server.maxConnections = MAX_CONNECTIONS
   server.listen({ ...listen })
   await once(server, 'listening')
@@ -61,7 +65,7 @@ async function open({ listen, render, onListening }: MetricsParts): Promise<Serv
   return server
 }
 
-function answer({ method, url }: IncomingMessage, response: ServerResponse, render: () => string): void {
+function serve({ method, url }: IncomingMessage, response: ServerResponse, render: () => string): void {
   if (method !== 'GET' && method !== 'HEAD') response.writeHead(405, { allow: 'GET, HEAD' }).end()
   else if (url?.split('?')[0] !== '/metrics') response.writeHead(404).end()
   else response.writeHead(200, { 'content-type': CONTENT_TYPE }).end(method === 'HEAD' ? undefined : render())

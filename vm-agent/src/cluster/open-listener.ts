@@ -2,29 +2,25 @@ import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { retry } from '@muster/runtime/time/retry.ts'
 
-/** Between tries to listen: a program that is restarted gives its port back soon. */
-const LISTEN_AGAIN = { baseMs: 1_000, maxMs: 60_000 }
+/** Backoff between attempts to listen. It starts low because a restarting program releases its port quickly. */
+const LISTEN_BACKOFF = { baseMs: 1_000, maxMs: 60_000 }
 
-/** Dependencies of retries. */
-export interface ListenerParts {
+/** Dependencies of `openListener`. */
+export interface ListenerDeps {
   readonly clock: Clock
   readonly random: Random
   readonly signal: AbortSignal
-  /** Told of the first failure only: that an address is taken is no news a minute later. */
-  readonly onTrouble: (error: unknown) => void
+  /** Called for the first failure only, to avoid repeating the same log line. */
+  readonly onError: (error: unknown) => void
 }
 
-/**
- * Opens what listens at an address, as often as it takes: the agent goes on without.
- *
- * @throws what the signal was aborted with
- */
-export function openListener<T>(open: () => Promise<T>, parts: ListenerParts): Promise<T> {
-  const { clock, random, signal, onTrouble } = parts
-  let isTold = false
+/** Opens a listener, retrying until it succeeds. @throws the signal's reason */
+export function openListener<T>(open: () => Promise<T>, parts: ListenerDeps): Promise<T> {
+  const { clock, random, signal, onError } = parts
+  let isReported = false
   const onRetry = (error: unknown) => {
-    if (!isTold) onTrouble(error)
-    isTold = true
+    if (!isReported) onError(error)
+    isReported = true
   }
-  return retry(open, { attempts: Number.POSITIVE_INFINITY, ...LISTEN_AGAIN, clock, random, signal, onRetry })
+  return retry(open, { attempts: Number.POSITIVE_INFINITY, ...LISTEN_BACKOFF, clock, random, signal, onRetry })
 }

@@ -13,7 +13,7 @@ import type { MeshSession } from './mesh-session.ts'
 import { performProbe } from './perform-probe.ts'
 import { firstUserAddress } from './user-address.ts'
 
-/** Starts a host of the network. */
+/** Starts a network host. */
 export type CreateHost = (parts: {
   readonly seed: Uint8Array
   readonly options: NetworkHostOptions
@@ -27,9 +27,9 @@ export interface OpenMeshDeps {
   readonly clock: Clock
   readonly random: Random
   readonly log: Log
-  /** Of the agent; each cluster has a folder of its own in `mesh` there. */
+  /** The agent's state directory. Each cluster has its own folder under `mesh/`. */
   readonly stateDir: string
-  /** Of this machine, where it is configured. */
+  /** This machine's address, if configured. */
   readonly address?: string | undefined
   readonly createHost: CreateHost
   /** Services of this machine that use the mesh: files, DNS, metrics. */
@@ -37,16 +37,15 @@ export interface OpenMeshDeps {
 }
 
 /**
- * Opens the folder of the cluster, the network, and the node. What was opened is closed again when the rest fails.
- *
- * @throws {StorageError} the folder; {MeshError} the network or the settings
+ * Opens the cluster's storage, the network host and the mesh node. Cleans up if a later step fails.
+ * @throws {StorageError} for the storage; {MeshError} for the network or the settings
  */
 export async function openMeshSession(deps: OpenMeshDeps, settings: JoinSettings): Promise<MeshSession> {
   const { clock, random } = deps
   const log = deps.log.child({ cluster: settings.cluster })
   const folder = join(deps.stateDir, 'mesh', settings.cluster)
-  const keeping = await openMeshStorage(folder, { clock, random, log })
-  const seed = await keeping.seed()
+  const storage = await openMeshStorage(folder, { clock, random, log })
+  const seed = await storage.seed()
   const host = await deps.createHost({ seed, options: hostOptionsOf(settings), clock, random, log })
   const userAddress = () => settings.address ?? deps.address ?? firstUserAddress()
   try {
@@ -56,7 +55,7 @@ export async function openMeshSession(deps: OpenMeshDeps, settings: JoinSettings
       log,
       host,
       identity: createIdentity(seed),
-      keeping,
+      storage,
       trust: { cluster: settings.cluster, coordinator: settings.coordinator },
       admission: {
         kind: 'join',

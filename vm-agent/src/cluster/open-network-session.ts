@@ -19,9 +19,8 @@ export interface NetworkSessionDeps {
 }
 
 /**
- * A session over libp2p, with files, names and metrics for the programs of the machine. Load this module only when there is
- * a cluster to join: it brings all of libp2p with it.
- *
+ * Opens a libp2p session with service files, DNS and metrics. Import this module only when joining a cluster, because
+ * it pulls in all of libp2p.
  * @throws as `openMeshSession`
  */
 export async function openNetworkSession(deps: NetworkSessionDeps, join: JoinSettings): Promise<MeshSession> {

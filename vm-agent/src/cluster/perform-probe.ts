@@ -5,32 +5,31 @@ import { runProgram } from '@muster/runtime/process/run-program.ts'
 import { environmentFor, ROOT_ACCOUNT } from '@muster/runtime/process/system-environment.ts'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
 
-/** Whoever asks has a time limit of its own; this one holds also when that fails. */
-const LIMIT_MS = 10_000
-/** A probe's output is of no interest. */
+/** Fallback timeout of a probe, in case the caller's own timeout fails. */
+const TIMEOUT_MS = 10_000
+/** Output limit of a probe command. The output is discarded. */
 const OUTPUT_LIMIT = 1024
 
 /**
- * Finds out once whether a service works: a connection, a GET with a status below 400, or a program that ends with 0. Only
- * for probes of the signed definition: a command runs with the agent's rights, as argv without a shell.
- *
- * @returns false, or rejects, when it did not pass
+ * Runs one health probe: a TCP connection, a GET with a status below 400, or a command that exits with 0. Use it only
+ * for probes from the signed definition, because commands run with the agent's privileges (without a shell).
+ * @returns false, or rejects, if the probe failed
  */
 export async function performProbe(
   deps: { readonly clock: Clock },
   spec: ProbeSpec,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const deadline = timeoutSignal(deps.clock, LIMIT_MS, signal)
+  const deadline = timeoutSignal(deps.clock, TIMEOUT_MS, signal)
   try {
     deadline.signal.throwIfAborted()
     switch (spec.type) {
       case 'tcp':
         return await canConnect(spec.address, spec.port, deadline.signal)
       case 'http':
-        return await answersWell(spec, deadline.signal)
+        return await probeHttp(spec, deadline.signal)
       case 'command':
-        return await endsWell(deps, spec.argv, deadline.signal)
+        return await probeCommand(deps, spec.argv, deadline.signal)
     }
   } finally {
     deadline.cancel()
@@ -48,20 +47,23 @@ function canConnect(host: string, port: number, signal: AbortSignal): Promise<bo
   })
 }
 
-function answersWell(spec: Extract<ProbeSpec, { type: 'http' }>, signal: AbortSignal): Promise<boolean> {
+function probeHttp(spec: Extract<ProbeSpec, { type: 'http' }>, signal: AbortSignal): Promise<boolean> {
   return new Promise((resolve) => {
     const { address: host, port, path } = spec
-    // The status is all that counts: the body is not read, and the connection not kept.
-    const asked = request({ host, port, path, signal, agent: false, headers: { connection: 'close' } }, (answer) => {
-      resolve((answer.statusCode ?? 500) < 400)
-      answer.destroy()
-    })
-    asked.once('error', () => resolve(false))
-    asked.end()
+    // Only the status matters, so skip the body and close the connection.
+    const requested = request(
+      { host, port, path, signal, agent: false, headers: { connection: 'close' } },
+      (response) => {
+        resolve((response.statusCode ?? 500) < 400)
+        response.destroy()
+      },
+    )
+    requested.once('error', () => resolve(false))
+    requested.end()
   })
 }
 
-async function endsWell(
+async function probeCommand(
   { clock }: { readonly clock: Clock },
   [program, ...args]: readonly string[],
   signal: AbortSignal,
@@ -71,7 +73,7 @@ async function endsWell(
     argv: [program, ...args],
     env: environmentFor(ROOT_ACCOUNT),
     clock,
-    timeoutMs: LIMIT_MS,
+    timeoutMs: TIMEOUT_MS,
     outputLimit: OUTPUT_LIMIT,
     signal,
   })

@@ -1,19 +1,18 @@
 import { MASTER_NAME, SECRET_PREFIX } from '@muster/contexts/parameters/placeholder-forms.ts'
 import type { PlaceholderSource } from '@muster/contexts/plan/placeholders.ts'
 import { hostPort } from '@muster/mesh/directory/render-environment.ts'
-import type { Answer, Mesh } from '@muster/mesh/mesh.ts'
+import type { Endpoint, Mesh } from '@muster/mesh/mesh.ts'
 
-/** The part of a mesh that gives values to placeholders. */
-export type AnsweringMesh = Pick<Mesh, 'cluster' | 'definition' | 'membership' | 'resolve' | 'services'>
+/** The part of a mesh that provides placeholder values. */
+export type PlaceholderMesh = Pick<Mesh, 'cluster' | 'definition' | 'membership' | 'resolve' | 'services'>
 
 /**
- * The present values of all placeholders: for each service its best answer that is not known to be gone, so that a
- * context follows a service that moves, and keeps what it has when there is nothing better.
- *
- * @param ownAddress - for `{{self.address}}`
+ * Returns the current values of all placeholders. Each service resolves to its best healthy instance, or to the best
+ * known one if none is healthy.
+ * @param ownAddress - the value of `{{self.address}}`
  */
 export function placeholderValues(
-  mesh: AnsweringMesh,
+  mesh: PlaceholderMesh,
   ownAddress: string | undefined,
 ): Extract<PlaceholderSource, { kind: 'cluster' }> {
   const definition = mesh.definition()
@@ -28,7 +27,7 @@ export function placeholderValues(
   for (const service of mesh.services()) {
     const best = bestOf(mesh.resolve(service))
     if (best === undefined) continue
-    // First the ports: one that is called "address" does not take that word away.
+    // Set the ports first, so that a port named "address" cannot override the address.
     for (const port of best.ports) set(`service.${service}.${port.name}`, hostPort(best.address, port.port))
     set(`service.${service}.address`, best.address)
   }
@@ -37,7 +36,7 @@ export function placeholderValues(
   return { kind: 'cluster', values, known: knownNames(mesh, [...values.keys()]) }
 }
 
-/** The same with secrets of the cluster, by name. */
+/** Adds cluster secrets to a placeholder source. */
 export function withSecrets(source: PlaceholderSource, secrets: Readonly<Record<string, string>>): PlaceholderSource {
   if (source.kind !== 'cluster') return source
   const named = Object.entries(secrets).map(([name, value]) => [`${SECRET_PREFIX}${name}`, value] as const)
@@ -45,12 +44,12 @@ export function withSecrets(source: PlaceholderSource, secrets: Readonly<Record<
   return { ...source, values, known: [...new Set([...source.known, ...values.keys()])] }
 }
 
-function bestOf(answers: readonly Answer[]): Answer | undefined {
-  return answers.find(({ status, health }) => status !== 'gone' && health !== 'failing') ?? answers[0]
+function bestOf(endpoints: readonly Endpoint[]): Endpoint | undefined {
+  return endpoints.find(({ status, health }) => status !== 'gone' && health !== 'failing') ?? endpoints[0]
 }
 
-/** Names that the definition promises, and names that have a value. */
-function knownNames(mesh: AnsweringMesh, present: readonly string[]): readonly string[] {
+/** Returns the placeholder names that the definition declares or that have a value. */
+function knownNames(mesh: PlaceholderMesh, present: readonly string[]): readonly string[] {
   const services = (mesh.definition()?.services ?? []).filter(({ kind }) => kind !== 'scalable')
   const promised = services.flatMap(({ name, provides }) => [
     `service.${name}.address`,

@@ -1,12 +1,12 @@
-import { createBell } from '@muster/runtime/async/bell.ts'
+import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { ApplyError } from '../apply/apply-error.ts'
 import type { ApplyGate } from '../apply/apply-gate.ts'
 import type { ApplyDeps, ApplyReport } from '../apply/apply-report.ts'
-import { readStandingContext, type StandingContext } from '../apply/standing-context.ts'
-import type { Look, Standing } from './look-at-context.ts'
+import { readSavedContext, type SavedContext } from '../apply/state/saved-context.ts'
+import type { ContextComparison, Standing } from './compare-context.ts'
 import { dueAt, initialReplan, nextReplan, type ReplanEvent, type ReplanOptions } from './replan.ts'
 
 /** Dependencies of `createReplanning`. */
@@ -14,71 +14,70 @@ export interface ReplanDeps {
   readonly clock: Clock
   readonly log: Log
   readonly gate: ApplyGate
-  /** With `readPlaceholders` of this agent's mesh. */
+  /** Its `readPlaceholders` must read from this agent's mesh. */
   readonly applyDeps: ApplyDeps
-  /** Calls the listener when values may have changed. @returns stops */
-  readonly onAnswers: (listener: () => void) => () => void
+  /** Calls the listener when values may have changed. @returns a function that unsubscribes */
+  readonly onValues: (listener: () => void) => () => void
   readonly options?: ReplanOptions
 }
 
-/** The service, and what it waits for. */
+/** The replan service and its status. */
 export interface Replanning {
   readonly service: Service
   /** Undefined while the machine has no context with placeholders. */
   standing(): Standing | undefined
-  /** Calls the listener after each apply of this service. @returns stops */
+  /** Calls the listener after each apply by this service. @returns a function that unsubscribes */
   onApplied(listener: (report: ApplyReport) => void): () => void
 }
 
 /**
- * Keeps the machine as its context says while the cluster around it changes: whenever an answer that stands in the context
- * is another, the context is planned again and the difference applied. Scripts run again only if their own text has changed
- * by it.
+ * Replans and reapplies the machine's context whenever a cluster value that it uses changes. Scripts run again only if
+ * their own text changed as a result.
  */
 export function createReplanning(deps: ReplanDeps): Replanning {
   const { clock, log, gate, applyDeps } = deps
-  const bell = createBell()
+  const notifier = createNotifier()
   const listeners = new Set<(report: ApplyReport) => void>()
-  let seen: Look = { wanted: undefined, applied: undefined, standing: undefined }
+  let seen: ContextComparison = { desired: undefined, applied: undefined, standing: undefined }
   let state = initialReplan(clock.monotonic(), deps.options)
   let isOwnApply = false
-  let isWorthALook = true
+  let needsCheck = true
 
-  const ring = () => {
-    isWorthALook = true
-    bell.ring()
+  const notify = () => {
+    needsCheck = true
+    notifier.notify()
   }
 
-  async function look(signal: AbortSignal): Promise<void> {
-    isWorthALook = false
-    const context = await standingContext()
+  async function recheck(signal: AbortSignal): Promise<void> {
+    needsCheck = false
+    const context = await savedContext()
     const before = seen.standing?.waitingFor.join(', ') ?? ''
-    seen = context === undefined ? NOTHING : await lookAt(context, signal)
+    seen = context === undefined ? NOTHING : await compare(context, signal)
     const after = seen.standing?.waitingFor.join(', ') ?? ''
     if (before !== after) {
       log.info(
         { waitingFor: seen.standing?.waitingFor },
-        after === '' ? 'the context has all its values' : 'the context waits for values of the cluster',
+        after === '' ? 'all cluster values for the context are available' : 'the context is waiting for cluster values',
       )
     }
   }
 
-  async function lookAt(context: StandingContext, signal: AbortSignal): Promise<Look> {
+  async function compare(context: SavedContext, signal: AbortSignal): Promise<ContextComparison> {
     const source = (await applyDeps.readPlaceholders?.()) ?? { kind: 'no-cluster' as const }
     const facts = await applyDeps.readFacts({ root: applyDeps.root, signal })
-    // Loaded with the first context: an agent that waits with its PIN does not read contexts.
-    const { lookAtContext } = await import('./look-at-context.ts')
-    return lookAtContext(context, facts, source)
+    // Imported on first use: an unpaired agent never parses contexts.
+    const { compareContext } = await import('./compare-context.ts')
+    return compareContext(context, facts, source)
   }
 
-  async function standingContext(): Promise<StandingContext | undefined> {
+  async function savedContext(): Promise<SavedContext | undefined> {
     try {
-      return await readStandingContext(applyDeps.stateDirectory)
+      return await readSavedContext(applyDeps.stateDirectory)
     } catch (error) {
       if (!(error instanceof ApplyError)) throw error
       log.warn(
         { code: error.code, error },
-        'cannot read the context of the machine, which therefore does not follow its cluster',
+        'cannot read the saved context; it will not be updated when cluster values change',
       )
       return undefined
     }
@@ -88,30 +87,29 @@ export function createReplanning(deps: ReplanDeps): Replanning {
     isOwnApply = true
     let isApplied = false
     try {
-      isApplied = await applyStanding(signal)
+      isApplied = await applySaved(signal)
     } finally {
       isOwnApply = false
     }
     await step({ type: 'ended', isApplied }, signal)
-    ring()
+    notify()
   }
 
-  async function applyStanding(signal: AbortSignal): Promise<boolean> {
-    const standing = await standingContext()
+  async function applySaved(signal: AbortSignal): Promise<boolean> {
+    const standing = await savedContext()
     if (standing === undefined) return false
     const { text, context, isStrict } = standing
     try {
       const report = await gate.applyContext(applyDeps, { text, context, isStrict, signal })
       const { outcome, errorCode } = report.summary
       const isApplied = outcome === 'applied' || outcome === 'unchanged'
-      if (isApplied || outcome === 'waiting')
-        log.info({ outcome }, 'applied the context with new values of the cluster')
-      else log.warn({ outcome, code: errorCode }, 'cannot apply the context with new values of the cluster; retrying')
+      if (isApplied || outcome === 'waiting') log.info({ outcome }, 'applied the context with new cluster values')
+      else log.warn({ outcome, code: errorCode }, 'cannot apply the context with new cluster values; retrying')
       for (const listener of listeners) listener(report)
       return isApplied
     } catch (error) {
       if (!(error instanceof ApplyError)) throw error
-      log.warn({ code: error.code, error }, 'cannot apply the context with new values of the cluster; retrying')
+      log.warn({ code: error.code, error }, 'cannot apply the context with new cluster values; retrying')
       return false
     }
   }
@@ -126,7 +124,7 @@ export function createReplanning(deps: ReplanDeps): Replanning {
     const due = dueAt(state)
     const turn = new AbortController()
     const either = AbortSignal.any([signal, turn.signal])
-    const waits = [bell.rung(either)]
+    const waits = [notifier.next(either)]
     if (due !== undefined) waits.push(clock.sleep(Math.max(0, due - clock.monotonic()), either))
     await Promise.race(waits).finally(() => turn.abort())
     await Promise.allSettled(waits)
@@ -135,11 +133,11 @@ export function createReplanning(deps: ReplanDeps): Replanning {
   async function loop(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       await step({ type: 'busy', isBusy: gate.isApplying() }, signal)
-      if (isWorthALook) {
-        await look(signal)
-        await step({ type: 'looked', wanted: seen.wanted, applied: seen.applied }, signal)
+      if (needsCheck) {
+        await recheck(signal)
+        await step({ type: 'compared', desired: seen.desired, applied: seen.applied }, signal)
       } else await step({ type: 'tick' }, signal)
-      if (!isWorthALook) await idle(signal)
+      if (!needsCheck) await idle(signal)
     }
   }
 
@@ -150,9 +148,9 @@ export function createReplanning(deps: ReplanDeps): Replanning {
       return () => void listeners.delete(listener)
     },
     service: {
-      name: 'following the cluster',
+      name: 'replanning',
       async run({ signal, ready }) {
-        const stops = [deps.onAnswers(ring), gate.onChange(() => void (isOwnApply || ring()))]
+        const stops = [deps.onValues(notify), gate.onChange(() => void (isOwnApply || notify()))]
         ready()
         try {
           await loop(signal)
@@ -166,4 +164,4 @@ export function createReplanning(deps: ReplanDeps): Replanning {
   }
 }
 
-const NOTHING: Look = { wanted: undefined, applied: undefined, standing: undefined }
+const NOTHING: ContextComparison = { desired: undefined, applied: undefined, standing: undefined }

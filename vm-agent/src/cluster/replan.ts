@@ -1,15 +1,16 @@
+import { backoffMs } from '@muster/protocol/time/backoff.ts'
 import { type Bucket, fullBucket, takeFrom } from '@muster/runtime/async/token-bucket.ts'
 
-/** Numbers of planning again. */
+/** Timing options for replanning. */
 export interface ReplanOptions {
-  /** Wait before a change is applied: a service that moves changes several answers at once. */
+  /** Debounce time before a change is applied. A service that moves changes several values at once. */
   readonly settleMs: number
-  /** No change waits longer to settle, however many follow it. */
+  /** Maximum total debounce time, however many changes follow. */
   readonly maxSettleMs: number
-  /** Applies without a wait between them; then one each `everyMs`. */
+  /** Number of applies allowed back to back. After that, one per `intervalMs`. */
   readonly burst: number
-  readonly everyMs: number
-  /** After a failed apply, doubling. */
+  readonly intervalMs: number
+  /** Initial delay after a failed apply. It doubles with each failure. */
   readonly retryMs: number
   readonly maxRetryMs: number
 }
@@ -18,51 +19,51 @@ export const DEFAULT_REPLAN: ReplanOptions = {
   settleMs: 300,
   maxSettleMs: 2_000,
   burst: 3,
-  everyMs: 30_000,
+  intervalMs: 30_000,
   retryMs: 5_000,
   maxRetryMs: 10 * 60_000,
 }
 
 /**
- * Whether the machine is as its context and its cluster say. A look gives two marks of context and values: `wanted` that
- * of now (undefined: there is nothing to plan, or a value is missing), `applied` that of the last apply. All times are
- * monotonic milliseconds.
+ * State of the replan state machine. `desired` and `applied` are fingerprints of the context and its values, now and at
+ * the last apply. `desired` is undefined if there is nothing to plan or a value is missing. All times are monotonic
+ * milliseconds.
  */
 export interface ReplanState {
   readonly options: ReplanOptions
-  readonly wanted: string | undefined
+  readonly desired: string | undefined
   readonly applied: string | undefined
-  /** Of the change that is to be applied: its latest and its first moment. */
+  /** Times of the latest and the first change that are not yet applied. */
   readonly changedAt: number
   readonly firstChangedAt: number
-  /** Another apply is under way. */
+  /** Whether an apply by another service is in progress. */
   readonly isBusy: boolean
-  /** Mark of the apply in progress. */
+  /** Fingerprint of the apply in progress. */
   readonly running: string | undefined
   readonly bucket: Bucket
-  /** In a row, of what is wanted now. */
+  /** Consecutive failures for the current `desired` fingerprint. */
   readonly failures: number
   readonly retryAt: number
 }
 
 /** An event of `nextReplan`. */
 export type ReplanEvent =
-  | { readonly type: 'looked'; readonly wanted: string | undefined; readonly applied: string | undefined }
+  | { readonly type: 'compared'; readonly desired: string | undefined; readonly applied: string | undefined }
   | { readonly type: 'busy'; readonly isBusy: boolean }
   | { readonly type: 'ended'; readonly isApplied: boolean }
   | { readonly type: 'tick' }
 
-/** Apply the context with its present values. No other effect comes before `ended`. */
+/** Apply the context with its current values. No other effect is emitted before `ended`. */
 export interface ReplanEffect {
   readonly type: 'apply'
-  readonly wanted: string
+  readonly desired: string
 }
 
 /** Initial state. @param now - monotonic milliseconds */
 export function initialReplan(now: number, options: ReplanOptions = DEFAULT_REPLAN): ReplanState {
   return {
     options,
-    wanted: undefined,
+    desired: undefined,
     applied: undefined,
     changedAt: now,
     firstChangedAt: now,
@@ -75,8 +76,8 @@ export function initialReplan(now: number, options: ReplanOptions = DEFAULT_REPL
 }
 
 /**
- * The state after an event, and the apply that is due with it. One at a time, not beside another's; not more often than the
- * rate; never one that is outdated: what is applied is what is wanted at that moment, and the last wish is always met.
+ * Returns the state after an event, and the apply that is due, if any. Applies never overlap, respect the rate limit
+ * and always use the latest values. The last change is always applied eventually.
  */
 export function nextReplan(
   state: ReplanState,
@@ -84,14 +85,14 @@ export function nextReplan(
   now: number,
 ): { readonly state: ReplanState; readonly effects: readonly ReplanEffect[] } {
   const noted = note(state, event, now)
-  const { wanted } = noted
-  if (wanted === undefined || (dueAt(noted) ?? Number.POSITIVE_INFINITY) > now) return { state: noted, effects: [] }
+  const { desired } = noted
+  if (desired === undefined || (dueAt(noted) ?? Number.POSITIVE_INFINITY) > now) return { state: noted, effects: [] }
   const bucket = takeFrom(noted.bucket, rateOf(noted.options), now)
   if (bucket === undefined) return { state: noted, effects: [] }
-  return { state: { ...noted, bucket, running: wanted }, effects: [{ type: 'apply', wanted }] }
+  return { state: { ...noted, bucket, running: desired }, effects: [{ type: 'apply', desired }] }
 }
 
-/** When to send `tick`; undefined: not before something happens. */
+/** Returns when to send `tick`; undefined if nothing is scheduled. */
 export function dueAt(state: ReplanState): number | undefined {
   if (!isOutdated(state) || state.isBusy || state.running !== undefined) return undefined
   const { options, changedAt, firstChangedAt, retryAt } = state
@@ -105,44 +106,44 @@ function note(state: ReplanState, event: ReplanEvent, now: number): ReplanState 
       return state
     case 'busy':
       return { ...state, isBusy: event.isBusy }
-    case 'looked':
-      return noteLook(state, event, now)
+    case 'compared':
+      return noteComparison(state, event, now)
     case 'ended': {
       const { running } = state
       if (running === undefined) return state
       if (event.isApplied) return { ...state, running: undefined, applied: running, failures: 0, retryAt: now }
-      // A failure does not count when other values are wanted by now.
-      if (running !== state.wanted) return { ...state, running: undefined, failures: 0, retryAt: now }
+      // A failure does not count if the values have changed since.
+      if (running !== state.desired) return { ...state, running: undefined, failures: 0, retryAt: now }
       return { ...state, running: undefined, failures: state.failures + 1, retryAt: now + retryMsOf(state) }
     }
   }
 }
 
-function noteLook(
+function noteComparison(
   state: ReplanState,
-  { wanted, applied }: Extract<ReplanEvent, { type: 'looked' }>,
+  { desired, applied }: Extract<ReplanEvent, { type: 'compared' }>,
   now: number,
 ): ReplanState {
-  // While an apply runs, what is written on disk is not yet what it will be.
+  // While an apply is running, the state on disk is not final yet.
   const known = state.running === undefined ? applied : state.applied
-  if (wanted === state.wanted) return { ...state, applied: known }
+  if (desired === state.desired) return { ...state, applied: known }
   const firstChangedAt = isOutdated(state) ? state.firstChangedAt : now
-  return { ...state, wanted, applied: known, changedAt: now, firstChangedAt, failures: 0, retryAt: now }
+  return { ...state, desired, applied: known, changedAt: now, firstChangedAt, failures: 0, retryAt: now }
 }
 
-function isOutdated({ wanted, applied }: ReplanState): boolean {
-  return wanted !== undefined && wanted !== applied
+function isOutdated({ desired, applied }: ReplanState): boolean {
+  return desired !== undefined && desired !== applied
 }
 
 function retryMsOf({ failures, options }: ReplanState): number {
-  return Math.min(options.maxRetryMs, options.retryMs * 2 ** Math.min(failures, 30))
+  return backoffMs(failures, options.retryMs, options.maxRetryMs)
 }
 
-function rateOf({ burst, everyMs }: ReplanOptions) {
-  return { burst, perSecond: 1000 / everyMs }
+function rateOf({ burst, intervalMs }: ReplanOptions) {
+  return { burst, perSecond: 1000 / intervalMs }
 }
 
 function allowedAt({ bucket, options }: ReplanState): number {
-  // Rounded up: a hair before its time the bucket would not give anything.
-  return bucket.left >= 1 ? bucket.at : Math.ceil(bucket.at + (1 - bucket.left) * options.everyMs) + 1
+  // Round up, so that the bucket has a full token at that time.
+  return bucket.left >= 1 ? bucket.at : Math.ceil(bucket.at + (1 - bucket.left) * options.intervalMs) + 1
 }

@@ -1,20 +1,17 @@
 import { randomUUID } from 'node:crypto'
 import { chmodSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { pathInRoot } from '../apply/disk-tree.ts'
+import { pathInRoot } from '../apply/filesystem/disk-tree.ts'
 
-/** Where a machine keeps what its programs may read about the cluster, until it is switched off. */
+/** Directory of the cluster information that local programs may read. It is cleared on reboot. */
 const RUNTIME_PATH = '/run/muster'
 
-/** The runtime directory of the machine below `root` as a path of this machine; links in the tree cannot lead it out. */
+/** Returns the host path of the runtime directory under `root`. Links in the tree cannot escape `root`. */
 export async function runtimeDirectory(root: string): Promise<string> {
   return pathInRoot(root, RUNTIME_PATH)
 }
 
-/**
- * Replaces a file that everybody may read, so that a reader finds the old text or the new one, whole. It is not made
- * durable: the directory lies in memory and does not outlive a reboot.
- */
+/** Atomically replaces a world-readable file. It is not synced, because the directory is in memory. */
 export function writeRuntimeFile(path: string, text: string): void {
   const temporary = join(dirname(path), `.${randomUUID()}.new`)
   try {

@@ -2,7 +2,7 @@ import { readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { renderEnvironment } from '@muster/mesh/directory/render-environment.ts'
 import type { Mesh } from '@muster/mesh/mesh.ts'
-import { createBell } from '@muster/runtime/async/bell.ts'
+import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { prepareRuntimeDirectory } from '@muster/runtime/control/control-socket.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
@@ -16,20 +16,20 @@ import {
   type ServicesDocument,
 } from './services-document.ts'
 
-/** All services with all answers, for programs that choose themselves. */
+/** File with all instances of all services, for programs that choose among them. */
 const SERVICES_JSON = 'services.json'
-/** The best address of each service as environment variables. */
+/** File with the best address of each service, as environment variables. */
 const SERVICES_ENV = 'services.env'
 const ENV_HEAD = '# Written by muster-agent: the best instance of each service. All of them are in services.json.\n'
-/** Changes of this time become one: a joining member learns of many services at once. */
-const SHORTEST_GAP_MS = 250
-/** After a failed write, a full disk for example. */
+/** Minimum time between writes. It batches the many changes that a joining member sees. */
+const MIN_INTERVAL_MS = 250
+/** Delay after a failed write, for example on a full disk. */
 const RETRY_MS = 10_000
-/** A larger file is not ours. */
+/** Maximum size of an existing file to read back. */
 const MAX_FILE_BYTES = 4 * 1024 * 1024
 
 /** Dependencies of `createServiceFiles`. */
-export interface ServiceFilesParts {
+export interface ServiceFilesDeps {
   readonly mesh: Mesh
   readonly runtimeDirectory: string
   readonly clock: Clock
@@ -37,30 +37,30 @@ export interface ServiceFilesParts {
 }
 
 /**
- * Keeps `services.json` and `services.env` as the directory is. Each is replaced whole, and only when its own content
- * changes, so that a program may be restarted whenever its file changes. When the agent ends they stay, and the JSON
- * says that it is stale.
+ * Keeps `services.json` and `services.env` in sync with the service directory. Each is replaced atomically and only
+ * when its content changes, so programs can restart on every change. The files remain after the agent stops, with the
+ * JSON marked as stale.
  */
-export function createServiceFiles(parts: ServiceFilesParts): Service {
+export function createServiceFiles(parts: ServiceFilesDeps): Service {
   const { mesh, clock } = parts
   return {
     name: 'directory-files',
     async run({ signal, ready }) {
-      const bell = createBell()
+      const notifier = createNotifier()
       let hasChanged = true
       const stop = mesh.onChange(() => {
         hasChanged = true
-        bell.ring()
+        notifier.notify()
       })
       const writer = createWriter(parts)
       try {
         ready()
         while (!signal.aborted) {
-          if (!hasChanged) await bell.rung(signal)
+          if (!hasChanged) await notifier.next(signal)
           hasChanged = false
           const isWritten = writer.write(mesh.phase().phase === 'member')
           if (!isWritten) hasChanged = true
-          await clock.sleep(isWritten ? SHORTEST_GAP_MS : RETRY_MS, signal)
+          await clock.sleep(isWritten ? MIN_INTERVAL_MS : RETRY_MS, signal)
         }
       } finally {
         stop()
@@ -70,25 +70,25 @@ export function createServiceFiles(parts: ServiceFilesParts): Service {
   }
 }
 
-function createWriter({ mesh, runtimeDirectory, clock, log }: ServiceFilesParts) {
+function createWriter({ mesh, runtimeDirectory, clock, log }: ServiceFilesDeps) {
   const jsonPath = join(runtimeDirectory, SERVICES_JSON)
   const envPath = join(runtimeDirectory, SERVICES_ENV)
   let document: ServicesDocument | undefined
   let environment: string | undefined
-  let isLooked = false
+  let isLoaded = false
   let hasKnownAny = false
-  let isTroubled = false
+  let isFailing = false
 
-  function look(): void {
+  function load(): void {
     prepareRuntimeDirectory(runtimeDirectory)
     document = decodeServicesDocument(readSmall(jsonPath) ?? '')
     environment = readSmall(envPath)
-    isLooked = true
+    isLoaded = true
   }
 
   function writeChanges(follows: boolean): void {
-    if (!isLooked) look()
-    const services = mesh.services().map((service) => ({ service, answers: mesh.resolve(service) }))
+    if (!isLoaded) load()
+    const services = mesh.services().map((service) => ({ service, endpoints: mesh.resolve(service) }))
     hasKnownAny ||= services.length > 0
     const seen = { cluster: mesh.cluster, services, isFollowing: follows, hasKnownAny }
     const isKept = !(follows && hasKnownAny) && document?.cluster === mesh.cluster
@@ -106,20 +106,20 @@ function createWriter({ mesh, runtimeDirectory, clock, log }: ServiceFilesParts)
   }
 
   return {
-    /** @returns whether the files are as they should be */
+    /** @returns whether the files are up to date */
     write(follows: boolean): boolean {
       try {
         writeChanges(follows)
-        if (isTroubled) log.info({}, 'can write the files of services again')
-        isTroubled = false
+        if (isFailing) log.info({}, 'writing the service files works again')
+        isFailing = false
         return true
       } catch (error) {
-        if (!isTroubled)
+        if (!isFailing)
           log.warn(
             { error, code: systemCode(error) },
-            `cannot write the files of services in ${runtimeDirectory}; retrying`,
+            `cannot write the service files in ${runtimeDirectory}; retrying`,
           )
-        isTroubled = true
+        isFailing = true
         return false
       }
     },

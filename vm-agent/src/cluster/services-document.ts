@@ -1,16 +1,16 @@
 import type { ServiceList } from '@muster/mesh/directory/render-environment.ts'
-import type { Answer } from '@muster/mesh/mesh.ts'
+import type { Endpoint } from '@muster/mesh/mesh.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { Timestamp } from '@muster/protocol/wire/common.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { type Static, Type } from 'typebox'
 import { Value } from 'typebox/value'
 
-/** Most services and answers that are written out; more is cut, and the document says so. */
+/** Maximum numbers of services and of instances per service. Beyond them, the document sets `isCut`. */
 const MAX_SERVICES = 256
-const MAX_ANSWERS = 16
+const MAX_ENDPOINTS = 16
 
-const ShownAnswer = Type.Object({
+const ShownEndpoint = Type.Object({
   owner: Type.String(),
   cloud: Type.String(),
   address: Type.String(),
@@ -20,37 +20,36 @@ const ShownAnswer = Type.Object({
   isDemoted: Type.Boolean(),
   changedAt: Timestamp,
 })
-const ShownService = Type.Object({ service: Type.String(), answers: Type.Array(ShownAnswer) })
+const ShownService = Type.Object({ service: Type.String(), endpoints: Type.Array(ShownEndpoint) })
 const ServicesDocument = Type.Object({
   version: Type.Literal(1),
   cluster: Type.String(),
-  /** Counts up with each change. */
+  /** Incremented on each change. */
   generation: Type.Integer({ minimum: 1 }),
-  /** The agent does not follow the cluster now: this is the last it knew. */
+  /** Whether this is the last known state, because the agent is not currently connected to the cluster. */
   isStale: Type.Boolean(),
   isCut: Type.Boolean(),
   changedAt: Timestamp,
   services: Type.Array(ShownService),
 })
 
-/** `services.json`: all services of a cluster, the answers of each best first. */
+/** Content of `services.json`: all services of a cluster, each with its best instance first. */
 export type ServicesDocument = Static<typeof ServicesDocument>
 
 /** The services that the agent sees now. */
 export interface SeenServices {
   readonly cluster: string
   readonly services: ServiceList
-  /** Whether it follows the cluster now. */
+  /** Whether the agent is currently an active member. */
   readonly isFollowing: boolean
-  /** Whether it has known any service since it started: if not, that it knows none means nothing. */
+  /** Whether the agent has seen any service since it started. Until then, an empty list means "unknown". */
   readonly hasKnownAny: boolean
 }
 
 /**
- * The document after a look at the cluster; the same object when nothing has changed, so that it need not be written.
- * In place of ages, which change all the time, it says since when each answer is as it is. What was known stays, as
- * stale, while the agent does not follow the cluster, and after a start until it knows any service.
- *
+ * Returns the updated document, or `previous` itself if nothing changed. Instances carry the time of their last change
+ * rather than an age, which would change constantly. The previous services are kept and marked stale while the agent is
+ * not a member, and after a start until it sees any service.
  * @param now - epoch milliseconds
  */
 export function nextServicesDocument(
@@ -71,7 +70,7 @@ export function nextServicesDocument(
   return { version: 1, generation, changedAt: isoTime(now), ...content }
 }
 
-/** The document as text: one service per line. */
+/** Encodes the document with one service per line. */
 export function encodeServicesDocument(document: ServicesDocument): string {
   const { version, cluster, generation, isStale, isCut: cut, changedAt, services } = document
   const head = JSON.stringify({ version, cluster, generation, isStale, isCut: cut, changedAt }).slice(0, -1)
@@ -79,28 +78,28 @@ export function encodeServicesDocument(document: ServicesDocument): string {
   return `${head},"services":[${rows === '' ? '' : `\n${rows}\n`}]}\n`
 }
 
-/** The document that an earlier run has written; undefined for anything else. */
+/** Decodes a document written by an earlier run; undefined if it is invalid. */
 export function decodeServicesDocument(text: string): ServicesDocument | undefined {
   return decodeJson(ServicesDocument, text)
 }
 
 function isCut(services: ServiceList): boolean {
-  return services.length > MAX_SERVICES || services.some(({ answers }) => answers.length > MAX_ANSWERS)
+  return services.length > MAX_SERVICES || services.some(({ endpoints }) => endpoints.length > MAX_ENDPOINTS)
 }
 
 function shownServices(services: ServiceList, known: ServicesDocument | undefined, now: number) {
-  const before = new Map(known?.services.map(({ service, answers }) => [service, answers]))
-  return services.slice(0, MAX_SERVICES).map(({ service, answers }) => ({
+  const before = new Map(known?.services.map(({ service, endpoints }) => [service, endpoints]))
+  return services.slice(0, MAX_SERVICES).map(({ service, endpoints }) => ({
     service,
-    answers: answers.slice(0, MAX_ANSWERS).map((answer) => {
-      const shown = { ...shownAnswer(answer), changedAt: isoTime(now) }
-      const old = before.get(service)?.find(({ owner }) => owner === answer.owner)
+    endpoints: endpoints.slice(0, MAX_ENDPOINTS).map((endpoint) => {
+      const shown = { ...shownEndpoint(endpoint), changedAt: isoTime(now) }
+      const old = before.get(service)?.find(({ owner }) => owner === endpoint.owner)
       return old !== undefined && isSameContent(old, shown) ? old : shown
     }),
   }))
 }
 
-function shownAnswer({ owner, cloud, address, ports, health, status, isDemoted }: Answer) {
+function shownEndpoint({ owner, cloud, address, ports, health, status, isDemoted }: Endpoint) {
   return { owner, cloud, address, ports: ports.map(({ name, port }) => ({ name, port })), health, status, isDemoted }
 }
 

@@ -3,9 +3,8 @@ import { networkInterfaces } from 'node:os'
 import { defaultInterface, isLinkLocal } from '../machine/network-facts.ts'
 
 /**
- * The address under which programs of other machines use this one: the first IPv4 address of the interface that leads
- * outside, or else of any; IPv6 where there is none. Undefined on a machine that has loopback alone. Read anew each time:
- * addresses come and go.
+ * Returns the address that programs on other machines use to reach this one. Prefers IPv4, then the default route's
+ * interface. Undefined if there is only loopback. Not cached, because addresses change.
  */
 export function firstUserAddress(): string | undefined {
   const outside = defaultInterface(routes())
@@ -20,7 +19,7 @@ export function firstUserAddress(): string | undefined {
   return found.toSorted((left, right) => left.rank - right.rank)[0]?.address
 }
 
-/** A few lines from memory of the kernel: quicker read than waited for. */
+/** Reads synchronously, which is faster for a small file in /proc. */
 function routes(): string {
   try {
     return readFileSync('/proc/net/route', 'utf8')

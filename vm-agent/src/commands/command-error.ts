@@ -6,21 +6,23 @@ import { type CommandIo, warn } from '@muster/runtime/commands/command-io.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { ApplyError, EXIT_BY_CODE } from '../apply/apply-error.ts'
-import { AskError, type AskErrorCode, RefusedError } from '../control/ask-error.ts'
+import { AgentConnectionError, type AgentConnectionErrorCode, RefusedError } from '../control/control-errors.ts'
 import { AgentError } from '../machine/agent-error.ts'
 import { UpdateError, type UpdateErrorCode } from '../update/update-error.ts'
-import { EXIT_BY_AGENT_CODE } from './run-fault.ts'
+import { EXIT_BY_AGENT_CODE } from './run-failure.ts'
 
 /**
- * Why a command line cannot be followed: `bad-file` the context cannot be read · `bad-root` there is no such tree ·
- * `not-found` what it names is not there
+ * Why a command's arguments are unusable.
+ * - `bad-file`: the context file cannot be read
+ * - `bad-root`: the root directory does not exist
+ * - `not-found`: the requested item does not exist
  */
 export type CommandErrorCode = 'bad-file' | 'bad-root' | 'not-found'
 
-/** A command line that cannot be followed. */
+/** An error in a command's arguments. */
 export class CommandError extends CodedError<CommandErrorCode> {}
 
-const ASK_EXIT: Readonly<Record<AskErrorCode, ExitCode>> = {
+const CONNECTION_EXIT: Readonly<Record<AgentConnectionErrorCode, ExitCode>> = {
   'no-agent': EXIT.unavailable,
   'not-ready': EXIT.tryAgain,
   'other-version': EXIT.tryAgain,
@@ -28,7 +30,7 @@ const ASK_EXIT: Readonly<Record<AskErrorCode, ExitCode>> = {
   busy: EXIT.tryAgain,
 }
 
-/** By the code of the agent's error. */
+/** Exit codes for errors returned by the agent. */
 const REFUSED_EXIT: Readonly<Record<string, ExitCode>> = {
   ...EXIT_BY_CODE,
   ...EXIT_BY_AGENT_CODE,
@@ -53,7 +55,7 @@ const IMAGE_EXIT: Readonly<Record<ImageErrorCode, ExitCode>> = {
 
 const UNAVAILABLE: ReadonlySet<UpdateErrorCode> = new Set(['unreachable', 'no-channel', 'no-agent'])
 
-/** Exit code of a failure, as the reference of the commands lists them. */
+/** Maps an error to the exit code documented in the command reference. */
 export function exitCodeOf(error: unknown): ExitCode {
   if (error instanceof ApplyError) return EXIT_BY_CODE[error.code]
   if (error instanceof ContextError || error instanceof CommandError) return EXIT.badInput
@@ -62,12 +64,12 @@ export function exitCodeOf(error: unknown): ExitCode {
   if (error instanceof ImageError) return IMAGE_EXIT[error.code]
   if (error instanceof UpdateError) return UNAVAILABLE.has(error.code) ? EXIT.unavailable : EXIT.failed
   if (error instanceof ReleaseError) return EXIT.badInput
-  if (error instanceof AskError) return ASK_EXIT[error.code]
+  if (error instanceof AgentConnectionError) return CONNECTION_EXIT[error.code]
   if (error instanceof RefusedError) return REFUSED_EXIT[error.code] ?? EXIT.failed
   return EXIT.internal
 }
 
-/** Runs a command to its end: a failure goes to standard error with its code and what to do next. */
+/** Runs a command and sets the exit code. A failure is printed to standard error with its code and hint. */
 export async function runCommand(io: CommandIo, isJson: boolean, work: () => Promise<ExitCode>): Promise<void> {
   try {
     io.setExitCode(await work())

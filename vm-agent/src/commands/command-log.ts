@@ -1,7 +1,7 @@
 import { type CommandIo, warn } from '@muster/runtime/commands/command-io.ts'
 import type { Log, LogFields } from '@muster/runtime/logging/log.ts'
 
-/** The log of a command that a person runs: what needs attention goes to standard error, the rest is in its report. */
+/** Creates the log for an interactive command: warnings and errors go to standard error, and the rest is dropped. */
 export function createCommandLog(io: CommandIo): Log {
   const log: Log = {
     debug: () => undefined,
@@ -13,7 +13,7 @@ export function createCommandLog(io: CommandIo): Log {
   return log
 }
 
-/** Other fields are for programs, and stay out. */
+/** Only the code is shown; the other fields are meant for machines. */
 function codeOf({ code }: LogFields): string {
   return typeof code === 'string' ? `[${code}]` : ''
 }

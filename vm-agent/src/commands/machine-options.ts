@@ -6,8 +6,8 @@ import { systemRandom } from '@muster/runtime/time/random.ts'
 import { type Command, InvalidArgumentError } from 'commander'
 import { loadAgentSettings } from '../agent/agent-settings.ts'
 import type { ApplyDeps } from '../apply/apply-report.ts'
-import { defaultStateDirectory } from '../apply/state-directory.ts'
-import { placeholdersWithoutAnswers } from '../cluster/join-file.ts'
+import { defaultStateDirectory } from '../apply/state/state-directory.ts'
+import { placeholdersWithoutMesh } from '../cluster/join-file.ts'
 import { readFacts } from '../machine/read-facts.ts'
 import { CommandError } from './command-error.ts'
 import { createCommandLog } from './command-log.ts'
@@ -22,16 +22,16 @@ export interface MachineOptions {
 /** Adds `--root`, `--state` and `--config`. */
 export function withMachineOptions(command: Command): Command {
   return command
-    .option('--root <dir>', 'work on the tree below DIR instead of the running system', '/')
-    .option('--state <dir>', 'where journal, lock and last report are kept (default: DIR/var/lib/muster)')
-    .option('--config <file>', 'configuration file of the agent (default: /etc/muster/agent.conf, if it is there)')
+    .option('--root <dir>', 'operate on the tree at DIR instead of the running system', '/')
+    .option('--state <dir>', 'directory for the journal, lock and history (default: DIR/var/lib/muster)')
+    .option('--config <file>', 'agent configuration file (default: /etc/muster/agent.conf, if it exists)')
 }
 
-/** Reads a whole number of seconds of an option. */
+/** Parses an option value as a whole number of seconds. */
 export function decodeSeconds(value: string): number {
   const seconds = Number(value)
   if (Number.isInteger(seconds) && seconds >= 0 && seconds <= 86_400) return seconds
-  throw new InvalidArgumentError('a whole number from 0 to 86400 is expected.')
+  throw new InvalidArgumentError('expected an integer from 0 to 86400.')
 }
 
 /** Dependencies of an apply with these options. @throws {CommandError} bad-root; {ConfigError} as `loadAgentSettings` */
@@ -45,15 +45,15 @@ export async function applyDepsFor(io: CommandIo, options: MachineOptions): Prom
     random: systemRandom,
     log: createCommandLog(io),
     readFacts,
-    // Only a running agent knows the values; when it starts, it applies a context that waits for them.
-    readPlaceholders: () => placeholdersWithoutAnswers(root),
+    // Only a running agent knows the cluster values. It applies any waiting context when it starts.
+    readPlaceholders: () => placeholdersWithoutMesh(root),
   }
 }
 
-/** That of the agent, whose configuration may name another one than the usual. */
+/** Returns the agent's state directory, which its configuration file may override. */
 async function stateDirectoryOf(root: string, { state, config }: MachineOptions): Promise<string> {
   if (state !== undefined) return resolve(state)
-  // The usual file is for the running system; a tree has a state of its own.
+  // The default configuration file applies only to the running system. A tree has its own state.
   if (config === undefined && root !== '/') return defaultStateDirectory(root)
   const flags = config === undefined ? { root } : { root, config }
   return (await loadAgentSettings(flags, { needsCoordinator: false })).stateDir
@@ -72,6 +72,6 @@ async function existingDirectory(path: string): Promise<string> {
 function noSuchTree(path: string, cause: unknown): CommandError {
   return new CommandError('bad-root', `${path} is not a readable directory`, {
     cause,
-    hint: 'Give --root the top directory of a machine, for example one made by mmdebstrap.',
+    hint: 'Set --root to the root directory of a system, such as one created by mmdebstrap.',
   })
 }

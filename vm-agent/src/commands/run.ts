@@ -17,19 +17,21 @@ import { runAgent } from '../agent/run-agent.ts'
 import { takeRunLock } from '../agent/run-lock.ts'
 import { hasJoinFile } from '../cluster/join-file.ts'
 import { chooseSurfaces } from '../console/choose-surfaces.ts'
+import { reloadPrompts } from '../console/issue.ts'
 import { refuseJournal } from '../console/journal-guard.ts'
 import { type KeyStream, listenToKeys } from '../console/keys.ts'
-import { reloadPrompts } from '../console/reload-prompts.ts'
 import { RESTORE_TERMINAL } from '../console/surface.ts'
+import { checkIdentity } from '../machine/detect-clone.ts'
 import { readFacts } from '../machine/read-facts.ts'
-import { settleIdentity } from '../machine/settle-identity.ts'
 import { createMachineWork } from '../orders/machine-work.ts'
-import { watchReach } from '../update/reach.ts'
-import { lookForContext } from '../user-data/look-for-context.ts'
+import { watchReachability } from '../update/reachability.ts'
+import { searchUserData } from '../user-data/search-user-data.ts'
 import { createUserData } from '../user-data/user-data-service.ts'
-import { endWithFault } from './run-fault.ts'
+import { reportFailure } from './run-failure.ts'
 
-/** Flags of `run`; the last five come from the environment, where systemd, the shell and the launcher put them. */
+/**
+ * Flags of `run`. The five declared here come from environment variables set by systemd, the shell and the launcher.
+ */
 interface RunFlags extends AgentFlags {
   readonly notifySocket?: string
   readonly watchdogUsec?: string
@@ -42,26 +44,23 @@ interface RunFlags extends AgentFlags {
 export function registerRun(program: Command): void {
   program
     .command('run')
-    .description('run the agent: show a PIN, be paired, apply the contexts of the owner')
+    .description("run the agent: show a PIN, pair, and apply the owner's contexts")
     .addOption(new Option('--coordinator <url>', 'address of the coordinator').env('MUSTER_COORDINATOR'))
-    .option('--root <dir>', 'directory that is the machine (default: /)')
-    .option('--state <dir>', 'where keys and journal are kept (default: ROOT/var/lib/muster)')
-    .option('--config <file>', 'configuration file (default: /etc/muster/agent.conf, if it is there)')
-    .option('--console <path>', 'where the PIN is shown: a device or file, stdout, or none (default: stdout)')
+    .option('--root <dir>', 'root directory of the machine (default: /)')
+    .option('--state <dir>', 'directory for keys and the journal (default: ROOT/var/lib/muster)')
+    .option('--config <file>', 'configuration file (default: /etc/muster/agent.conf, if it exists)')
+    .option('--console <path>', 'where to show the PIN: a device or file, stdout, or none (default: stdout)')
     .option('--console-mode <mode>', 'auto, screen (redrawn) or serial (lines) (default: auto)')
-    .option('--issue <file>', 'also keep the PIN in a file that getty shows above the login prompt')
+    .option('--issue <file>', 'also write the PIN to a file that getty shows above the login prompt')
     .option('--log-format <format>', 'json or human (default: json)')
     .option('--log-level <level>', 'debug, info, warn or error (default: info)')
-    .option(
-      '--address <ip>',
-      'address of this machine inside its cluster (default: of the interface that leads outside)',
-    )
+    .option('--address <ip>', "this machine's address in its cluster (default: that of the default route's interface)")
     .option(
       '--dns-listen <address>',
-      'where services have names: ADDRESS:PORT or off (default: 127.53.53.53:53 as root)',
+      'listen address for service DNS: ADDRESS:PORT or off (default: 127.53.53.53:53 as root)',
     )
-    .option('--metrics-listen <address>', 'where Prometheus finds metrics: ADDRESS:PORT or off (default: off)')
-    .option('--user-data <on|off>', 'apply the context in the user-data of this machine (default: on for root /)')
+    .option('--metrics-listen <address>', 'listen address for Prometheus metrics: ADDRESS:PORT or off (default: off)')
+    .option('--user-data <on|off>', "apply the context in this machine's user-data (default: on if the root is /)")
     .addOption(new Option('--notify-socket <path>').env('NOTIFY_SOCKET').hideHelp())
     .addOption(new Option('--watchdog-usec <n>').env('WATCHDOG_USEC').hideHelp())
     .addOption(new Option('--locale <name>').env('LANG').hideHelp())
@@ -71,7 +70,7 @@ export function registerRun(program: Command): void {
       try {
         await run(flags)
       } catch (error) {
-        endWithFault(error)
+        reportFailure(error)
       }
     })
 }
@@ -79,7 +78,7 @@ export function registerRun(program: Command): void {
 async function run(flags: RunFlags): Promise<void> {
   const settings = await settingsFor(flags)
   if (settings.console === 'stdout') refuseJournal(flags.journalStream, process.stdout.fd)
-  // Before anything that the other agent uses as well: its terminal, its log, its journal.
+  // Lock before touching anything that another agent would share: the terminal, the log and the journal.
   const lock = await takeRunLock(settings.stateDir, systemClock.now())
   try {
     await runHere(flags, settings)
@@ -88,11 +87,11 @@ async function run(flags: RunFlags): Promise<void> {
   }
 }
 
-/** A machine that its cluster has made, or that has its context from user-data, is not paired and needs no coordinator. */
+/** A machine that joins a cluster or has a user-data context does not need a coordinator. */
 async function settingsFor(flags: RunFlags): Promise<AgentSettings> {
   const settings = await loadAgentSettings(flags, { needsCoordinator: false })
   if (settings.coordinatorUrl !== '' || (await hasJoinFile(settings.root))) return settings
-  if (settings.isUserDataUsed && (await lookForContext(settings.root)).kind === 'context') return settings
+  if (settings.isUserDataUsed && (await searchUserData(settings.root)).kind === 'context') return settings
   return loadAgentSettings(flags, { needsCoordinator: true })
 }
 
@@ -111,13 +110,13 @@ async function runHere(flags: RunFlags, settings: AgentSettings): Promise<void> 
     const cluster = await createAgentCluster({ ...shared, settings, readFacts })
     const { applyDeps, gate } = cluster
     const history = await readAgentHistory(applyDeps, signals.drain)
-    const identityNotices = await settleIdentity(shared, { ...settings, signal: signals.drain })
-    const reach = watchReach(createFetch())
+    const identityNotices = await checkIdentity(shared, { ...settings, signal: signals.drain })
+    const reachability = watchReachability(createFetch())
     const updateOptions = { settings, runs: flags.runs, signal: signals.drain }
-    const updates = await createAgentUpdates({ ...shared, cluster, reach }, updateOptions)
+    const updates = await createAgentUpdates({ ...shared, cluster, reachability }, updateOptions)
     const deps = {
       ...shared,
-      fetch: reach.fetch,
+      fetch: reachability.fetch,
       cluster,
       updates,
       userData: settings.isUserDataUsed ? createUserData({ ...shared, gate, applyDeps }) : undefined,
@@ -127,9 +126,9 @@ async function runHere(flags: RunFlags, settings: AgentSettings): Promise<void> 
     }
     const notices = [...history.notices, ...identityNotices, ...updates.notices]
     await runAgent(deps, { settings, history: { ...history, notices }, signal: updates.signal, onRedraw: ui.onRedraw })
-    if (updates.isToStartAgain()) process.exitCode = EXIT.startAgain
+    if (updates.shouldRestart()) process.exitCode = EXIT.startAgain
   } catch (error) {
-    // Asked to stop while it waited for something before it could begin: that is no failure.
+    // Being stopped during startup is not a failure.
     if (!signals.drain.aborted || error !== signals.drain.reason) throw error
   } finally {
     ui.close()
@@ -137,7 +136,7 @@ async function runHere(flags: RunFlags, settings: AgentSettings): Promise<void> 
   }
 }
 
-/** The console with its keys, when it is the terminal of this process. */
+/** Sets up the console, including key handling if it is this process's terminal. */
 function createTerminalUi(flags: RunFlags, settings: AgentSettings) {
   let isSpelled = false
   let redraw: () => void = () => undefined
@@ -167,8 +166,8 @@ function createTerminalUi(flags: RunFlags, settings: AgentSettings) {
   if (chosen.drawsOnStdout) process.stdout.on('resize', onResize)
   return {
     ...chosen,
-    onRedraw(ring: () => void) {
-      redraw = ring
+    onRedraw(notify: () => void) {
+      redraw = notify
     },
     close() {
       stopKeys()
@@ -182,7 +181,7 @@ function notifyEnvironmentOf(flags: RunFlags): NotifyEnvironment {
   return { socket: flags.notifySocket, watchdogUsec: usec === 0 ? undefined : usec }
 }
 
-/** On a terminal that is drawn on, the log would write over the screen: it goes to a file of this run. */
+/** If the console is drawn on this terminal, logs go to a file so that they do not overwrite the screen. */
 function logDestination(drawsOnStdout: boolean, settings: AgentSettings) {
   if (!drawsOnStdout || !process.stderr.isTTY) return {}
   mkdirSync(settings.stateDir, { recursive: true, mode: 0o700 })
@@ -191,7 +190,7 @@ function logDestination(drawsOnStdout: boolean, settings: AgentSettings) {
   return { destination: { write: (line: string) => void writeSync(file, line) } }
 }
 
-/** Gives the terminal back however the process ends; the returned function takes that back. */
+/** Restores the terminal when the process exits. The returned function removes the hook. */
 function restoreAtExit(): () => void {
   const onExit = () => void writeSync(process.stdout.fd, RESTORE_TERMINAL)
   process.once('exit', onExit)

@@ -1,38 +1,45 @@
+import { noticeLines } from '@muster/contexts/market/notices.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
-import { countWords } from '@muster/protocol/format/count.ts'
-import { timeWords } from '@muster/protocol/format/time.ts'
-import { interruptedApply, interruptedWords } from '@muster/protocol/wire/interrupted-apply.ts'
-import type { ApplySummary, ContextReference } from '@muster/protocol/wire/machines.ts'
-import { waitsForValues } from '@muster/protocol/wire/unfilled-apply.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
+import { formatTime } from '@muster/protocol/format/time.ts'
+import {
+  formatInterruptedApply,
+  interruptedApply,
+  waitsForValues,
+} from '@muster/protocol/wire/machines/apply-result.ts'
+import type { ApplySummary, ContextReference } from '@muster/protocol/wire/machines/machines.ts'
 import { type CommandIo, print, printJson } from '@muster/runtime/commands/command-io.ts'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
 import { systemClock, timeoutSignal } from '@muster/runtime/time/clock.ts'
 import type { Command } from 'commander'
-import { type ApplyStatus, readApplyStatus } from '../apply/apply-status.ts'
-import { readAssignment } from '../assignment/assignment-record.ts'
+import { type ApplyStatus, readApplyStatus } from '../apply/state/apply-status.ts'
+import type { AssignmentRecord, PendingMove } from '../assignment/assignment-state.ts'
+import { readAssignment } from '../assignment/assignment-store.ts'
+import { assignmentViewOf } from '../assignment/assignment-view.ts'
 import type { ClusterStatus } from '../cluster/cluster-status.ts'
-import { UNFILLED_WORDS } from '../console/words.ts'
-import { type AgentPlace, askAgent, runningAgent } from '../control/ask-agent.ts'
-import { AskError } from '../control/ask-error.ts'
-import type { StatusMessage } from '../control/questions.ts'
-import { loadIdentity } from '../machine/identity-record.ts'
+import { MISSING_PARAMETER_MESSAGE } from '../console/format.ts'
+import { type AgentLocation, requestAgent, runningAgent } from '../control/control-client.ts'
+import { AgentConnectionError } from '../control/control-errors.ts'
+import type { StatusMessage } from '../control/messages.ts'
+import { cloneReason } from '../machine/detect-clone.ts'
+import { type IdentityRecord, loadIdentity } from '../machine/identity-record.ts'
 import { loadPairingRecord, type PairingRecord } from '../machine/pairing-record.ts'
+import { ordersFor } from '../orders/orders-record.ts'
+import { isFollowing } from '../orders/orders-state.ts'
 import type { UpdateStatus } from '../update/update-status.ts'
-import { readUserDataEntries } from '../user-data/user-data-record.ts'
+import { readUserDataEntries, type UserDataEntry } from '../user-data/user-data-record.ts'
+import { formatMoveStatus } from './cluster/format-move.ts'
 import { runCommand } from './command-error.ts'
 import { applyDepsFor, type MachineOptions, withMachineOptions } from './machine-options.ts'
-import { assignmentFacts, assignmentLines } from './status-assignment.ts'
-import { ordersLines, readOrdersStatus } from './status-orders.ts'
-import { identityFacts, identityLines, userDataLines } from './status-origin.ts'
 
-/** An agent that needs longer hangs. */
-const ANSWER_LIMIT_MS = 5_000
+/** Timeout for the agent's response. An agent that takes longer is considered hung. */
+const RESPONSE_TIMEOUT_MS = 5_000
 
 interface StatusFlags extends MachineOptions {
   readonly json?: boolean
 }
 
-/** Adds `status`: what this machine is and what was applied to it. Reads only. */
+/** Registers `status`, which shows the machine's pairing, cluster and apply state. */
 export function registerStatus(program: Command, io: CommandIo): void {
   withMachineOptions(program.command('status').description('show pairing, context, last apply and journal'))
     .option('--json', 'print JSON')
@@ -47,17 +54,17 @@ async function status(io: CommandIo, flags: StatusFlags) {
   const orders = await readOrdersStatus(stateDirectory, pairing, apply.context)
   const userData = (await readUserDataEntries(stateDirectory)).at(-1)
   const assignment = await readAssignment(stateDirectory)
-  const place = { stateDirectory }
-  const agentPid = await runningAgent(place)
-  const answer = agentPid === undefined ? {} : await askStatus(place, io.signal)
-  const cluster = answer.status?.cluster ?? null
-  const update = answer.status?.update ?? null
+  const location = { stateDirectory }
+  const agentPid = await runningAgent(location)
+  const response = agentPid === undefined ? {} : await fetchStatus(location, io.signal)
+  const cluster = response.status?.cluster ?? null
+  const update = response.status?.update ?? null
   if (flags.json === true)
     printJson(io, {
       ...statusFacts(pairing, apply),
       orders: orders ?? null,
       agentPid: agentPid ?? null,
-      agentProblem: answer.problem ?? null,
+      agentProblem: response.problem ?? null,
       cluster,
       assignment: assignmentFacts(assignment),
       update,
@@ -67,7 +74,7 @@ async function status(io: CommandIo, flags: StatusFlags) {
   else {
     const origin = [...identityLines(identity), ...userDataLines(userData, apply.lockHolder !== undefined)]
     for (const [label, text] of [
-      ...agentLines(agentPid, answer.problem),
+      ...agentLines(agentPid, response.problem),
       ...updateLines(update),
       ...clusterLines(cluster),
       ...assignmentLines(assignment),
@@ -80,28 +87,28 @@ async function status(io: CommandIo, flags: StatusFlags) {
   return EXIT.done
 }
 
-/** Why a running agent did not say how it is. */
+/** Why a running agent did not report its status. */
 interface AgentProblem {
   readonly code: string
   readonly message: string
   readonly hint: string | null
 }
 
-/** The answer of the agent, or why there is none: what it has on disk can be shown all the same. */
-interface AgentAnswer {
+/** The agent's response, or the reason for its absence. The state on disk is shown either way. */
+interface PeerResponse {
   readonly status?: StatusMessage
   readonly problem?: AgentProblem
 }
 
-async function askStatus(place: AgentPlace, signal: AbortSignal): Promise<AgentAnswer> {
-  const limit = timeoutSignal(systemClock, ANSWER_LIMIT_MS, signal)
+async function fetchStatus(location: AgentLocation, signal: AbortSignal): Promise<PeerResponse> {
+  const limit = timeoutSignal(systemClock, RESPONSE_TIMEOUT_MS, signal)
   try {
-    for await (const status of askAgent(place, { ask: 'status' }, limit.signal)) return { status }
+    for await (const status of requestAgent(location, { command: 'status' }, limit.signal)) return { status }
     return {}
   } catch (error) {
     signal.throwIfAborted()
-    if (limit.signal.aborted) return { problem: { code: 'silent', message: 'the agent does not answer', hint: null } }
-    if (!(error instanceof AskError) || error.code === 'not-permitted') throw error
+    if (limit.signal.aborted) return { problem: { code: 'silent', message: 'the agent is not responding', hint: null } }
+    if (!(error instanceof AgentConnectionError) || error.code === 'not-permitted') throw error
     const { code, message, hint = null } = error
     return { problem: { code, message, hint } }
   } finally {
@@ -143,10 +150,10 @@ function clusterLines(status: ClusterStatus | null): readonly (readonly [string,
 function updateLines(status: UpdateStatus | null): readonly (readonly [string, string])[] {
   if (status === null) return []
   const { running, runs, text, hint, checkedAt } = status
-  const looked = checkedAt === null ? '' : ` (looked at ${timeWords(checkedAt)})`
+  const checked = checkedAt === null ? '' : ` (checked at ${formatTime(checkedAt)})`
   const lines: (readonly [string, string])[] = [
-    ['version', runs === 'baked' ? `${running}, of the image` : running],
-    ['update', `${text}${looked}`],
+    ['version', runs === 'baked' ? `${running}, from the image` : running],
+    ['update', `${text}${checked}`],
   ]
   return hint === null ? lines : [...lines, ['', hint]]
 }
@@ -155,18 +162,19 @@ function agentLines(
   pid: number | undefined,
   problem: AgentProblem | undefined,
 ): readonly (readonly [string, string])[] {
-  const line = ['agent', pid === undefined ? 'does not run' : `runs as process ${pid}`] as const
+  const line = ['agent', pid === undefined ? 'not running' : `running as process ${pid}`] as const
   if (problem === undefined) return [line]
   const { message, hint } = problem
-  return [line, ['', `NO ANSWER: ${printable(message)}`], ...(hint === null ? [] : [['', hint] as const])]
+  return [line, ['', `NO RESPONSE: ${printable(message)}`], ...(hint === null ? [] : [['', hint] as const])]
 }
 
 function endOf(summary: ApplySummary): string {
   const { outcome, finishedAt, changes, notDone, warnings } = summary
-  if (waitsForValues(summary)) return UNFILLED_WORDS
+  if (waitsForValues(summary)) return MISSING_PARAMETER_MESSAGE
   const interrupted = interruptedApply(summary)
-  if (interrupted !== undefined) return `${outcome} at ${timeWords(finishedAt)}. ${interruptedWords(interrupted)}`
-  return `${outcome} at ${timeWords(finishedAt)}, ${countWords(changes, 'change')}, ${notDone} not done, ${countWords(warnings, 'warning')}`
+  if (interrupted !== undefined)
+    return `${outcome} at ${formatTime(finishedAt)}. ${formatInterruptedApply(interrupted)}`
+  return `${outcome} at ${formatTime(finishedAt)}, ${formatCount(changes, 'change')}, ${notDone} not done, ${formatCount(warnings, 'warning')}`
 }
 
 function statusLines(pairing: PairingRecord | undefined, apply: ApplyStatus): readonly (readonly [string, string])[] {
@@ -181,10 +189,10 @@ function statusLines(pairing: PairingRecord | undefined, apply: ApplyStatus): re
   if (undoable !== undefined)
     lines.push([
       'rollback',
-      `would take back ${undoable.contextName} (${undoable.contextDigest.slice(0, 12)}) of ${timeWords(timeOf(undoable.startedAt))}`,
+      `would revert ${undoable.contextName} (${undoable.contextDigest.slice(0, 12)}), applied at ${formatTime(timeOf(undoable.startedAt))}`,
     ])
   if (apply.hasOpenJournal)
-    lines.push(['journal', 'an apply did not end; the next apply or rollback takes it back first'])
+    lines.push(['journal', 'an apply was interrupted; the next apply or rollback reverts it first'])
   if (apply.lockHolder !== undefined) lines.push(['lock', `held by ${apply.lockHolder}`])
   lines.push(['state', stateDirectory])
   return lines
@@ -202,4 +210,101 @@ function pairingText(pairing: PairingRecord | undefined): string {
 
 function timeOf(epochMs: number): string {
   return new Date(epochMs).toISOString()
+}
+
+/** `assignment` of `status --json`; without text and secrets. */
+export function assignmentFacts(record: AssignmentRecord | undefined) {
+  if (record === undefined) return null
+  const { cluster, assignment, outcome, move = null } = record
+  const { text: _, ...context } = assignment.context ?? { text: '' }
+  const { phase = null, summary = null } = outcome ?? {}
+  const { isDraining } = assignment
+  return { cluster, context: assignment.context === undefined ? null : context, phase, summary, isDraining, move }
+}
+
+/** Formats the assignment as labeled lines; empty if there is none. */
+export function assignmentLines(record: AssignmentRecord | undefined): readonly (readonly [string, string])[] {
+  const view = assignmentViewOf(record)
+  if (view === undefined) return []
+  const { context, notice, draining } = view
+  return [
+    ['assigned', context],
+    ...noticeLines(notice),
+    ...(record?.move === undefined ? [] : requestLines(record.move, record.assignment.isDraining)),
+    ...(draining === undefined ? [] : [['draining', draining] as const]),
+  ]
+}
+
+function requestLines(
+  { since, reason, status }: PendingMove,
+  isDraining: boolean,
+): readonly (readonly [string, string])[] {
+  const requested = ['move', `requested at ${formatTime(since)}${reason ? `: ${printable(reason)}` : ''}`] as const
+  return isDraining ? [requested] : [requested, ['', formatMoveStatus(status)]]
+}
+
+/** A paired machine's trusted clients, and whether it applies new context versions automatically. */
+export interface OrdersStatus {
+  /** Names of trusted browsers and CLIs. */
+  readonly clients: readonly string[]
+  readonly isFollowing: boolean
+}
+
+/** Returns undefined if the machine has no owner. @throws {AgentError} state-damaged, state-unusable */
+export async function readOrdersStatus(
+  stateDir: string,
+  pairing: PairingRecord | undefined,
+  context: ContextReference | undefined,
+): Promise<OrdersStatus | undefined> {
+  if (pairing === undefined) return undefined
+  const state = await ordersFor(stateDir, pairing)
+  return {
+    clients: state.authority.keyring.clients.map(({ name }) => name),
+    isFollowing: isFollowing(state, context),
+  }
+}
+
+/** Formats the orders status as labeled lines. */
+export function ordersLines(status: OrdersStatus | undefined): readonly (readonly [string, string])[] {
+  if (status === undefined) return []
+  const { clients } = status
+  const names = clients.length === 0 ? 'no client yet; see muster-agent pair --add' : clients.map(printable).join(', ')
+  return [
+    ['trusts', names],
+    ['follows', status.isFollowing ? 'new versions of its context are applied automatically' : 'no'],
+  ]
+}
+
+/** `identity` of `status --json`. */
+export function identityFacts(identity: IdentityRecord | undefined) {
+  if (identity === undefined) return null
+  const { since, clone } = identity
+  return {
+    since: new Date(since).toISOString(),
+    clone: clone === undefined ? null : { ...clone, noticedAt: new Date(clone.noticedAt).toISOString() },
+  }
+}
+
+/** Formats a line for a machine that is a clone of another one. */
+export function identityLines(identity: IdentityRecord | undefined): readonly (readonly [string, string])[] {
+  const clone = identity?.clone
+  if (clone === undefined) return []
+  const when = `detected at ${new Date(clone.noticedAt).toISOString()}`
+  return [['clone', `of another machine, ${when}: ${cloneReason(clone.changed)}; it was given a new identity`]]
+}
+
+/** Formats the last apply of the user-data context. @param isApplying - whether an apply is in progress */
+export function userDataLines(
+  entry: UserDataEntry | undefined,
+  isApplying: boolean,
+): readonly (readonly [string, string])[] {
+  if (entry === undefined) return []
+  const { phase, at, digest, tries, problem } = entry
+  const what = `${digest.slice(0, 12)} at ${at}`
+  const script = entry.script === 'cloud-init' ? '; its script was left to cloud-init' : ''
+  if (phase === 'applied') return [['user-data', `applied (${what})${script}`]]
+  if (phase === 'begun' && problem === null && isApplying) return [['user-data', `being applied (since ${at})`]]
+  const again = phase === 'begun' ? 'will retry at the next start' : 'will not retry'
+  const why = problem === null ? 'the apply did not finish' : problem.message
+  return [['user-data', `NOT applied (${what}, ${tries === 1 ? '1 attempt' : `${tries} attempts`}): ${why}; ${again}`]]
 }

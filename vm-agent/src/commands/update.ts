@@ -1,19 +1,20 @@
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { type CommandIo, print, printJson } from '@muster/runtime/commands/command-io.ts'
 import { createFetch } from '@muster/runtime/http/create-fetch.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import type { Command } from 'commander'
 import { type AgentSettings, loadAgentSettings } from '../agent/agent-settings.ts'
-import { type AgentPlace, askAgent, runningAgent } from '../control/ask-agent.ts'
-import { AskError } from '../control/ask-error.ts'
-import type { UpdateMessage } from '../control/questions.ts'
+import { type AgentLocation, requestAgent, runningAgent } from '../control/control-client.ts'
+import { AgentConnectionError } from '../control/control-errors.ts'
+import type { UpdateMessage } from '../control/messages.ts'
 import { AGENT_VERSION } from '../machine/agent-version.ts'
 import { checkChannel } from '../update/check-channel.ts'
-import type { Verdict } from '../update/judge-release.ts'
-import { loadLedger } from '../update/ledger.ts'
+import type { Verdict } from '../update/evaluate-release.ts'
 import { sourceFor } from '../update/open-updates.ts'
 import { UpdateError } from '../update/update-error.ts'
-import { heldBecause } from '../update/update-settings.ts'
+import { loadUpdateHistory } from '../update/update-history.ts'
+import { blockedReason } from '../update/update-settings.ts'
 import type { UpdateStatus } from '../update/update-status.ts'
 import { createVersionStore } from '../update/version-store.ts'
 import { runCommand } from './command-error.ts'
@@ -24,33 +25,33 @@ interface UpdateFlags extends MachineOptions {
   readonly json?: boolean
 }
 
-/** Printed at the end. */
+/** The result that the command prints. */
 interface UpdateResult {
-  /** `current`, `offered` (not installed), `refused`, `installed`, `taken-back`. */
-  readonly outcome: 'current' | 'offered' | 'refused' | 'installed' | 'taken-back'
+  /** `available` means available but not installed; `rolled-back` means tried and rolled back. */
+  readonly outcome: 'current' | 'available' | 'refused' | 'installed' | 'rolled-back'
   readonly running: string
-  readonly offered: string | null
+  readonly available: string | null
   readonly channel: string
   readonly text: string
 }
 
-/** Between two tries to reach the next agent. */
-const ASK_AGAIN_MS = 200
-/** Above the time that the launcher gives a version: three starts of 15 minutes. */
-const PATIENCE_MS = 50 * 60_000
+/** Delay between attempts to reach the restarted agent. */
+const RECONNECT_MS = 200
+/** Timeout of the whole update. It exceeds the launcher's allowance of three starts of 15 minutes each. */
+const UPDATE_TIMEOUT_MS = 50 * 60_000
 
 const EXIT_OF: Readonly<Record<UpdateResult['outcome'], ExitCode>> = {
   current: EXIT.done,
   installed: EXIT.done,
-  offered: EXIT.differences,
+  available: EXIT.differences,
   refused: EXIT.failed,
-  'taken-back': EXIT.failed,
+  'rolled-back': EXIT.failed,
 }
 
-/** Adds `update`: looks for a new version of the agent, and has the running agent become it. */
+/** Registers `update`, which checks for a new version and makes the running agent install it. */
 export function registerUpdate(program: Command, io: CommandIo): void {
-  withMachineOptions(program.command('update').description('look for a new version of this agent, and start it'))
-    .option('--check', 'only look: exit code 2 when there is a newer one')
+  withMachineOptions(program.command('update').description('check for a new version of the agent and install it'))
+    .option('--check', 'only check; exit with code 2 if a newer version is available')
     .option('--json', 'print JSON')
     .action((flags: UpdateFlags) =>
       runCommand(io, flags.json === true, async () => {
@@ -64,95 +65,100 @@ export function registerUpdate(program: Command, io: CommandIo): void {
 }
 
 async function settingsOf({ root, state, config }: UpdateFlags): Promise<AgentSettings> {
-  const flags = { root, ...(state === undefined ? {} : { state }), ...(config === undefined ? {} : { config }) }
+  const flags = { root, ...withoutUndefined({ state, config }) }
   return loadAgentSettings(flags, { needsCoordinator: false })
 }
 
-/** Looks by itself: works without an agent, and changes nothing. */
+/** Checks the channel directly. Works without a running agent and changes nothing. */
 async function check(io: CommandIo, settings: AgentSettings): Promise<UpdateResult> {
   const { root, stateDir, updates } = settings
   const source = sourceFor({ clock: systemClock, fetch: createFetch() }, settings)
   if (source === undefined) {
-    throw new UpdateError('no-source', 'nothing to update from is configured', {
+    throw new UpdateError('no-source', 'no update source is configured', {
       hint: 'Set coordinator or update_url in /etc/muster/agent.conf.',
     })
   }
   const { current } = await createVersionStore(stateDir).pointers()
   const platform = { os: process.platform, arch: process.arch }
   const facts = { running: AGENT_VERSION, runs: current, platform, now: systemClock.now() }
-  const ledger = await loadLedger(stateDir)
+  const history = await loadUpdateHistory(stateDir)
   const { channel } = updates
-  const { verdict } = await checkChannel({ source, channel, root, facts, ledger, signal: io.signal })
-  return { ...wordsOf(verdict, settings), running: AGENT_VERSION, offered: verdict.release.version, channel }
+  const { verdict } = await checkChannel({ source, channel, root, facts, history, signal: io.signal })
+  return { ...describeVerdict(verdict, settings), running: AGENT_VERSION, available: verdict.release.version, channel }
 }
 
-function wordsOf(verdict: Verdict, { updates }: AgentSettings): Pick<UpdateResult, 'outcome' | 'text'> {
+function describeVerdict(verdict: Verdict, { updates }: AgentSettings): Pick<UpdateResult, 'outcome' | 'text'> {
   const { version, publishedAt } = verdict.release
   switch (verdict.verdict) {
     case 'current':
-      return { outcome: 'current', text: `${version} runs, and is what channel ${updates.channel} offers.` }
+      return { outcome: 'current', text: `${version} is up to date on channel ${updates.channel}.` }
     case 'refused':
       return {
         outcome: 'refused',
-        text: `Channel ${updates.channel} offers ${version}, which is not taken: ${verdict.why}.`,
+        text: `Channel ${updates.channel} has ${version}, which was rejected: ${verdict.why}.`,
       }
     case 'newer': {
-      const held = heldBecause(updates, systemClock.now())
-      const then = held === undefined ? 'Install it with: muster-agent update' : `Held: ${held}.`
-      return { outcome: 'offered', text: `Channel ${updates.channel} offers ${version} of ${publishedAt}. ${then}` }
+      const blockedBy = blockedReason(updates, systemClock.now())
+      const then = blockedBy === undefined ? 'Install it with: muster-agent update' : `Blocked: ${blockedBy}.`
+      return {
+        outcome: 'available',
+        text: `Channel ${updates.channel} has ${version}, published ${publishedAt}. ${then}`,
+      }
     }
   }
 }
 
-/** The machine before the update. */
+/** State before the update. */
 interface Before {
   readonly pid: number
   readonly current: string | undefined
-  /** Of versions that failed. */
+  /** Total number of failed attempts. */
   readonly tries: number
 }
 
-/** Has the running agent check the channel, and follows it until its successor is confirmed or taken back. */
+/**
+ * Makes the running agent check the channel, and follows the update until the new version is confirmed or rolled back.
+ */
 async function update(io: CommandIo, settings: AgentSettings, flags: UpdateFlags): Promise<UpdateResult> {
   const { stateDir } = settings
-  const place = { stateDirectory: stateDir }
-  const pid = await runningAgent(place)
+  const location = { stateDirectory: stateDir }
+  const pid = await runningAgent(location)
   if (pid === undefined) throw noAgent()
   const before = { pid, ...(await versionsIn(stateDir)) }
-  const say = createProgress(io, flags.json !== true)
+  const showStatus = createProgress(io, flags.json !== true)
   const start = systemClock.monotonic()
   let isToCheck = true
-  while (systemClock.monotonic() - start < PATIENCE_MS) {
-    const ending = await follow(place, { isToCheck, say, signal: io.signal })
-    const isAnswered = typeof ending === 'object'
-    if (isAnswered && isToCheck) return answerOf(ending.update)
+  while (systemClock.monotonic() - start < UPDATE_TIMEOUT_MS) {
+    const ending = await follow(location, { isToCheck, showStatus, signal: io.signal })
+    const isFinished = typeof ending === 'object'
+    if (isFinished && isToCheck) return unchangedResult(ending.update)
     const result = await endOf(ending, before, settings)
     if (result !== undefined) return result
-    // When neither version was tried, the agent was restarted before it had checked.
-    isToCheck = isAnswered
-    await systemClock.sleep(ASK_AGAIN_MS, io.signal)
+    // If no version was tried, the agent restarted before it checked, so request the check again.
+    isToCheck = isFinished
+    await systemClock.sleep(RECONNECT_MS, io.signal)
   }
   throw noAgent()
 }
 
 interface FollowOptions {
   readonly isToCheck: boolean
-  readonly say: (status: UpdateStatus) => void
+  readonly showStatus: (status: UpdateStatus) => void
   readonly signal: AbortSignal
 }
 
-/** The last message of an agent; undefined when it ended first, or does not listen yet. */
+/** An agent's last message; undefined if it exited first or is not listening yet. */
 type Ending = UpdateMessage | 'other-version' | undefined
 
-/** Follows the agent that runs until it has no more to say. */
-async function follow(place: AgentPlace, { isToCheck, say, signal }: FollowOptions): Promise<Ending> {
+/** Streams the running agent's update status until its response ends. */
+async function follow(location: AgentLocation, { isToCheck, showStatus, signal }: FollowOptions): Promise<Ending> {
   try {
-    for await (const message of askAgent(place, { ask: 'update', isToCheck }, signal)) {
-      say(message.update)
+    for await (const message of requestAgent(location, { command: 'update', isToCheck }, signal)) {
+      showStatus(message.update)
       if (message.isOver) return message
     }
   } catch (error) {
-    const code = error instanceof AskError ? error.code : undefined
+    const code = error instanceof AgentConnectionError ? error.code : undefined
     const isBetweenVersions = code === 'no-agent' || code === 'not-ready'
     if (code === 'other-version' && !isToCheck) return code
     if (!isBetweenVersions) throw error
@@ -162,34 +168,35 @@ async function follow(place: AgentPlace, { isToCheck, say, signal }: FollowOptio
 
 async function versionsIn(stateDir: string): Promise<Omit<Before, 'pid'>> {
   const { current } = await createVersionStore(stateDir).pointers()
-  const { failed } = await loadLedger(stateDir)
+  const { failed } = await loadUpdateHistory(stateDir)
   return { current, tries: failed.reduce((sum, { tries }) => sum + tries, 0) }
 }
 
 function createProgress(io: CommandIo, isShown: boolean): (status: UpdateStatus) => void {
-  let said = ''
+  let printed = ''
   return ({ phase, text }) => {
-    if (isShown && phase !== 'idle' && text !== said) print(io, `${text} …`)
-    said = text
+    if (isShown && phase !== 'idle' && text !== printed) print(io, `${text} …`)
+    printed = text
   }
 }
 
-/** The agent has checked, and stays the version that it is. */
-function answerOf({ running, offered, channel, text, hint, end }: UpdateStatus): UpdateResult {
+/** Builds the result when the agent checked and kept its version. */
+function unchangedResult({ running, available, channel, text, hint, end }: UpdateStatus): UpdateResult {
   if (end === 'failed') throw new UpdateError('unreachable', text, { ...(hint !== null && { hint }) })
-  const outcome = end === 'offered' || end === 'refused' ? end : 'current'
-  return { outcome, running, offered, channel, text: `${text}.` }
+  const outcome = end === 'available' || end === 'refused' ? end : 'current'
+  return { outcome, running, available, channel, text: `${text}.` }
 }
 
-/** What came of the update, when another agent runs than before: undefined while that is open. */
+/** Determines the result after the agent has restarted; undefined while it is still pending. */
 async function endOf(ending: Ending, before: Before, settings: AgentSettings): Promise<UpdateResult | undefined> {
-  // The new version may speak another protocol than this command. The disk tells when it is confirmed; the one before answers.
+  // The new version may use another control protocol, so read its confirmation from disk. After a rollback, the old
+  // version responds again.
   if (ending === 'other-version') return installedSince(before, settings)
   if (ending === undefined || ending.pid === before.pid) return undefined
-  return (await installedSince(before, settings)) ?? takenBackSince(before, settings, ending.update)
+  return (await installedSince(before, settings)) ?? rolledBackSince(before, settings, ending.update)
 }
 
-/** The version that was confirmed since; undefined when none was. */
+/** Returns the result if a new version has been confirmed. */
 async function installedSince(
   before: Before,
   { stateDir, updates: { channel } }: AgentSettings,
@@ -197,25 +204,25 @@ async function installedSince(
   const { current } = await versionsIn(stateDir)
   if (current === undefined || current === before.current) return undefined
   const version = current.replace(/-[0-9a-f]{12}$/, '')
-  const text = `${version} runs and is confirmed.`
-  return { outcome: 'installed', running: version, offered: version, channel, text }
+  const text = `${version} is running and confirmed.`
+  return { outcome: 'installed', running: version, available: version, channel, text }
 }
 
-/** The version that was tried in vain since; undefined when none was. */
-async function takenBackSince(
+/** Returns the result if a new version was tried and rolled back. */
+async function rolledBackSince(
   before: Before,
   { stateDir }: AgentSettings,
-  { running, offered, channel }: UpdateStatus,
+  { running, available, channel }: UpdateStatus,
 ): Promise<UpdateResult | undefined> {
   const { tries } = await versionsIn(stateDir)
-  const last = (await loadLedger(stateDir)).failed.at(-1)
+  const last = (await loadUpdateHistory(stateDir)).failed.at(-1)
   if (last === undefined || tries <= before.tries) return undefined
-  const text = `${last.version} was tried and taken back: ${last.why}.`
-  return { outcome: 'taken-back', running, offered, channel, text }
+  const text = `${last.version} was tried and rolled back: ${last.why}.`
+  return { outcome: 'rolled-back', running, available, channel, text }
 }
 
 function noAgent(): UpdateError {
-  return new UpdateError('no-agent', 'no agent runs on this machine', {
-    hint: 'Start it: systemctl start muster-agent. To look only: muster-agent update --check.',
+  return new UpdateError('no-agent', 'the agent is not running on this machine', {
+    hint: 'Start it with systemctl start muster-agent. To check only, run muster-agent update --check.',
   })
 }

@@ -5,7 +5,7 @@ import { createIssueSurface } from './issue.ts'
 import type { RenderOptions } from './render.ts'
 import { type ConsoleSurface, createScreenSurface, createSerialSurface } from './surface.ts'
 
-/** Where the settings want the console. */
+/** The agent's console settings. */
 export interface SurfaceSettings {
   /** A path, `stdout` or `none`. */
   readonly console: string
@@ -17,20 +17,23 @@ export interface SurfaceSettings {
 export interface SurfaceDeps {
   readonly clock: Clock
   readonly stdout: OutputStream & { readonly isTTY?: boolean }
-  /** Whether the locale of this process can show more than ASCII. */
+  /** Whether this process's locale supports Unicode. */
   readonly isUnicode: boolean
   readonly renderOptions: () => RenderOptions
   /** Makes login prompts read the issue file again. */
   readonly reloadIssue: () => Promise<void>
 }
 
-/** The surfaces of these settings; `drawsOnStdout` when one of them takes over the terminal of this process. */
+/** The console outputs to draw. `drawsOnStdout` is set if one of them takes over this process's terminal. */
 export interface ChosenSurfaces {
   readonly surfaces: readonly ConsoleSurface[]
   readonly drawsOnStdout: boolean
 }
 
-/** Chooses a screen where the console can be redrawn and a serial line elsewhere, unless the mode says which. */
+/**
+ * Chooses the console outputs. In `auto` mode, it uses a screen if the device can be redrawn and serial output
+ * otherwise.
+ */
 export function chooseSurfaces(deps: SurfaceDeps, settings: SurfaceSettings): ChosenSurfaces {
   const { console: target, consoleMode: mode, issue } = settings
   const issues = issue === undefined ? [] : [createIssueSurface({ reload: deps.reloadIssue }, issue)]

@@ -5,9 +5,9 @@ import { AgentError } from '../machine/agent-error.ts'
 import type { ConsoleSurface } from './surface.ts'
 import type { ConsoleView } from './view.ts'
 
-/** Where the console gets what it shows. */
+/** The source of the console's content. */
 export interface ViewSource {
-  /** As of now, with the durations left. */
+  /** Returns the current view, with durations relative to now. */
   view(): ConsoleView
   /** Resolves at the next change; rejects when the signal aborts. */
   changed(signal: AbortSignal): Promise<void>
@@ -21,12 +21,12 @@ export interface ConsoleDeps {
   readonly surfaces: readonly ConsoleSurface[]
 }
 
-/** How long the last words may take when the agent stops. */
-const LAST_WORDS_MS = 1_000
+/** Timeout for the final console output when the agent stops. */
+const SHUTDOWN_TIMEOUT_MS = 1_000
 
 /**
- * Shows the machine's state until it is stopped. A console that cannot be written is told in the log once and tried
- * again at the next change: a machine without a console is still a machine.
+ * Shows the machine's state until stopped. A write failure is logged once and retried at the next change; it never
+ * stops the agent.
  */
 export function createConsoleService(deps: ConsoleDeps): Service {
   const { clock, source, surfaces } = deps
@@ -52,12 +52,12 @@ export function createConsoleService(deps: ConsoleDeps): Service {
   }
 
   async function endAll(): Promise<void> {
-    const signal = AbortSignal.timeout(LAST_WORDS_MS)
+    const signal = AbortSignal.timeout(SHUTDOWN_TIMEOUT_MS)
     const last = source.view()
-    // How an apply ended that was waited for while stopping; a PIN is not shown any more.
+    // Show the result of an apply that finished during shutdown, but never a PIN.
     if (last.body.kind === 'paired')
       for (const surface of surfaces) await guarded(surface, () => surface.draw(last, signal), signal)
-    const reason = last.body.kind === 'pin' ? 'earlier PINs no longer work.' : 'it was asked to.'
+    const reason = last.body.kind === 'pin' ? 'earlier PINs no longer work.' : 'shutdown was requested.'
     const view: ConsoleView = { ...last, body: { kind: 'stopped', reason } }
     for (const surface of surfaces) await guarded(surface, () => surface.end(view, signal), signal)
   }

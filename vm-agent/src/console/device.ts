@@ -6,7 +6,7 @@ import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
 import { AgentError } from '../machine/agent-error.ts'
 import type { ConsoleSize } from './view.ts'
 
-/** Where a console is written. Writes are called one after the other. */
+/** A console output device. Writes must not overlap. */
 export interface ConsoleDevice {
   /** Characters at the end of a line. */
   readonly lineEnd: string
@@ -22,10 +22,10 @@ export interface OutputStream {
   write(text: string, done: (error?: Error | null) => void): boolean
 }
 
-/** Size that serial lines have by custom, and that is assumed where none is told. */
+/** The conventional size of a serial console, used when the real size is unknown. */
 const USUAL_SIZE = { columns: 80, rows: 24 } as const
-/** How long a line with stopped flow control is waited for. */
-const WRITE_LIMIT_MS = 2_000
+/** Timeout for a write that is blocked by flow control. */
+const WRITE_TIMEOUT_MS = 2_000
 const RETRY_MS = 20
 const OPEN_FLAGS = constants.O_WRONLY | constants.O_NOCTTY | constants.O_NONBLOCK
 
@@ -46,11 +46,11 @@ export function createStreamDevice(stream: OutputStream, isUnicode: boolean): Co
 }
 
 /**
- * A console by its path (`/dev/tty1`, `/dev/ttyS0`, or a file). It is opened for each write and closed again: a getty
- * that starts on the line hangs up whoever has it open.
+ * Creates a console for a path (`/dev/tty1`, `/dev/ttyS0`, or a file). It is reopened for each write, because a getty
+ * that starts on the line hangs up all open descriptors.
  */
 export function createPathDevice(deps: { readonly clock: Clock }, path: string): ConsoleDevice {
-  // Files in memory stand there too.
+  // /dev/shm holds regular files.
   const isDevice = path.startsWith('/dev/') && !path.startsWith('/dev/shm/')
   return {
     lineEnd: isDevice ? '\r\n' : '\n',
@@ -72,14 +72,14 @@ export function createPathDevice(deps: { readonly clock: Clock }, path: string):
   }
 }
 
-/** Whether a path is a terminal of the machine's own screen, which can be redrawn; serial lines cannot. */
+/** Whether a path is a virtual terminal, which unlike a serial line can be redrawn. */
 export function isVirtualTerminal(path: string): boolean {
   return /^\/dev\/(tty\d*|pts\/\d+)$/.test(path)
 }
 
-/** Writes without blocking a thread: a serial line whose other end stopped the flow would hold it for ever. */
+/** Writes without blocking, because flow control on a serial line could block a thread forever. */
 async function writeAll(clock: Clock, file: FileHandle, bytes: Buffer, signal: AbortSignal): Promise<void> {
-  const limit = timeoutSignal(clock, WRITE_LIMIT_MS, signal)
+  const limit = timeoutSignal(clock, WRITE_TIMEOUT_MS, signal)
   try {
     for (let at = 0; at < bytes.length; ) {
       const written = await file.write(bytes, at).then(
@@ -112,10 +112,10 @@ function unusable(name: string, cause: unknown): AgentError {
   const code = systemCode(cause)
   return new AgentError(
     'console-unusable',
-    `The console ${name} cannot be written${code === undefined ? '' : ` (${code})`}`,
+    `Cannot write to the console ${name}${code === undefined ? '' : ` (${code})`}`,
     {
       cause,
-      hint: 'Give another one with --console, or --console none.',
+      hint: 'Choose another one with --console, or use --console none.',
       details: { path: name },
     },
   )

@@ -1,3 +1,4 @@
+import { execFile } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
@@ -9,13 +10,13 @@ import type { ConsoleView } from './view.ts'
 
 /** Dependencies of an issue file. */
 export interface IssueDeps {
-  /** Makes the login prompts read the file again; failures are its own affair. */
+  /** Makes login prompts reread the file. Never rejects. */
   readonly reload: () => Promise<void>
 }
 
 /**
- * A file that getty shows above its login prompt (`/etc/issue.d/…` links to it). Replaced by rename, so that no prompt
- * shows half of it; readable by root alone, since it holds the PIN.
+ * Creates a console output for a file that getty shows above its login prompt (linked from `/etc/issue.d/`). The file
+ * is replaced atomically, and only root can read it because it contains the PIN.
  */
 export function createIssueSurface(deps: IssueDeps, path: string): ConsoleSurface {
   let shown: ConsoleView | undefined
@@ -35,7 +36,7 @@ export function createIssueSurface(deps: IssueDeps, path: string): ConsoleSurfac
   }
 }
 
-/** The whole state, without the backslashes that getty would take for its own. */
+/** Renders the full state without backslashes, which getty would interpret as escapes. */
 function issueText(view: ConsoleView): string {
   return `${renderSerial(undefined, view).join('\n').replaceAll('\\', '/')}\n`
 }
@@ -48,14 +49,24 @@ async function replace(path: string, text: string): Promise<void> {
     await rename(temporary, path)
   } catch (cause) {
     await rm(temporary, { force: true })
-    throw new AgentError(
-      'console-unusable',
-      `The issue file ${path} cannot be written (${systemCode(cause) ?? 'error'})`,
-      {
-        cause,
-        hint: 'Give another path with --issue, or leave it out.',
-        details: { path },
-      },
-    )
+    throw new AgentError('console-unusable', `Cannot write the issue file ${path} (${systemCode(cause) ?? 'error'})`, {
+      cause,
+      hint: 'Choose another path with --issue, or omit the option.',
+      details: { path },
+    })
   }
+}
+
+const TIMEOUT_MS = 5_000
+
+/**
+ * Makes the login prompts of the machine show their issue files again. Where there is no getty that can, the new
+ * text is seen at the next prompt, which is soon enough.
+ */
+export function reloadPrompts(): Promise<void> {
+  return new Promise((resolve) => {
+    execFile('agetty', ['--reload'], { timeout: TIMEOUT_MS, env: { PATH: '/usr/sbin:/sbin:/usr/bin:/bin' } }, () =>
+      resolve(),
+    )
+  })
 }

@@ -2,11 +2,9 @@ import { fstatSync } from 'node:fs'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 
 /**
- * Refuses a console that systemd writes into its journal: the PIN must not be kept there, where everybody who may read
- * logs finds it.
- *
- * @param journalStream - `JOURNAL_STREAM`: device and inode of the journal's end, as systemd hands it over
- * @param fd - descriptor on which the console would be written
+ * Rejects a console that goes to the systemd journal, where anyone who can read logs would see the PIN.
+ * @param journalStream - `JOURNAL_STREAM` from systemd: device and inode of the journal connection
+ * @param fd - the descriptor that the console would write to
  * @throws {ConfigError} invalid
  */
 export function refuseJournal(journalStream: string | undefined, fd: number): void {
@@ -15,9 +13,9 @@ export function refuseJournal(journalStream: string | undefined, fd: number): vo
   if (journalStream !== `${dev}:${ino}`) return
   throw new ConfigError(
     'invalid',
-    'The console is standard output, which goes to the journal: a PIN must not be there',
+    'The console is standard output, which goes to the journal and would expose the PIN',
     {
-      hint: 'Give a device with --console (for example /dev/tty1 or /dev/ttyS0), or --console none with --issue FILE.',
+      hint: 'Choose a device with --console (for example /dev/tty1 or /dev/ttyS0), or use --console none with --issue FILE.',
     },
   )
 }

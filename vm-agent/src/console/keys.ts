@@ -13,13 +13,13 @@ const CONTROL_D = 0x04
 
 /** Actions of the keys. */
 export interface KeyActions {
-  /** `a`: spell the PIN, or draw it again. */
+  /** `a`: toggles between large letters and the phonetic alphabet. */
   toggleSpelling(): void
   /** Control-C and Control-D, which a terminal in raw mode passes on as bytes. */
   interrupt(): void
 }
 
-/** Listens to single keys of a terminal until the returned function is called; nothing when it is not a terminal. */
+/** Listens for key presses until the returned function is called. Does nothing if the stream is not a terminal. */
 export function listenToKeys(stream: KeyStream, actions: KeyActions): () => void {
   if (stream.isTTY !== true || stream.setRawMode === undefined) return () => undefined
   const onData = (bytes: Uint8Array) => {

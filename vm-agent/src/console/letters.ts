@@ -48,7 +48,7 @@ export function drawLarge(text: string, ink: string): readonly string[] {
   )
 }
 
-/** How each letter is said on the telephone (ICAO spelling alphabet). */
+/** The ICAO spelling alphabet for the letters used in PINs. */
 export const SPOKEN: Readonly<Record<string, string>> = {
   B: 'Bravo',
   C: 'Charlie',

@@ -1,12 +1,12 @@
 import { encode } from 'uqr'
 import type { ConsoleSize } from './view.ts'
 
-/** Quiet modules around the code: one, as the dark screen around it is quiet too. */
+/** Width of the QR code's quiet zone, in modules. One is enough because the dark screen extends it. */
 const BORDER = 1
 
 /**
- * The address with the PIN as a QR code for a dark screen, or nothing when it does not fit. The PIN stands behind `#`:
- * browsers do not send that part to the server, which must never see the secret half.
+ * Draws the URL and PIN as a QR code for a dark screen; empty if it does not fit. The PIN goes in the URL fragment,
+ * which browsers do not send, because the server must never see its secret half.
  */
 export function drawPinCode(verificationUrl: string, pin: string, size: ConsoleSize): readonly string[] {
   const url = /^[a-z]+:\/\//i.test(verificationUrl) ? verificationUrl : `https://${verificationUrl}`
@@ -14,7 +14,7 @@ export function drawPinCode(verificationUrl: string, pin: string, size: ConsoleS
   const rows = size.isUnicode ? Math.ceil(modules / 2) : modules
   const columns = size.isUnicode ? modules : 2 * modules
   if (rows > size.rows || columns > size.columns) return []
-  // Outside of the code is light, so that an odd number of rows ends well.
+  // Treat the area outside the code as light, so that an odd last row renders correctly.
   const isLight = (row: number, column: number) => data[row]?.[column] !== true
   return Array.from({ length: rows }, (_, row) =>
     Array.from({ length: modules }, (_, column) =>

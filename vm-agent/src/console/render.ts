@@ -1,44 +1,44 @@
-import { timeWords } from '@muster/protocol/format/time.ts'
+import { formatTime } from '@muster/protocol/format/time.ts'
+import {
+  contextNotices,
+  countdown,
+  formatActivity,
+  formatApply,
+  formatClockSkew,
+  formatConnections,
+  formatCurrentContext,
+  formatMachineFacts,
+  formatOutage,
+  formatUserData,
+  safeText,
+  wrap,
+} from './format.ts'
 import { drawLarge, SPOKEN } from './letters.ts'
 import { drawPinCode } from './qr.ts'
 import type { ConsoleBody, ConsoleSize, ConsoleView } from './view.ts'
-import {
-  activityWords,
-  applyWords,
-  clockWords,
-  connectionWords,
-  contextNotices,
-  countdown,
-  machineWords,
-  outageWords,
-  presentContextWords,
-  safeText,
-  userDataWords,
-  wrap,
-} from './words.ts'
 
 type PinBody = Extract<ConsoleBody, { kind: 'pin' }>
 
 const INDENT = '  '
 const LABEL_WIDTH = 13
-/** In a column beside a QR code each character counts. */
+/** Label width in the narrow column next to a QR code. */
 const NARROW_LABEL_WIDTH = 9
 /** Below this width the narrow labels are used. */
 const NARROW_COLUMNS = 60
-/** Columns that the text beside a QR code needs to be readable. */
+/** Minimum width of the text next to a QR code. */
 const NARROWEST_TEXT = 44
 
-/** Choices of the person at the screen. */
+/** Display options controlled from the keyboard. */
 export interface RenderOptions {
   /** Spell the PIN in words instead of drawing it. @default false */
   readonly isSpelled?: boolean
-  /** Whether keys are heard, so that they are worth a line. @default false */
+  /** Whether keyboard input is available, so that key hints are shown. @default false */
   readonly hasKeys?: boolean
 }
 
 /**
- * Draws the whole screen: at most `rows` lines of at most `columns` characters, no control characters. What matters
- * most comes first, so that a small screen loses the least.
+ * Renders the whole screen as at most `rows` lines of `columns` characters, without control characters. The most
+ * important content comes first, in case a small screen truncates it.
  */
 export function renderConsole(view: ConsoleView, size: ConsoleSize, options: RenderOptions = {}): readonly string[] {
   const head = header(view, size)
@@ -77,16 +77,16 @@ function pinText(
   options: RenderOptions & { readonly width: number },
 ): readonly string[] {
   const who = body.owner === undefined ? 'Sign in' : `Sign in as ${body.owner}`
-  const lines = ['', `${who} and type this PIN at`, '', `${INDENT}${body.verificationUrl}`, '']
+  const lines = ['', `${who} and enter this PIN at`, '', `${INDENT}${body.verificationUrl}`, '']
   if (body.outage !== undefined) {
-    lines.push('THE COORDINATOR CANNOT BE REACHED JUST NOW.', ...outageWords(body.outage, view, true), '')
+    lines.push('THE COORDINATOR CANNOT BE REACHED JUST NOW.', ...formatOutage(body.outage, view, true), '')
   } else if (body.claimant !== undefined) lines.push(`${body.claimant} is using this PIN now.`)
-  else if (body.wrongTries > 0) lines.push(`A wrong PIN was tried (${body.wrongTries} of 3).`)
+  else if (body.wrongTries > 0) lines.push(`A wrong PIN was entered (${body.wrongTries} of 3).`)
   const left = countdown(body.expiresInMs)
-  if (body.owner === undefined) lines.push(`A new PIN comes in ${left}.`)
-  else lines.push(`It makes another browser or command line known to this machine, for ${left}.`)
+  if (body.owner === undefined) lines.push(`This PIN expires in ${left}.`)
+  else lines.push(`It adds a trusted browser or CLI to this machine, and expires in ${left}.`)
   if (options.hasKeys === true)
-    lines.push(options.isSpelled === true ? 'Key a: large letters.' : 'Key a: spell the PIN.')
+    lines.push(options.isSpelled === true ? 'Press a for large letters.' : 'Press a to spell the PIN.')
   return lines.flatMap((line) => indented(line, options.width))
 }
 
@@ -100,33 +100,33 @@ function bodyText(view: ConsoleView): readonly string[] {
   const { body } = view
   switch (body.kind) {
     case 'starting':
-      return ['This machine is not paired. It is asking the coordinator for a PIN.']
+      return ['This machine is not paired. Requesting a PIN from the coordinator.']
     case 'offline':
-      return ['This machine is not paired, and cannot get a PIN.', '', ...outageWords(body, view, true)]
+      return ['This machine is not paired, and cannot get a PIN.', '', ...formatOutage(body, view, true)]
     case 'pausing':
       return [
-        'The PIN was given up after wrong tries: somebody may be guessing.',
+        'The PIN was revoked after wrong attempts: someone may be guessing.',
         '',
-        `A new PIN comes in ${countdown(body.resumeInMs)}. Nothing to do here.`,
+        `A new PIN appears in ${countdown(body.resumeInMs)}. No action is needed.`,
       ]
     case 'completing':
       return [
-        `The PIN was right. The coordinator is told that ${body.login} owns this machine.`,
-        ...(body.outage === undefined ? [] : ['', ...outageWords(body.outage, view, true)]),
+        `PIN accepted. Registering ${body.login} as the owner with the coordinator.`,
+        ...(body.outage === undefined ? [] : ['', ...formatOutage(body.outage, view, true)]),
       ]
     case 'paired':
       return pairedText(view, body)
     case 'forgotten':
       return [
-        `${body.owner} has removed this machine from the coordinator.`,
-        'What was configured stays as it is.',
+        `${body.owner} removed this machine from the coordinator.`,
+        'Its configuration is unchanged.',
         '',
         'To pair it again, run as root on this machine:  muster-agent pair --yes',
       ]
     case 'member':
-      return ['This machine works in a cluster.']
+      return ['This machine is a member of a cluster.']
     case 'alone':
-      return ['This machine has no coordinator, and nobody can pair it.']
+      return ['This machine has no coordinator and cannot be paired.']
     case 'stopped':
       return [`The agent has stopped: ${body.reason}`]
     case 'pin':
@@ -135,36 +135,36 @@ function bodyText(view: ConsoleView): readonly string[] {
 }
 
 function pairedText(view: ConsoleView, body: Extract<ConsoleBody, { kind: 'paired' }>): readonly string[] {
-  const lines = [`This machine belongs to ${body.owner}.`, '', label('Context', presentContextWords(body))]
-  for (const [word, sentence] of contextNotices(body)) lines.push(label(word, sentence))
+  const lines = [`This machine belongs to ${body.owner}.`, '', label('Context', formatCurrentContext(body))]
+  for (const [name, sentence] of contextNotices(body)) lines.push(label(name, sentence))
   if (body.lastApply !== undefined) {
-    lines.push(label('Last apply', applyWords(body.lastApply)))
-    lines.push(label('', timeWords(body.lastApply.finishedAt)))
+    lines.push(label('Last apply', formatApply(body.lastApply)))
+    lines.push(label('', formatTime(body.lastApply.finishedAt)))
   }
-  lines.push(label('Now', activityWords(body.activity)))
+  lines.push(label('Now', formatActivity(body.activity)))
   if (body.outage !== undefined)
-    lines.push('', 'The coordinator gets no reports.', ...outageWords(body.outage, view, true))
-  lines.push('', 'For another owner, run as root on this machine:  muster-agent pair --yes')
+    lines.push('', 'Cannot report to the coordinator.', ...formatOutage(body.outage, view, true))
+  lines.push('', 'To change the owner, run as root on this machine: muster-agent pair --yes')
   return lines
 }
 
-/** Problems of the machine, its link to the coordinator, and the facts by which a person recognizes it. */
+/** Renders notices, connection states, and the facts that identify the machine. */
 function details(view: ConsoleView, width: number): readonly string[] {
-  const clock = clockWords(view.clockSkewMs)
+  const clock = formatClockSkew(view.clockSkewMs)
   const notices = [...(clock === undefined ? [] : [clock]), ...view.notices].map((notice) => `* ${notice}`)
   const isNarrow = width < NARROW_COLUMNS
-  const connections = connectionWords(view).map(([name, value]) =>
+  const connections = formatConnections(view).map(([name, value]) =>
     isNarrow ? `${name}  ${value}` : label(name, value),
   )
-  const rows = machineWords(view).map(([name, value]) =>
+  const rows = formatMachineFacts(view).map(([name, value]) =>
     label(name, value, isNarrow ? NARROW_LABEL_WIDTH : LABEL_WIDTH),
   )
-  const userData = view.userData === undefined ? [] : [label('User-data', userDataWords(view.userData)), '']
+  const userData = view.userData === undefined ? [] : [label('User-data', formatUserData(view.userData)), '']
   const lines = ['', ...userData, ...notices, ...(notices.length === 0 ? [] : ['']), ...connections, ...rows]
   return lines.flatMap((line) => indented(line, width))
 }
 
-/** The first part whole; of the details as much as there is room for. */
+/** Returns `first`, followed by as many lines of `rest` as fit. */
 function fitted(first: readonly string[], rest: readonly string[], rows: number): readonly string[] {
   return [...first, ...rest].slice(0, Math.max(0, rows))
 }
@@ -191,8 +191,8 @@ function beside(text: readonly string[], code: readonly string[], textWidth: num
 }
 
 function spelled(pin: string): readonly string[] {
-  const words = [...pin].filter((letter) => letter !== '-').map((letter) => `${letter}  ${SPOKEN[letter] ?? ''}`)
-  const half = words.length / 2
-  const lines = words.slice(0, half).map((word, row) => `${word.padEnd(20)}${words[half + row] ?? ''}`)
+  const letters = [...pin].filter((letter) => letter !== '-').map((letter) => `${letter}  ${SPOKEN[letter] ?? ''}`)
+  const half = letters.length / 2
+  const lines = letters.slice(0, half).map((label, row) => `${label.padEnd(20)}${letters[half + row] ?? ''}`)
   return ['', ...lines]
 }

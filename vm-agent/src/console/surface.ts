@@ -1,32 +1,30 @@
 import type { ConsoleDevice } from './device.ts'
+import { countdownStepMs } from './format.ts'
 import { type RenderOptions, renderConsole } from './render.ts'
 import { renderSerial } from './serial.ts'
 import type { ConsoleView } from './view.ts'
-import { countdownStepMs } from './words.ts'
 
-/** One place where the view is shown. Calls do not overlap; after `end` none follows. */
+/** One console output, such as a screen, serial line or issue file. Calls never overlap, and `end` is the last. */
 export interface ConsoleSurface {
   readonly name: string
-  /** Shows what is new. @throws {AgentError} console-unusable, state-unusable */
+  /** Draws what has changed. @throws {AgentError} console-unusable, state-unusable */
   draw(view: ConsoleView, signal: AbortSignal): Promise<void>
-  /** When it wants to be drawn again although nothing happened; undefined: not. */
+  /** Returns the time until a countdown needs a redraw; undefined if there is none. */
   redrawInMs(view: ConsoleView): number | undefined
-  /** Leaves nothing valid-looking behind. */
+  /** Removes or invalidates any PIN still on display. */
   end(view: ConsoleView, signal: AbortSignal): Promise<void>
 }
 
 const ENTER = '\x1b[?1049h\x1b[?25l\x1b[2J'
-/** Clears too, for terminals without a second screen. */
+/** Also clears the screen, for terminals without an alternate screen. */
 const LEAVE = '\x1b[2J\x1b[H\x1b[?25h\x1b[?1049l'
 
-/** Sequence that restores a terminal, for the last moment of a process. */
+/** Escape sequence that restores the terminal when the process exits. */
 export const RESTORE_TERMINAL = LEAVE
 
 /**
- * A terminal that is redrawn in place: only lines that changed are written, and its former content comes back at the
- * end.
- *
- * @param options - asked at each draw, since keys change them
+ * Creates a full-screen output. It rewrites only changed lines, and restores the previous screen content at the end.
+ * @param options - called on each draw, because key presses change them
  */
 export function createScreenSurface(device: ConsoleDevice, options: () => RenderOptions): ConsoleSurface {
   let shown: readonly string[] | undefined
@@ -43,7 +41,7 @@ export function createScreenSurface(device: ConsoleDevice, options: () => Render
         return line === (before?.[row] ?? '') ? '' : `\x1b[${row + 1};1H${line}\x1b[K`
       }).join('')
       const text = (before === undefined ? ENTER : '') + changes
-      // Forgotten until it is written, so that a failed write is followed by a full one.
+      // Reset until the write succeeds, so that a failure forces a full redraw.
       shown = undefined
       if (text !== '') await device.write(text, signal)
       shown = lines
@@ -56,15 +54,15 @@ export function createScreenSurface(device: ConsoleDevice, options: () => Render
   }
 }
 
-/** A line-oriented console: what changed is said once, nothing is redrawn. */
+/** Creates a line-oriented output that prints each change once and never redraws. */
 export function createSerialSurface(device: ConsoleDevice): ConsoleSurface {
-  let said: ConsoleView | undefined
+  let lastView: ConsoleView | undefined
   return {
     name: 'serial',
     async draw(view, signal) {
-      const lines = renderSerial(said, view)
+      const lines = renderSerial(lastView, view)
       if (lines.length > 0) await device.write(lines.map((line) => line + device.lineEnd).join(''), signal)
-      said = view
+      lastView = view
     },
     redrawInMs: () => undefined,
     async end(view, signal) {

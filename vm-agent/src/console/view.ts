@@ -1,15 +1,15 @@
 import type { Secret } from '@muster/protocol/secret.ts'
-import type { EntryNotice } from '@muster/protocol/wire/entry-notices.ts'
-import type { ApplySummary, ContextReference } from '@muster/protocol/wire/machines.ts'
-import type { MachineFacts } from '@muster/protocol/wire/pairings.ts'
-import type { AssignmentWords } from '../assignment/assignment-words.ts'
+import type { EntryNotice } from '@muster/protocol/wire/contexts/entry-notices.ts'
+import type { ApplySummary, ContextReference } from '@muster/protocol/wire/machines/machines.ts'
+import type { MachineFacts } from '@muster/protocol/wire/machines/pairings.ts'
+import type { AssignmentView } from '../assignment/assignment-view.ts'
 import type { MeshView } from '../cluster/mesh-view.ts'
-import type { Trouble } from '../pairing/trouble.ts'
+import type { ConnectionProblem } from '../pairing/connection-problem.ts'
 import type { UserDataView } from '../user-data/user-data-view.ts'
 
-/** An outage as a person sees it; `retryInMs` undefined while it is being tried. */
+/** An outage as shown on the console. `retryInMs` is undefined while a retry is in progress. */
 export interface OutageView {
-  readonly trouble: Trouble
+  readonly problem: ConnectionProblem
   readonly retryInMs: number | undefined
 }
 
@@ -22,12 +22,12 @@ export type ConsoleBody =
       readonly kind: 'pin'
       /** `XXXX-XXXX`. */
       readonly pin: Secret
-      /** Of a machine that has an owner already, who alone can use the PIN: it makes another client known. */
+      /** Set if the machine already has an owner. Only that owner can use the PIN, to add a trusted client. */
       readonly owner?: string
-      /** Where to type it, without scheme when that is https. */
+      /** Where to enter the PIN. The scheme is omitted if it is https. */
       readonly verificationUrl: string
       readonly expiresInMs: number
-      /** The account that is using it now. */
+      /** The account that is currently using the PIN. */
       readonly claimant: string | undefined
       readonly wrongTries: number
       readonly outage: OutageView | undefined
@@ -37,19 +37,19 @@ export type ConsoleBody =
       readonly kind: 'paired'
       readonly owner: string
       readonly context: ContextReference | undefined
-      /** About that context. */
+      /** A deprecation or withdrawal notice for the context. */
       readonly notice: EntryNotice | undefined
       readonly lastApply: ApplySummary | undefined
-      /** It takes new versions of its context by itself. */
+      /** Whether new versions of the context are applied automatically. */
       readonly isFollowing: boolean
       readonly activity: ActivityView
-      /** Of the reports to the coordinator. */
+      /** Set while reports to the coordinator fail. */
       readonly outage: OutageView | undefined
     }
   | { readonly kind: 'forgotten'; readonly owner: string }
-  /** Of a cluster, or to be so, and without a coordinator that could pair it. */
+  /** The machine is in a cluster or joining one, and does not show a PIN. */
   | { readonly kind: 'member' }
-  /** With nothing but its user-data. */
+  /** The machine has neither a coordinator nor a cluster, only its user-data. */
   | { readonly kind: 'alone' }
   | { readonly kind: 'stopped'; readonly reason: string }
 
@@ -63,32 +63,32 @@ export type ActivityView =
 export interface MachineView {
   readonly body: ConsoleBody
   readonly facts: MachineFacts
-  /** Undefined: none is configured. */
+  /** Undefined if none is configured. */
   readonly coordinatorUrl: string | undefined
-  /** Epoch ms, for the times of a log that is read later. */
+  /** Current time in epoch milliseconds, for timestamps in serial output. */
   readonly now: number
-  /** How far the wall clock here is behind (above 0) or ahead of the coordinator's, when that is known. */
+  /** The coordinator's clock minus the local clock, if known. */
   readonly clockSkewMs: number | undefined
-  /** Things that a person should know, newest last; a few. */
+  /** A few recent notices for the user, newest last. */
   readonly notices: readonly string[]
 }
 
-/** All that a console shows. */
+/** Everything that a console shows. */
 export interface ConsoleView extends MachineView {
-  /** Undefined: the machine is in no cluster, and not to join one. */
+  /** Undefined if the machine is not in a cluster and not joining one. */
   readonly cluster: MeshView | undefined
-  /** Values that the context waits for, in words. */
+  /** Descriptions of the cluster values that the context is waiting for. */
   readonly waitingFor: readonly string[]
-  /** What its cloud agent wants the machine to be; undefined for a machine without one. */
-  readonly assignment: AssignmentWords | undefined
-  /** Undefined: there is nothing to tell of. */
+  /** The assignment from the machine's cloud agent, if any. */
+  readonly assignment: AssignmentView | undefined
+  /** Undefined if there is no user-data status to show. */
   readonly userData: UserDataView | undefined
 }
 
-/** Where a console can be drawn. */
+/** Size and capabilities of a console. */
 export interface ConsoleSize {
   readonly columns: number
   readonly rows: number
-  /** Whether block characters and other letters than ASCII can be shown. */
+  /** Whether it can show block characters and other non-ASCII characters. */
   readonly isUnicode: boolean
 }

@@ -1,12 +1,12 @@
-import type { Diagnostic as ContextDiagnostic } from '@muster/contexts/userdata/diagnostic.ts'
-import { ApplySummary, ContextReference } from '@muster/protocol/wire/machines.ts'
-import { ParameterRecord } from '@muster/protocol/wire/parameters.ts'
+import type { Diagnostic as ContextDiagnostic } from '@muster/contexts/userdata/diagnostics/diagnostic.ts'
+import { ParameterRecord } from '@muster/protocol/wire/contexts/parameters.ts'
+import { ApplySummary, ContextReference } from '@muster/protocol/wire/machines/machines.ts'
 import { type Static, Type } from 'typebox'
 import type { ApplyPreview, ApplyProgress, ApplyReport } from '../apply/apply-report.ts'
 
 /*
- * Reports cross the socket as they are: agent and command are the same program. Only what would break a command when it
- * is missing is checked.
+ * Reports are sent over the socket as they are, since the agent and the CLI are the same program. The schemas check
+ * only the fields that a command cannot do without.
  */
 const Position = Type.Object({ offset: Type.Integer(), line: Type.Integer(), column: Type.Integer() })
 const Diagnostic = Type.Unsafe<ContextDiagnostic>(
@@ -22,27 +22,27 @@ const List = Type.Array(Type.Object({}))
 const GivenContext = {
   /** Plain text. */
   text: Type.String({ maxLength: 1_048_576 }),
-  /** Problems of the bytes that the text came in. */
+  /** Diagnostics from decoding the raw bytes. */
   found: Type.Array(Diagnostic, { maxItems: 100 }),
   isStrict: Type.Boolean(),
   parameters: Type.Optional(ParameterRecord),
 }
 
-export const PlanQuestion = Type.Object({ ask: Type.Literal('plan'), ...GivenContext })
-export const ApplyQuestion = Type.Object({
-  ask: Type.Literal('apply'),
+export const PlanControlRequest = Type.Object({ command: Type.Literal('plan'), ...GivenContext })
+export const ApplyControlRequest = Type.Object({
+  command: Type.Literal('apply'),
   ...GivenContext,
   context: ContextReference,
   isForced: Type.Boolean(),
   /** Only shows the changes. */
   isDryRun: Type.Boolean(),
-  /** Time for another apply to end. */
+  /** How long to wait for another apply to finish. */
   waitSeconds: Type.Integer({ minimum: 0, maximum: 86_400 }),
 })
-export type PlanQuestion = Static<typeof PlanQuestion>
-export type ApplyQuestion = Static<typeof ApplyQuestion>
+export type PlanControlRequest = Static<typeof PlanControlRequest>
+export type ApplyControlRequest = Static<typeof ApplyControlRequest>
 
-/** Resources that a context asks for, and its problems. */
+/** The resources that a context declares, and its problems. */
 export const PlanMessage = Type.Object({
   type: Type.Literal('plan'),
   isUsable: Type.Boolean(),
@@ -50,12 +50,14 @@ export const PlanMessage = Type.Object({
   resources: Type.Array(
     Type.Object({ address: Type.String(), kind: Type.String(), plugin: Type.String(), summary: Type.String() }),
   ),
-  /** Values that the cluster has yet to give, in words. */
+  /** Descriptions of the cluster values that are still missing. */
   waitingFor: Type.Array(Type.String()),
 })
 export type PlanMessage = Static<typeof PlanMessage>
 
-/** `waiting` another apply is under way · `progress` one for each step · `previewed` or `done` is the last message */
+/**
+ * `waiting`: another apply is in progress. `progress`: sent for each step. `previewed` or `done`: the final message.
+ */
 export const ApplyMessage = Type.Union([
   Type.Object({ type: Type.Literal('apply'), event: Type.Literal('waiting'), holder: Type.String() }),
   Type.Object({

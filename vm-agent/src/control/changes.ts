@@ -1,13 +1,13 @@
-import { createBell } from '@muster/runtime/async/bell.ts'
+import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
 
-/** Remembers a change until the next wait. */
-export function listenForChange(subscribe: (ring: () => void) => () => void) {
-  const bell = createBell()
+/** Subscribes to changes and latches them, so that one that occurs between two waits is not lost. */
+export function listenForChange(subscribe: (notify: () => void) => () => void) {
+  const notifier = createNotifier()
   let hasChanged = false
   const stop = subscribe(() => {
     hasChanged = true
-    bell.ring()
+    notifier.notify()
   })
   return {
     stop,
@@ -15,7 +15,7 @@ export function listenForChange(subscribe: (ring: () => void) => () => void) {
     async wait(clock: Clock, limitMs: number | undefined, signal: AbortSignal): Promise<void> {
       const deadline = limitMs === undefined ? undefined : timeoutSignal(clock, limitMs, signal)
       try {
-        if (!hasChanged) await bell.rung(deadline?.signal ?? signal)
+        if (!hasChanged) await notifier.next(deadline?.signal ?? signal)
       } catch (error) {
         if (deadline === undefined || signal.aborted) throw error
       } finally {

@@ -1,12 +1,13 @@
 import type { MemberView, Mesh, TraceEntry } from '@muster/mesh/mesh.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
-import type { MemberLine, MembersMessage, ServicesMessage, TraceLine, TraceMessage } from './questions.ts'
+import type { MemberLine, MembersMessage, ServicesMessage, TraceLine, TraceMessage } from './messages.ts'
 
-/** A later end means that the certificate does not expire: members that the definition names have such. */
+/** Expiry times after this mean "never", as for members that the definition lists. */
 const NO_EXPIRY_AFTER = 8_000_000_000_000
 const MAX_TEXT_CHARS = 1_000
 
-/** All services of a mesh, or one. */
+/** Builds the message for one service, or for all services of a mesh. */
 export function servicesMessage(mesh: Mesh, service: string | undefined): ServicesMessage {
   const names = service === undefined ? mesh.services() : [service]
   return {
@@ -15,8 +16,8 @@ export function servicesMessage(mesh: Mesh, service: string | undefined): Servic
     standing: standingOf(mesh),
     services: names.map((name) => ({
       service: name,
-      answers: mesh.resolve(name).map(({ service: _, ageMs, ports, ...answer }) => ({
-        ...answer,
+      endpoints: mesh.resolve(name).map(({ service: _, ageMs, ports, ...endpoint }) => ({
+        ...endpoint,
         ports: ports.map((port) => ({ ...port })),
         ageSeconds: secondsOf(ageMs),
       })),
@@ -24,20 +25,20 @@ export function servicesMessage(mesh: Mesh, service: string | undefined): Servic
   }
 }
 
-/** The members of a mesh. */
+/** Builds the message that lists a mesh's members. */
 export function membersMessage(mesh: Mesh): MembersMessage {
   const members = mesh.members().map(memberLine)
   return { type: 'members', cluster: mesh.cluster, standing: standingOf(mesh), members }
 }
 
-/** Entries of the trace. */
+/** Builds a message with trace entries. */
 export function traceMessage(mesh: Mesh, entries: readonly TraceEntry[]): TraceMessage {
   return { type: 'trace', cluster: mesh.cluster, entries: entries.map(traceLine) }
 }
 
-/** The message as text without ages and round trips, which change all the time: two equal texts mean no change. */
+/** Serializes a message without ages and round-trip times, so that equal strings mean that nothing changed. */
 export function withoutAges(message: ServicesMessage | MembersMessage): string {
-  const ages = new Set(['ageSeconds', 'heardSecondsAgo', 'rttMs'])
+  const ages = new Set(['ageSeconds', 'lastSeenSecondsAgo', 'rttMs'])
   return JSON.stringify(message, (key, value: unknown) => (ages.has(key) ? undefined : value))
 }
 
@@ -46,9 +47,9 @@ function standingOf(mesh: Mesh): ServicesMessage['standing'] {
   switch (phase.phase) {
     case 'joining':
     case 'lapsed':
-      return phase.trouble === undefined ? { phase: phase.phase } : { phase: phase.phase, trouble: cut(phase.trouble) }
+      return phase.problem === undefined ? { phase: phase.phase } : { phase: phase.phase, problem: cut(phase.problem) }
     case 'refused':
-      return { phase: phase.phase, trouble: phase.cause }
+      return { phase: phase.phase, problem: phase.cause }
     case 'member':
     case 'left':
       return { phase: phase.phase }
@@ -56,7 +57,7 @@ function standingOf(mesh: Mesh): ServicesMessage['standing'] {
 }
 
 function memberLine(member: MemberView): MemberLine {
-  const { peer, isSelf, role, slot, status, heardAgoMs, connection, address, program, certificateExpiresAt } = member
+  const { peer, isSelf, role, slot, status, lastSeenAgoMs, connection, address, program, certificateExpiresAt } = member
   const expires = certificateExpiresAt !== undefined && certificateExpiresAt < NO_EXPIRY_AFTER
   return {
     peer,
@@ -65,10 +66,9 @@ function memberLine(member: MemberView): MemberLine {
     ...slot,
     status,
     ...(member.isDraining ? { isDraining: true } : {}),
-    ...(heardAgoMs === undefined ? {} : { heardSecondsAgo: secondsOf(heardAgoMs) }),
+    ...(lastSeenAgoMs === undefined ? {} : { lastSeenSecondsAgo: secondsOf(lastSeenAgoMs) }),
     ...(connection === undefined ? {} : { connection: connectionOf(connection) }),
-    ...(address === undefined ? {} : { address }),
-    ...(program === undefined ? {} : { program }),
+    ...withoutUndefined({ address, program }),
     ...(expires ? { certificateExpiresAt: timeOf(certificateExpiresAt) } : {}),
   }
 }
@@ -80,7 +80,7 @@ function connectionOf(connection: NonNullable<MemberView['connection']>): NonNul
 }
 
 function traceLine({ at, event, peer, kind, text }: TraceEntry): TraceLine {
-  const about = { ...(peer === undefined ? {} : { peer }), ...(kind === undefined ? {} : { kind }) }
+  const about = { ...withoutUndefined({ peer, kind }) }
   return { at: timeOf(at), event, ...about, text: cut(text) }
 }
 

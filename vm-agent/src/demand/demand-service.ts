@@ -1,11 +1,11 @@
-import { createBell } from '@muster/runtime/async/bell.ts'
+import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Membership } from '../cluster/membership.ts'
 import type { FollowQueue } from './queue-follower.ts'
 
-/** The cluster of this machine, with its node. */
+/** This machine's mesh and node. */
 export type ClusterSession = NonNullable<ReturnType<Membership['session']>>
 
 /** Dependencies of `createDemandService`. */
@@ -15,7 +15,7 @@ export interface DemandDeps {
   readonly membership: Pick<Membership, 'session' | 'onChange'>
 }
 
-/** Follows the queue on the machine that has it. All others load nothing for it. */
+/** Runs the autoscaler if this machine is the head. Other machines never load its code. */
 export function createDemandService({ clock, log, membership }: DemandDeps): Service {
   const loadFollower = async (): Promise<FollowQueue> => {
     const { openQueueFollower } = await import('./open-queue-follower.ts')
@@ -24,18 +24,18 @@ export function createDemandService({ clock, log, membership }: DemandDeps): Ser
   return {
     name: 'demand',
     async run({ signal, ready }) {
-      const changed = createBell()
-      const stop = membership.onChange(changed.ring)
+      const changed = createNotifier()
+      const stop = membership.onChange(changed.notify)
       let follow: FollowQueue | undefined
       ready()
       try {
         while (!signal.aborted) {
           const session = membership.session()
-          if (session === undefined || !hasQueue(session)) await changed.rung(signal)
+          if (session === undefined || !hasQueue(session)) await changed.next(signal)
           else {
             follow ??= await loadFollower()
-            const { lookMs } = await follow(session, signal)
-            await clock.sleep(lookMs, signal)
+            const { pollMs } = await follow(session, signal)
+            await clock.sleep(pollMs, signal)
           }
         }
       } catch (error) {

@@ -1,216 +1,292 @@
 import {
+  type AutoscalerState,
+  type CloudSnapshot,
   decideMachines,
-  type HeardCloud,
-  NO_SCALING_MEMORY,
-  type QueueReading,
-  type ScalingMemory,
-} from '@muster/clusters/autoscaler/decide-machines.ts'
-import { queueOwner } from '@muster/clusters/autoscaler/scalable-services.ts'
+  INITIAL_AUTOSCALER_STATE,
+  type QueueSnapshot,
+  type ScalingDecision,
+} from '@muster/clusters/autoscaler/autoscaler.ts'
 import { serviceLoads } from '@muster/clusters/autoscaler/service-loads.ts'
 import { workerShapes } from '@muster/clusters/autoscaler/worker-shapes.ts'
+import { queueOwner } from '@muster/clusters/definition/scalable-services.ts'
 import { isSameJson } from '@muster/protocol/encoding/json.ts'
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
-import type { ScaleRequest, ScaleTarget } from '@muster/protocol/wire/scaling.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { ScaleRequest, ScaleTarget } from '@muster/protocol/wire/clusters/scaling.ts'
+import { MAX_REASON_LENGTH } from '@muster/protocol/wire/common.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
-import type { AskAgent } from './ask-program.ts'
+import type { QueueClient } from '../batch/queue-client.ts'
+import { QueueError } from '../batch/queue-program.ts'
 import type { ClusterSession } from './demand-service.ts'
-import type { ForgetWorkers } from './forget-workers.ts'
-import { isSameLook, restAfterLook } from './queue-looks.ts'
-import { QueueError } from './queue-program.ts'
-import { queueReading, unheardMachines } from './queue-workers.ts'
+import type { SendScaleRequest } from './peer-requests.ts'
+import { queueReading, unreachableMachines } from './queue-workers.ts'
 import type { ReadDefinition } from './read-definition.ts'
-import type { ReadQueue } from './read-queue.ts'
-import { answersNow, haveAllTaken, type SettledClouds, wordOf } from './settled-clouds.ts'
-import type { KeepPlaceholders } from './slurm-placeholders.ts'
 
 /** Dependencies of `createQueueFollower`. */
 export interface QueueFollowerDeps {
   readonly clock: Clock
   readonly log: Log
   readonly readDefinition: ReadDefinition
-  readonly askAgent: AskAgent
-  readonly readQueue: ReadQueue
-  readonly forgetWorkers: ForgetWorkers
-  /** For a queue of Slurm; left out where no real one is read. */
-  readonly keepPlaceholders?: KeepPlaceholders
+  readonly sendScaleRequest: SendScaleRequest
+  readonly readQueue: QueueClient['readQueue']
+  readonly removeMachines: QueueClient['removeMachines']
+  /** Omitted in simulations. */
+  readonly reconcilePlaceholders?: QueueClient['reconcilePlaceholders']
 }
 
-/** When to look at a queue again. */
-export interface NextLook {
-  /** Milliseconds until then. */
-  readonly lookMs: number
-  /** Before this time is over, a look that shows the same as the last one would change nothing. */
+/** When to poll the queue next. */
+export interface NextPoll {
+  /** Time until the next poll. */
+  readonly pollMs: number
+  /** Time during which an unchanged queue cannot lead to a different decision. */
   readonly decideMs: number
 }
 
 /**
- * Looks at the queue of this machine. When something has changed there, or the last decision is old, tells the agents of all
- * clouds how many machines they shall have.
- *
+ * Runs one autoscaler round: polls the queue and, if it changed or the last decision is old, sends the desired worker
+ * counts to the cloud agents.
  * @throws the signal's reason
  */
-export type FollowQueue = (session: ClusterSession, signal: AbortSignal) => Promise<NextLook>
+export type FollowQueue = (session: ClusterSession, signal: AbortSignal) => Promise<NextPoll>
 
-const MAX_WORDS = 300
-/** A new head is configured, and its queue started, within this time: until then its silence is no trouble. */
-const STARTING_MS = 180_000
-/** While nobody has the definition. */
-const TRY_AGAIN_MS = 5_000
-/** A head that has just started waits so long for clouds that have not answered: they may have all machines that it needs. */
-const FIRST_ANSWERS_MS = 60_000
+/** Startup grace period in which an unreadable queue is not reported, because a new head is still being configured. */
+const STARTUP_GRACE_MS = 180_000
+/** Retry delay while the definition or a cloud's first response is missing. */
+const RETRY_MS = 5_000
+/** How long a new head waits for all clouds to respond before deciding. They may already have the machines it needs. */
+const FIRST_RESPONSES_TIMEOUT_MS = 60_000
 
-/** Remembers what the agents have answered, and which machines have no work. */
+/**
+ * Creates the autoscaler loop's step function. It keeps the cloud agents' last responses and the scaling state between
+ * rounds.
+ */
 export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
-  const { clock, log, readDefinition, askAgent, readQueue, forgetWorkers, keepPlaceholders } = deps
-  const heard = new Map<string, HeardCloud>()
-  let memory: ScalingMemory = NO_SCALING_MEMORY
-  let trouble = ''
-  let hasAnswered = false
-  /** By the last look; see `unheardMachines`. */
-  let unheard: readonly string[] = []
+  const { clock, log, readDefinition, sendScaleRequest, readQueue, removeMachines, reconcilePlaceholders } = deps
+  const snapshots = new Map<string, CloudSnapshot>()
+  let memory: AutoscalerState = INITIAL_AUTOSCALER_STATE
+  let problem = ''
+  let hasResponded = false
+  /** From the last poll; see `unreachableMachines`. */
+  let unreachable: readonly string[] = []
   const startedMs = clock.monotonic()
-  /** Of the last decision. */
-  let basis: { readonly definition: ClusterDefinition; readonly reading: QueueReading | undefined } | undefined
+  /** Inputs of the last decision. */
+  let basis: { readonly definition: ClusterDefinition; readonly reading: QueueSnapshot | undefined } | undefined
   let decideAt = startedMs
-  /** Until something else is to be said. */
+  /** Set while all cloud agents have acknowledged the current decision. */
   let settled: SettledClouds | undefined
 
-  /** Asks the first agent of a cloud that answers. */
-  const askCloud = async (
+  /** Tries a cloud's agents in turn until one responds. */
+  const sendToCloud = async (
     session: ClusterSession,
     { name, agents = [] }: ClusterDefinition['clouds'][number],
     request: ScaleRequest,
     signal: AbortSignal,
   ) => {
     for (const { peer } of agents) {
-      const answer = await askAgent(session, peer, request, signal)
-      if (answer === undefined) continue
-      heard.set(name, { at: clock.now(), answer })
-      return answer
+      const response = await sendScaleRequest(session, peer, request, signal)
+      if (response === undefined) continue
+      snapshots.set(name, { at: clock.now(), response })
+      return response
     }
     return undefined
   }
 
-  const look = async (session: ClusterSession, definition: ClusterDefinition, signal: AbortSignal) => {
+  const poll = async (session: ClusterSession, definition: ClusterDefinition, signal: AbortSignal) => {
     const demand = queueOwner(definition.services)?.demand
-    unheard = []
+    unreachable = []
     if (demand === undefined) return undefined
     try {
       const report = await readQueue(demand, signal)
       const members = session.mesh.members()
       const reading = queueReading(report, members, clock.now())
-      unheard = unheardMachines(report.awaited ?? [], members)
-      if (trouble !== '') log.info({}, 'the queue can be read again')
-      trouble = ''
-      hasAnswered = true
+      unreachable = unreachableMachines(report.awaited ?? [], members)
+      if (problem !== '') log.info({}, 'the queue is readable again')
+      problem = ''
+      hasResponded = true
       return reading
     } catch (error) {
       if (!(error instanceof QueueError)) throw error
-      if (!hasAnswered && clock.monotonic() - startedMs < STARTING_MS) return undefined
-      if (trouble !== error.message) log.warn({ error }, 'cannot read the queue; no machines are started for it')
-      trouble = error.message
+      if (!hasResponded && clock.monotonic() - startedMs < STARTUP_GRACE_MS) return undefined
+      if (problem !== error.message) log.warn({ error }, 'cannot read the queue; not scaling up')
+      problem = error.message
       return undefined
     }
   }
 
-  /** Jobs of machines that are gone need not wait until the queue has noticed. */
-  const tidyQueue = async ({ services }: ClusterDefinition, gone: ReadonlySet<string>, signal: AbortSignal) => {
+  /**
+   * Removes deleted machines from the batch system, so that their jobs are requeued without waiting for its timeouts.
+   */
+  const removeGoneMachines = async (
+    { services }: ClusterDefinition,
+    gone: ReadonlySet<string>,
+    signal: AbortSignal,
+  ) => {
     const demand = queueOwner(services)?.demand
     if (demand === undefined || gone.size === 0) return
     try {
-      await forgetWorkers(demand, gone, signal)
-      log.info({ workers: gone.size }, 'told the queue that machines are gone')
+      await removeMachines(demand, gone, signal)
+      log.info({ workers: gone.size }, 'removed deleted machines from the batch system')
     } catch (error) {
       if (!(error instanceof QueueError)) throw error
-      log.warn({ error }, 'cannot tell the queue that machines are gone; trying again')
+      log.warn({ error }, 'cannot remove deleted machines from the batch system; retrying')
     }
   }
 
   const decide = async (
     session: ClusterSession,
     definition: ClusterDefinition,
-    reading: QueueReading | undefined,
+    reading: QueueSnapshot | undefined,
     signal: AbortSignal,
   ) => {
-    const tellAll = (requestFor: (cloud: string) => ScaleRequest | undefined) =>
+    const sendToAll = (requestFor: (cloud: string) => ScaleRequest | undefined) =>
       Promise.all(
         definition.clouds.map(async (cloud) => {
           const request = requestFor(cloud.name)
-          return request === undefined ? undefined : askCloud(session, cloud, request, signal)
+          return request === undefined ? undefined : sendToCloud(session, cloud, request, signal)
         }),
       )
     settled = undefined
-    const answers = await tellAll(() => (unheard.length === 0 ? {} : { unheard: [...unheard] }))
-    await tidyQueue(definition, new Set(answers.flatMap((answer) => answer?.gone ?? [])), signal)
-    if (clock.monotonic() - startedMs < FIRST_ANSWERS_MS && !haveAllAnswered(definition, heard)) return TRY_AGAIN_MS
+    const responses = await sendToAll(() => (unreachable.length === 0 ? {} : { unreachable: [...unreachable] }))
+    await removeGoneMachines(definition, new Set(responses.flatMap((response) => response?.gone ?? [])), signal)
+    if (clock.monotonic() - startedMs < FIRST_RESPONSES_TIMEOUT_MS && !haveAllResponded(definition, snapshots))
+      return RETRY_MS
     const now = clock.now()
     const startedAt = now - (clock.monotonic() - startedMs)
-    const decision = decideMachines({ now, startedAt, definition, reading, clouds: heard }, memory)
+    const decision = decideMachines({ now, startedAt, definition, reading, clouds: snapshots }, memory)
     memory = decision.memory
     const explain = (target: ScaleTarget) =>
-      trouble === '' ? target : { ...target, why: [trouble.slice(0, MAX_WORDS), ...target.why.slice(1)] }
-    await tellAll((cloud) => {
+      problem === '' ? target : { ...target, why: [problem.slice(0, MAX_REASON_LENGTH), ...target.why.slice(1)] }
+    await sendToAll((cloud) => {
       const targets = decision.targets.get(cloud)
-      const known = heard.get(cloud)
+      const known = snapshots.get(cloud)
       if (targets === undefined || known === undefined) return undefined
-      // Until the agent answers, it may have heard this or not.
-      heard.set(cloud, { ...known, told: targets })
+      // Until the cloud agent responds, it is unknown whether it received these targets.
+      snapshots.set(cloud, { ...known, sentTargets: targets })
       const phase = decision.phases.get(cloud)
       return {
-        number: known.answer.number,
+        number: known.response.number,
         targets: targets.map(explain),
         allowances: [...decision.allowances],
         ...(phase === undefined ? {} : { phase }),
         ...(reading === undefined ? {} : { loads: serviceLoads(decision, reading, cloud) }),
-        ...(trouble === '' ? {} : { trouble: trouble.slice(0, 1000) }),
+        ...(problem === '' ? {} : { problem: problem.slice(0, 1000) }),
       }
     })
-    if (decision.quietMs === 0 || trouble !== '' || !haveAllTaken(definition, heard, now)) return decision.nextMs
-    settled = { definition, word: wordOf(definition, decision, reading), until: clock.monotonic() + decision.quietMs }
+    if (decision.quietMs === 0 || problem !== '' || !haveAllAcknowledged(definition, snapshots, now))
+      return decision.nextMs
+    settled = {
+      definition,
+      decisionKey: decisionKeyOf(definition, decision, reading),
+      until: clock.monotonic() + decision.quietMs,
+    }
     return decision.quietMs
   }
 
-  /** Decides again without the clouds. @returns undefined when they have to be asked or told something */
-  const decideAlone = (definition: ClusterDefinition, reading: QueueReading | undefined) => {
+  /** Recomputes the decision without contacting the cloud agents. @returns undefined if they must be contacted */
+  const decideLocally = (definition: ClusterDefinition, reading: QueueSnapshot | undefined) => {
     const leftMs = settled?.definition === definition ? settled.until - clock.monotonic() : 0
-    if (leftMs <= 0 || reading === undefined || unheard.length > 0) return undefined
+    if (leftMs <= 0 || reading === undefined || unreachable.length > 0) return undefined
     const now = clock.now()
     const startedAt = now - (clock.monotonic() - startedMs)
-    const clouds = answersNow(heard, now)
+    const clouds = responsesNow(snapshots, now)
     const decision = decideMachines({ now, startedAt, definition, reading, clouds }, memory)
-    if (decision.quietMs === 0 || !isSameJson(wordOf(definition, decision, reading), settled?.word)) return undefined
+    if (decision.quietMs === 0 || !isSameJson(decisionKeyOf(definition, decision, reading), settled?.decisionKey))
+      return undefined
     memory = decision.memory
     return Math.min(decision.quietMs, leftMs)
   }
 
   return async (session, signal) => {
     const definition = await readDefinition(session, signal)
-    if (definition === undefined) return { lookMs: TRY_AGAIN_MS, decideMs: 0 }
-    const lookAt = clock.monotonic()
-    const reading = await look(session, definition, signal)
+    if (definition === undefined) return { pollMs: RETRY_MS, decideMs: 0 }
+    const pollStartedAt = clock.monotonic()
+    const reading = await poll(session, definition, signal)
     const now = clock.monotonic()
-    const restMs = restAfterLook(now - lookAt)
-    const isDecided = now < decideAt && basis?.definition === definition && isSameLook(basis.reading, reading)
-    if (isDecided) return nextLook(restMs, decideAt - now)
+    const restMs = pauseAfterPoll(now - pollStartedAt)
+    const isDecided = now < decideAt && basis?.definition === definition && isSameReading(basis.reading, reading)
+    if (isDecided) return nextPoll(restMs, decideAt - now)
     basis = { definition, reading }
-    const nextMs = decideAlone(definition, reading) ?? (await decide(session, definition, reading, signal))
+    const nextMs = decideLocally(definition, reading) ?? (await decide(session, definition, reading, signal))
     decideAt = clock.monotonic() + nextMs
-    if (
-      keepPlaceholders !== undefined &&
-      reading !== undefined &&
-      queueOwner(definition.services)?.demand?.source === 'slurm'
-    ) {
-      await keepPlaceholders(workerShapes({ definition, clouds: heard }, memory.shapes), signal)
+    const demand = queueOwner(definition.services)?.demand
+    if (reconcilePlaceholders !== undefined && reading !== undefined && demand !== undefined) {
+      await reconcilePlaceholders(demand, workerShapes({ definition, clouds: snapshots }, memory.shapes), signal)
     }
-    return nextLook(restMs, nextMs)
+    return nextPoll(restMs, nextMs)
   }
 }
 
-function nextLook(restMs: number, decideMs: number): NextLook {
-  return { lookMs: Math.min(restMs, decideMs), decideMs }
+function nextPoll(restMs: number, decideMs: number): NextPoll {
+  return { pollMs: Math.min(restMs, decideMs), decideMs }
 }
 
-function haveAllAnswered({ clouds }: ClusterDefinition, heard: ReadonlyMap<string, HeardCloud>): boolean {
-  return clouds.every(({ name, agents = [] }) => agents.length === 0 || heard.has(name))
+function haveAllResponded({ clouds }: ClusterDefinition, snapshots: ReadonlyMap<string, CloudSnapshot>): boolean {
+  return clouds.every(({ name, agents = [] }) => agents.length === 0 || snapshots.has(name))
+}
+
+const POLL_INTERVAL_MS = 5_000
+const MAX_PAUSE_MS = 15_000
+/**
+ * The pause between polls is this multiple of the poll's duration, because listing a long queue slows the batch system
+ * down.
+ */
+const POLL_PAUSE_FACTOR = 5
+
+/** Returns the time until the next poll of the queue. @param durationMs - how long the last poll took */
+export function pauseAfterPoll(durationMs: number): number {
+  return Math.min(MAX_PAUSE_MS, Math.max(POLL_INTERVAL_MS, durationMs * POLL_PAUSE_FACTOR))
+}
+
+/** Whether two readings show the same jobs and machines. Undefined stands for a failed poll. */
+export function isSameReading(one: QueueSnapshot | undefined, other: QueueSnapshot | undefined): boolean {
+  return isSameJson(one && { ...one, readAt: 0 }, other && { ...other, readAt: 0 })
+}
+
+/** The head's last decision, after all cloud agents have acknowledged it. */
+export interface SettledClouds {
+  readonly definition: ClusterDefinition
+  /** See `decisionKeyOf`. */
+  readonly decisionKey: unknown
+  /** Monotonic time until which it need not be resent. */
+  readonly until: number
+}
+
+/**
+ * Extracts the parts of a decision that cloud agents act on, for comparison with `isSameJson`: desired counts, and idle
+ * counts for cost accounting. The human-readable reasons are left out and may be slightly stale.
+ */
+export function decisionKeyOf(
+  { services }: ClusterDefinition,
+  { targets, phases, allowances }: ScalingDecision,
+  reading: QueueSnapshot | undefined,
+): unknown {
+  const counts = Array.from(targets, ([cloud, all]) => [cloud, all.map(({ count, idle }) => [count, idle])])
+  const unused = reading?.workers
+    .filter(({ usedSlots }) => usedSlots === 0)
+    .map(({ service, cloud }) => [service, cloud])
+  // A spot worker that stops accepting jobs may have an eviction notice, which only its cloud agent knows about.
+  const onSpot = services.flatMap(({ name, spot }) =>
+    spot === undefined ? [] : reading?.workers.filter(({ service }) => service === name).length,
+  )
+  return [counts, [...phases], allowances, unused, onSpot]
+}
+
+/** Whether every cloud has responded since `since` and acknowledged the last targets. */
+export function haveAllAcknowledged(
+  { clouds }: ClusterDefinition,
+  snapshots: ReadonlyMap<string, CloudSnapshot>,
+  since: number,
+): boolean {
+  return clouds.every(({ name, agents = [] }) => {
+    const cloud = snapshots.get(name)
+    return agents.length === 0 || (cloud !== undefined && cloud.at >= since && cloud.sentTargets === undefined)
+  })
+}
+
+/** Returns the cached responses of settled clouds with their timestamps set to `now`. */
+export function responsesNow(
+  snapshots: ReadonlyMap<string, CloudSnapshot>,
+  now: number,
+): ReadonlyMap<string, CloudSnapshot> {
+  return new Map(Array.from(snapshots, ([name, cloud]) => [name, { ...cloud, at: now }]))
 }

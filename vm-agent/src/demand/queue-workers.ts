@@ -1,24 +1,25 @@
-import type { QueueReading, QueueWorker } from '@muster/clusters/autoscaler/decide-machines.ts'
+import type { QueueSnapshot, QueueWorker } from '@muster/clusters/autoscaler/autoscaler.ts'
 import type { QueueReport } from '@muster/clusters/autoscaler/queue-report.ts'
 import { machineName } from '@muster/clusters/definition/slots.ts'
 import type { MemberView } from '@muster/mesh/mesh.ts'
-import { MAX_UNHEARD } from '@muster/protocol/wire/scaling.ts'
+import { MAX_UNREACHABLE } from '@muster/protocol/wire/clusters/scaling.ts'
 
 /**
- * A report as the cluster sees it. Machines that are no members are left out, as no agent could end them. The mesh remembers
- * members for long after their end: what is said of those must not meet the next machine in their place.
+ * Matches the machines in a queue report to cluster members. Non-members are dropped, since no cloud agent could delete
+ * them. So are members that have left or are draining, so that their data is not attributed to a successor in the same
+ * slot.
  */
 export function queueReading(
   { waiting, machines, unfit }: QueueReport,
   members: readonly Pick<MemberView, 'role' | 'status' | 'slot' | 'address' | 'isDraining'>[],
   readAt: number,
-): QueueReading {
+): QueueSnapshot {
   const workers = members
     .filter(({ role, status, isDraining }) => role === 'worker' && status !== 'left' && !isDraining)
-    // Of two with one name, the later one counts.
+    // If two members share a name, the later one wins, so sort `gone` members first.
     .toSorted((one, other) => Number(other.status === 'gone') - Number(one.status === 'gone'))
   const byAddress = Map.groupBy(workers, ({ address }) => address ?? '')
-  // Most are known by their addresses.
+  // Built lazily, since most machines are matched by address.
   let byName: ReturnType<typeof membersByName> | undefined
   const memberNamed = (name: string) => {
     byName ??= membersByName(workers)
@@ -36,7 +37,7 @@ export function queueReading(
     ended,
     failed,
   } of machines) {
-    // Machines behind one address are told apart by their names only.
+    // Machines that share an address can be distinguished only by name.
     const there = address === '' ? undefined : byAddress.get(address)
     const member = there?.length === 1 ? there[0] : memberNamed(name)
     if (member === undefined) continue
@@ -48,12 +49,12 @@ export function queueReading(
     waiting,
     unfit,
     workers: [...known.values()],
-    unlisted: workers.filter((member) => isHeard(member) && !known.has(member)).map(placeOf),
+    unlisted: workers.filter((member) => isReachable(member) && !known.has(member)).map(slotOf),
   }
 }
 
-/** While the agent of a cloud is away, records of its workers expire, and their addresses with them: the queue may know them well. */
-function isHeard({ status, address }: Pick<MemberView, 'status' | 'address'>): boolean {
+/** While a cloud agent is down, its workers' records and addresses expire. The queue may still list those workers. */
+function isReachable({ status, address }: Pick<MemberView, 'status' | 'address'>): boolean {
   return status === 'alive' && address !== undefined
 }
 
@@ -69,20 +70,19 @@ function membersByName<Member extends Pick<MemberView, 'slot'>>(
 }
 
 /**
- * Machines that a queue waits for and the head does not hear. It may never have heard them: they can be lost together with
- * the head before this one, whose queue it has.
- *
- * @param awaited - their addresses
+ * Returns the machines that the batch system still tracks but the head cannot see in the mesh. The head may never have
+ * seen them, if they were lost along with the previous head whose queue it restored.
+ * @param awaited - addresses that the batch system tracks
  */
-export function unheardMachines(
+export function unreachableMachines(
   awaited: readonly string[],
   members: readonly Pick<MemberView, 'status' | 'address'>[],
 ): readonly string[] {
   const present = members.filter(({ status }) => status !== 'gone' && status !== 'left')
-  const heard = new Set(present.map(({ address }) => address))
-  return awaited.filter((address) => !heard.has(address)).slice(0, MAX_UNHEARD)
+  const reachable = new Set(present.map(({ address }) => address))
+  return awaited.filter((address) => !reachable.has(address)).slice(0, MAX_UNREACHABLE)
 }
 
-function placeOf({ slot: { service, cloud, slot } }: Pick<MemberView, 'slot'>) {
+function slotOf({ slot: { service, cloud, slot } }: Pick<MemberView, 'slot'>) {
   return { service, cloud, slot }
 }

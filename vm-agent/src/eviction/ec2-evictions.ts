@@ -8,57 +8,56 @@ import type { EvictionNotice, EvictionSource } from './eviction-source.ts'
 export interface Ec2EvictionsDeps {
   readonly clock: Clock
   readonly fetch: Fetch
-  /** Of the machine: what is not made by EC2 asks nobody. */
+  /** Reads the machine's files to detect EC2. Other machines never query the metadata service. */
   readonly reader: TreeReader
-  /** @default the address that EC2 has in each of its machines */
+  /** @default the link-local address of the EC2 metadata service */
   readonly endpoint?: string
 }
 
 const ENDPOINT = 'http://169.254.169.254'
-const ASK_LIMIT_MS = 2_000
+const REQUEST_TIMEOUT_MS = 2_000
 const TOKEN_SECONDS = 21_600
-const MAX_ANSWER_BYTES = 4_096
+const MAX_RESPONSE_BYTES = 4_096
 const FROM = 'EC2'
 
 /**
- * Notices in the metadata of EC2: a spot machine ends two minutes after `instance-action` appears. A recommendation to
- * rebalance may come earlier, or never.
- *
+ * Reads eviction notices from the EC2 metadata service. A spot instance is terminated two minutes after
+ * `instance-action` appears. A rebalance recommendation may arrive earlier, or not at all.
  * @see https://docs.aws.amazon.com/AWSEC2/latest/UserGuide/spot-instance-termination-notices.html
  */
 export function createEc2Evictions({ clock, fetch, reader, endpoint = ENDPOINT }: Ec2EvictionsDeps): EvictionSource {
   let token: string | undefined
 
-  const ask = async (
+  const send = async (
     method: 'GET' | 'PUT',
     path: string,
     headers: Readonly<Record<string, string>>,
     signal: AbortSignal,
   ) => {
-    const limit = timeoutSignal(clock, ASK_LIMIT_MS, signal)
+    const limit = timeoutSignal(clock, REQUEST_TIMEOUT_MS, signal)
     try {
       const options = { redirect: 'manual', credentials: 'same-origin' } as const
-      const answer = await fetch(`${endpoint}/latest/${path}`, { method, headers, signal: limit.signal, ...options })
-      return { status: answer.status, text: await readText(answer.body) }
+      const response = await fetch(`${endpoint}/latest/${path}`, { method, headers, signal: limit.signal, ...options })
+      return { status: response.status, text: await readText(response.body) }
     } finally {
       limit.cancel()
     }
   }
 
-  /** @returns undefined for what does not exist */
+  /** @returns undefined if the path does not exist */
   const read = async (path: string, signal: AbortSignal): Promise<string | undefined> => {
     if (token === undefined) {
       const lifetime = { 'x-aws-ec2-metadata-token-ttl-seconds': String(TOKEN_SECONDS) }
-      const { status, text } = await ask('PUT', 'api/token', lifetime, signal)
-      if (status !== 200) throw new Error(`the EC2 metadata service gives no token (${status})`)
+      const { status, text } = await send('PUT', 'api/token', lifetime, signal)
+      if (status !== 200) throw new Error(`the EC2 metadata service did not issue a token (${status})`)
       token = text
     }
-    const { status, text } = await ask('GET', `meta-data/${path}`, { 'x-aws-ec2-metadata-token': token }, signal)
+    const { status, text } = await send('GET', `meta-data/${path}`, { 'x-aws-ec2-metadata-token': token }, signal)
     if (status === 200) return text
     if (status === 404) return undefined
-    // It has ended, or was drawn before the machine was moved.
+    // The token expired, or was issued before the instance migrated.
     token = undefined
-    throw new Error(`the EC2 metadata service answered ${status} to ${path}`)
+    throw new Error(`the EC2 metadata service returned ${status} for ${path}`)
   }
 
   return {
@@ -72,7 +71,9 @@ export function createEc2Evictions({ clock, fetch, reader, endpoint = ENDPOINT }
   }
 }
 
-/** By the firmware: newer machines name the maker, older ones have an identifier that begins alike. */
+/**
+ * Detects EC2 from the firmware: newer instances report the vendor, and older ones have a UUID that starts with `ec2`.
+ */
 async function isEc2(reader: TreeReader): Promise<boolean> {
   const [vendor = '', uuid = ''] = await Promise.all([
     reader.read('/sys/class/dmi/id/sys_vendor'),
@@ -96,9 +97,9 @@ async function readText(body: Awaited<ReturnType<Fetch>>['body']): Promise<strin
   let text = ''
   for (let part = await reader.read(); !part.done; part = await reader.read()) {
     text += decoder.decode(part.value, { stream: true })
-    if (text.length <= MAX_ANSWER_BYTES) continue
+    if (text.length <= MAX_RESPONSE_BYTES) continue
     await reader.cancel()
-    throw new Error('the answer of the EC2 metadata service is too long')
+    throw new Error('the response from the EC2 metadata service is too long')
   }
   return text
 }

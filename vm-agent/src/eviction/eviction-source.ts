@@ -1,15 +1,18 @@
-/** The word of a cloud that it takes this machine back. */
+/** A cloud's notice that it is reclaiming this spot machine. */
 export interface EvictionNotice {
-  /** Who says so, for people. */
+  /** Display name of the notice's source. */
   readonly from: string
-  /** When the machine ends, in epoch milliseconds; undefined while that is only likely. */
+  /** Termination time in epoch milliseconds; undefined if eviction is only likely. */
   readonly endsAt: number | undefined
 }
 
-/** How the machines of one kind of cloud learn that they are taken back. */
+/** Provides eviction notices for one type of cloud. */
 export interface EvictionSource {
-  /** Whether this machine can be taken back at all. Asked once; one that stays is never asked again. */
+  /** Whether this machine can be evicted at all. Checked once, at startup. */
   isSpot(signal: AbortSignal): Promise<boolean>
-  /** The notice that holds now; undefined when there is none, or it was withdrawn. @throws when the cloud does not answer */
+  /**
+   * Returns the current notice; undefined if there is none or it was withdrawn.
+   * @throws if the cloud does not respond
+   */
   read(signal: AbortSignal): Promise<EvictionNotice | undefined>
 }

@@ -10,32 +10,32 @@ export interface EvictionWatchDeps {
   readonly clock: Clock
   readonly log: Log
   readonly source: EvictionSource
-  /** Says goodbye to the cluster: the machine is about to end. */
+  /** Leaves the cluster shortly before the machine is terminated. */
   leave(): Promise<void>
 }
 
-/** Whether the cloud takes this machine back. */
+/** Tracks whether the cloud is evicting this machine. */
 export interface EvictionWatch {
   readonly service: Service
-  /** Null when there is no notice; undefined while nobody knows, and for machines that stay. */
+  /** Returns null if there is no notice, and undefined if that is not yet known or this is not a spot machine. */
   notice(): EvictionNotice | null | undefined
-  /** Calls the listener when the notice has changed. @returns stops */
+  /** Calls the listener when the notice has changed. @returns a function that unsubscribes */
   onChange(listener: () => void): () => void
 }
 
-/** As AWS recommends: a notice comes two minutes before the end. */
-const READ_EVERY_MS = 5_000
-/** Others learn at once that the machine is gone, and not by its silence. */
+/** Polling interval, as recommended by AWS. A notice arrives two minutes before termination. */
+const POLL_INTERVAL_MS = 5_000
+/** How long before termination the machine leaves the cluster, so that other members need not wait for a timeout. */
 const LEAVE_BEFORE_MS = 20_000
-/** Metadata may come later than the agent. */
+/** Number of attempts to detect a spot machine. The metadata service may come up after the agent. */
 const FIRST_TRIES = 5
 
-/** Whether the machine is to take no more work, since it is about to end. */
+/** Whether the machine has an eviction notice and must stop accepting work. */
 export function isEvicted({ notice }: Pick<EvictionWatch, 'notice'>): boolean {
   return notice() !== undefined && notice() !== null
 }
 
-/** Watches for the word of the cloud, if this is a machine that it may take back. */
+/** Polls for eviction notices if this is a spot machine. */
 export function createEvictionWatch({ clock, log, source, leave }: EvictionWatchDeps): EvictionWatch {
   const listeners = new Set<() => void>()
   let notice: EvictionNotice | null | undefined
@@ -43,18 +43,18 @@ export function createEvictionWatch({ clock, log, source, leave }: EvictionWatch
 
   const note = (next: EvictionNotice | null) => {
     if (JSON.stringify(next) === JSON.stringify(notice)) return
-    if (next !== null) log.warn(factsOf(next), 'the cloud takes this machine back')
-    else if (notice !== undefined) log.info({}, 'the cloud keeps this machine after all')
+    if (next !== null) log.warn(factsOf(next), 'received an eviction notice from the cloud')
+    else if (notice !== undefined) log.info({}, 'the eviction notice was withdrawn')
     notice = next
     for (const listener of listeners) listener()
   }
 
-  const look = async (signal: AbortSignal) => {
+  const poll = async (signal: AbortSignal) => {
     try {
       note((await source.read(signal)) ?? null)
     } catch (error) {
       signal.throwIfAborted()
-      log.debug({ error }, 'cannot read whether the cloud takes this machine back')
+      log.debug({ error }, 'cannot check for an eviction notice')
     }
     const endsAt = notice?.endsAt ?? Number.POSITIVE_INFINITY
     if (hasLeft || clock.now() < endsAt - LEAVE_BEFORE_MS) return
@@ -68,8 +68,8 @@ export function createEvictionWatch({ clock, log, source, leave }: EvictionWatch
         return await source.isSpot(signal)
       } catch (error) {
         signal.throwIfAborted()
-        log.debug({ error }, 'cannot read whether the cloud may take this machine back')
-        await clock.sleep(READ_EVERY_MS, signal)
+        log.debug({ error }, 'cannot determine whether this is a spot machine')
+        await clock.sleep(POLL_INTERVAL_MS, signal)
       }
     }
     return false
@@ -88,8 +88,8 @@ export function createEvictionWatch({ clock, log, source, leave }: EvictionWatch
         try {
           if (!(await isSpot(signal))) return void (await aborted(signal))
           while (!signal.aborted) {
-            await look(signal)
-            await clock.sleep(READ_EVERY_MS, signal)
+            await poll(signal)
+            await clock.sleep(POLL_INTERVAL_MS, signal)
           }
         } catch (error) {
           if (!signal.aborted) throw error

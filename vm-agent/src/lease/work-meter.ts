@@ -1,27 +1,30 @@
 import { readFile } from 'node:fs/promises'
 import { cpus } from 'node:os'
 import type { Clock } from '@muster/runtime/time/clock.ts'
+import { BATCH_SYSTEMS } from '../batch/registry.ts'
 import { runningPrograms } from '../machine/running-programs.ts'
 
-/** Runs as long as a job of its queue: Slurm, HTCondor. Jobs that wait for data need no processor. */
-const JOB_PROGRAMS: ReadonlySet<string> = new Set(['slurmstepd', 'condor_starter'])
-/** Part of one processor below which a machine rests: system services need about 1 %. */
-const RESTING_LOAD = 0.1
-/** Of the whole machine, or of the container that this is. */
+/** Processes that exist while a batch job runs. They reveal jobs that use no CPU, such as those waiting for data. */
+const JOB_PROGRAMS: ReadonlySet<string> = new Set(
+  Object.values(BATCH_SYSTEMS).flatMap(({ jobProcess }) => jobProcess ?? []),
+)
+/** Fraction of one CPU below which a machine counts as idle. System services use about 1%. */
+const IDLE_LOAD = 0.1
+/** CPU statistics of the whole machine, or of the container that the agent runs in. */
 const CONTROL_GROUP = '/sys/fs/cgroup/cpu.stat'
 
-/** Says whether this machine has worked since the last question; the first one says yes. */
+/** Returns whether this machine did any work since the previous call. The first call returns true. */
 export type WorkMeter = () => Promise<boolean>
 
 /** What the meter reads from the machine. */
 export interface WorkFacts {
-  /** Names of all programs that run. */
+  /** Names of all running processes. */
   programs(): Promise<readonly string[]>
-  /** Time that all processors have worked since some start, in milliseconds. */
+  /** Cumulative busy time of all CPUs, in milliseconds. */
   processorMs(): Promise<number>
 }
 
-/** Asks the queue's own programs, and the load for all others. */
+/** Creates a meter that detects work from batch job processes or, failing that, from CPU load. */
 export function createWorkMeter(clock: Pick<Clock, 'monotonic'>, { programs, processorMs }: WorkFacts): WorkMeter {
   let last: { readonly at: number; readonly workedMs: number } | undefined
   return async () => {
@@ -29,7 +32,7 @@ export function createWorkMeter(clock: Pick<Clock, 'monotonic'>, { programs, pro
     const now = { at: clock.monotonic(), workedMs: await processorMs() }
     last = now
     if ((await programs()).some((name) => JOB_PROGRAMS.has(name))) return true
-    return before === undefined || now.workedMs - before.workedMs > RESTING_LOAD * (now.at - before.at)
+    return before === undefined || now.workedMs - before.workedMs > IDLE_LOAD * (now.at - before.at)
   }
 }
 
@@ -44,5 +47,5 @@ export const MACHINE_WORK: WorkFacts = {
   },
 }
 
-/** A folder that plays a machine runs no jobs; the load is that of the computer around it. */
+/** Facts for a simulated machine in a directory. It runs no jobs, and the host's load must not count. */
 export const NO_WORK: WorkFacts = { programs: async () => [], processorMs: async () => 0 }

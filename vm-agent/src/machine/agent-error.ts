@@ -1,14 +1,17 @@
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 
 /**
- * Why the agent cannot run.
- *
- * `state-damaged` a file of the state directory is not what the agent wrote · `state-unusable` the state directory
- * cannot be read or written · `already-paired` a command would end a pairing and was not confirmed · `not-paired` a
- * command is for machines that have an owner · `no-coordinator` the machine has none to be paired at · `had-context` a
- * PIN that a page asked for came too late · `other-account` somebody of another account than the owner's has used a PIN
- * · `console-unusable` the console device cannot be written · `already-running` another agent runs on this state
- * directory
+ * Why the agent or one of its commands failed.
+ * - `state-damaged`: a state file is corrupt
+ * - `state-unusable`: the state directory cannot be read or written
+ * - `already-paired`: unpairing was not confirmed
+ * - `not-paired`: the command requires an owner
+ * - `had-context`: a PIN requested from the web UI was used after a context was applied
+ * - `pin-pausing`: PINs are paused after wrong attempts
+ * - `no-coordinator`: there is no coordinator to pair with
+ * - `other-account`: a client PIN was used by an account other than the owner's
+ * - `console-unusable`: the console device cannot be written
+ * - `already-running`: another agent uses this state directory
  */
 export type AgentErrorCode =
   | 'state-damaged'
@@ -22,5 +25,5 @@ export type AgentErrorCode =
   | 'console-unusable'
   | 'already-running'
 
-/** An agent that cannot run as asked; the commands choose the exit code by `code`. */
+/** An agent failure. Commands derive their exit code from `code`. */
 export class AgentError extends CodedError<AgentErrorCode> {}

@@ -2,7 +2,7 @@ import { createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject 
 import { join } from 'node:path'
 import { damagedFile, readStateFile, writeStateFile } from './state-file.ts'
 
-/** The key by which this agent is known. */
+/** The key pair that identifies this agent. */
 export interface AgentKey {
   /** Raw 32-byte Ed25519 public key, base64url: as on the wire. */
   readonly publicKey: string
@@ -12,11 +12,7 @@ export interface AgentKey {
 /** Name of the key file in the state directory: PKCS #8, PEM, mode 0600. */
 export const AGENT_KEY_FILE = 'agent.key'
 
-/**
- * Reads the agent's key; makes it at the first start.
- *
- * @throws {AgentError} state-damaged, state-unusable
- */
+/** Loads the agent's key, generating it on the first start. @throws {AgentError} state-damaged, state-unusable */
 export async function loadAgentKey(stateDir: string): Promise<AgentKey> {
   const path = join(stateDir, AGENT_KEY_FILE)
   const stored = await readStateFile(path)
@@ -31,7 +27,7 @@ function decodeKey(path: string, pem: string): AgentKey {
   try {
     privateKey = createPrivateKey(pem)
   } catch (cause) {
-    throw damagedFile(path, 'it holds no private key', { cause })
+    throw damagedFile(path, 'it does not contain a private key', { cause })
   }
   if (privateKey.asymmetricKeyType !== 'ed25519') throw damagedFile(path, 'its key is not an Ed25519 key')
   return agentKeyOf(privateKey)

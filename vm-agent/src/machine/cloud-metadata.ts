@@ -2,12 +2,12 @@ import type { InstanceMetadata } from '@muster/contexts/resources/facts.ts'
 import { parseJson } from '@muster/protocol/encoding/json.ts'
 import type { TreeReader } from './small-file.ts'
 
-/** Where cloud-init leaves what the cloud told it, without passwords. */
+/** Path of cloud-init's instance data, with sensitive values redacted. */
 const INSTANCE_DATA = '/run/cloud-init/instance-data.json'
 const MAX_KEYS = 64
 const MAX_KEY_CHARS = 16_384
 
-/** Reads what cloud-init learned about this instance; without cloud-init there is nothing to learn here. */
+/** Reads this instance's metadata from cloud-init. The result is empty without cloud-init. */
 export async function readCloudMetadata(reader: TreeReader): Promise<InstanceMetadata> {
   return decodeInstanceData((await reader.read(INSTANCE_DATA)) ?? '')
 }

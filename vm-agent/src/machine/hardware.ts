@@ -1,4 +1,4 @@
-import type { Hardware } from '@muster/protocol/wire/order-messages.ts'
+import type { Hardware } from '@muster/protocol/wire/machines/order-messages.ts'
 import { aborted } from '@muster/runtime/async/aborted.ts'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
 // These, as the bundler cannot follow what the main file imports.
@@ -8,13 +8,13 @@ import { gpu } from 'systeminformation/linux/gpu'
 import { networkInterfaces } from 'systeminformation/linux/network-interfaces'
 import { system as readSystem } from 'systeminformation/linux/system'
 
-/** Time for all questions together; a tool of the system that hangs must not keep the owner waiting. */
-const LIMIT_MS = 10_000
+/** Timeout for all hardware queries together, so that a hung system tool does not block the owner's request. */
+const TIMEOUT_MS = 10_000
 const MAX_ENTRIES = 50
 const MAX_TEXT = 200
 const MIB = 1024 * 1024
 
-/** The package gives these two without a type. */
+/** `systeminformation` has no types for these two results. */
 interface Processor {
   readonly manufacturer: string
   readonly brand: string
@@ -26,21 +26,20 @@ interface System {
 }
 
 /**
- * The hardware of this machine, as far as it is known: in a container, or without tools like `lsblk` and `lspci`, that is
- * little. Slow, also to load: import this file dynamically, for an owner who asks.
- *
+ * Reads the machine's hardware details. Little is available in a container, or without tools such as `lsblk` and
+ * `lspci`. This module is slow to load, so import it dynamically.
  * @throws the signal's reason when aborted
  */
 export async function readHardware(clock: Clock, signal: AbortSignal): Promise<Hardware> {
   signal.throwIfAborted()
-  const limit = timeoutSignal(clock, LIMIT_MS, signal)
-  const tell = <T>(question: Promise<T>) => inTime(question, limit.signal)
+  const limit = timeoutSignal(clock, TIMEOUT_MS, signal)
+  const withTimeout = <T>(query: Promise<T>) => inTime(query, limit.signal)
   const [processor, disks, graphics, network, system] = await Promise.all([
-    tell<Processor>(cpu()),
-    tell(blockDevices()),
-    tell(gpu()),
-    tell(networkInterfaces()),
-    tell<System>(readSystem()),
+    withTimeout<Processor>(cpu()),
+    withTimeout(blockDevices()),
+    withTimeout(gpu()),
+    withTimeout(networkInterfaces()),
+    withTimeout<System>(readSystem()),
   ])
   limit.cancel()
   signal.throwIfAborted()
@@ -68,9 +67,9 @@ export async function readHardware(clock: Clock, signal: AbortSignal): Promise<H
   }
 }
 
-/** The answer, or undefined when it fails or the time is over. */
-function inTime<T>(question: Promise<T>, signal: AbortSignal): Promise<T | undefined> {
-  return Promise.race([question.catch(() => undefined), aborted(signal)])
+/** Returns the result, or undefined on a failure or timeout. */
+function inTime<T>(query: Promise<T>, signal: AbortSignal): Promise<T | undefined> {
+  return Promise.race([query.catch(() => undefined), aborted(signal)])
 }
 
 function cut(text: string | undefined): string {

@@ -11,12 +11,12 @@ export interface HostName {
 const FALLBACK = 'localhost'
 
 /**
- * Name of the running machine, or of the tree by its own files. The domain comes from `/etc/hosts`; the name service
- * is not asked, since it may take seconds to fail on a machine that is just coming up.
+ * Reads the name of the running machine, or of a tree from its files. The domain comes from `/etc/hosts`; DNS is
+ * avoided because it can take seconds to fail during boot.
  */
 export async function readHostName(reader: TreeReader, root: string): Promise<HostName> {
   const [own, hosts] = await Promise.all([reader.read('/etc/hostname'), reader.read('/etc/hosts')])
-  const full = (root === '/' ? kernelHostname() : firstWord(own)) || FALLBACK
+  const full = (root === '/' ? kernelHostname() : firstToken(own)) || FALLBACK
   const hostname = full.split('.')[0] || FALLBACK
   return { hostname, fqdn: full.includes('.') ? full : (qualifiedName(hosts ?? '', hostname) ?? hostname) }
 }
@@ -31,7 +31,7 @@ function qualifiedName(hosts: string, hostname: string): string | undefined {
   return undefined
 }
 
-function firstWord(text: string | undefined): string {
+function firstToken(text: string | undefined): string {
   const line = (text ?? '').split('\n').find((candidate) => !/^\s*(#|$)/.test(candidate))
   return line?.trim().split(/\s/)[0] ?? ''
 }

@@ -6,21 +6,21 @@ import { Type } from 'typebox'
 import type { ChangedEvidence, MachineEvidence } from './machine-evidence.ts'
 import { readStateRecord, writeStateRecord } from './state-file.ts'
 
-/** Of which machine a state directory is. */
+/** Records which machine a state directory belongs to. */
 export interface IdentityRecord {
   readonly evidence: MachineEvidence
-  /** Epoch milliseconds: since when the directory is this machine's. */
+  /** When the directory became this machine's, in epoch milliseconds. */
   readonly since: number
-  /** Set when the directory came with a copy of another machine's disk. */
+  /** Set if the directory was cloned with another machine's disk. */
   readonly clone: CloneNote | undefined
 }
 
-/** That a machine is a copy of another one. */
+/** Details of a detected clone. */
 export interface CloneNote {
   /** Epoch milliseconds. */
   readonly noticedAt: number
   readonly changed: readonly ChangedEvidence[]
-  /** False while what was the original's may still be there. */
+  /** False until the original machine's state has been deleted. */
   readonly isPutAway: boolean
 }
 
@@ -71,11 +71,11 @@ export async function saveIdentity(stateDir: string, { evidence, since, clone }:
   await writeStateRecord(join(stateDir, IDENTITY_FILE), stored)
 }
 
-/** Whether writing the second over the first would change anything. */
+/** Whether two records are equal. */
 export function isSameRecord(left: IdentityRecord, right: IdentityRecord): boolean {
   return isDeepStrictEqual(left, right)
 }
 
 function hintFor(path: string): string {
-  return `Remove ${path} if this machine is no copy of another; else remove agent.key, machine.json and mesh beside it too.`
+  return `If this machine is not a clone, remove ${path}. If it is, also remove agent.key, machine.json and mesh from that directory.`
 }

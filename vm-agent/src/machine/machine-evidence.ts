@@ -1,37 +1,37 @@
 import { decodeProductUuid, isSameProductUuid } from './product-uuid.ts'
 import type { TreeReader } from './small-file.ts'
 
-/** By what a machine is told from a copy of its disk; undefined: not known, or shared by many. */
+/** Identifiers that distinguish a machine from a clone of its disk. Each is undefined if unknown or not unique. */
 export interface MachineEvidence {
-  /** UUID that the hypervisor gave. */
+  /** UUID assigned by the hypervisor. */
   readonly productUuid: string | undefined
-  /** Name of this instance in the cloud. */
+  /** The cloud's instance ID. */
   readonly instanceId: string | undefined
-  /** `/etc/machine-id`: copied with the disk, and made anew by some tools on the same machine. */
+  /** `/etc/machine-id`. Weak evidence: it is cloned with the disk, and some tools regenerate it on the same machine. */
   readonly machineId: string | undefined
 }
 
-/** Evidence that is another than before, in the words of the log and the state. */
+/** Name of an identifier that changed, as used in logs and state files. */
 export type ChangedEvidence = 'product-uuid' | 'instance-id' | 'machine-id'
 
-/** Whether a machine is the one that it was. */
+/** Whether a machine is still the same one. */
 export interface MachineVerdict {
-  /** `weak`: only what proves nothing has changed. */
+  /** `weak` means that only inconclusive evidence changed. */
   readonly verdict: 'same' | 'weak' | 'clone'
   readonly changed: readonly ChangedEvidence[]
 }
 
 const PRODUCT_UUID = '/sys/class/dmi/id/product_uuid'
 const MACHINE_ID = '/etc/machine-id'
-/** The first is of this boot; the second outlives cloud-init, and a boot without it. */
+/** Files with the instance ID. The first is from this boot; the second survives boots without cloud-init. */
 const INSTANCE_IDS = ['/run/cloud-init/.instance-id', '/var/lib/cloud/data/instance-id']
-/** Left by the managers of containers; the firmware that is seen in one is that of the host. */
-const CONTAINER_MARKS = ['/run/systemd/container', '/run/host/container-manager', '/run/.containerenv', '/.dockerenv']
+/** Files that indicate a container, where the visible firmware is the host's. */
+const CONTAINER_MARKERS = ['/run/systemd/container', '/run/host/container-manager', '/run/.containerenv', '/.dockerenv']
 const MAX_INSTANCE_ID = 256
 
 /**
- * What cloud-init uses where the cloud names no instance, what its documents give as examples, and the one identifier
- * that the old launcher of CernVM put on all of its machines.
+ * Instance IDs that are not unique: cloud-init's fallbacks, examples from its documentation, and the fixed ID used by
+ * the old CernVM launcher.
  */
 const GENERIC_INSTANCE_IDS: readonly RegExp[] = [
   /^(nocloud|none|null|unknown|localhost|instance-id)$/,
@@ -41,15 +41,15 @@ const GENERIC_INSTANCE_IDS: readonly RegExp[] = [
   /^83679162-1378-4288-a2d4-70e13ec132aa$/,
 ]
 
-/** Reads what there is; nothing of it has to be. @throws `signal.reason` of the reader when aborted */
+/** Reads whichever identifiers are available. @throws the reason of the reader's signal when aborted */
 export async function readMachineEvidence(reader: TreeReader): Promise<MachineEvidence> {
-  const [marks, uuid, machineId, instanceId] = await Promise.all([
-    Promise.all(CONTAINER_MARKS.map((path) => reader.read(path))),
+  const [markers, uuid, machineId, instanceId] = await Promise.all([
+    Promise.all(CONTAINER_MARKERS.map((path) => reader.read(path))),
     reader.read(PRODUCT_UUID),
     reader.read(MACHINE_ID),
     readInstanceName(reader),
   ])
-  const isContainer = marks.some((mark) => mark !== undefined)
+  const isContainer = markers.some((marker) => marker !== undefined)
   return {
     productUuid: isContainer ? undefined : decodeProductUuid(uuid),
     instanceId: decodeInstanceId(instanceId),
@@ -63,21 +63,21 @@ export async function readInstanceName(reader: TreeReader): Promise<string | und
   return texts.map((text) => text?.trim() ?? '').find((text) => text !== '' && text.length <= MAX_INSTANCE_ID)
 }
 
-/** Name of an instance in the cloud; undefined for names that many machines share. */
+/** Decodes an instance ID; undefined if it is invalid or not unique. */
 function decodeInstanceId(text: string | undefined): string | undefined {
   const id = text?.trim() ?? ''
   if (id === '' || id.length > MAX_INSTANCE_ID || !/^[!-~]+$/.test(id)) return undefined
   return GENERIC_INSTANCE_IDS.some((generic) => generic.test(id.toLowerCase())) ? undefined : id
 }
 
-/** `/etc/machine-id`; an image that is well made has none, or the word `uninitialized`. */
+/** Decodes `/etc/machine-id`. In a properly built image it is empty or `uninitialized`. */
 function decodeMachineId(text: string | undefined): string | undefined {
   const id = text?.trim().toLowerCase() ?? ''
   return /^[0-9a-f]{32}$/.test(id) && !/^(.)\1+$/.test(id) ? id : undefined
 }
 
-/** Compares what is known of a machine with what is seen now. What is not known on both sides tells nothing. */
-export function judgeMachine(known: MachineEvidence, now: MachineEvidence): MachineVerdict {
+/** Compares a machine's stored identifiers with the current ones. An identifier that either side lacks is ignored. */
+export function compareEvidence(known: MachineEvidence, now: MachineEvidence): MachineVerdict {
   const changed: ChangedEvidence[] = []
   const differ = (left: string | undefined, right: string | undefined) =>
     left !== undefined && right !== undefined && left !== right

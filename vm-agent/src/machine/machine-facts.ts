@@ -1,5 +1,6 @@
 import { availableParallelism, hostname, uptime } from 'node:os'
-import type { MachineFacts } from '@muster/protocol/wire/pairings.ts'
+import type { MachineFacts } from '@muster/protocol/wire/machines/pairings.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { AGENT_VERSION } from './agent-version.ts'
@@ -11,9 +12,8 @@ import { type FactsOptions, machineName, readOsRelease } from './read-facts.ts'
 import { createTreeReader } from './small-file.ts'
 
 /**
- * The facts that an unpaired machine sends about itself, cut to the limits of the wire. Unlike the facts of a plan, those of a
- * tree include the addresses of the host: a person shall recognize where the agent runs.
- *
+ * Reads the facts that an unpaired machine sends to the coordinator, truncated to the wire limits. Unlike plan facts,
+ * they include the host's addresses even for a tree, so that users can recognize where the agent runs.
  * @throws `signal.reason` when aborted
  */
 export async function readMachineFacts(deps: { readonly clock: Clock }, options: FactsOptions): Promise<MachineFacts> {
@@ -30,15 +30,14 @@ export async function readMachineFacts(deps: { readonly clock: Clock }, options:
   ])
   const imageName = cut((image ?? '').split('\n')[0]?.trim() || os.image, 200)
   return {
-    // A tree without a name is told by where the agent runs.
+    // A tree without its own name uses the host's.
     hostname: cut(name.fqdn === 'localhost' ? hostname() || name.fqdn : name.fqdn, 253),
     os: cut(os.name || 'unknown system', 200),
     architecture: cut(machineName(), 50),
     cpus: availableParallelism(),
     memoryMiB,
     addresses: network.addresses.map((address) => cut(address, 64)),
-    ...(network.mac === undefined ? {} : { mac: network.mac }),
-    ...(machineUuid === undefined ? {} : { machineUuid }),
+    ...withoutUndefined({ mac: network.mac, machineUuid }),
     ...(imageName === '' ? {} : { image: imageName }),
     agentVersion: AGENT_VERSION,
     bootedAt: isoTime(Math.round(deps.clock.now() - uptime() * 1000)),

@@ -3,8 +3,8 @@ import type { TreeReader } from './small-file.ts'
 
 const MIB = 1024 * 1024
 /**
- * Limits of the outermost control group that can be seen, in both versions: in a container that is its own. The rest of
- * the kernel tells the memory of the host there.
+ * Memory limit files of the root cgroup, for cgroup v2 and v1. In a container, other kernel interfaces report the
+ * host's memory.
  */
 const LIMITS = ['/sys/fs/cgroup/memory.max', '/sys/fs/cgroup/memory/memory.limit_in_bytes'] as const
 

@@ -1,29 +1,29 @@
 import { networkInterfaces } from 'node:os'
 import type { TreeReader } from './small-file.ts'
 
-/** Addresses of the machine as others may see it. */
+/** The machine's network addresses and interfaces. */
 export interface NetworkFacts {
-  /** The one used towards the outside first; no loopback or link-local ones. At most 16. */
+  /** Up to 16 addresses, with the default route's first. Excludes loopback and link-local addresses. */
   readonly addresses: readonly string[]
-  /** Hardware address of the interface that leads outside. */
+  /** MAC address of the default route's interface. */
   readonly mac: string | undefined
-  /** Name of the interface that leads outside; undefined without a default route. */
+  /** Name of the default route's interface; undefined if there is no default route. */
   readonly outside: string | undefined
-  /** All that could lead outside, with or without an address; at most 4. */
+  /** Up to 4 network cards, with or without an address. */
   readonly cards: readonly NetworkCard[]
 }
 
-/** A network card, or what a virtual machine has in its place. */
+/** A physical or virtual network card. */
 export interface NetworkCard {
   readonly name: string
   readonly mac: string | undefined
-  /** Whether something is at the other end of its cable; undefined while it is switched off or not known. */
+  /** Whether it has a carrier; undefined if it is down or the state is unknown. */
   readonly isConnected: boolean | undefined
 }
 
 /** The same limit as on the wire. */
 const MAX_ADDRESSES = 16
-/** As many as a person can compare with what is in front of him. */
+/** Maximum number of cards to report, to keep the console readable. */
 const MAX_CARDS = 4
 
 /** Reads interfaces and the default routes; starts no program. */
@@ -46,7 +46,7 @@ export async function readNetworkFacts(reader: TreeReader): Promise<NetworkFacts
   }
 }
 
-/** Interfaces that are down have no entry among those with addresses: they are read from the kernel's own lists. */
+/** Reads from /proc and /sys, because `networkInterfaces` omits interfaces that are down. */
 async function readCards(reader: TreeReader): Promise<readonly NetworkCard[]> {
   const names = cardNames((await reader.read('/proc/net/dev')) ?? '').slice(0, MAX_CARDS)
   return Promise.all(
@@ -61,10 +61,10 @@ async function readCards(reader: TreeReader): Promise<readonly NetworkCard[]> {
   )
 }
 
-/** Interfaces of software, which lead nowhere by themselves. */
+/** Names of software interfaces, such as bridges and tunnels. */
 const INSIDE = /^(lo|docker|veth|virbr|br-|tun|tap|dummy|sit|ip6tnl|gre|gretap|erspan|tunl|teql|ifb|bonding_)/
 
-/** Names in `/proc/net/dev` of what could be a network card. */
+/** Returns the interface names in `/proc/net/dev` that could be network cards. */
 export function cardNames(text: string): readonly string[] {
   return text
     .split('\n')
@@ -72,8 +72,8 @@ export function cardNames(text: string): readonly string[] {
     .filter((name) => name !== '' && !INSIDE.test(name))
 }
 
-/** The part of the network state that decides whether others can be reached: equal texts mean no change. */
-export function networkMark({ addresses, outside }: NetworkFacts): string {
+/** Returns a string that changes when the machine's addresses or default route change. */
+export function networkFingerprint({ addresses, outside }: NetworkFacts): string {
   return JSON.stringify([outside ?? '', addresses])
 }
 
@@ -98,7 +98,7 @@ export function defaultInterface6(text: string): string | undefined {
   )[0]?.[9]
 }
 
-/** Addresses that reach no further than the next switch, of both families. */
+/** Whether an IPv4 or IPv6 address is link-local. */
 export function isLinkLocal(address: string): boolean {
   return /^(169\.254\.|fe[89ab][0-9a-f]:)/i.test(address)
 }

@@ -2,17 +2,13 @@
 export interface OsRelease {
   readonly id: string
   readonly version: string
-  /** For people, for example `Debian GNU/Linux 12 (bookworm)`. */
+  /** Display name, for example `Debian GNU/Linux 12 (bookworm)`. */
   readonly name: string
   /** Name and version of the image, where its builder gave them. */
   readonly image: string
 }
 
-/**
- * Reads an `os-release` file: `KEY=value` lines with the quoting of the shell, never run by one.
- *
- * @see os-release(5)
- */
+/** Parses an `os-release` file: `KEY=value` lines with shell quoting. No shell is involved. @see os-release(5) */
 export function decodeOsRelease(text: string): OsRelease {
   const values = new Map<string, string>()
   for (const line of text.split('\n')) {

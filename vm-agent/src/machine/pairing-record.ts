@@ -1,7 +1,7 @@
 import { join } from 'node:path'
-import { AccountId } from '@muster/protocol/wire/accounts.ts'
+import { AccountId } from '@muster/protocol/wire/accounts/accounts.ts'
 import { Timestamp } from '@muster/protocol/wire/common.ts'
-import { MachineId } from '@muster/protocol/wire/machines.ts'
+import { MachineId } from '@muster/protocol/wire/machines/machines.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { Type } from 'typebox'
 import { readStateRecord, removeStateFile, writeStateRecord } from './state-file.ts'
@@ -47,7 +47,7 @@ export async function savePairingRecord(stateDir: string, record: PairingRecord)
   await writeStateRecord(join(stateDir, PAIRING_RECORD_FILE), stored)
 }
 
-/** Forgets the pairing; what was applied stays. @throws {AgentError} state-unusable */
+/** Deletes the pairing record. The applied configuration is not affected. @throws {AgentError} state-unusable */
 export async function dropPairingRecord(stateDir: string): Promise<void> {
   await removeStateFile(join(stateDir, PAIRING_RECORD_FILE))
 }

@@ -1,4 +1,4 @@
-/** Placeholders that makers of boards and hypervisors leave in place of a unique number. */
+/** Placeholder UUIDs that board and hypervisor vendors use instead of a unique one. */
 const SHARED: ReadonlySet<string> = new Set([
   '00020003-0004-0005-0006-000700080009',
   '03000200-0400-0500-0006-000700080009',
@@ -8,9 +8,8 @@ const SHARED: ReadonlySet<string> = new Set([
 ])
 
 /**
- * UUID that a hypervisor or board maker gave to one machine, lower case. Undefined for words in its place
- * (`Not Settable`), for one digit repeated (all zeros, all ones), and for those that many machines share.
- *
+ * Decodes a machine's product UUID to lowercase. Returns undefined for text such as `Not Settable`, for repeated
+ * digits, and for known placeholders.
  * @param text - content of `/sys/class/dmi/id/product_uuid`
  */
 export function decodeProductUuid(text: string | undefined): string | undefined {
@@ -21,8 +20,8 @@ export function decodeProductUuid(text: string | undefined): string | undefined 
 }
 
 /**
- * Whether two UUIDs are of one machine: firmware and kernels have disagreed on the order of the bytes in the first
- * three groups, so a newer hypervisor may show the same number the other way round.
+ * Whether two UUIDs identify the same machine. Firmware and kernels disagree on the byte order of the first three
+ * groups, so a hypervisor upgrade may swap it.
  */
 export function isSameProductUuid(left: string, right: string): boolean {
   return left === right || left === swapped(right)

@@ -7,17 +7,16 @@ import { readNetworkFacts } from './network-facts.ts'
 import { decodeOsRelease, type OsRelease } from './os-release.ts'
 import { createTreeReader, type TreeReader } from './small-file.ts'
 
-/** Of which machine. */
+/** Selects the machine to read facts from. */
 export interface FactsOptions {
-  /** `/` is the running machine; another directory is a tree, whose own files tell its name and system. */
+  /** `/` for the running machine, or the root of a tree, whose own files provide its name and OS. */
   readonly root: string
   readonly signal?: AbortSignal
 }
 
 /**
- * The facts on which a plan may depend. Reads a few small files and starts no program: a plan waits for this, and a machine that
- * is coming up has better things to do. A tree has no address of its own.
- *
+ * Reads the facts that a plan may depend on. To stay fast during boot, it reads only a few small files and runs no
+ * programs. A tree has no address.
  * @throws `signal.reason` when aborted
  */
 export async function readFacts(options: FactsOptions): Promise<InstanceFacts> {
@@ -43,12 +42,12 @@ export async function readFacts(options: FactsOptions): Promise<InstanceFacts> {
   }
 }
 
-/** `/etc/os-release` is often a link; where it leads nowhere useful, the vendor's own file is read. */
+/** Reads `/etc/os-release`, or the vendor's file if that is missing or a broken link. */
 export async function readOsRelease(reader: TreeReader): Promise<OsRelease> {
   return decodeOsRelease((await reader.read('/etc/os-release')) ?? (await reader.read('/usr/lib/os-release')) ?? '')
 }
 
-/** Architecture as `uname -m` names it, which is what users of Linux write. */
+/** Returns the architecture as `uname -m` prints it. */
 export function machineName(): string {
   const names: Readonly<Record<string, string>> = { x64: 'x86_64', arm64: 'aarch64', ia32: 'i686' }
   return names[arch()] ?? arch()

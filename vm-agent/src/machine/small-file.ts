@@ -2,19 +2,18 @@ import { open, realpath } from 'node:fs/promises'
 import { join, sep } from 'node:path'
 import { readUpTo } from '@muster/runtime/files/read-file.ts'
 
-/** Facts come from files of a few lines; more than this is not such a file. */
+/** Maximum size of a file that facts are read from. */
 const MAX_FACT_BYTES = 1024 * 1024
 
-/** How to read a fact below a tree. */
+/** Reads small text files from a machine or tree. */
 export interface TreeReader {
-  /** The text of a file, without anything that leads out of the tree; undefined when it is missing or unusable. */
+  /** Returns a file's text; undefined if it is missing, unreadable or outside the tree. */
   read(path: string): Promise<string | undefined>
 }
 
 /**
- * Reads small text files of a machine or of a tree. A link in a tree that points outside of it (`/etc/os-release` made
- * absolute) would tell about the host instead, so it counts as missing.
- *
+ * Creates a reader for small text files. A link that points out of the tree (such as an absolute `/etc/os-release`)
+ * would describe the host, so it counts as missing.
  * @param root - `/` for the running machine
  */
 export function createTreeReader(root: string, signal?: AbortSignal): TreeReader {
@@ -37,7 +36,7 @@ async function resolveInside(root: string, path: string): Promise<string | undef
   }
 }
 
-/** Facts are optional: a file that cannot be read is a fact that is not known. */
+/** Facts are optional, so an unreadable file is not an error. */
 async function readFact(path: string): Promise<string | undefined> {
   try {
     const file = await open(path, 'r')

@@ -6,13 +6,11 @@ import type { Static, TSchema } from 'typebox'
 import { Value } from 'typebox/value'
 import { AgentError } from './agent-error.ts'
 
-/** Files of the state directory are small; a larger one is not ours. */
+/** Maximum size of a state file. */
 const MAX_STATE_BYTES = 1024 * 1024
 
 /**
- * Replaces a file by another with this text, mode 0600, so that after a crash either the old or the new one is there,
- * whole. The directory is made (0700) when it is missing.
- *
+ * Atomically and durably replaces a state file (0600). Creates its directory (0700) if needed.
  * @throws {AgentError} state-unusable
  */
 export async function writeStateFile(path: string, text: string): Promise<void> {
@@ -53,7 +51,7 @@ export async function readStateRecord<S extends TSchema>(
   const value = parseJson(text)
   if (Value.Check(schema, value)) return value
   const field = Value.Errors(schema, value)[0]?.instancePath || 'it'
-  throw damagedFile(path, value === undefined ? 'it is not JSON' : `${field} is not as the agent writes it`, { hint })
+  throw damagedFile(path, value === undefined ? 'it is not JSON' : `${field} is invalid`, { hint })
 }
 
 /** Replaces a state file by a JSON record. @throws {AgentError} state-unusable */
@@ -61,11 +59,7 @@ export async function writeStateRecord(path: string, record: object): Promise<vo
   await writeStateFile(path, `${JSON.stringify(record, undefined, 2)}\n`)
 }
 
-/**
- * Removes a state file for good; a missing one is fine.
- *
- * @throws {AgentError} state-unusable
- */
+/** Durably removes a state file, if it exists. @throws {AgentError} state-unusable */
 export async function removeStateFile(path: string): Promise<void> {
   try {
     await removeFile(path)
@@ -74,7 +68,7 @@ export async function removeStateFile(path: string): Promise<void> {
   }
 }
 
-/** The error for a file whose content is not what the agent wrote. */
+/** The error for a corrupt state file. */
 export function damagedFile(
   path: string,
   problem: string,
@@ -82,7 +76,7 @@ export function damagedFile(
 ): AgentError {
   return new AgentError('state-damaged', `${path} is damaged: ${problem}`, {
     cause,
-    hint: hint ?? `Put ${path} back from a backup, or remove it: the machine then shows a new PIN and is paired again.`,
+    hint: hint ?? `Restore ${path} from a backup, or remove it and pair the machine again with the new PIN.`,
     details: { path },
   })
 }
@@ -91,14 +85,14 @@ export function damagedFile(
 export function unusableState(path: string, verb: string, cause: unknown): AgentError {
   const code = systemCode(cause)
   const hints: Readonly<Record<string, string>> = {
-    EACCES: 'Run as root, or give a directory of your own with --state.',
-    EPERM: 'Run as root, or give a directory of your own with --state.',
-    EROFS: 'The file system is read-only; give a writable directory with --state.',
-    ENOSPC: 'The disk is full; free some space and start again.',
+    EACCES: 'Run as root, or use --state with a directory that you own.',
+    EPERM: 'Run as root, or use --state with a directory that you own.',
+    EROFS: 'The file system is read-only; use --state with a writable directory.',
+    ENOSPC: 'The disk is full; free up some space and start again.',
   }
   return new AgentError('state-unusable', `${path} cannot be ${verb}${code === undefined ? '' : ` (${code})`}`, {
     cause,
-    hint: hints[code ?? ''] ?? 'Check the state directory, or give another one with --state.',
+    hint: hints[code ?? ''] ?? 'Check the state directory, or choose another one with --state.',
     details: { path },
   })
 }

@@ -1,6 +1,6 @@
 import { shorten } from '@muster/protocol/encoding/printable.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
-import type { ApplySummary } from '@muster/protocol/wire/machines.ts'
+import type { ApplySummary } from '@muster/protocol/wire/machines/machines.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { ApplyGate } from '../apply/apply-gate.ts'
 import type { ApplyDeps } from '../apply/apply-report.ts'
@@ -11,14 +11,14 @@ import type { Proposal } from './orders-state.ts'
 /** Dependencies of a change. */
 export interface ChangeDeps extends WorkOptions {
   readonly applyDeps: ApplyDeps
-  /** Lets one change at a time happen in this process. */
+  /** Tracks the changes that this process is making. */
   readonly gate: ApplyGate
 }
 
-/** Wait for another apply on this machine, for example one that a person started by hand. */
+/** How long to wait for another apply, such as a manual one, to release the lock. */
 const LOCK_WAIT_SECONDS = 60
 const MAX_LINE_CHARS = 400
-/** Characters of a report: it is kept on disk until its client has it, and others beside it. */
+/** Maximum size of a report in characters. Reports are stored on disk until they are delivered. */
 const MAX_REPORT_CHARS = 20_000
 
 /** Applies a context. Never rejects: failures are in the summary. */
@@ -37,7 +37,7 @@ export async function applyProposal(
   } catch (error) {
     if (!(error instanceof CodedError)) {
       if (!signal.aborted) throw error
-      return { type: 'finished', summary: end('refused', 'aborted'), report: ['The agent was asked to stop.'] }
+      return { type: 'finished', summary: end('refused', 'aborted'), report: ['The agent was stopped.'] }
     }
     const outcome = error.code === 'rollback-failed' ? 'rollback-failed' : 'refused'
     const report = [error.message, ...(error.hint === undefined ? [] : [error.hint])]
@@ -45,7 +45,7 @@ export async function applyProposal(
   }
 }
 
-/** Takes the last apply back. Never rejects either. @param isForced - also restores files that were changed since */
+/** Rolls back the last apply. Never rejects. @param isForced - also restore files that were modified after the apply */
 export async function undoApply(
   { applyDeps, gate, by, signal }: ChangeDeps,
   isForced: boolean,
@@ -54,12 +54,15 @@ export async function undoApply(
   try {
     const request = { isForced, waitSeconds: LOCK_WAIT_SECONDS, by, signal }
     const { paths, irreversible } = await gate.during(() => rollbackApply(applyDeps, request))
-    const report = [...paths.map((path) => `back: ${path}`), ...irreversible.map((what) => `stays done: ${what}`)]
+    const report = [
+      ...paths.map((path) => `restored: ${path}`),
+      ...irreversible.map((what) => `cannot be undone: ${what}`),
+    ]
     return { type: 'finished', summary: { ...end('undone'), changes: paths.length }, report: boundedReport(report) }
   } catch (error) {
     if (!(error instanceof CodedError)) {
       if (!signal.aborted) throw error
-      return refused('failed', 'The agent was asked to stop before it had begun')
+      return refused('failed', 'The agent was stopped before the undo started')
     }
     if (error.code !== 'rollback-failed') return refusedUndo(error)
     return { type: 'finished', summary: end('rollback-failed', error.code), report: [error.message] }
@@ -78,9 +81,9 @@ function startSummary({ clock }: ApplyDeps) {
 }
 
 function refusedUndo({ code, message, hint }: CodedError<string>): Reply<'refused'> {
-  if (code === 'nothing-to-roll-back') return refused('nothing-to-undo', 'There is no apply to take back')
+  if (code === 'nothing-to-roll-back') return refused('nothing-to-undo', 'There is no apply to undo')
   if (code === 'changed-since')
-    return refused('changed-since', message, 'Look at them first; a forced undo loses what was changed since.')
+    return refused('changed-since', message, 'Check these files first; a forced undo discards the later changes.')
   return refused('failed', message, hint)
 }
 
@@ -88,7 +91,7 @@ function refused(code: string, message: string, hint?: string): Reply<'refused'>
   return { type: 'refused', code, message, ...(hint === undefined ? {} : { hint }), diagnostics: [] }
 }
 
-/** The first lines that fit, and always the last one, which has the sum. */
+/** Keeps the first lines that fit, and always the last line, which is the summary. */
 function boundedReport(lines: readonly string[]): string[] {
   const [last, ...before] = lines.map((line) => shorten(line, MAX_LINE_CHARS)).toReversed()
   if (last === undefined) return []
@@ -96,7 +99,7 @@ function boundedReport(lines: readonly string[]): string[] {
   const shown: string[] = []
   for (const line of before.toReversed()) {
     left -= line.length
-    if (left < 0) return [...shown, `… and ${before.length - shown.length} lines more`, last]
+    if (left < 0) return [...shown, `… and ${before.length - shown.length} more lines`, last]
     shown.push(line)
   }
   return [...shown, last]

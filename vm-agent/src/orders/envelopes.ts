@@ -1,35 +1,34 @@
 import { join } from 'node:path'
 import { OrderError } from '@muster/protocol/orders/order-error.ts'
-import { drawParty, openParty, type Party } from '@muster/protocol/orders/party.ts'
+import { generateParty, openParty, type Party } from '@muster/protocol/orders/party.ts'
 import { openSealed, sealFor } from '@muster/protocol/orders/sealed.ts'
 import { readStatement, signStatement } from '@muster/protocol/orders/statement.ts'
-import type { PartyKeys } from '@muster/protocol/wire/keyring.ts'
-import { type MachineReply, Order, type SignedReply } from '@muster/protocol/wire/order-messages.ts'
+import type { PartyKeys } from '@muster/protocol/wire/accounts/keyring.ts'
+import { type MachineReply, Order, type SignedReply } from '@muster/protocol/wire/machines/order-messages.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import type { AgentKey } from '../machine/agent-key.ts'
 import { damagedFile, readStateFile, writeStateFile } from '../machine/state-file.ts'
 import { SEALING_KEY_FILE } from './orders-record.ts'
 import { refusal } from './refusals.ts'
 
-/** An order as its client has signed it. */
+/** A decrypted order with a valid signature. */
 export interface OpenedOrder {
-  /** Signing key. Whether it may give orders here is checked by `nextOrders`. */
+  /** The signer's key. `nextOrders` checks whether it is authorized. */
   readonly by: string
   readonly order: Order
 }
 
-/** Opens orders and seals answers with the secret keys of the machine. */
+/** Decrypts orders and seals responses with the machine's private keys. */
 export interface Envelopes {
   readonly keys: PartyKeys
-  /** Undefined: not for this machine, altered on its way, or of a version that it does not know. */
+  /** Returns undefined if the order is for another machine, was tampered with, or has an unknown version. */
   open(body: string): Promise<OpenedOrder | undefined>
-  /** Signs an answer and seals it to the client of the order; lists that do not fit are left out. */
-  seal(client: PartyKeys, answer: SignedReply): Promise<string>
+  /** Signs a response and seals it to the client that sent the order. Lists that do not fit are dropped. */
+  seal(client: PartyKeys, response: SignedReply): Promise<string>
 }
 
 /**
- * Envelopes of this machine: it signs with the key of the agent, and opens with a key that is made at the first need.
- *
+ * Loads this machine's keys: the agent key for signing, and a decryption key that is generated on first use.
  * @throws {AgentError} state-damaged, state-unusable
  */
 export async function openEnvelopes(stateDir: string, key: AgentKey, random: Random): Promise<Envelopes> {
@@ -37,20 +36,20 @@ export async function openEnvelopes(stateDir: string, key: AgentKey, random: Ran
   return {
     keys: party.keys,
     open: (body) => openOrder(party, body),
-    seal: (client, answer) => sealAnswer(party, client, answer),
+    seal: (client, response) => sealResponse(party, client, response),
   }
 }
 
 async function openMachineParty(stateDir: string, { privateKey }: AgentKey, random: Random): Promise<Party> {
   const path = join(stateDir, SEALING_KEY_FILE)
   const stored = (await readStateFile(path))?.trim()
-  const sealing = stored ?? (await drawParty(random)).sealing
+  const sealing = stored ?? (await generateParty(random)).sealing
   if (stored === undefined) await writeStateFile(path, `${sealing}\n`)
   try {
     return await openParty({ signing: privateKey.export({ format: 'jwk' }).d ?? '', sealing })
   } catch (cause) {
-    const hint = `Remove ${path}, restart the agent, and make this machine known again: muster-agent pair --add`
-    throw damagedFile(path, 'it holds no age key', { cause, hint })
+    const hint = `Remove ${path}, restart the agent, and add your client again with muster-agent pair --add.`
+    throw damagedFile(path, 'it does not contain an age key', { cause, hint })
   }
 }
 
@@ -64,17 +63,17 @@ async function openOrder(party: Party, body: string): Promise<OpenedOrder | unde
   }
 }
 
-async function sealAnswer({ signer }: Party, client: PartyKeys, answer: SignedReply): Promise<string> {
+async function sealResponse({ signer }: Party, client: PartyKeys, response: SignedReply): Promise<string> {
   const seal = (signed: SignedReply) => sealFor([client.sealing], signStatement('reply', signed, signer))
   try {
-    return await seal(answer)
+    return await seal(response)
   } catch (error) {
     if (!(error instanceof OrderError) || error.code !== 'too-large') throw error
-    return seal({ ...answer, reply: shortened(answer.reply) })
+    return seal({ ...response, reply: shortened(response.reply) })
   }
 }
 
-/** The outcome without its lists, for an answer that does not fit. */
+/** Strips the lists from a response that is too large. */
 function shortened(reply: MachineReply): MachineReply {
   switch (reply.type) {
     case 'view': {
@@ -86,7 +85,10 @@ function shortened(reply: MachineReply): MachineReply {
     case 'refused':
       return { ...reply, diagnostics: [] }
     case 'finished':
-      return { ...reply, report: ['The report is too large to be sent; see it on the machine: muster-agent status'] }
+      return {
+        ...reply,
+        report: ['The report is too large to send. Run muster-agent status on the machine to see it.'],
+      }
     case 'progress':
       return { ...reply, address: '', message: '' }
   }

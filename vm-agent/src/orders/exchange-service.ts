@@ -1,21 +1,21 @@
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { MachineClient } from '@muster/protocol/api/machine-client.ts'
 import type { Secret } from '@muster/protocol/secret.ts'
-import type { EntryNotice } from '@muster/protocol/wire/entry-notices.ts'
-import type { MachineStatus, ReportedContext } from '@muster/protocol/wire/machines.ts'
-import { type ExchangeAnswer, MAX_EXCHANGE_WAIT_MS } from '@muster/protocol/wire/orders.ts'
+import type { EntryNotice } from '@muster/protocol/wire/contexts/entry-notices.ts'
+import type { MachineStatus, ReportedContext } from '@muster/protocol/wire/machines/machines.ts'
+import { type ExchangeResponse, MAX_EXCHANGE_WAIT_MS } from '@muster/protocol/wire/machines/orders.ts'
 import { runUnless } from '@muster/runtime/async/run-unless.ts'
 import { createPace } from '@muster/runtime/async/token-bucket.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
-import { backoffMs } from '@muster/runtime/time/retry.ts'
-import { callFailureOf, troubleOf } from '../pairing/call-failure.ts'
+import { retryDelayMs } from '@muster/runtime/time/retry.ts'
+import { callFailureOf, problemOf } from '../pairing/call-failure.ts'
 import type { CallFailure } from '../pairing/pairing-events.ts'
 import type { MachineOrders, OrderReport } from './machine-orders.ts'
 
-/** Status of the machine, with the token that it reports with. */
+/** The machine's status, and the token that authenticates the report. */
 export interface Report {
   readonly token: Secret
   readonly status: MachineStatus
@@ -26,38 +26,41 @@ export interface ExchangeDeps {
   readonly clock: Clock
   readonly random: Random
   readonly log: Log
-  /** Without a token. */
+  /** API client without a token. */
   readonly api: MachineClient
   /** Undefined while the machine is not paired. */
   readonly report: () => Report | undefined
-  readonly orders: Pick<MachineOrders, 'hasAnswers' | 'report' | 'take'>
+  readonly orders: Pick<MachineOrders, 'hasResponses' | 'report' | 'take'>
   /** Resolves when something may have changed. */
   readonly changed: (signal: AbortSignal) => Promise<void>
   readonly onReported: (failure: CallFailure | undefined) => void
-  /** What there is to say about a context, if anything: told with each answer. */
+  /** Called after each exchange with the coordinator's notice about the context, if any. */
   readonly onNotice: (notice: EntryNotice | undefined, context: ReportedContext | undefined) => void
-  /** The owner asks for a PIN on the console; repeated until the status names the request. */
+  /** Called when the owner requests a PIN on the console. Repeated until the status acknowledges the request. */
   readonly onPinRequest: (requestId: string) => Promise<void>
-  /** The coordinator does not know the machine any more. */
+  /** Called when the machine has been removed from the coordinator. */
   readonly onForgotten: () => void
 }
 
-/** Shortest time between two reports, so that the steps of an apply do not each become a request. */
-const SHORTEST_GAP_MS = 500
+/** Minimum time between two reports, which batches the steps of an apply. */
+const MIN_INTERVAL_MS = 500
 const RETRY = { baseMs: 1_000, maxMs: 30_000 } as const
-/** Limit for a coordinator that answers each request at once. */
+/** Rate limit for requests, in case the coordinator responds to every long poll immediately. */
 const PACE = { burst: 60, perSecond: 1 } as const
-/** Longest pause that the coordinator may ask for: below the time after which it shows the machine as silent. */
-const LONGEST_REST_MS = 60_000
-/** Time limit for the last exchange when the agent stops. */
+/**
+ * Maximum delay that the coordinator may request. It is shorter than the time after which a machine is shown as
+ * offline.
+ */
+const MAX_PAUSE_MS = 60_000
+/** Timeout for the final exchange when the agent stops. */
 const LAST_EXCHANGE_MS = 1_000
 
-/** Stands for that of a coordinator that has taken the report and said nothing. */
-const NO_ANSWER: ExchangeAnswer = { orders: [], keyrings: [] }
+/** Stands in for the response when the coordinator accepted the report but rejected the long poll. */
+const EMPTY_RESPONSE: ExchangeResponse = { orders: [], keyrings: [] }
 
 /**
- * Keeps one request open at the coordinator, which reports status and answers and brings orders. News is sent at once by a
- * request that does not wait; its answer confirms them.
+ * Long-polls the coordinator: each request reports status and responses, and returns new orders. Updates are sent
+ * immediately in a request that does not wait, and its response acknowledges them.
  */
 export function createExchangeService(deps: ExchangeDeps): Service {
   const { clock, orders } = deps
@@ -67,24 +70,26 @@ export function createExchangeService(deps: ExchangeDeps): Service {
   /** Time of the last report or failure. */
   let triedAt = Number.NEGATIVE_INFINITY
   let failures = 0
-  /** The coordinator has no place for a waiting request until then. */
+  /** Time until which the coordinator is too busy to accept a long poll. */
   let fullUntil = Number.NEGATIVE_INFINITY
   let token: Secret | undefined
 
-  const isNews = (report: Report) => orders.hasAnswers() || JSON.stringify(report.status) !== known
+  const hasUnsent = (report: Report) => orders.hasResponses() || JSON.stringify(report.status) !== known
 
-  /** @returns undefined when the coordinator did not answer */
+  /** @returns undefined if the request failed */
   async function exchange(report: Report, waitMs: number, signal: AbortSignal) {
     const sent: OrderReport = await orders.report()
     const { machines } = deps.api.withToken(report.token)
     try {
-      const answer = await machines.exchange({ status: report.status, ...sent, waitMs }, { signal }).catch(withoutPlace)
-      if (failures > 0) deps.log.info({}, 'the coordinator answers again')
+      const response = await machines
+        .exchange({ status: report.status, ...sent, waitMs }, { signal })
+        .catch(handleTooManyStreams)
+      if (failures > 0) deps.log.info({}, 'the coordinator is reachable again')
       failures = 0
       known = JSON.stringify(report.status)
       if (waitMs === 0) triedAt = clock.monotonic()
       deps.onReported(undefined)
-      return { answer, sent }
+      return { response, sent }
     } catch (error) {
       signal.throwIfAborted()
       if (!(error instanceof ApiError)) throw error
@@ -94,11 +99,11 @@ export function createExchangeService(deps: ExchangeDeps): Service {
     }
   }
 
-  /** Too many machines wait: the report has arrived, and the next exchange should come later. */
-  function withoutPlace(error: unknown): ExchangeAnswer {
+  /** Handles `too-many-streams`: the report was accepted, but the next long poll must be delayed. */
+  function handleTooManyStreams(error: unknown): ExchangeResponse {
     if (!(error instanceof ApiError) || error.code !== 'too-many-streams') throw error
-    fullUntil = clock.monotonic() + Math.min(error.retryAfterMs ?? RETRY.maxMs, LONGEST_REST_MS)
-    return NO_ANSWER
+    fullUntil = clock.monotonic() + Math.min(error.retryAfterMs ?? RETRY.maxMs, MAX_PAUSE_MS)
+    return EMPTY_RESPONSE
   }
 
   function failed(error: ApiError): void {
@@ -106,24 +111,24 @@ export function createExchangeService(deps: ExchangeDeps): Service {
     if (failures === 0) deps.log.warn({ code, status }, 'could not report to the coordinator')
     failures += 1
     if (status === 401 && callFailureOf(error, deps.random).kind === 'gone') {
-      deps.log.error({ status }, 'the owner has removed this machine; its context stays as it is')
+      deps.log.error({ status }, 'the owner removed this machine; its configuration is unchanged')
       deps.onForgotten()
       deps.onReported({ kind: 'gone' })
       return
     }
-    deps.onReported({ kind: 'trouble', trouble: troubleOf(error), spread: deps.random.fraction() })
+    deps.onReported({ kind: 'problem', problem: problemOf(error), spread: deps.random.fraction() })
   }
 
   async function send(report: Report, waitMs: number, signal: AbortSignal): Promise<void> {
     const done = await exchange(report, waitMs, signal)
     if (done === undefined) return
-    const { pinRequest, notice } = done.answer
-    if (done.answer !== NO_ANSWER) deps.onNotice(notice, report.status.context)
+    const { pinRequest, notice } = done.response
+    if (done.response !== EMPTY_RESPONSE) deps.onNotice(notice, report.status.context)
     if (pinRequest !== undefined) await deps.onPinRequest(pinRequest)
-    await orders.take(done.answer, done.sent)
+    await orders.take(done.response, done.sent)
   }
 
-  /** Runs a task that waits, and ends it as soon as `isOver`. */
+  /** Runs a waiting task and cancels it as soon as `isOver` returns true. */
   const unless = (isOver: () => boolean, task: (signal: AbortSignal) => Promise<void>, signal: AbortSignal) =>
     runUnless(task, { isOver, changed: deps.changed, signal })
 
@@ -139,14 +144,14 @@ export function createExchangeService(deps: ExchangeDeps): Service {
       known = ''
       triedAt = Number.NEGATIVE_INFINITY
     }
-    if (failures === 0 && !isNews(report)) {
-      const hasNews = () => {
+    if (failures === 0 && !hasUnsent(report)) {
+      const hasUpdate = () => {
         const now = deps.report()
-        return now === undefined || isOther(now) || isNews(now)
+        return now === undefined || isOther(now) || hasUnsent(now)
       }
-      return unless(hasNews, (either) => waitForOrders(report, either), signal)
+      return unless(hasUpdate, (either) => waitForOrders(report, either), signal)
     }
-    const gapMs = failures > 0 ? backoffMs(failures - 1, RETRY, deps.random) : SHORTEST_GAP_MS
+    const gapMs = failures > 0 ? retryDelayMs(failures - 1, RETRY, deps.random) : MIN_INTERVAL_MS
     const dueInMs = triedAt + gapMs - clock.monotonic()
     if (dueInMs > 0) {
       const isOtherNow = () => isOther(deps.report())
@@ -175,7 +180,7 @@ export function createExchangeService(deps: ExchangeDeps): Service {
         }
       }
       const last = deps.report()
-      if (last === undefined || failures > 0 || !isNews(last)) return
+      if (last === undefined || failures > 0 || !hasUnsent(last)) return
       await exchange(last, 0, AbortSignal.timeout(LAST_EXCHANGE_MS)).catch((error: unknown) => {
         deps.log.debug({ error }, 'the last exchange failed')
       })

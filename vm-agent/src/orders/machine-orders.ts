@@ -1,14 +1,13 @@
 import { decodeBase64url } from '@muster/protocol/encoding/bytes.ts'
 import { PairingError } from '@muster/protocol/errors/coded-error.ts'
-import type { Keyring, PartyKeys } from '@muster/protocol/wire/keyring.ts'
-import type { ApplySummary, ContextReference } from '@muster/protocol/wire/machines.ts'
-import { type ExchangeAnswer, MAX_EXCHANGED, type MachineExchange } from '@muster/protocol/wire/orders.ts'
-import { createBell } from '@muster/runtime/async/bell.ts'
+import type { Keyring, PartyKeys } from '@muster/protocol/wire/accounts/keyring.ts'
+import type { ApplySummary, ContextReference } from '@muster/protocol/wire/machines/machines.ts'
+import { type ExchangeResponse, MAX_EXCHANGED, type MachineExchange } from '@muster/protocol/wire/machines/orders.ts'
+import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { createTaskGroup } from '@muster/runtime/async/task-group.ts'
 import type { Service, ServiceScope } from '@muster/runtime/lifecycle/service.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import { AgentError } from '../machine/agent-error.ts'
-import { createAnswers } from './answers.ts'
 import type { Envelopes } from './envelopes.ts'
 import type { MachineWork } from './machine-work.ts'
 import { nextOrders } from './next-orders.ts'
@@ -22,6 +21,7 @@ import {
   type OwnedMachine,
   ordersWithoutClients,
 } from './orders-state.ts'
+import { createResponseSealer } from './response-sealer.ts'
 
 /** Dependencies of `createMachineOrders`. */
 export interface MachineOrdersDeps {
@@ -29,63 +29,61 @@ export interface MachineOrdersDeps {
   readonly stateDir: string
   readonly work: MachineWork
   /** Random, 16 bytes as base64url. */
-  readonly drawTicket: () => string
+  readonly generateTicket: () => string
   /** Slow at the first call, which loads the cryptography. */
   readonly openEnvelopes: () => Promise<Envelopes>
-  /** Called when console and coordinator may have news. */
+  /** Called when the console or the status report may need updating. */
   readonly onChange: () => void
   /** Called when an apply or undo has ended. */
   readonly onEnded: (end: { readonly context: ContextReference | undefined; readonly summary: ApplySummary }) => void
   readonly onNotice: (text: string) => void
-  /** Writes durably that somebody has taken the machine over. @throws {AgentError} state-unusable */
+  /** Durably records that ownership was transferred. @throws {AgentError} state-unusable */
   readonly onNewOwner: (owner: { readonly accountId: string; readonly login: string }) => Promise<void>
 }
 
 /** The part of an exchange that is about orders. */
-export type OrderReport = Pick<MachineExchange, 'keyring' | 'access' | 'owner' | 'answers' | 'holding'>
+export type OrderReport = Pick<MachineExchange, 'keyring' | 'access' | 'owner' | 'responses' | 'received'>
 
-/** The orders of this machine while the agent runs. */
+/** Receives, executes and responds to this machine's orders. */
 export interface MachineOrders {
   readonly service: Service
-  /** Sets the owner, whose clients are not known yet. */
+  /** Sets the owner, initially without trusted clients. */
   belongTo(machine: OwnedMachine): Promise<void>
   /**
-   * Takes the clients whose orders count from now on, from one that has proved the PIN. Durable.
-   *
-   * @returns the keys of this machine
+   * Durably replaces the trusted clients with the keyring of a client that proved the PIN.
+   * @returns this machine's public keys
    * @throws {AgentError} other-account, state-unusable, state-damaged
    */
   introduce(keyring: Keyring): Promise<PartyKeys>
-  /** The machine has no owner any more. @throws {AgentError} state-unusable */
+  /** Removes the owner and all order state. @throws {AgentError} state-unusable */
   forget(): Promise<void>
-  /** Whether there are answers that the coordinator has not confirmed. */
-  hasAnswers(): boolean
+  /** Whether there are responses that the coordinator has not acknowledged. */
+  hasResponses(): boolean
   report(): Promise<OrderReport>
-  /** Takes the coordinator's answer to a report. */
-  take(answer: ExchangeAnswer, sent: OrderReport): Promise<void>
+  /** Handles the coordinator's response to a report. */
+  take(response: ExchangeResponse, sent: OrderReport): Promise<void>
   isFollowing(context: Pick<ContextReference, 'id' | 'version'> | undefined): boolean
-  /** The change that an order has begun. */
+  /** Returns the apply or undo in progress, if any. */
   work(): OrderWork | undefined
 }
 
-/** Shown on the console when the agent is asked to stop during a change. */
-const STOPPING_NOTICE =
-  'The agent was asked to stop: the change in progress ends, and the unfinished apply is taken back.'
+/** Console notice for when the agent is stopped during a change. */
+const STOPPING_NOTICE = 'The agent is stopping: it will finish the current step and roll back the unfinished apply.'
 
 /** Entry of the inbox, which is handled in order. */
 interface Task {
   run(effects: OrderEffects): Promise<void>
-  /** The agent stops, or has failed, before its turn has come. */
+  /** Called instead of `run` if the agent stops or fails first. */
   drop(): void
 }
 
-/** @param first - undefined: the machine has no owner */
+/** @param first - undefined if the machine has no owner */
 export function createMachineOrders(deps: MachineOrdersDeps, first: OrdersState | undefined): MachineOrders {
-  const bell = createBell()
+  const notifier = createNotifier()
   const inbox: Task[] = []
   /** Orders that were received and not handled yet. */
   const unread = new Set<string>()
-  const answers = createAnswers(openEnvelopes)
+  const responses = createResponseSealer(openEnvelopes)
   let envelopes: Envelopes | undefined
   let state = first
   let written = ''
@@ -99,14 +97,14 @@ export function createMachineOrders(deps: MachineOrdersDeps, first: OrdersState 
   const put = (run: Task['run'], drop: Task['drop'] = () => undefined) => {
     if (isOver) return drop()
     inbox.push({ run, drop })
-    bell.ring()
+    notifier.notify()
   }
-  /** Runs a task in its turn; rejects as the task does. */
-  const ask = <T>(task: () => Promise<T>): Promise<T> =>
+  /** Queues a task and returns its result. */
+  const enqueue = <T>(task: () => Promise<T>): Promise<T> =>
     new Promise((resolve, reject) => {
       put(
         () => task().then(resolve, reject),
-        () => reject(new Error('orders are not taken any more')),
+        () => reject(new Error('orders are no longer accepted')),
       )
     })
   const dispatch = (event: OrderEvent) => put((effects) => handle(event, effects))
@@ -114,11 +112,11 @@ export function createMachineOrders(deps: MachineOrdersDeps, first: OrdersState 
   async function handle(event: OrderEvent, effects: OrderEffects): Promise<void> {
     if (state === undefined) return
     const next = nextOrders(state, event)
-    // First on disk, then answered and done.
+    // Save the state before responding or running effects.
     const isKept = await keep(next.state).then(() => true, noteFailure)
     const { accountId, heir } = next.state.authority
     if (accountId !== state.authority.accountId && heir !== undefined) {
-      // The coordinator tells it again.
+      // The coordinator will resend the transfer.
       if (!isKept) return
       await deps.onNewOwner({ accountId, login: heir }).catch(noteFailure)
     }
@@ -127,7 +125,7 @@ export function createMachineOrders(deps: MachineOrdersDeps, first: OrdersState 
     deps.onChange()
   }
 
-  /** A machine without known clients has nothing to remember. */
+  /** A machine without trusted clients has nothing to save. */
   async function keep(next: OrdersState): Promise<void> {
     if (next.authority.keyring.clients.length === 0) return
     const text = encodeOrders(next)
@@ -135,19 +133,19 @@ export function createMachineOrders(deps: MachineOrdersDeps, first: OrdersState 
     written = text
   }
 
-  /** A full disk must not keep the machine from obeying; at worst, it does not know after a restart how a change ended. */
+  /** A full disk must not block orders. At worst, the result of a change is lost after a restart. */
   function noteFailure(error: unknown): false {
     if (!(error instanceof AgentError)) throw error
-    deps.log.error({ error }, 'could not store the state of the orders')
+    deps.log.error({ error }, 'cannot save the order state')
     deps.onNotice(`${error.message}. ${error.hint ?? ''}`.trim())
     return false
   }
 
   async function introduce(keyring: Keyring): Promise<PartyKeys> {
-    if (state === undefined) throw new Error('a machine without an owner takes no orders')
+    if (state === undefined) throw new Error('a machine without an owner does not accept orders')
     if (keyring.accountId !== state.authority.accountId) {
-      throw new AgentError('other-account', 'The PIN was used from another account, which was refused', {
-        hint: 'Sign in as the owner of this machine. For another owner: muster-agent pair --yes',
+      throw new AgentError('other-account', 'The PIN was entered from a different account and was rejected', {
+        hint: 'Sign in as the owner of this machine. To change the owner, run muster-agent pair --yes.',
       })
     }
     const { keys } = await openEnvelopes()
@@ -177,21 +175,21 @@ export function createMachineOrders(deps: MachineOrdersDeps, first: OrdersState 
   }
 
   async function take(
-    { keyrings, access, handOver, orders }: ExchangeAnswer,
+    { keyrings, access, transfer, orders }: ExchangeResponse,
     sent: OrderReport,
     effects: OrderEffects,
   ): Promise<void> {
-    if (sent.answers.length > 0) await handle({ type: 'heard', answers: sent.answers }, effects)
+    if (sent.responses.length > 0) await handle({ type: 'acknowledged', responses: sent.responses }, effects)
     const statements = keyrings.flatMap(bytesOf)
-    if (handOver !== undefined) {
-      const [offer = NO_BYTES] = bytesOf(handOver.offer)
-      const [takeOver = NO_BYTES] = bytesOf(handOver.takeOver)
-      await handle({ type: 'handed-over', offer, takeOver, keyrings: statements }, effects)
+    if (transfer !== undefined) {
+      const [transferList = NO_BYTES] = bytesOf(transfer.accessList)
+      const [takeOver = NO_BYTES] = bytesOf(transfer.takeOver)
+      await handle({ type: 'transferred', transferList, takeOver, keyrings: statements }, effects)
       return
     }
-    // Before the orders: one of a client that they make known may be among them.
+    // Handle keyrings before orders, because an order may come from a newly added client.
     if (statements.length > 0) await handle({ type: 'keyrings', statements }, effects)
-    // After the keyrings, with which its signer may have come.
+    // Handle the guest list after the keyrings, which may add its signer.
     for (const statement of access === undefined ? [] : bytesOf(access))
       await handle({ type: 'access', statement }, effects)
     for (const { orderId, body } of orders) receive(orderId, body)
@@ -201,8 +199,8 @@ export function createMachineOrders(deps: MachineOrdersDeps, first: OrdersState 
     while (!stop.aborted || effects.isChanging() || inbox.length > 0) {
       const task = inbox.shift()
       if (task !== undefined) await task.run(effects)
-      // A change in progress ends first, and its end is reported.
-      else await bell.rung(effects.isChanging() ? NEVER : stop).catch(() => undefined)
+      // On shutdown, wait for a change in progress so that its result is reported.
+      else await notifier.next(effects.isChanging() ? NEVER : stop).catch(() => undefined)
     }
   }
 
@@ -220,7 +218,7 @@ export function createMachineOrders(deps: MachineOrdersDeps, first: OrdersState 
     } finally {
       isOver = true
       for (const task of inbox.splice(0)) task.drop()
-      life.abort(new DOMException('the agent stops', 'AbortError'))
+      life.abort(new DOMException('the agent is stopping', 'AbortError'))
       await tasks.settled()
     }
   }
@@ -228,30 +226,30 @@ export function createMachineOrders(deps: MachineOrdersDeps, first: OrdersState 
   return {
     service: { name: 'orders', run },
     belongTo: ({ machineId, owner: { accountId } }) =>
-      ask(async () => {
+      enqueue(async () => {
         state = ordersWithoutClients({ machineId, accountId })
       }),
-    introduce: (keyring) => ask(() => introduce(keyring)),
+    introduce: (keyring) => enqueue(() => introduce(keyring)),
     forget: () =>
-      ask(async () => {
+      enqueue(async () => {
         state = undefined
         written = ''
         await dropOrders(deps.stateDir)
       }),
-    hasAnswers: () => state?.held.some(({ unheard }) => unheard.length > 0) ?? false,
+    hasResponses: () => state?.pending.some(({ unacked }) => unacked.length > 0) ?? false,
     async report() {
-      const held = (state?.held ?? []).map(({ orderId }) => orderId)
+      const pending = (state?.pending ?? []).map(({ orderId }) => orderId)
       return {
         keyring: state?.keyringSeen ?? 0,
         access: state?.accessSeen ?? 0,
         ...(state === undefined || state.isOwnerDisputed ? {} : { owner: state.authority.accountId }),
-        answers: state === undefined ? [] : await answers.seal(state),
-        holding: [...new Set([...held, ...unread])].slice(0, MAX_EXCHANGED),
+        responses: state === undefined ? [] : await responses.seal(state),
+        received: [...new Set([...pending, ...unread])].slice(0, MAX_EXCHANGED),
       }
     },
-    take: (answer, sent) =>
+    take: (response, sent) =>
       new Promise((resolve) => {
-        put((effects) => take(answer, sent, effects).then(resolve), resolve)
+        put((effects) => take(response, sent, effects).then(resolve), resolve)
       }),
     isFollowing: (context) => state !== undefined && isFollowing(state, context),
     work: () => state?.work,

@@ -1,21 +1,21 @@
 import { createHash } from 'node:crypto'
-import type { ViewPart } from '@muster/protocol/wire/order-messages.ts'
+import type { ViewPart } from '@muster/protocol/wire/machines/order-messages.ts'
 import { ApplyError } from '../apply/apply-error.ts'
 import type { ApplyGate } from '../apply/apply-gate.ts'
 import type { ApplyDeps } from '../apply/apply-report.ts'
-import { readApplyStatus } from '../apply/apply-status.ts'
-import type { OrderEventOf, Reply, Sight, WorkOptions } from './order-events.ts'
+import { readApplyStatus } from '../apply/state/apply-status.ts'
+import type { OrderEventOf, Reply, ViewDetails, WorkOptions } from './order-events.ts'
 import type { MachineSnapshot, Proposal } from './orders-state.ts'
 
-/** Work that orders may cause. */
+/** The operations that orders can trigger. */
 export interface MachineWork {
   snapshot(): Promise<MachineSnapshot>
-  /** Whether a context was ever applied, or is being applied; also when that cannot be read. */
+  /** Whether a context was ever applied or is being applied. Also true if the state cannot be read. */
   hadContext(): Promise<boolean>
-  look(parts: readonly ViewPart[], signal: AbortSignal): Promise<Sight>
+  inspect(parts: readonly ViewPart[], signal: AbortSignal): Promise<ViewDetails>
   /** @throws the signal's reason when aborted */
-  plan(proposal: Proposal, signal: AbortSignal): Promise<OrderEventOf<'planned'>['answer']>
-  /** Never rejects. Abort ends the apply after the step in progress, and takes everything back. */
+  plan(proposal: Proposal, signal: AbortSignal): Promise<OrderEventOf<'planned'>['result']>
+  /** Never rejects. An abort stops the apply after the current step and rolls it back. */
   apply(
     proposal: Proposal,
     options: WorkOptions & { readonly onProgress: (progress: Reply<'progress'>) => void },
@@ -23,7 +23,7 @@ export interface MachineWork {
   undo(isForced: boolean, options: WorkOptions): Promise<Reply<'finished'> | Reply<'refused'>>
 }
 
-/** Work that the executor of this machine does. What changes the machine is loaded with the first order for it. */
+/** Implements the operations with the local apply engine, which is imported on first use. */
 export function createMachineWork(applyDeps: ApplyDeps, gate: ApplyGate): MachineWork {
   return {
     async snapshot() {
@@ -31,11 +31,11 @@ export function createMachineWork(applyDeps: ApplyDeps, gate: ApplyGate): Machin
       try {
         const { context, undoable } = await readApplyStatus(applyDeps.stateDirectory)
         const seen = JSON.stringify([context ?? null, undoable ?? null])
-        return { mark: createHash('sha256').update(seen).digest('base64url'), context, isBusy }
+        return { fingerprint: createHash('sha256').update(seen).digest('base64url'), context, isBusy }
       } catch (error) {
         if (!(error instanceof ApplyError)) throw error
         // The order itself will fail with the reason.
-        return { mark: error.code, context: undefined, isBusy }
+        return { fingerprint: error.code, context: undefined, isBusy }
       }
     },
     async hadContext() {
@@ -49,9 +49,9 @@ export function createMachineWork(applyDeps: ApplyDeps, gate: ApplyGate): Machin
         return true
       }
     },
-    async look(parts, signal) {
-      const { look } = await import('./look.ts')
-      return look(applyDeps, parts, signal)
+    async inspect(parts, signal) {
+      const { inspect } = await import('./inspect.ts')
+      return inspect(applyDeps, parts, signal)
     },
     async plan(proposal, signal) {
       const { planProposal } = await import('./plan-proposal.ts')

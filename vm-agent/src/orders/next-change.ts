@@ -1,4 +1,4 @@
-import type { ContextReference } from '@muster/protocol/wire/machines.ts'
+import type { ContextReference } from '@muster/protocol/wire/machines/machines.ts'
 import type { OrderEffect, OrderEventOf } from './order-events.ts'
 import {
   type Following,
@@ -8,54 +8,57 @@ import {
   type OrderWork,
   type WaitingUpdate,
 } from './orders-state.ts'
-import { changeHeld, type OrdersStep, say, stay } from './orders-step.ts'
+import { changePending, type OrdersStep, respond, stay } from './orders-step.ts'
 import { refusal } from './refusals.ts'
 
-/** Contexts whose highest version is remembered. */
+/** Maximum number of contexts whose highest version is tracked. */
 const MAX_VERSIONS = 50
 
 type ChangeEffect = Extract<OrderEffect, { readonly type: 'apply' | 'undo' }>
 
-/** Begins a change: voids all tickets, and notes the version of a context that it brings. */
+/** Starts an apply or undo: invalidates all tickets and records the context's version. */
 export function startWork(state: OrdersState, effect: ChangeEffect, present?: ContextReference): OrdersStep {
   const context = effect.type === 'apply' ? effect.proposal.context : present
   const { orderId, type } = effect
-  const begun = changeHeld(state, orderId, (held) => ({ ...held, isChange: true }))
+  const begun = changePending(state, orderId, (pending) => ({ ...pending, isChange: true }))
   const versions = effect.type === 'apply' ? withVersion(state.versions, effect.proposal.context) : state.versions
   const work: OrderWork = { orderId, type, context, progress: undefined }
   return { state: { ...begun, tickets: [], versions, work }, effects: [effect] }
 }
 
 /** Applies a new version of a followed context, after the change in progress if there is one. */
-export function update(state: OrdersState, wanted: WaitingUpdate, snapshot: MachineSnapshot): OrdersStep {
-  const { orderId, proposal } = wanted
-  if (state.work !== undefined) return stay({ ...state, waiting: [...state.waiting, wanted] })
+export function update(state: OrdersState, queued: WaitingUpdate, snapshot: MachineSnapshot): OrdersStep {
+  const { orderId, proposal } = queued
+  if (state.work !== undefined) return stay({ ...state, waiting: [...state.waiting, queued] })
   const { id, version } = proposal.context
   const isFollowed = id !== undefined && id === snapshot.context?.id && isFollowing(state, snapshot.context)
-  if (!isFollowed || version === undefined) return stay(say(state, orderId, { reply: refusal('not-following') }))
+  if (!isFollowed || version === undefined) return stay(respond(state, orderId, { reply: refusal('not-following') }))
   const highest = state.versions.find(({ contextId }) => contextId === id)?.version ?? 0
   if (version <= Math.max(highest, snapshot.context?.version ?? 0))
-    return stay(say(state, orderId, { reply: refusal('version-old') }))
+    return stay(respond(state, orderId, { reply: refusal('version-old') }))
   return startWork(state, { type: 'apply', orderId, proposal })
 }
 
-/** Answers the client of a change that has ended, and takes up the updates that have waited, highest version first. */
+/** Responds to a finished change, then processes the waiting updates, highest version first. */
 export function endWork(state: OrdersState, { orderId, reply, snapshot }: OrderEventOf<'ended'>): OrdersStep {
   const { work, waiting } = state
   if (work?.orderId !== orderId) return stay(state)
   const following = reply.type === 'finished' ? followingAfter(state, work, reply.summary.outcome) : state.following
-  const rested = say({ ...state, work: undefined, waiting: [], following }, orderId, { reply })
+  const rested = respond({ ...state, work: undefined, waiting: [], following }, orderId, { reply })
   const inOrder = waiting.toSorted((left, right) => versionOf(right) - versionOf(left))
   return inOrder.reduce<OrdersStep>(
-    (step, wanted) => {
-      const next = update(step.state, wanted, snapshot)
+    (step, queued) => {
+      const next = update(step.state, queued, snapshot)
       return { state: next.state, effects: [...step.effects, ...next.effects] }
     },
     { state: rested, effects: [] },
   )
 }
 
-/** Another context, an older version and an undo were chosen on purpose: the next version must not overwrite them. */
+/**
+ * Stops following after a deliberate switch to another context, an older version or an undo, so that the next version
+ * does not overwrite it.
+ */
 function followingAfter(
   { following }: OrdersState,
   { type, context }: OrderWork,

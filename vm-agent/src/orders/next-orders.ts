@@ -1,96 +1,96 @@
-import { knowsClient, takeKeyrings } from '@muster/protocol/orders/keyring.ts'
+import { applyKeyrings, knowsClient } from '@muster/protocol/orders/keyring.ts'
 import { OrderError } from '@muster/protocol/orders/order-error.ts'
 import { readStatement } from '@muster/protocol/orders/statement.ts'
-import { Keyring } from '@muster/protocol/wire/keyring.ts'
-import type { OrderRequest } from '@muster/protocol/wire/order-messages.ts'
-import { MAX_EXCHANGED } from '@muster/protocol/wire/orders.ts'
+import { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
+import type { OrderRequest } from '@muster/protocol/wire/machines/order-messages.ts'
+import { MAX_EXCHANGED } from '@muster/protocol/wire/machines/orders.ts'
+import { acceptAccess, authorizeSender, changeOwner } from './authorize.ts'
 import { endWork, startWork, update } from './next-change.ts'
-import type { OrderEvent, OrderEventOf } from './order-events.ts'
-import { changeOwner, giverOf, takeAccess } from './order-givers.ts'
-import { type HeldOrder, isFollowing, type MachineSnapshot, type OrdersState, type Ticket } from './orders-state.ts'
-import { heldOrder, type OrdersStep, say, stay } from './orders-step.ts'
-import { isWorthTelling } from './progress.ts'
+import type { OrderEvent, OrderEventOf, Reply } from './order-events.ts'
+import { isFollowing, type MachineSnapshot, type OrdersState, type PendingOrder, type Ticket } from './orders-state.ts'
+import { type OrdersStep, pendingOrder, respond, stay } from './orders-step.ts'
 import { refusal } from './refusals.ts'
 
-/** Most valid tickets; the oldest is dropped first. */
+/** Maximum number of valid tickets. The oldest is dropped first. */
 const MAX_TICKETS = 20
-/** Most tickets with a context, whose text may have 1 MiB. */
+/** Maximum number of tickets that hold a context, each up to 1 MiB. */
 const MAX_PLANS = 4
-/** Progress answers for one order. */
-const MAX_PROGRESS_ANSWERS = 100
+/** Maximum number of progress responses per order. */
+const MAX_PROGRESS_RESPONSES = 100
 
 /**
- * Orders of a machine as a pure function from state and event to the next state and effects. Total: orders that are forbidden,
- * repeated or too late change nothing and never throw.
+ * State machine for a machine's orders: maps a state and an event to the next state and effects. It never throws, and
+ * unauthorized, repeated or late orders do not change the machine.
  */
 export function nextOrders(state: OrdersState, event: OrderEvent): OrdersStep {
   switch (event.type) {
     case 'ordered':
       return onOrdered(state, event)
     case 'unreadable':
-      return stay(isWelcome(state, event.orderId) ? turnAway(state, event.orderId) : state)
-    case 'looked':
-      return stay(onLooked(state, event))
+      return stay(canAccept(state, event.orderId) ? rejectUntrusted(state, event.orderId) : state)
+    case 'inspected':
+      return stay(onInspected(state, event))
     case 'planned':
       return stay(onPlanned(state, event))
     case 'failed':
-      return stay(say(state, event.orderId, { reply: event.reply }))
+      return stay(respond(state, event.orderId, { reply: event.reply }))
     case 'progressed':
       return stay(onProgressed(state, event))
     case 'ended':
       return endWork(state, event)
     case 'introduced':
       return stay(onIntroduced(state, event))
-    case 'heard':
-      return stay(onHeard(state, event))
+    case 'acknowledged':
+      return stay(onAcknowledged(state, event))
     case 'keyrings':
       return stay(onKeyrings(state, event))
     case 'access':
-      return stay(takeAccess(state, event.statement))
-    case 'handed-over':
-      return stay(onHandedOver(state, event))
+      return stay(acceptAccess(state, event.statement))
+    case 'transferred':
+      return stay(onTransferred(state, event))
   }
 }
 
-/** A repeated order is answered already; one above the limit will come again. */
-function isWelcome(state: OrdersState, orderId: string): boolean {
-  return heldOrder(state, orderId) === undefined && state.held.length < MAX_EXCHANGED
+/** Ignores duplicates, and orders above the limit, which the coordinator resends later. */
+function canAccept(state: OrdersState, orderId: string): boolean {
+  return pendingOrder(state, orderId) === undefined && state.pending.length < MAX_EXCHANGED
 }
 
 function onOrdered(state: OrdersState, event: OrderEventOf<'ordered'>): OrdersStep {
   const { orderId, by, order, snapshot } = event
-  if (!isWelcome(state, orderId)) return stay(state)
-  const giver = giverOf(state, { by, accountId: order.accountId })
-  if (giver === undefined || !order.machines.includes(state.authority.machineId)) return stay(turnAway(state, orderId))
-  const held = hold(state, { ...NEW_ORDER, orderId, nonce: order.nonce, client: giver.keys })
-  return obey(held, { orderId, by, guest: giver.guest, request: order.request, snapshot })
+  if (!canAccept(state, orderId)) return stay(state)
+  const sender = authorizeSender(state, { by, accountId: order.accountId })
+  if (sender === undefined || !order.machines.includes(state.authority.machineId))
+    return stay(rejectUntrusted(state, orderId))
+  const pending = addPending(state, { ...NEW_ORDER, orderId, nonce: order.nonce, client: sender.keys })
+  return execute(pending, { orderId, by, guest: sender.guest, request: order.request, snapshot })
 }
 
-const NEW_ORDER = { isChange: false, said: 0, isOver: false, unheard: [] } as const
+const NEW_ORDER = { isChange: false, lastSequence: 0, isOver: false, unacked: [] } as const
 
-function hold(state: OrdersState, order: HeldOrder): OrdersState {
-  return { ...state, held: [...state.held, order] }
+function addPending(state: OrdersState, order: PendingOrder): OrdersState {
+  return { ...state, pending: [...state.pending, order] }
 }
 
-/** Ends the order for the coordinator, which would send it again and again, with an answer that cannot be opened. */
-function turnAway(state: OrdersState, orderId: string): OrdersState {
-  const held = hold(state, { ...NEW_ORDER, orderId, nonce: '', client: undefined })
-  return say(held, orderId, { reply: undefined })
+/** Finishes the order with an unreadable response, so that the coordinator stops resending it. */
+function rejectUntrusted(state: OrdersState, orderId: string): OrdersState {
+  const pending = addPending(state, { ...NEW_ORDER, orderId, nonce: '', client: undefined })
+  return respond(pending, orderId, { reply: undefined })
 }
 
-interface Wish {
+interface AuthorizedOrder {
   readonly orderId: string
   readonly by: string
-  /** Sign-in name; undefined: the owner. */
+  /** The guest's login; undefined for the owner. */
   readonly guest: string | undefined
   readonly request: OrderRequest
   readonly snapshot: MachineSnapshot
 }
 
-function obey(state: OrdersState, wish: Wish): OrdersStep {
-  const { orderId, request, snapshot, guest } = wish
-  const refuse = (code: Parameters<typeof refusal>[0]) => stay(say(state, orderId, { reply: refusal(code) }))
-  if (request.type === 'look') return { state, effects: [{ type: 'look', orderId, parts: request.parts }] }
+function execute(state: OrdersState, order: AuthorizedOrder): OrdersStep {
+  const { orderId, request, snapshot, guest } = order
+  const refuse = (code: Parameters<typeof refusal>[0]) => stay(respond(state, orderId, { reply: refusal(code) }))
+  if (request.type === 'inspect') return { state, effects: [{ type: 'inspect', orderId, parts: request.parts }] }
   if (guest !== undefined && (request.type === 'update' || request.type === 'follow')) return refuse('owner-only')
   if (request.type === 'update') {
     const { type: _, ...proposal } = request
@@ -101,7 +101,7 @@ function obey(state: OrdersState, wish: Wish): OrdersStep {
     const { type: _, ...proposal } = request
     return { state, effects: [{ type: 'plan', orderId, proposal }] }
   }
-  const ticket = state.tickets.find((one) => isGood(one, wish, request.ticket))
+  const ticket = state.tickets.find((one) => isGood(one, order, request.ticket))
   if (ticket === undefined) return refuse('ticket-stale')
   const who = guest === undefined ? {} : { by: guest }
   switch (request.type) {
@@ -113,24 +113,24 @@ function obey(state: OrdersState, wish: Wish): OrdersStep {
     case 'undo':
       return startWork(state, { type: 'undo', orderId, isForced: request.isForced, ...who }, snapshot.context)
     case 'follow':
-      return follow(state, wish, request.isFollowing)
+      return follow(state, order, request.isFollowing)
   }
 }
 
-function isGood(ticket: Ticket, { by, snapshot }: Wish, text: string): boolean {
-  return ticket.ticket === text && ticket.by === by && ticket.mark === snapshot.mark
+function isGood(ticket: Ticket, { by, snapshot }: AuthorizedOrder, text: string): boolean {
+  return ticket.ticket === text && ticket.by === by && ticket.fingerprint === snapshot.fingerprint
 }
 
-function follow(state: OrdersState, { orderId, snapshot }: Wish, isWanted: boolean): OrdersStep {
+function follow(state: OrdersState, { orderId, snapshot }: AuthorizedOrder, isRequested: boolean): OrdersStep {
   const { id, version } = snapshot.context ?? {}
-  if (isWanted && (id === undefined || version === undefined))
-    return stay(say(state, orderId, { reply: refusal('no-context') }))
-  const following = isWanted && id !== undefined && version !== undefined ? { contextId: id, version } : undefined
-  return { state: { ...state, following, tickets: [] }, effects: [{ type: 'look', orderId, parts: [] }] }
+  if (isRequested && (id === undefined || version === undefined))
+    return stay(respond(state, orderId, { reply: refusal('no-context') }))
+  const following = isRequested && id !== undefined && version !== undefined ? { contextId: id, version } : undefined
+  return { state: { ...state, following, tickets: [] }, effects: [{ type: 'inspect', orderId, parts: [] }] }
 }
 
-function onLooked(state: OrdersState, event: OrderEventOf<'looked'>): OrdersState {
-  const { orderId, ticket, snapshot, sight } = event
+function onInspected(state: OrdersState, event: OrderEventOf<'inspected'>): OrdersState {
+  const { orderId, ticket, snapshot, details } = event
   const { context } = snapshot
   const reply = {
     type: 'view',
@@ -138,29 +138,34 @@ function onLooked(state: OrdersState, event: OrderEventOf<'looked'>): OrdersStat
     ...(context === undefined ? {} : { context }),
     isFollowing: isFollowing(state, context),
     isApplying: state.work !== undefined || snapshot.isBusy,
-    ...sight,
+    ...details,
   } as const
-  return say(giveTicket(state, event, undefined), orderId, { reply })
+  return respond(issueTicket(state, event, undefined), orderId, { reply })
 }
 
 function onPlanned(state: OrdersState, event: OrderEventOf<'planned'>): OrdersState {
-  const { orderId, ticket, proposal, snapshot, answer } = event
-  if ('type' in answer) return say(state, orderId, { reply: answer })
+  const { orderId, ticket, proposal, snapshot, result } = event
+  if ('type' in result) return respond(state, orderId, { reply: result })
   const present = snapshot.context === undefined ? {} : { present: snapshot.context }
-  return say(giveTicket(state, event, proposal), orderId, { reply: { type: 'planned', ticket, ...present, ...answer } })
+  return respond(issueTicket(state, event, proposal), orderId, {
+    reply: { type: 'planned', ticket, ...present, ...result },
+  })
 }
 
-function giveTicket(
+function issueTicket(
   state: OrdersState,
-  { orderId, ticket, snapshot }: OrderEventOf<'looked' | 'planned'>,
+  { orderId, ticket, snapshot }: OrderEventOf<'inspected' | 'planned'>,
   proposal: Ticket['proposal'],
 ): OrdersState {
-  const by = heldOrder(state, orderId)?.client?.signing
+  const by = pendingOrder(state, orderId)?.client?.signing
   if (by === undefined) return state
   const plans = state.tickets.filter((one) => one.proposal !== undefined)
   const isTooMuch = proposal !== undefined && plans.length >= MAX_PLANS
   const kept = isTooMuch ? state.tickets.filter((one) => one !== plans[0]) : state.tickets
-  return { ...state, tickets: [...kept, { ticket, by, mark: snapshot.mark, proposal }].slice(-MAX_TICKETS) }
+  return {
+    ...state,
+    tickets: [...kept, { ticket, by, fingerprint: snapshot.fingerprint, proposal }].slice(-MAX_TICKETS),
+  }
 }
 
 function onProgressed(state: OrdersState, { orderId, progress }: OrderEventOf<'progressed'>): OrdersState {
@@ -168,40 +173,48 @@ function onProgressed(state: OrdersState, { orderId, progress }: OrderEventOf<'p
   if (work?.orderId !== orderId) return state
   const { index, total, phase } = progress
   const next = { ...state, work: { ...work, progress: { done: phase === 'started' ? index - 1 : index, total } } }
-  const hasRoom = (heldOrder(state, orderId)?.said ?? 0) < MAX_PROGRESS_ANSWERS
-  return hasRoom && isWorthTelling(progress) ? say(next, orderId, { reply: progress, isLast: false }) : next
+  const isUnderLimit = (pendingOrder(state, orderId)?.lastSequence ?? 0) < MAX_PROGRESS_RESPONSES
+  return isUnderLimit && shouldReport(progress) ? respond(next, orderId, { reply: progress, isLast: false }) : next
 }
 
-/** Takes the keyring whatever its version is: the PIN proves more than an older keyring. */
+/** Accepts the keyring regardless of its version, because proof of the PIN outranks any earlier keyring. */
 function onIntroduced(state: OrdersState, { keyring }: OrderEventOf<'introduced'>): OrdersState {
   return { ...state, authority: { ...state.authority, keyring }, keyringSeen: keyring.version, tickets: [] }
 }
 
-function onHeard(state: OrdersState, { answers }: OrderEventOf<'heard'>): OrdersState {
-  const isHeard = (orderId: string, number: number) =>
-    answers.some((answer) => answer.orderId === orderId && answer.number === number)
-  const held = state.held
-    .map((order) => ({ ...order, unheard: order.unheard.filter(({ number }) => !isHeard(order.orderId, number)) }))
-    .filter((order) => !order.isOver || order.unheard.length > 0)
-  return { ...state, held }
+function onAcknowledged(state: OrdersState, { responses }: OrderEventOf<'acknowledged'>): OrdersState {
+  const isAcknowledged = (orderId: string, number: number) =>
+    responses.some((result) => result.orderId === orderId && result.number === number)
+  const pending = state.pending
+    .map((order) => ({
+      ...order,
+      unacked: order.unacked.filter(({ number }) => !isAcknowledged(order.orderId, number)),
+    }))
+    .filter((order) => !order.isOver || order.unacked.length > 0)
+  return { ...state, pending }
 }
 
 function onKeyrings(state: OrdersState, { statements }: OrderEventOf<'keyrings'>): OrdersState {
-  const keyring = takeKeyrings(state.authority.keyring, statements)
+  const keyring = applyKeyrings(state.authority.keyring, statements)
   const keyringSeen = Math.max(state.keyringSeen, ...statements.map(versionOf))
   if (keyring === state.authority.keyring) return { ...state, keyringSeen }
   const tickets = state.tickets.filter(({ by }) => knowsClient(keyring, by))
   return { ...state, authority: { ...state.authority, keyring }, keyringSeen, tickets }
 }
 
-/** The client that has signed the offer may have been removed while the machine was off, or be new to it. */
-function onHandedOver(state: OrdersState, { offer, takeOver, keyrings }: OrderEventOf<'handed-over'>): OrdersState {
-  const next = changeOwner(state, offer, takeOver)
+/**
+ * Retries with newer keyrings, because the client that signed the offer may have been added while the machine was off.
+ */
+function onTransferred(
+  state: OrdersState,
+  { transferList, takeOver, keyrings }: OrderEventOf<'transferred'>,
+): OrdersState {
+  const next = changeOwner(state, transferList, takeOver)
   if (!next.isOwnerDisputed || keyrings.length === 0) return next
-  return changeOwner(onKeyrings(state, { type: 'keyrings', statements: keyrings }), offer, takeOver)
+  return changeOwner(onKeyrings(state, { type: 'keyrings', statements: keyrings }), transferList, takeOver)
 }
 
-/** Also for a keyring that is not accepted, which would otherwise come again with each exchange. */
+/** Also reads the version of a rejected keyring, which the coordinator would otherwise resend on every exchange. */
 function versionOf(statement: Uint8Array): number {
   try {
     return readStatement('keyring', Keyring, statement).value.version
@@ -209,4 +222,11 @@ function versionOf(statement: Uint8Array): number {
     if (!(error instanceof OrderError)) throw error
     return 0
   }
+}
+
+/** Selects about 20 steps to report, plus all failures, so that a large context does not flood the coordinator. */
+export function shouldReport(progress: Reply<'progress'>): boolean {
+  if (progress.phase === 'failed' || progress.phase === 'not-done') return true
+  const step = Math.ceil(progress.total / 20)
+  return progress.index === progress.total || progress.index % step === 0
 }

@@ -5,11 +5,11 @@ import type { MachineWork } from './machine-work.ts'
 import type { OrderEffect, OrderEvent } from './order-events.ts'
 
 /** Dependencies of `createOrderEffects`. */
-export interface OrderEffectsDeps extends Pick<MachineOrdersDeps, 'drawTicket' | 'onEnded'> {
+export interface OrderEffectsDeps extends Pick<MachineOrdersDeps, 'generateTicket' | 'onEnded'> {
   readonly work: MachineWork
   readonly tasks: TaskGroup
   readonly dispatch: (event: OrderEvent) => void
-  /** Aborts when the agent is to stop. */
+  /** Aborts when the agent is stopping. */
   readonly stop: AbortSignal
 }
 
@@ -20,13 +20,16 @@ export interface OrderEffects {
   isChanging(): boolean
 }
 
-/** Runs views and plans one after the other, so that many orders do not overload the machine, and a change beside them. */
+/**
+ * Runs views and plans one at a time, so that many orders cannot overload the machine. An apply or undo runs
+ * concurrently with them.
+ */
 export function createOrderEffects(deps: OrderEffectsDeps): OrderEffects {
-  const { work, tasks, dispatch, stop, drawTicket } = deps
+  const { work, tasks, dispatch, stop, generateTicket } = deps
   let isChanging = false
   let before: Promise<void> = Promise.resolve()
 
-  function inTurn(orderId: string, task: (signal: AbortSignal) => Promise<void>): void {
+  function mutex(orderId: string, task: (signal: AbortSignal) => Promise<void>): void {
     const turn = before
     const { promise, resolve } = Promise.withResolvers<void>()
     before = promise
@@ -75,17 +78,17 @@ export function createOrderEffects(deps: OrderEffectsDeps): OrderEffects {
     start(effect) {
       const { orderId } = effect
       switch (effect.type) {
-        case 'look':
-          return inTurn(orderId, async (signal) => {
-            const sight = await work.look(effect.parts, signal)
-            dispatch({ type: 'looked', orderId, ticket: drawTicket(), snapshot: await work.snapshot(), sight })
+        case 'inspect':
+          return mutex(orderId, async (signal) => {
+            const details = await work.inspect(effect.parts, signal)
+            dispatch({ type: 'inspected', orderId, ticket: generateTicket(), snapshot: await work.snapshot(), details })
           })
         case 'plan':
-          return inTurn(orderId, async (signal) => {
+          return mutex(orderId, async (signal) => {
             const snapshot = await work.snapshot()
             const { proposal } = effect
-            const answer = await work.plan(proposal, signal)
-            dispatch({ type: 'planned', orderId, ticket: drawTicket(), proposal, snapshot, answer })
+            const result = await work.plan(proposal, signal)
+            dispatch({ type: 'planned', orderId, ticket: generateTicket(), proposal, snapshot, result })
           })
         case 'apply':
         case 'undo':

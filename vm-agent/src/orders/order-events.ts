@@ -1,4 +1,4 @@
-import type { Keyring } from '@muster/protocol/wire/keyring.ts'
+import type { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
 import type {
   Hardware,
   HistoryEntry,
@@ -7,22 +7,22 @@ import type {
   Planned,
   UndoView,
   ViewPart,
-} from '@muster/protocol/wire/order-messages.ts'
+} from '@muster/protocol/wire/machines/order-messages.ts'
 import type { MachineSnapshot, Proposal } from './orders-state.ts'
 
 /** One kind of reply. */
 export type Reply<T extends MachineReply['type']> = Extract<MachineReply, { readonly type: T }>
 
-/** Parts of a view that were asked for. */
-export interface Sight {
+/** The optional parts of a view that the client requested. */
+export interface ViewDetails {
   readonly history?: HistoryEntry[]
   readonly undo?: UndoView
   readonly hardware?: Hardware
 }
 
-/** Who wants a change, and until when. */
+/** Options of an apply or undo. */
 export interface WorkOptions {
-  /** Sign-in name of a guest, for the history; undefined: the owner. */
+  /** The guest's login, for the history; undefined for the owner. */
   readonly by: string | undefined
   readonly signal: AbortSignal
 }
@@ -40,11 +40,11 @@ export type OrderEvent =
   /** An order that cannot be opened, or has no valid signature. */
   | { readonly type: 'unreadable'; readonly orderId: string }
   | {
-      readonly type: 'looked'
+      readonly type: 'inspected'
       readonly orderId: string
       readonly ticket: string
       readonly snapshot: MachineSnapshot
-      readonly sight: Sight
+      readonly details: ViewDetails
     }
   | {
       readonly type: 'planned'
@@ -53,30 +53,36 @@ export type OrderEvent =
       readonly proposal: Proposal
       /** From before the planning. */
       readonly snapshot: MachineSnapshot
-      readonly answer: Pick<Planned, 'changes' | 'total' | 'diagnostics' | 'parameters'> | Reply<'refused'>
+      readonly result: Pick<Planned, 'changes' | 'total' | 'diagnostics' | 'parameters'> | Reply<'refused'>
     }
   /** A view or plan failed. */
   | { readonly type: 'failed'; readonly orderId: string; readonly reply: Reply<'refused'> }
   | { readonly type: 'progressed'; readonly orderId: string; readonly progress: Reply<'progress'> }
-  /** The change has ended, with success or without. */
+  /** The apply or undo finished, successfully or not. */
   | {
       readonly type: 'ended'
       readonly orderId: string
       readonly reply: Reply<'finished'> | Reply<'refused'>
       readonly snapshot: MachineSnapshot
     }
-  /** A client that has proved the PIN brings the clients whose orders count from now on. */
+  /** A client proved the PIN and supplied the new set of trusted clients. */
   | { readonly type: 'introduced'; readonly keyring: Keyring }
-  /** The coordinator has these answers. */
-  | { readonly type: 'heard'; readonly answers: readonly { readonly orderId: string; readonly number: number }[] }
+  /** The coordinator acknowledged these responses. */
+  | {
+      readonly type: 'acknowledged'
+      readonly responses: readonly { readonly orderId: string; readonly number: number }[]
+    }
   /** Signed keyrings as the coordinator hands them out, oldest first. */
   | { readonly type: 'keyrings'; readonly statements: readonly Uint8Array[] }
   /** The signed list of guests. */
   | { readonly type: 'access'; readonly statement: Uint8Array }
-  /** The signed offer of the owner, its acceptance by another one, and newer keyrings of the former one. */
+  /**
+   * An ownership transfer: the owner's signed offer, the new owner's acceptance, and any newer keyrings of the previous
+   * owner.
+   */
   | {
-      readonly type: 'handed-over'
-      readonly offer: Uint8Array
+      readonly type: 'transferred'
+      readonly transferList: Uint8Array
       readonly takeOver: Uint8Array
       readonly keyrings: readonly Uint8Array[]
     }
@@ -84,10 +90,10 @@ export type OrderEvent =
 /** One kind of event. */
 export type OrderEventOf<T extends OrderEvent['type']> = Extract<OrderEvent, { readonly type: T }>
 
-/** Work to start once the new state is on disk. Answers are in the state. */
+/** Work to start once the new state is saved. Responses are part of the state, not effects. */
 export type OrderEffect =
-  | { readonly type: 'look'; readonly orderId: string; readonly parts: readonly ViewPart[] }
+  | { readonly type: 'inspect'; readonly orderId: string; readonly parts: readonly ViewPart[] }
   | { readonly type: 'plan'; readonly orderId: string; readonly proposal: Proposal }
-  /** `by`: sign-in name of the guest who wants it; left out for the owner. */
+  /** `by` is the guest's login; omitted for the owner. */
   | { readonly type: 'apply'; readonly orderId: string; readonly proposal: Proposal; readonly by?: string }
   | { readonly type: 'undo'; readonly orderId: string; readonly isForced: boolean; readonly by?: string }

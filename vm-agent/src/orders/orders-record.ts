@@ -1,20 +1,17 @@
 import { join } from 'node:path'
-import { Keyring, PartyKeys, SigningKey } from '@muster/protocol/wire/keyring.ts'
-import { MachineAccess } from '@muster/protocol/wire/machine-access.ts'
-import { MachineId } from '@muster/protocol/wire/machines.ts'
-import { MachineReply } from '@muster/protocol/wire/order-messages.ts'
+import { Keyring, PartyKeys, SigningKey } from '@muster/protocol/wire/accounts/keyring.ts'
+import { MachineAccess } from '@muster/protocol/wire/machines/machine-access.ts'
+import { MachineId } from '@muster/protocol/wire/machines/machines.ts'
+import { MachineReply } from '@muster/protocol/wire/machines/order-messages.ts'
 import { type Static, Type } from 'typebox'
 import { readStateRecord, removeStateFile, writeStateFile } from '../machine/state-file.ts'
 import { type OrdersState, type OwnedMachine, ordersOf, ordersWithoutClients } from './orders-state.ts'
-import { say } from './orders-step.ts'
+import { respond } from './orders-step.ts'
 import { refusal } from './refusals.ts'
 
-/**
- * Name of the record in the state directory, mode 0600: clients, guests, the followed context, and changes whose end is not
- * confirmed.
- */
+/** Name of the state file (0600) with the trusted clients, guests, followed context and unacknowledged changes. */
 export const ORDERS_FILE = 'orders.json'
-/** Name of the key there to which orders are sealed: `AGE-SECRET-KEY-…`, mode 0600. */
+/** Name of the state file (0600) with the key that decrypts orders: `AGE-SECRET-KEY-…`. */
 export const SEALING_KEY_FILE = 'sealing.key'
 
 const Followed = Type.Object({ contextId: Type.String(), version: Type.Integer({ minimum: 1 }) })
@@ -23,9 +20,9 @@ const Change = Type.Object({
   orderId: Type.String(),
   nonce: Type.String(),
   client: PartyKeys,
-  said: Type.Integer({ minimum: 0 }),
+  lastSequence: Type.Integer({ minimum: 0 }),
   isOver: Type.Boolean(),
-  unheard: Type.Array(Unheard),
+  unacked: Type.Array(Unheard),
 })
 const Stored = Type.Object({
   version: Type.Literal(1),
@@ -38,19 +35,18 @@ const Stored = Type.Object({
   changes: Type.Array(Change),
 })
 
-/** The part of the state that outlives a restart, as text. Without tickets: their holders look again. */
+/** Encodes the part of the state that survives a restart. Tickets are omitted; clients request new ones. */
 export function encodeOrders(state: OrdersState): string {
-  const { authority, access, following, versions, held } = state
-  const changes = held.flatMap(({ isChange, ...order }) => (isChange ? [order] : []))
+  const { authority, access, following, versions, pending } = state
+  const changes = pending.flatMap(({ isChange, ...order }) => (isChange ? [order] : []))
   const { machineId, heir, keyring } = authority
   const stored = { version: 1, machineId, heir, keyring, access, following: following ?? null, versions, changes }
   return `${JSON.stringify(stored)}\n`
 }
 
 /**
- * Restores the state after a restart. A change that was interrupted is answered as such. The record of another owner or
- * machine id is ignored.
- *
+ * Loads the state after a restart. An unfinished change gets an `interrupted` response. A record for another owner or
+ * machine ID is ignored.
  * @throws {AgentError} state-damaged, state-unusable
  */
 export async function ordersFor(stateDir: string, { machineId, owner }: OwnedMachine): Promise<OrdersState> {
@@ -62,9 +58,8 @@ export async function ordersFor(stateDir: string, { machineId, owner }: OwnedMac
 }
 
 /**
- * The owner who has taken a machine over, when another record still names the one before: this record is written first, and the
- * agent may have been killed between the two. Nobody else gets a machine under the same id.
- *
+ * Returns the new owner if the orders record shows a transfer that the pairing record lacks. The orders record is
+ * written first, so this happens if the agent was killed between the two writes.
  * @throws {AgentError} state-damaged, state-unusable
  */
 export async function newOwnerOf(stateDir: string, { machineId, owner }: OwnedMachine) {
@@ -76,7 +71,7 @@ export async function newOwnerOf(stateDir: string, { machineId, owner }: OwnedMa
 
 async function readOrders(stateDir: string): Promise<Static<typeof Stored> | undefined> {
   const path = join(stateDir, ORDERS_FILE)
-  const hint = `Remove ${path}: the machine then takes no orders until you type a PIN of it (muster-agent pair --add).`
+  const hint = `Remove ${path}. The machine then accepts no orders until you add a client with muster-agent pair --add.`
   return await readStateRecord(path, Stored, hint)
 }
 
@@ -92,10 +87,10 @@ export async function dropOrders(stateDir: string): Promise<void> {
 
 function stateOf({ machineId, heir, keyring, access, following, ...rest }: Static<typeof Stored>): OrdersState {
   const { versions, changes } = rest
-  const held = changes.map((change) => ({ ...change, isChange: true }))
+  const pending = changes.map((change) => ({ ...change, isChange: true }))
   const owner = { accountId: keyring.accountId, ...(heir === undefined ? {} : { heir }) }
   const authority = { machineId, ...owner, keyring }
   const guests = { access, accessSeen: access?.list.version ?? 0 }
-  const state: OrdersState = { ...ordersOf(authority), ...guests, held, following: following ?? undefined, versions }
-  return held.reduce((before, { orderId }) => say(before, orderId, { reply: refusal('interrupted') }), state)
+  const state: OrdersState = { ...ordersOf(authority), ...guests, pending, following: following ?? undefined, versions }
+  return pending.reduce((before, { orderId }) => respond(before, orderId, { reply: refusal('interrupted') }), state)
 }

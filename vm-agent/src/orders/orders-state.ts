@@ -1,9 +1,9 @@
-import type { Keyring, PartyKeys } from '@muster/protocol/wire/keyring.ts'
-import type { MachineAccess } from '@muster/protocol/wire/machine-access.ts'
-import type { ContextReference } from '@muster/protocol/wire/machines.ts'
-import type { MachineReply, OrderRequest } from '@muster/protocol/wire/order-messages.ts'
+import type { Keyring, PartyKeys } from '@muster/protocol/wire/accounts/keyring.ts'
+import type { MachineAccess } from '@muster/protocol/wire/machines/machine-access.ts'
+import type { ContextReference } from '@muster/protocol/wire/machines/machines.ts'
+import type { MachineReply, OrderRequest } from '@muster/protocol/wire/machines/order-messages.ts'
 
-/** A context that an order brings. */
+/** A context sent in an order. */
 export type Proposal = Omit<Extract<OrderRequest, { type: 'plan' }>, 'type'>
 
 /** Ids of this machine and its owner's account. */
@@ -12,81 +12,81 @@ export interface OwnedMachine {
   readonly owner: { readonly accountId: string }
 }
 
-/** Clients of the owner, whose orders this machine obeys. */
+/** The owner and the owner's trusted clients. */
 export interface Authority {
   readonly machineId: string
   readonly accountId: string
-  /** Sign-in name of an owner who has taken the machine over: its other record may still name the one before. */
+  /** Login of an owner who received the machine by transfer. The pairing record may still name the previous one. */
   readonly heir?: string
   readonly keyring: Keyring
 }
 
-/** Guests, whose orders it obeys too. */
+/** The guests who may also send orders. */
 export interface SignedAccess {
-  /** Signing key of the owner's client that has let them in. */
+  /** Signing key of the owner's client that signed the list. */
   readonly by: string
   readonly list: MachineAccess
 }
 
-/** An answer that the coordinator has not confirmed yet. */
-export interface UnheardAnswer {
+/** A response that the coordinator has not acknowledged yet. */
+export interface UnackedResponse {
   readonly number: number
   readonly isLast: boolean
-  /** Undefined for an unknown client: nothing can be sealed to it, but the order has to end. */
+  /** Undefined for an untrusted client: nothing can be sealed to it, but the order must still be finished. */
   readonly reply: MachineReply | undefined
 }
 
-/** An order from its arrival until its last answer is confirmed. */
-export interface HeldOrder {
+/** An order, from its arrival until its last response is acknowledged. */
+export interface PendingOrder {
   readonly orderId: string
   readonly nonce: string
-  /** Undefined: an unknown client. */
+  /** Undefined for an untrusted client. */
   readonly client: PartyKeys | undefined
-  /** It changes the machine: a restart must not lose how it ended. */
+  /** Whether the order changes the machine, in which case its result is saved across restarts. */
   readonly isChange: boolean
-  /** Number of the last answer. */
-  readonly said: number
+  /** Sequence number of the last response. */
+  readonly lastSequence: number
   readonly isOver: boolean
-  readonly unheard: readonly UnheardAnswer[]
+  readonly unacked: readonly UnackedResponse[]
 }
 
 /** Permission for one change. */
 export interface Ticket {
   readonly ticket: string
-  /** Signing key of the client that has it. */
+  /** Signing key of the client that it was issued to. */
   readonly by: string
-  /** The machine as it was then; see `MachineSnapshot`. */
-  readonly mark: string
-  /** The planned context; undefined: a ticket of a view, for undo and following. */
+  /** Fingerprint of the machine when the ticket was issued; see `MachineSnapshot`. */
+  readonly fingerprint: string
+  /** The planned context. Undefined for a view's ticket, which permits undo and follow orders. */
   readonly proposal: Proposal | undefined
 }
 
-/** The machine as an order finds it. */
+/** The machine's state when an order is handled. */
 export interface MachineSnapshot {
-  /** Another one after each change, whoever made it. */
-  readonly mark: string
+  /** Changes after every apply or undo, regardless of who started it. */
+  readonly fingerprint: string
   readonly context: ContextReference | undefined
-  /** A context is being applied without an order: by hand, or because the cluster has changed. */
+  /** Whether a context is being applied without an order: manually, or because cluster values changed. */
   readonly isBusy: boolean
 }
 
-/** The context whose new versions the machine takes by itself. */
+/** The context whose new versions are applied automatically. */
 export interface Following {
   readonly contextId: string
-  /** A lower one on the machine was chosen on purpose: it does not follow then. */
+  /** Minimum version. If the machine has an older one, that was deliberate and it does not follow. */
   readonly version: number
 }
 
-/** A change that is being made. */
+/** An apply or undo in progress. */
 export interface OrderWork {
   readonly orderId: string
   readonly type: 'apply' | 'undo'
-  /** The context that is applied or taken back. */
+  /** The context being applied or rolled back. */
   readonly context: ContextReference | undefined
   readonly progress: { readonly done: number; readonly total: number } | undefined
 }
 
-/** An update that waits for the end of another change. */
+/** An update that is queued behind another change. */
 export interface WaitingUpdate {
   readonly orderId: string
   readonly proposal: Proposal
@@ -95,25 +95,25 @@ export interface WaitingUpdate {
 /** State of all orders. */
 export interface OrdersState {
   readonly authority: Authority
-  /** Highest version of a keyring that was seen, believed or not: the coordinator need not send it again. */
+  /** Highest keyring version seen, whether accepted or not, so that the coordinator does not resend it. */
   readonly keyringSeen: number
-  /** Undefined: the owner alone is obeyed. */
+  /** Undefined if there are no guests. */
   readonly access: SignedAccess | undefined
-  /** The same for the list of guests. */
+  /** Highest guest list version seen. */
   readonly accessSeen: number
-  /** The coordinator names another owner, without a proof that holds. Asked for again after a restart. */
+  /** Whether the coordinator claimed a new owner without valid proof. The proof is requested again after a restart. */
   readonly isOwnerDisputed: boolean
-  readonly held: readonly HeldOrder[]
+  readonly pending: readonly PendingOrder[]
   /** Oldest first. */
   readonly tickets: readonly Ticket[]
   readonly work: OrderWork | undefined
   readonly waiting: readonly WaitingUpdate[]
   readonly following: Following | undefined
-  /** Highest version of each context that the machine has been given, newest last. */
+  /** Highest version received of each context, most recent last. */
   readonly versions: readonly Following[]
 }
 
-/** Orders under a new authority. */
+/** Returns the initial state for an owner. */
 export function ordersOf(authority: Authority): OrdersState {
   return {
     authority,
@@ -121,7 +121,7 @@ export function ordersOf(authority: Authority): OrdersState {
     access: undefined,
     accessSeen: 0,
     isOwnerDisputed: false,
-    held: [],
+    pending: [],
     tickets: [],
     work: undefined,
     waiting: [],
@@ -130,12 +130,12 @@ export function ordersOf(authority: Authority): OrdersState {
   }
 }
 
-/** State of a machine that knows no client of its owner, and so takes no orders. */
+/** Returns the state of a machine that has no trusted clients and therefore accepts no orders. */
 export function ordersWithoutClients({ machineId, accountId }: Omit<Authority, 'keyring'>): OrdersState {
   return ordersOf({ machineId, accountId, keyring: { accountId, version: 0, clients: [] } })
 }
 
-/** Whether the machine takes new versions of the context that it has. */
+/** Whether new versions of the machine's current context are applied automatically. */
 export function isFollowing(
   state: Pick<OrdersState, 'following'>,
   context: Pick<ContextReference, 'id' | 'version'> | undefined,

@@ -1,6 +1,6 @@
-import type { MachineReply } from '@muster/protocol/wire/order-messages.ts'
+import type { MachineReply } from '@muster/protocol/wire/machines/order-messages.ts'
 import type { OrderEffect } from './order-events.ts'
-import type { HeldOrder, OrdersState } from './orders-state.ts'
+import type { OrdersState, PendingOrder } from './orders-state.ts'
 
 /** A new state, and the work to start once it is on disk. */
 export interface OrdersStep {
@@ -13,25 +13,37 @@ export function stay(state: OrdersState): OrdersStep {
   return { state, effects: [] }
 }
 
-/** The order with this id, if the machine has it. */
-export function heldOrder(state: OrdersState, orderId: string): HeldOrder | undefined {
-  return state.held.find((held) => held.orderId === orderId)
+/** Finds a pending order by ID. */
+export function pendingOrder(state: OrdersState, orderId: string): PendingOrder | undefined {
+  return state.pending.find((pending) => pending.orderId === orderId)
 }
 
-/** One more answer to an order; none after the last. */
-export function say(
+/** Queues a response to an order. Does nothing after the order's last response. */
+export function respond(
   state: OrdersState,
   orderId: string,
   { reply, isLast = true }: { readonly reply: MachineReply | undefined; readonly isLast?: boolean },
 ): OrdersState {
-  return changeHeld(state, orderId, (held) => {
-    if (held.isOver) return held
-    const number = held.said + 1
-    return { ...held, said: number, isOver: isLast, unheard: [...held.unheard, { number, isLast, reply }] }
+  return changePending(state, orderId, (pending) => {
+    if (pending.isOver) return pending
+    const number = pending.lastSequence + 1
+    return {
+      ...pending,
+      lastSequence: number,
+      isOver: isLast,
+      unacked: [...pending.unacked, { number, isLast, reply }],
+    }
   })
 }
 
-/** The state with one order changed. */
-export function changeHeld(state: OrdersState, orderId: string, change: (held: HeldOrder) => HeldOrder): OrdersState {
-  return { ...state, held: state.held.map((held) => (held.orderId === orderId ? change(held) : held)) }
+/** Updates one pending order. */
+export function changePending(
+  state: OrdersState,
+  orderId: string,
+  change: (pending: PendingOrder) => PendingOrder,
+): OrdersState {
+  return {
+    ...state,
+    pending: state.pending.map((pending) => (pending.orderId === orderId ? change(pending) : pending)),
+  }
 }

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto'
-import type { Diagnostic } from '@muster/contexts/userdata/diagnostic.ts'
+import type { Diagnostic } from '@muster/contexts/userdata/diagnostics/diagnostic.ts'
 import { shorten } from '@muster/protocol/encoding/printable.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
-import type { WireDiagnostic } from '@muster/protocol/wire/order-messages.ts'
+import type { WireDiagnostic } from '@muster/protocol/wire/machines/order-messages.ts'
 import type { Static } from 'typebox'
 import { previewContext } from '../apply/apply-context.ts'
 import type { ApplyDeps, ApplyPreview } from '../apply/apply-report.ts'
@@ -11,21 +11,21 @@ import type { Proposal } from './orders-state.ts'
 import { refusal } from './refusals.ts'
 import { showChanges } from './shown-changes.ts'
 
-type Answer = OrderEventOf<'planned'>['answer']
+type PlanOutcome = OrderEventOf<'planned'>['result']
 type Problem = Static<typeof WireDiagnostic>
 
-/** As JSON; with the diagnostics they fit into one message. */
+/** Maximum JSON size of the changes, chosen so that they fit in one message along with the diagnostics. */
 const MAX_CHANGES_BYTES = 1_000_000
 const MAX_DIAGNOSTICS = 300
 const MAX_TEXT_CHARS = 400
 
 /** Plans a context on this machine, or refuses it. @throws the signal's reason when aborted */
-export async function planProposal(deps: ApplyDeps, proposal: Proposal, signal: AbortSignal): Promise<Answer> {
+export async function planProposal(deps: ApplyDeps, proposal: Proposal, signal: AbortSignal): Promise<PlanOutcome> {
   const { text, context } = proposal
   if (createHash('sha256').update(text).digest('hex') !== context.digest)
-    return refused('digest-mismatch', 'The text of the context is not the one that its digest names')
+    return refused('digest-mismatch', "The context's text does not match its digest")
   try {
-    return planAnswer(await previewContext(deps, { ...proposal, signal }))
+    return planResult(await previewContext(deps, { ...proposal, signal }))
   } catch (error) {
     signal.throwIfAborted()
     if (!(error instanceof CodedError)) throw error
@@ -33,7 +33,7 @@ export async function planProposal(deps: ApplyDeps, proposal: Proposal, signal: 
   }
 }
 
-function planAnswer({ changes, diagnostics: found, warnings, parameters: states }: ApplyPreview): Answer {
+function planResult({ changes, diagnostics: found, warnings, parameters: states }: ApplyPreview): PlanOutcome {
   const diagnostics = found.slice(0, MAX_DIAGNOSTICS).map(wireDiagnostic)
   const parameters = [...states]
   if (changes === undefined) return { ...refusalFor(found), diagnostics, parameters }
@@ -44,15 +44,15 @@ function planAnswer({ changes, diagnostics: found, warnings, parameters: states 
     .filter(({ code }) => code === 'nothing-removed')
     .map(({ code, message }) => note(code, message))
   if (leftOut.length === 0) return { changes: [...shown], diagnostics: [...removals, ...diagnostics], parameters }
-  const cut = note('plan-cut', `The plan has ${total} changes. There was no room to list: ${leftOut.join(', ')}.`)
+  const cut = note('plan-cut', `The plan has ${total} changes. Too many to list: ${leftOut.join(', ')}.`)
   return { changes: [...shown], total, diagnostics: [cut, ...removals, ...diagnostics], parameters }
 }
 
 function refusalFor(diagnostics: readonly Diagnostic[]): Reply<'refused'> {
   const codes = diagnostics.map(({ code }) => code)
-  if (codes.includes('parameter-refused'))
-    return refused('parameters-refused', 'A value that was filled in cannot be used')
-  if (codes.includes('parameter-missing')) return refused('parameters-missing', 'The context has to be filled in first')
+  if (codes.includes('parameter-refused')) return refused('parameters-refused', 'A parameter value is invalid')
+  if (codes.includes('parameter-missing'))
+    return refused('parameters-missing', 'The context is missing required parameters')
   return refused('context-invalid', 'The context has problems and was not planned')
 }
 

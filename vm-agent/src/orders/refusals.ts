@@ -10,31 +10,28 @@ type Code =
   | 'plan-too-large'
   | 'owner-only'
 
-const WORDS: Readonly<Record<Code, readonly [message: string, hint: string]>> = {
-  'ticket-stale': ['The machine has changed since you looked', 'Look at it again, then decide again.'],
-  busy: ['The machine applies a context just now', 'Wait for its end, then try again.'],
-  'no-context': [
-    'The machine has no context of its owner whose versions it could follow',
-    'Apply one of the contexts of your account first.',
-  ],
+const MESSAGES: Readonly<Record<Code, readonly [message: string, hint: string]>> = {
+  'ticket-stale': ['The machine has changed since you last viewed it', 'Review its current state, then try again.'],
+  busy: ['The machine is currently applying a context', 'Wait for it to finish, then try again.'],
+  'no-context': ['The machine has no stored context to follow', 'Apply one of your saved contexts first.'],
   'not-following': [
     'The machine does not follow this context',
-    'Following was turned off, or ended with another context or an undo.',
+    'Following was turned off, or ended when another context was applied or an apply was undone.',
   ],
-  'version-old': ['The machine had this version, or a higher one, before', 'To go back to it, apply it yourself.'],
+  'version-old': ['The machine has already had this version or a newer one', 'To go back to it, apply it manually.'],
   interrupted: [
-    'The agent was restarted before it could report how this ended',
-    'Look at the machine again: it shows what it has now.',
+    'The agent restarted before it could report the result',
+    'Reload the machine to see its current state.',
   ],
-  'owner-only': [
-    'Only its owner decides which versions the machine takes by itself',
-    'Apply the new version yourself.',
+  'owner-only': ['Only the owner can control automatic updates', 'Apply the new version manually.'],
+  'plan-too-large': [
+    'The plan is too large to be shown for approval',
+    'Run muster-agent plan on the machine to see it.',
   ],
-  'plan-too-large': ['The plan is too large to be shown for approval', 'See it on the machine: muster-agent plan.'],
 }
 
-/** Why an order is not carried out; `code` as in `Refused`. */
+/** Builds the response that rejects an order. `code` is as in `Refused`. */
 export function refusal(code: Code): Reply<'refused'> {
-  const [message, hint] = WORDS[code]
+  const [message, hint] = MESSAGES[code]
   return { type: 'refused', code, message, hint, diagnostics: [] }
 }

@@ -1,20 +1,20 @@
 import type { Change } from '@muster/contexts/resources/change.ts'
 import type { ResourceKind } from '@muster/contexts/resources/resource.ts'
 import { shorten } from '@muster/protocol/encoding/printable.ts'
-import type { WireChange } from '@muster/protocol/wire/order-messages.ts'
+import type { WireChange } from '@muster/protocol/wire/machines/order-messages.ts'
 
 /** Changes as they are sent for approval, in the order of the plan. */
 export interface ShownChanges {
   readonly shown: readonly WireChange[]
-  /** Changes in all. */
+  /** Total number of changes. */
   readonly total: number
-  /** How many changes of which kind found no room, for people. */
+  /** Human-readable counts of the omitted changes, by action and kind. */
   readonly leftOut: readonly string[]
 }
 
 const MAX_TEXT_CHARS = 400
 
-/** They run programs, or say who can sign in. */
+/** Resource kinds that run programs or control who can log in. */
 const VITAL_KINDS: ReadonlySet<ResourceKind> = new Set([
   'script',
   'command',
@@ -26,23 +26,22 @@ const VITAL_KINDS: ReadonlySet<ResourceKind> = new Set([
 ])
 
 /**
- * As many changes as fit. What runs programs, removes something, concerns accounts or cannot be undone is never left out:
- * nobody shall approve that unseen.
- *
- * @param maxBytes - of the changes as JSON
- * @returns undefined when not even those fit
+ * Selects as many changes as fit. Changes that run programs, remove something, affect accounts or cannot be undone are
+ * always included, so that no one approves them unseen.
+ * @param maxBytes - maximum JSON size of the changes
+ * @returns undefined if even those do not fit
  */
 export function showChanges(changes: readonly Change[], maxBytes: number): ShownChanges | undefined {
   const all = changes.flatMap((change) => entryOf(change))
-  let room = maxBytes
-  for (const { isVital, bytes } of all) if (isVital) room -= bytes
-  if (room < 0) return undefined
+  let remaining = maxBytes
+  for (const { isVital, bytes } of all) if (isVital) remaining -= bytes
+  if (remaining < 0) return undefined
   const shown: WireChange[] = []
   const leftOut = new Map<string, number>()
   for (const { isVital, bytes, wire, kind } of all) {
-    if (!isVital) room -= bytes
+    if (!isVital) remaining -= bytes
     const name = `${wire.action} ${kind}`
-    if (isVital || room >= 0) shown.push(wire)
+    if (isVital || remaining >= 0) shown.push(wire)
     else leftOut.set(name, (leftOut.get(name) ?? 0) + 1)
   }
   return { shown, total: all.length, leftOut: [...leftOut].map(([name, count]) => `${name}: ${count}`) }

@@ -3,12 +3,12 @@ import { PairingError } from '@muster/protocol/errors/coded-error.ts'
 import { createMachineChannel, type SealedChannel } from '@muster/protocol/pairing/channel.ts'
 import {
   type AwaitingClaimantTag,
-  answerClaimant,
   checkClaimant,
   type HandshakeOptions,
+  respondToClaimant,
 } from '@muster/protocol/pairing/handshake.ts'
-import type { Keyring } from '@muster/protocol/wire/keyring.ts'
-import type { ClaimantMessage, MachineMessage } from '@muster/protocol/wire/pairing-messages.ts'
+import type { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
+import type { ClaimantMessage, MachineMessage } from '@muster/protocol/wire/machines/pairing-messages.ts'
 
 /** Result of one message of the claimant. */
 export type SessionOutput =
@@ -19,15 +19,14 @@ export type SessionOutput =
   | { readonly type: 'bad-message'; readonly reason: string }
 
 /**
- * The machine's side of one claim: the handshake, then the sealed channel. Holds the keys; forget it with the claim.
- * Never throws for what the other side sends.
+ * The machine's side of one claim: the handshake, then the sealed channel. It holds the keys, so discard it when the
+ * claim ends. Invalid input from the claimant never makes it throw.
  */
 export interface ClaimSession {
   readonly claimId: string
   receive(body: string): readonly SessionOutput[]
   /**
-   * The message sealed and base64url-coded, in the order of the calls.
-   *
+   * Seals a message and encodes it as base64url. Messages must be sent in the order of these calls.
    * @throws {PairingError} too-large
    */
   seal(message: MachineMessage): string
@@ -36,26 +35,26 @@ export interface ClaimSession {
 type Channel = SealedChannel<MachineMessage, ClaimantMessage>
 
 type Stage =
-  | { readonly name: 'answer' }
+  | { readonly name: 'start' }
   | { readonly name: 'check'; readonly awaiting: AwaitingClaimantTag }
-  | { readonly name: 'talk'; readonly channel: Channel }
-  /** With the channel, if there is one: the last word to the claimant goes through it. */
+  | { readonly name: 'open'; readonly channel: Channel }
+  /** Keeps the channel, if there is one, for the final message to the claimant. */
   | { readonly name: 'over'; readonly channel: Channel | undefined }
 
 /** Begins the machine's side of a claim. */
 export function createClaimSession(options: HandshakeOptions): ClaimSession {
-  let stage: Stage = { name: 'answer' }
+  let stage: Stage = { name: 'start' }
   let lastBody: string | undefined
 
   function shakeHands(body: string): readonly SessionOutput[] {
-    if (stage.name === 'answer') {
-      const { send, next } = answerClaimant(options, decodeBase64url(body))
+    if (stage.name === 'start') {
+      const { send, next } = respondToClaimant(options, decodeBase64url(body))
       stage = { name: 'check', awaiting: next }
       return [{ type: 'reply', body: encodeBase64url(send) }]
     }
     if (stage.name !== 'check') return []
     const { send, next } = checkClaimant(stage.awaiting, decodeBase64url(body))
-    stage = { name: 'talk', channel: createMachineChannel(next) }
+    stage = { name: 'open', channel: createMachineChannel(next) }
     return [
       { type: 'reply', body: encodeBase64url(send) },
       { type: 'outcome', outcome: 'confirmed', reason: '' },
@@ -65,15 +64,15 @@ export function createClaimSession(options: HandshakeOptions): ClaimSession {
   return {
     claimId: options.binding.claimId,
     receive(body) {
-      // A claimant that lost the answer to its post sends the same again; two different messages never look alike.
+      // Ignore a retransmission. Two different messages are never identical.
       if (body === lastBody) return []
       lastBody = body
       try {
-        if (stage.name !== 'talk') return shakeHands(body)
+        if (stage.name !== 'open') return shakeHands(body)
         return [{ type: 'introduced', keyring: stage.channel.open(decodeBase64url(body)).keyring }]
       } catch (error) {
         if (!(error instanceof PairingError)) throw error
-        const channel = stage.name === 'talk' ? stage.channel : undefined
+        const channel = stage.name === 'open' ? stage.channel : undefined
         stage = { name: 'over', channel }
         if (channel !== undefined) return [{ type: 'bad-message', reason: error.code }]
         const outcome = error.code === 'pin-wrong' ? 'wrong-pin' : 'protocol'

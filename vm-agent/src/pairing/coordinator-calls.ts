@@ -1,8 +1,8 @@
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { MachineClient } from '@muster/protocol/api/machine-client.ts'
-import { drawSecret, type Pin } from '@muster/protocol/pairing/pin.ts'
+import { generateSecret, type Pin } from '@muster/protocol/pairing/pin.ts'
 import { Secret } from '@muster/protocol/secret.ts'
-import { type IssuedPairing, type MachineFacts, PIN_LIFE_MS } from '@muster/protocol/wire/pairings.ts'
+import { type IssuedPairing, type MachineFacts, PIN_TTL_MS } from '@muster/protocol/wire/machines/pairings.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
@@ -24,7 +24,7 @@ export interface CoordinatorCallsDeps {
   readonly readNetwork: (signal: AbortSignal) => Promise<NetworkFacts>
 }
 
-/** A PIN as the coordinator issued it, with the half that it does not know. */
+/** A PIN issued by the coordinator, completed with the secret half that the coordinator never sees. */
 export interface IssuedPin {
   readonly pairingId: string
   readonly pin: Pin
@@ -34,36 +34,36 @@ export interface IssuedPin {
   readonly clockSkewMs: number
 }
 
-/** The answer, or why there is none. */
-export type Answered<T> = { readonly value: T } | { readonly failure: CallFailure }
+/** A result or a failure. */
+export type CallResult<T> = { readonly value: T } | { readonly failure: CallFailure }
 
-/** Calls of an agent that is being paired, with their failures as values. */
+/** The coordinator API calls used for pairing. Failures are returned instead of thrown. */
 export interface CoordinatorCalls {
-  /** A failure comes with what the machine is now: it may have got an address meanwhile. */
-  issue(signal: AbortSignal): Promise<Answered<IssuedPin> & { readonly facts: MachineFacts }>
+  /** Requests a PIN. Always returns fresh machine facts, since the machine may have gained an address. */
+  issue(signal: AbortSignal): Promise<CallResult<IssuedPin> & { readonly facts: MachineFacts }>
   complete(
     client: MachineClient,
     pairingId: string,
     claimId: string,
     signal: AbortSignal,
-  ): Promise<Answered<PairedMachine>>
-  /** Rejects a failed claim. Gives up after a few tries: the coordinator ends the claim by itself. */
+  ): Promise<CallResult<PairedMachine>>
+  /** Rejects a failed claim. Gives up after a few attempts, because the coordinator expires claims anyway. */
   reject(
     client: MachineClient,
     pairingId: string,
     claim: { readonly claimId: string; readonly reason: 'wrong-pin' | 'protocol' },
     signal: AbortSignal,
   ): Promise<void>
-  /** Ends a pairing at the coordinator; likewise. */
+  /** Revokes a PIN at the coordinator. Also gives up after a few attempts. */
   burn(client: MachineClient, pairingId: string, signal: AbortSignal): Promise<void>
 }
 
 const ATTEMPTS = 4
 const BACKOFF = { baseMs: 300, maxMs: 3_000 } as const
 
-/** The calls over a client. */
+/** Creates the pairing calls on top of an API client. */
 export function createCoordinatorCalls(deps: CoordinatorCallsDeps): CoordinatorCalls {
-  async function answered<T>(call: () => Promise<T>, signal: AbortSignal): Promise<Answered<T>> {
+  async function toResult<T>(call: () => Promise<T>, signal: AbortSignal): Promise<CallResult<T>> {
     try {
       return { value: await call() }
     } catch (error) {
@@ -88,7 +88,7 @@ export function createCoordinatorCalls(deps: CoordinatorCallsDeps): CoordinatorC
     const issued = await deps.api.pairings.issue({ facts, agentPublicKey: deps.agentPublicKey }, { signal })
     return {
       pairingId: issued.pairingId,
-      pin: { locator: issued.locator, secret: drawSecret(deps.random) },
+      pin: { locator: issued.locator, secret: generateSecret(deps.random) },
       agentToken: new Secret(issued.agentToken),
       verificationUrl: issued.verificationUrl,
       clockSkewMs: skewOf(issued, deps.clock.now()),
@@ -98,27 +98,27 @@ export function createCoordinatorCalls(deps: CoordinatorCallsDeps): CoordinatorC
   return {
     async issue(signal) {
       const facts = await deps.readMachineFacts(signal)
-      const answer = await answered(() => issue(facts, signal), signal)
-      if ('value' in answer) return { ...answer, facts }
+      const response = await toResult(() => issue(facts, signal), signal)
+      if ('value' in response) return { ...response, facts }
       const { cards } = await deps.readNetwork(signal)
-      return { failure: failureOn({ addresses: facts.addresses, cards }, answer.failure), facts }
+      return { failure: failureOn({ addresses: facts.addresses, cards }, response.failure), facts }
     },
     complete: (client, pairingId, claimId, signal) =>
-      answered(async () => {
+      toResult(async () => {
         const { machineId, machineToken, owner } = await client.pairings.complete(pairingId, claimId, { signal })
-        // Left out only for a machine that has one already.
+        // The coordinator omits the token only for a machine that already has one.
         const token = machineToken === undefined ? deps.machineToken : new Secret(machineToken)
-        if (token === undefined) throw new ApiError('bad-answer', 'The coordinator gave the machine no token')
+        if (token === undefined) throw new ApiError('bad-response', 'The coordinator did not return a machine token')
         return { machineId, machineToken: token, owner }
       }, signal),
     reject: (client, pairingId, claim, signal) =>
       attempt('reject a claim', () => client.pairings.rejectClaim(pairingId, claim, { signal }), signal),
     burn: (client, pairingId, signal) =>
-      attempt('end a PIN', () => client.pairings.burn(pairingId, { signal }), signal),
+      attempt('revoke a PIN', () => client.pairings.burn(pairingId, { signal }), signal),
   }
 }
 
-/** From the end of the PIN, which the coordinator gives by its own clock. */
+/** Estimates the clock skew from the PIN's expiry time, which the coordinator computes with its own clock. */
 function skewOf(issued: IssuedPairing, now: number): number {
-  return Date.parse(issued.expiresAt) - PIN_LIFE_MS - now
+  return Date.parse(issued.expiresAt) - PIN_TTL_MS - now
 }

@@ -1,11 +1,16 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { MachineClient } from '@muster/protocol/api/machine-client.ts'
 import type { Secret } from '@muster/protocol/secret.ts'
-import type { EntryNotice } from '@muster/protocol/wire/entry-notices.ts'
-import type { Keyring, PartyKeys } from '@muster/protocol/wire/keyring.ts'
-import type { ApplySummary, ContextReference, MachineStatus, ReportedContext } from '@muster/protocol/wire/machines.ts'
-import type { MachineFacts } from '@muster/protocol/wire/pairings.ts'
-import { createBell } from '@muster/runtime/async/bell.ts'
+import type { Keyring, PartyKeys } from '@muster/protocol/wire/accounts/keyring.ts'
+import type { EntryNotice } from '@muster/protocol/wire/contexts/entry-notices.ts'
+import type {
+  ApplySummary,
+  ContextReference,
+  MachineStatus,
+  ReportedContext,
+} from '@muster/protocol/wire/machines/machines.ts'
+import type { MachineFacts } from '@muster/protocol/wire/machines/pairings.ts'
+import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { createTaskGroup } from '@muster/runtime/async/task-group.ts'
 import type { Service, ServiceScope } from '@muster/runtime/lifecycle/service.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
@@ -29,54 +34,53 @@ import {
 } from './pairing-state.ts'
 import { nextOutage } from './pairing-step.ts'
 
-/** An event without its time, which is when it is dispatched. */
-export type Happening = PairingEvent extends infer E ? (E extends unknown ? Omit<E, 'at'> : never) : never
+/** A pairing event without its timestamp, which is added on dispatch. */
+export type UntimedEvent = PairingEvent extends infer E ? (E extends unknown ? Omit<E, 'at'> : never) : never
 
 /** Dependencies of `createMachinePairing`. */
 export interface PairingDeps {
   readonly clock: Clock
   readonly random: Random
   readonly log: Log
-  /** Without a token. */
+  /** API client without a token. */
   readonly api: MachineClient
-  /** Of a machine that has its owner already: the coordinator gives it no other one. */
+  /** The existing token of a machine that is already paired. The coordinator does not issue another. */
   readonly machineToken?: Secret
-  /** Of this agent, base64url. */
+  /** This agent's public key, base64url. */
   readonly agentPublicKey: string
   readonly readMachineFacts: (signal: AbortSignal) => Promise<MachineFacts>
   readonly readNetwork: (signal: AbortSignal) => Promise<NetworkFacts>
   /**
-   * Writes durably whom the machine belongs to, and whom it obeys.
-   *
-   * @returns the keys of the machine
+   * Durably stores the machine's owner and trusted clients.
+   * @returns the machine's public keys
    * @throws {AgentError} state-unusable, state-damaged, other-account
    */
   readonly remember: (machine: PairedMachine, keyring: Keyring) => Promise<PartyKeys>
-  /** Removes it durably. @throws {AgentError} state-unusable */
+  /** Durably deletes the pairing. @throws {AgentError} state-unusable */
   readonly forget: () => Promise<void>
 }
 
 /** Initial state of a run. */
 export interface PairingOptions {
-  /** Of an earlier run; undefined: not paired. */
+  /** The stored pairing; undefined if the machine is not paired. */
   readonly machine: PairedMachine | undefined
   readonly context: ContextReference | undefined
   readonly lastApply: ApplySummary | undefined
-  /** It is to join a cluster. @default false */
+  /** Whether the machine is in a cluster or joining one. @default false */
   readonly isMember?: boolean
-  /** For the console, before the first PIN is asked for. */
+  /** Facts to show on the console until the first PIN is requested. */
   readonly facts: MachineFacts
   readonly notices: readonly string[]
 }
 
-/** A source of what the console shows of the machine, without what its cluster adds. */
+/** A source of the machine's console view, without the cluster state. */
 export interface MachineViewSource {
   view(): MachineView
   /** Resolves at the next change; rejects when the signal aborts. */
   changed(signal: AbortSignal): Promise<void>
 }
 
-/** The pairing of this machine while the agent runs. */
+/** Runtime access to this machine's pairing. */
 export interface MachinePairing {
   readonly service: Service
   readonly source: MachineViewSource
@@ -84,57 +88,57 @@ export interface MachinePairing {
   machine(): PairedMachine | undefined
   /** Token and status for reports to the coordinator; undefined while it is not paired. */
   status(): { readonly token: Secret; readonly status: MachineStatus } | undefined
-  /** It shows no PIN while the machine belongs to a cluster; repeating it changes nothing. */
+  /** Sets whether the machine is in a cluster, in which case it shows no PIN. Idempotent. */
   belongs(isMember: boolean): void
-  /** Another owner has taken the machine over. */
+  /** Records that ownership was transferred. */
   belongsTo(owner: PairedMachine['owner']): void
-  /** Root on this machine asks for a new PIN. */
+  /** Shows a new PIN at the request of root. */
   renew(): void
-  /** The coordinator does not know the machine any more. */
+  /** Records that the machine was removed from the coordinator. */
   forgotten(): void
-  /** Tells the listeners of `source` that it is worth looking again. */
+  /** Notifies the listeners of `source`. */
   redraw(): void
-  /** The context was applied again without the owner: it follows the cluster. */
+  /** Records an apply that did not come from an order, such as a replan. */
   refreshed(summary: ApplySummary, context: ContextReference): void
-  /** An order has ended, and the machine has this context now. */
+  /** Records the result of an order and the machine's resulting context. */
   stands(summary: ApplySummary, context: ContextReference | undefined): void
-  /** For the console. */
+  /** Adds a notice to the console. */
   notice(text: string): void
-  /** Takes the failure of the last report; undefined: it succeeded. */
+  /** Records the result of the last status report; undefined means success. */
   reported(failure: CallFailure | undefined): void
-  /** The coordinator has said what there is to know about a context of this machine. */
+  /** Records the coordinator's deprecation or withdrawal notice for a context. */
   noted(notice: EntryNotice | undefined, context: ReportedContext | undefined): void
 }
 
-/** Runs `nextPairing` against the world. */
+/** Runs the `nextPairing` state machine and executes its effects. */
 export function createMachinePairing(deps: PairingDeps, options: PairingOptions): MachinePairing {
   const { clock, log } = deps
-  const bell = createBell()
+  const notifier = createNotifier()
   const network = createNetworkWatch(deps)
-  const inbox: (Happening | (() => void))[] = []
+  const inbox: (UntimedEvent | (() => void))[] = []
   let { facts, notices, isMember = false } = options
   const unowned = isMember ? { ...unpairedState, phase: 'member' as const } : unpairedState
   let state: PairingState = options.machine === undefined ? unowned : pairedState(options.machine)
   let clockSkewMs: number | undefined
   let activity = firstActivity(options)
 
-  const dispatch = (item: Happening | (() => void)) => {
+  const dispatch = (item: UntimedEvent | (() => void)) => {
     inbox.push(item)
-    bell.ring()
+    notifier.notify()
   }
 
-  async function handle(event: Happening, execute: ReturnType<typeof createEffects>['execute']): Promise<void> {
+  async function handle(event: UntimedEvent, execute: ReturnType<typeof createEffects>['execute']): Promise<void> {
     const before = state.phase
     const step = nextPairing(state, { ...event, at: clock.monotonic() } as PairingEvent)
     state = step.state
     if (state.phase !== before) log.info({ from: before, to: state.phase, by: event.type }, 'pairing phase changed')
     for (const effect of step.effects) await execute(effect, state)
-    bell.ring()
+    notifier.notify()
   }
 
   const shows: EffectsDeps['shows'] = {
-    facts(news, skewMs) {
-      facts = news
+    facts(latest, skewMs) {
+      facts = latest
       clockSkewMs = skewMs ?? clockSkewMs
     },
     notice(text) {
@@ -151,14 +155,13 @@ export function createMachinePairing(deps: PairingDeps, options: PairingOptions)
     }
   }
 
-  /** Until something happens, the state wants to be woken, or the agent shall stop. */
+  /** Waits for an event, the state's next deadline, or shutdown. */
   async function idle(stop: AbortSignal): Promise<void> {
     const turn = new AbortController()
     const signal = AbortSignal.any([turn.signal, stop])
     const wake = wakeAt(state)
-    const waits: Promise<void>[] = [bell.rung(signal)]
-    // Node reports no change of the network, so it is polled while the coordinator is away. A request that is
-    // under way has to fail first.
+    const waits: Promise<void>[] = [notifier.next(signal)]
+    // During an outage, poll for network changes, which Node does not report. Let a request in flight fail first.
     if (state.phase !== 'requesting' && outageOf(state) !== undefined)
       waits.push(network.changed(signal).then(() => dispatch({ type: 'network-changed' })))
     if (wake !== undefined && Number.isFinite(wake)) {
@@ -181,9 +184,9 @@ export function createMachinePairing(deps: PairingDeps, options: PairingOptions)
     ready()
     try {
       await Promise.race([loop(signal, effects.execute), tasks.failure])
-      await effects.lastWords(state)
+      await effects.shutDown(state)
     } finally {
-      life.abort(new DOMException('the agent stops', 'AbortError'))
+      life.abort(new DOMException('the agent is stopping', 'AbortError'))
       await tasks.settled()
     }
   }
@@ -199,7 +202,7 @@ export function createMachinePairing(deps: PairingDeps, options: PairingOptions)
         clockSkewMs,
         notices,
       }),
-      changed: (signal) => bell.rung(signal),
+      changed: (signal) => notifier.next(signal),
     },
     machine: () => (state.phase === 'paired' ? state.machine : undefined),
     status() {
@@ -213,31 +216,31 @@ export function createMachinePairing(deps: PairingDeps, options: PairingOptions)
     belongsTo: (owner) => dispatch({ type: 'taken-over', owner }),
     renew: () => dispatch({ type: 'renew' }),
     forgotten: () => dispatch({ type: 'forgotten' }),
-    redraw: () => bell.ring(),
+    redraw: () => notifier.notify(),
     refreshed(lastApply, applied) {
       const isNew = lastApply.outcome === 'applied' || lastApply.outcome === 'unchanged'
       activity = { ...activity, lastApply, context: isNew ? applied : activity.context }
-      bell.ring()
+      notifier.notify()
     },
     stands(lastApply, context) {
       activity = { ...activity, lastApply, context }
-      bell.ring()
+      notifier.notify()
     },
     notice(text) {
       shows.notice(text)
-      bell.ring()
+      notifier.notify()
     },
     reported(failure) {
       const before = activity.reportOutage
-      const outage = failure?.kind === 'trouble' ? outageAfter(before, failure, clock.monotonic()) : undefined
+      const outage = failure?.kind === 'problem' ? outageAfter(before, failure, clock.monotonic()) : undefined
       activity = { ...activity, reportOutage: outage }
-      if (before?.trouble.cause !== outage?.trouble.cause) bell.ring()
+      if (before?.problem.cause !== outage?.problem.cause) notifier.notify()
     },
     noted(notice, context) {
       const noted = notice === undefined || context === undefined ? undefined : { notice, context }
       if (isDeepStrictEqual(noted, activity.noted)) return
       activity = { ...activity, noted }
-      bell.ring()
+      notifier.notify()
     },
   }
 }
@@ -248,7 +251,7 @@ function firstActivity({ context, lastApply }: PairingOptions): MachineActivity 
 
 function outageAfter(
   before: Outage | undefined,
-  failure: Extract<CallFailure, { kind: 'trouble' }>,
+  failure: Extract<CallFailure, { kind: 'problem' }>,
   at: number,
 ): Outage {
   return nextOutage(before?.failures ?? 0, failure, at)

@@ -1,9 +1,14 @@
 import { formatPin } from '@muster/protocol/pairing/pin.ts'
 import { Secret } from '@muster/protocol/secret.ts'
-import type { EntryNotice } from '@muster/protocol/wire/entry-notices.ts'
-import type { ApplySummary, ContextReference, MachineStatus, ReportedContext } from '@muster/protocol/wire/machines.ts'
-import type { MachineFacts } from '@muster/protocol/wire/pairings.ts'
-import { waitsForValues } from '@muster/protocol/wire/unfilled-apply.ts'
+import type { EntryNotice } from '@muster/protocol/wire/contexts/entry-notices.ts'
+import { waitsForValues } from '@muster/protocol/wire/machines/apply-result.ts'
+import type {
+  ApplySummary,
+  ContextReference,
+  MachineStatus,
+  ReportedContext,
+} from '@muster/protocol/wire/machines/machines.ts'
+import type { MachineFacts } from '@muster/protocol/wire/machines/pairings.ts'
 import type { ConsoleBody, OutageView } from '../console/view.ts'
 import type { Outage, PairingState, PhaseState } from './pairing-state.ts'
 
@@ -11,17 +16,13 @@ import type { Outage, PairingState, PhaseState } from './pairing-state.ts'
 export interface MachineActivity {
   readonly context: ContextReference | undefined
   readonly lastApply: ApplySummary | undefined
-  /** Of the reports to the coordinator, while paired. */
+  /** Set while a paired machine's reports to the coordinator fail. */
   readonly reportOutage: Outage | undefined
-  /** What the coordinator has said about a context that this machine had then. */
+  /** The coordinator's notice, and the context that it refers to. */
   readonly noted: { readonly context: ReportedContext; readonly notice: EntryNotice } | undefined
 }
 
-/**
- * Main part of the console.
- *
- * @param at - monotonic ms
- */
+/** Builds the main part of the console view. @param at - monotonic ms */
 export function consoleBodyOf(state: PairingState, activity: MachineActivity, at: number): ConsoleBody {
   switch (state.phase) {
     case 'unpaired':
@@ -75,14 +76,14 @@ function pinBody(state: PhaseState<'showing' | 'handshaking'>, at: number): Cons
 
 function outageView(outage: Outage, at: number): OutageView {
   const retryInMs = Number.isFinite(outage.retryAt) ? Math.max(0, outage.retryAt - at) : undefined
-  return { trouble: outage.trouble, retryInMs }
+  return { problem: outage.problem, retryInMs }
 }
 
 function optionalOutage(outage: Outage | undefined, at: number): OutageView | undefined {
   return outage === undefined ? undefined : outageView(outage, at)
 }
 
-/** Status of a paired machine while no order changes it. */
+/** Builds the status of a paired machine that is not executing an order. */
 export function statusOf({ context, lastApply }: MachineActivity, facts: MachineFacts): MachineStatus {
   return {
     state: restingState(lastApply, context),

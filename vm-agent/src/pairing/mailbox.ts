@@ -1,6 +1,6 @@
 import type { MachineClient } from '@muster/protocol/api/machine-client.ts'
 import type { Secret } from '@muster/protocol/secret.ts'
-import type { Mailbox as MailboxAnswer, MailboxMessage } from '@muster/protocol/wire/pairings.ts'
+import type { Mailbox, MailboxMessage } from '@muster/protocol/wire/machines/pairings.ts'
 import type { TaskGroup } from '@muster/runtime/async/task-group.ts'
 import { createPace } from '@muster/runtime/async/token-bucket.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
@@ -9,28 +9,32 @@ import type { Static } from 'typebox'
 import { callFailureOf } from './call-failure.ts'
 import type { CallFailure } from './pairing-events.ts'
 
-/** Longest wait of a long poll that the coordinator allows. */
+/** Duration of a long poll: the maximum that the coordinator allows. */
 const LONG_POLL_MS = 25_000
-/** A handshake fits into the burst. */
+/** Rate limit for polls. The burst covers a whole handshake. */
 const POLL_PACE = { burst: 60, perSecond: 1 } as const
 
-/** Dependencies and listeners of `createMailbox`. */
+/** Dependencies and listeners of `createMailboxClient`. */
 export interface MailboxDeps {
   readonly api: MachineClient
   readonly clock: Clock
   readonly random: Random
   readonly tasks: TaskGroup
-  readonly onAnswer: (pairingId: string, answer: MailboxAnswer, news: readonly Static<typeof MailboxMessage>[]) => void
+  readonly onResponse: (
+    pairingId: string,
+    response: Mailbox,
+    newMessages: readonly Static<typeof MailboxMessage>[],
+  ) => void
   readonly onFailure: (pairingId: string, failure: CallFailure) => void
 }
 
 /** The mailbox of the current pairing at the coordinator. */
-export interface Mailbox {
-  /** From now on this pairing's mailbox is meant; an open question to another one is dropped. */
+export interface MailboxClient {
+  /** Switches to this pairing's mailbox and cancels any poll in flight. */
   open(pairingId: string, agentToken: Secret): void
-  /** Asks once; drops a question that is still open. */
+  /** Polls once, canceling any poll in flight. */
   poll(pairingId: string, isProbe: boolean): void
-  /** Drops an open question. */
+  /** Cancels any poll in flight. */
   close(): void
 }
 
@@ -38,34 +42,34 @@ interface Box {
   readonly pairingId: string
   readonly client: MachineClient
   seen: number
-  state: MailboxAnswer['state']
-  /** Of the claim that was seen last, while it goes on. */
+  state: Mailbox['state']
+  /** ID of the claim in progress, as last seen. */
   claim: string | undefined
 }
 
-/** A mailbox; nothing is asked before `poll`. */
-export function createMailbox(deps: MailboxDeps): Mailbox {
+/** Creates a mailbox client. It sends nothing until `poll` is called. */
+export function createMailboxClient(deps: MailboxDeps): MailboxClient {
   const pace = createPace(deps.clock, POLL_PACE)
   let box: Box | undefined
-  let question = new AbortController()
+  let inFlight = new AbortController()
 
-  async function ask(current: Box, isProbe: boolean, signal: AbortSignal): Promise<void> {
+  async function fetchMessages(current: Box, isProbe: boolean, signal: AbortSignal): Promise<void> {
     await pace(signal)
     const { pairingId, seen, state, claim } = current
     try {
-      const answer = await current.client.pairings.messages(pairingId, {
+      const response = await current.client.pairings.messages(pairingId, {
         after: seen,
         waitMs: isProbe ? 0 : LONG_POLL_MS,
         state,
         ...(claim === undefined ? {} : { claim }),
         signal,
       })
-      // A message that was seen is not heard twice, whatever the coordinator sends.
-      const news = answer.messages.filter((message) => message.sequence > seen).toSorted(bySequence)
-      current.seen = news.at(-1)?.sequence ?? seen
-      current.state = answer.state
-      current.claim = answer.claimant?.claimId
-      deps.onAnswer(pairingId, answer, news)
+      // Drop messages that were already seen, in case the coordinator repeats them.
+      const newMessages = response.messages.filter((message) => message.sequence > seen).toSorted(bySequence)
+      current.seen = newMessages.at(-1)?.sequence ?? seen
+      current.state = response.state
+      current.claim = response.claimant?.claimId
+      deps.onResponse(pairingId, response, newMessages)
     } catch (error) {
       if (signal.aborted) return
       deps.onFailure(pairingId, callFailureOf(error, deps.random))
@@ -73,8 +77,8 @@ export function createMailbox(deps: MailboxDeps): Mailbox {
   }
 
   function close(): void {
-    question.abort(new DOMException('the mailbox is not asked any more', 'AbortError'))
-    question = new AbortController()
+    inFlight.abort(new DOMException('the mailbox poll was canceled', 'AbortError'))
+    inFlight = new AbortController()
   }
 
   return {
@@ -86,8 +90,8 @@ export function createMailbox(deps: MailboxDeps): Mailbox {
       close()
       const current = box
       if (current?.pairingId !== pairingId) return
-      const { signal } = question
-      deps.tasks.start((life) => ask(current, isProbe, AbortSignal.any([signal, life])))
+      const { signal } = inFlight
+      deps.tasks.start((life) => fetchMessages(current, isProbe, AbortSignal.any([signal, life])))
     },
     close,
   }

@@ -1,39 +1,39 @@
 import type { Clock } from '@muster/runtime/time/clock.ts'
-import { type NetworkFacts, networkMark } from '../machine/network-facts.ts'
+import { type NetworkFacts, networkFingerprint } from '../machine/network-facts.ts'
 
-/** Node reports no changes of the network, so it is polled; that reads a few lines of the kernel. */
-const LOOK_EVERY_MS = 1_000
+/** Polling interval. Node does not report network changes, and a poll reads only a few lines from /proc. */
+const POLL_INTERVAL_MS = 1_000
 
-/** Looks for changes of addresses and of the way out. */
+/** Detects changes to the machine's addresses and default route. */
 export interface NetworkWatch {
-  /** Takes the network as it is now for the one that is known. */
+  /** Records the current network state as the baseline. */
   note(signal: AbortSignal): Promise<void>
   /**
-   * Resolves when the network is another than the known one, which it is from then on; the change may have been before
-   * this call. Rejects with the signal's reason when aborted.
+   * Resolves once the network differs from the baseline, which it then updates. The change may predate the call.
+   * Rejects with the signal's reason when aborted.
    */
   changed(signal: AbortSignal): Promise<void>
 }
 
-/** A watch that knows no network yet. */
+/** Creates a watch without a baseline. */
 export function createNetworkWatch(deps: {
   readonly clock: Clock
   readonly readNetwork: (signal: AbortSignal) => Promise<NetworkFacts>
 }): NetworkWatch {
   let known: string | undefined
-  const look = async (signal: AbortSignal) => networkMark(await deps.readNetwork(signal))
+  const poll = async (signal: AbortSignal) => networkFingerprint(await deps.readNetwork(signal))
   return {
     async note(signal) {
-      known = await look(signal)
+      known = await poll(signal)
     },
     async changed(signal) {
       for (;;) {
-        const mark = await look(signal)
-        if (mark !== known) {
-          known = mark
+        const fingerprint = await poll(signal)
+        if (fingerprint !== known) {
+          known = fingerprint
           return
         }
-        await deps.clock.sleep(LOOK_EVERY_MS, signal)
+        await deps.clock.sleep(POLL_INTERVAL_MS, signal)
       }
     },
   }

@@ -1,7 +1,7 @@
 import type { EventOf, PairingEffect } from './pairing-events.ts'
 import {
   type Claimant,
-  HANDSHAKE_LIMIT_MS,
+  HANDSHAKE_TIMEOUT_MS,
   type LivePin,
   MAX_CLAIMS,
   MAX_WRONG_TRIES,
@@ -12,9 +12,9 @@ import { nextOutage, replacePin, type Step, stay } from './pairing-step.ts'
 
 type InUse = PhaseState<'showing' | 'handshaking'>
 
-/** The mailbox answered. */
+/** Handles a mailbox response. */
 export function onPolled(state: PairingState, event: EventOf<'polled'>): Step {
-  // While completing, the coordinator's answer to that decides; the mailbox is not asked any more.
+  // While completing, only the response to the completion request matters.
   if (state.phase !== 'showing' && state.phase !== 'handshaking') return stay(state)
   return state.live.pairingId === event.pairingId ? onMailbox(state, event) : stay(state)
 }
@@ -36,8 +36,8 @@ function onMailbox(state: InUse, event: EventOf<'polled'>): Step {
 function onClaimed(state: InUse, event: EventOf<'polled'>): Step {
   const { claimant, at } = event
   const current = state.phase === 'handshaking' ? state.claimant.claimId : undefined
-  const isNews = claimant !== undefined && claimant.claimId !== current
-  if (!isNews || state.live.endedClaims.includes(claimant.claimId)) return stay({ ...state, outage: undefined })
+  const isNewClaim = claimant !== undefined && claimant.claimId !== current
+  if (!isNewClaim || state.live.endedClaims.includes(claimant.claimId)) return stay({ ...state, outage: undefined })
   if (state.phase === 'showing') return beginHandshake(state, claimant, at)
   const ended = endClaim(state, at)
   if (ended.state.phase !== 'showing') return ended
@@ -53,7 +53,7 @@ function beginHandshake(state: InUse, claimant: Claimant, at: number): Step {
       live,
       claimant,
       isProven: false,
-      deadline: at + HANDSHAKE_LIMIT_MS,
+      deadline: at + HANDSHAKE_TIMEOUT_MS,
       guard,
       request,
       outage: undefined,
@@ -62,7 +62,7 @@ function beginHandshake(state: InUse, claimant: Claimant, at: number): Step {
   }
 }
 
-/** The claim in progress led to nothing. */
+/** Ends the current claim without success. */
 function endClaim(state: PhaseState<'handshaking'>, at: number, wrongTries = 0): Step {
   const { claimant, live, guard, request } = state
   const spent: LivePin = {
@@ -82,13 +82,13 @@ function backToShowing(state: PhaseState<'showing'>): Step {
   return stay({ ...state, outage: undefined })
 }
 
-/** Goes on asking as long as this pairing lives. */
+/** Keeps polling as long as the PIN is valid. */
 function withPoll(step: Step, poll: Extract<PairingEffect, { type: 'poll' }>): Step {
   const isAlive = step.state.phase === 'showing' || step.state.phase === 'handshaking'
   return isAlive ? { state: step.state, effects: [...step.effects, poll] } : step
 }
 
-/** The mailbox could not be asked, or is not there any more. */
+/** Handles a failed poll, or a mailbox that no longer exists. */
 export function onPollFailed(state: PairingState, event: EventOf<'poll-failed'>): Step {
   const { failure, at } = event
   if (state.phase !== 'showing' && state.phase !== 'handshaking') return stay(state)
@@ -97,19 +97,19 @@ export function onPollFailed(state: PairingState, event: EventOf<'poll-failed'>)
   return stay({ ...state, outage: nextOutage(state.outage?.failures ?? 0, failure, at) })
 }
 
-/** The keys agree, or not. */
+/** Handles the result of the key exchange. */
 export function onHandshakeEnded(state: PairingState, event: EventOf<'handshake-ended'>): Step {
   if (state.phase !== 'handshaking' || state.claimant.claimId !== event.claimId) return stay(state)
   if (event.outcome === 'confirmed') return stay({ ...state, isProven: true })
   return rejectClaim(state, event.at, event.outcome)
 }
 
-/** The claimant has said whom the machine shall obey: the coordinator may hear now who owns it. */
+/** Handles the claimant's keyring, after which the new owner can be reported to the coordinator. */
 export function onIntroduced(state: PairingState, event: EventOf<'introduced'>): Step {
   if (state.phase !== 'handshaking' || state.claimant.claimId !== event.claimId) return stay(state)
   const { live, claimant, guard, request } = state
   const { keyring, at } = event
-  // Only who becomes the owner says so, and only after the proof.
+  // The keyring must belong to the claimant and come after the proof of the PIN.
   if (!state.isProven || keyring.accountId !== claimant.accountId) return rejectClaim(state, at, 'protocol')
   return {
     state: { phase: 'completing', live, claimant, keyring, outage: undefined, guard, request },
@@ -117,13 +117,13 @@ export function onIntroduced(state: PairingState, event: EventOf<'introduced'>):
   }
 }
 
-/** The claimant said what does not fit. */
+/** Handles an invalid message from the claimant. */
 export function onBadMessage(state: PairingState, { claimId, at }: EventOf<'bad-message'>): Step {
   const isCurrent = state.phase === 'handshaking' && state.claimant.claimId === claimId
   return isCurrent ? rejectClaim(state, at, 'protocol') : stay(state)
 }
 
-/** Tells the coordinator that the claim failed, and ends it here. */
+/** Ends the claim and reports its failure to the coordinator. */
 export function rejectClaim(state: PhaseState<'handshaking'>, at: number, reason: 'wrong-pin' | 'protocol'): Step {
   const { live, claimant } = state
   const step = endClaim(state, at, reason === 'wrong-pin' ? 1 : 0)
@@ -131,7 +131,7 @@ export function rejectClaim(state: PhaseState<'handshaking'>, at: number, reason
   return { state: step.state, effects: [reject, ...step.effects] }
 }
 
-/** The coordinator made the claimant the owner. */
+/** Handles the coordinator's confirmation of the new owner. */
 export function onCompleted(state: PairingState, event: EventOf<'completed'>): Step {
   if (state.phase !== 'completing' || state.claimant.claimId !== event.claimId) return stay(state)
   const { claimant, keyring, request } = state
@@ -142,7 +142,7 @@ export function onCompleted(state: PairingState, event: EventOf<'completed'>): S
   }
 }
 
-/** The coordinator did not answer, or no longer knows the claim. */
+/** Handles a failed completion request: the coordinator is unreachable or no longer knows the claim. */
 export function onCompleteFailed(state: PairingState, event: EventOf<'complete-failed'>): Step {
   if (state.phase !== 'completing' || state.claimant.claimId !== event.claimId) return stay(state)
   if (event.failure.kind === 'gone') return replacePin(state, event.at, false)

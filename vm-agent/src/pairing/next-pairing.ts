@@ -1,4 +1,4 @@
-import { PIN_LIFE_MS } from '@muster/protocol/wire/pairings.ts'
+import { PIN_TTL_MS } from '@muster/protocol/wire/machines/pairings.ts'
 import {
   onBadMessage,
   onCompleted,
@@ -13,13 +13,12 @@ import type { EventOf, PairingEvent } from './pairing-events.ts'
 import { outageOf, type PairingState, type PhaseState } from './pairing-state.ts'
 import { nextOutage, replacePin, requestPin, retrying, type Step, stay } from './pairing-step.ts'
 
-/** After the end of its PIN, a proven claim is still sent for this time to a coordinator that does not answer. */
-const COMPLETION_PATIENCE_MS = 5 * 60_000
+/** How long after its PIN expires a proven claim is still retried against an unreachable coordinator. */
+const COMPLETION_TIMEOUT_MS = 5 * 60_000
 
 /**
- * The pairing of a machine as a pure function: what happened, to where it stands and what is to be done. Total: an
- * event that does not fit (a late answer, a message out of order) changes nothing or ends the claim, and never throws.
- * `next-pairing.dot` draws it.
+ * The pairing state machine: maps a state and an event to the next state and effects. It never throws; an unexpected
+ * event (a late response, a message out of order) is ignored or ends the claim. See `next-pairing.dot` for a diagram.
  */
 export function nextPairing(state: PairingState, event: PairingEvent): Step {
   switch (event.type) {
@@ -63,7 +62,7 @@ function onIssued(state: PairingState, event: EventOf<'issued'>): Step {
   if (state.phase !== 'requesting' || state.request !== event.request) return stay(state)
   const { guard, request } = state
   // On the monotonic clock: the wall clock may be wrong.
-  const expiresAt = at + PIN_LIFE_MS
+  const expiresAt = at + PIN_TTL_MS
   const live = { pairingId, pin, expiresAt, verificationUrl, wrongTries: 0, endedClaims: [] }
   return {
     state: { phase: 'showing', live, outage: undefined, guard, request },
@@ -74,8 +73,8 @@ function onIssued(state: PairingState, event: EventOf<'issued'>): Step {
 function onRequestFailed(state: PairingState, event: EventOf<'request-failed'>): Step {
   if (state.phase !== 'requesting' || state.request !== event.request) return stay(state)
   const { guard, request } = state
-  const trouble = { cause: 'not-muster', detail: 'There is no pairing service at this address.' } as const
-  const failure = event.failure.kind === 'gone' ? ({ kind: 'trouble', trouble, spread: 0.5 } as const) : event.failure
+  const problem = { cause: 'not-muster', detail: 'There is no pairing service at this address.' } as const
+  const failure = event.failure.kind === 'gone' ? ({ kind: 'problem', problem, spread: 0.5 } as const) : event.failure
   return stay({ phase: 'offline', outage: nextOutage(state.outage?.failures ?? 0, failure, event.at), guard, request })
 }
 
@@ -97,17 +96,17 @@ function onTick(state: PairingState, at: number): Step {
 }
 
 /**
- * Tries again at once, and then in short steps as at the beginning: name servers and routes may come a moment after the
- * address. A coordinator that has asked for a wait gets it.
+ * Retries immediately and resets the backoff, since DNS and routes may appear shortly after the address. A delay that
+ * the coordinator requested is still honored.
  */
 function onNetworkChanged(state: PairingState, at: number): Step {
   const outage = outageOf(state)
-  if (outage === undefined || outage.trouble.retryAfterMs !== undefined) return stay(state)
+  if (outage === undefined || outage.problem.retryAfterMs !== undefined) return stay(state)
   const now = { ...outage, failures: 0, retryAt: at }
   return 'outage' in state && state.phase !== 'requesting' ? onTick({ ...state, outage: now }, at) : stay(state)
 }
 
-/** After an outage, the mailbox is asked without waiting for news, so that the console is right again soon. */
+/** After an outage, polls without waiting, so that the console recovers quickly. */
 function probe(state: PhaseState<'showing' | 'handshaking'>, at: number): Step {
   if (state.outage === undefined || at < state.outage.retryAt) return stay(state)
   return {
@@ -118,7 +117,7 @@ function probe(state: PhaseState<'showing' | 'handshaking'>, at: number): Step {
 
 function completeAgain(state: PhaseState<'completing'>, at: number): Step {
   if (state.outage === undefined || at < state.outage.retryAt) return stay(state)
-  if (at >= state.live.expiresAt + COMPLETION_PATIENCE_MS) return replacePin(state, at, true)
+  if (at >= state.live.expiresAt + COMPLETION_TIMEOUT_MS) return replacePin(state, at, true)
   const { live, claimant } = state
   return {
     state: { ...state, outage: retrying(state.outage) },
@@ -144,12 +143,15 @@ function onRenew(state: PairingState, at: number): Step {
     case 'unpaired':
     case 'requesting':
     case 'pausing':
-      // A new PIN is on its way; the pause after guesses is not for anybody to skip.
+      // A new PIN is already coming, and no one may skip the pause after wrong guesses.
       return stay(state)
   }
 }
 
-/** Whoever reads the console of a machine of a cluster could take it over: its PIN ends. Root can still ask for one. */
+/**
+ * Revokes the PIN when the machine joins a cluster, or anyone who can read its console could claim it. Root can still
+ * request one.
+ */
 function onJoining(state: PairingState, at: number): Step {
   switch (state.phase) {
     case 'showing':
@@ -164,7 +166,7 @@ function onJoining(state: PairingState, at: number): Step {
     case 'requesting':
     case 'offline':
     case 'pausing':
-      // An answer that is still under way is stale by its number.
+      // Incrementing the request number invalidates any response in flight.
       return stay({ phase: 'member', guard: state.guard, request: state.request + 1 })
     case 'member':
     case 'paired':

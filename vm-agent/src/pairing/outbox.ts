@@ -10,11 +10,11 @@ export interface OutgoingMessage {
   readonly body: string
 }
 
-/** Messages to the coordinator's mailbox, one after the other: their order is part of the protocol. */
+/** Sends messages to the coordinator's mailbox one at a time, because the protocol depends on their order. */
 export interface Outbox {
-  /** Takes a message; false when too many wait, which ends the claim. */
+  /** Queues a message. Returns false if the queue is full, which ends the claim. */
   put(message: OutgoingMessage): boolean
-  /** Resolves when all messages taken so far are posted or given up. */
+  /** Resolves when all queued messages have been sent or dropped. */
   flushed(): Promise<void>
 }
 
@@ -27,13 +27,13 @@ export interface OutboxDeps {
   readonly onLost: (claimId: string, error: ApiError) => void
 }
 
-/** A claim may hold 200 messages in all; a claimant with this many unread ones does not read. */
+/** Maximum number of queued messages, equal to the limit for a whole claim. */
 const CAPACITY = 200
 const ATTEMPTS = 6
 const FIRST_WAIT_MS = 250
-const LONGEST_WAIT_MS = 4_000
+const MAX_RETRY_MS = 4_000
 
-/** An outbox that works until the signal aborts; `run` resolves then. */
+/** Creates an outbox. Its `run` method sends messages until the signal aborts. */
 export function createOutbox(deps: OutboxDeps): Outbox & { run(signal: AbortSignal): Promise<void> } {
   const queue: BoundedQueue<OutgoingMessage> = createBoundedQueue({ capacity: CAPACITY })
   const lost = new Set<string>()
@@ -47,7 +47,7 @@ export function createOutbox(deps: OutboxDeps): Outbox & { run(signal: AbortSign
       await retry(() => deps.post(message, signal), {
         attempts: ATTEMPTS,
         baseMs: FIRST_WAIT_MS,
-        maxMs: LONGEST_WAIT_MS,
+        maxMs: MAX_RETRY_MS,
         clock: deps.clock,
         random: deps.random,
         signal,
@@ -56,7 +56,7 @@ export function createOutbox(deps: OutboxDeps): Outbox & { run(signal: AbortSign
     } catch (error) {
       signal.throwIfAborted()
       if (!(error instanceof ApiError)) throw error
-      // Later messages of the claim could not be opened without this one.
+      // Later messages of this claim cannot be decrypted without this one.
       lost.add(message.claimId)
       deps.onLost(message.claimId, error)
     }

@@ -1,58 +1,58 @@
 import type { MachineClient } from '@muster/protocol/api/machine-client.ts'
-import type { MachineMessage } from '@muster/protocol/wire/pairing-messages.ts'
-import type { MachineFacts } from '@muster/protocol/wire/pairings.ts'
+import type { MachineMessage } from '@muster/protocol/wire/machines/pairing-messages.ts'
+import type { MachineFacts } from '@muster/protocol/wire/machines/pairings.ts'
 import { aborted } from '@muster/runtime/async/aborted.ts'
 import type { TaskGroup } from '@muster/runtime/async/task-group.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
 import { AgentError } from '../machine/agent-error.ts'
-import { createClaimDesk } from './claim-desk.ts'
+import { createClaimHandler } from './claim-handler.ts'
 import { createCoordinatorCalls } from './coordinator-calls.ts'
-import type { Happening, PairingDeps } from './machine-pairing.ts'
-import { createMailbox } from './mailbox.ts'
+import type { PairingDeps, UntimedEvent } from './machine-pairing.ts'
+import { createMailboxClient } from './mailbox.ts'
 import { createOutbox } from './outbox.ts'
 import type { EffectOf, PairingEffect } from './pairing-events.ts'
 import type { PairingState } from './pairing-state.ts'
 
-/** Time limit for the last messages and the end of the PIN when the agent stops. */
-const LAST_WORDS_MS = 2_000
+/** Timeout for sending the final messages and revoking the PIN when the agent stops. */
+const SHUTDOWN_TIMEOUT_MS = 2_000
 
 /** Dependencies of `createEffects`. */
 export interface EffectsDeps extends PairingDeps {
   readonly tasks: TaskGroup
-  /** Takes events, and work that must come after the events taken before. */
-  readonly dispatch: (item: Happening | (() => void)) => void
+  /** Queues an event, or a callback that must run after the events queued so far. */
+  readonly dispatch: (item: UntimedEvent | (() => void)) => void
   /** Updates of the console. */
   readonly shows: {
-    /** Without a skew, what is known of it stays. */
+    /** If `clockSkewMs` is omitted, the previous value is kept. */
     facts(facts: MachineFacts, clockSkewMs?: number): void
     notice(text: string): void
   }
 }
 
-/** Does what the state machine wants done. */
+/** Executes the state machine's effects. */
 export interface Effects {
-  /** @param state - the state after the step: where secrets are, which effects do not carry */
+  /** @param state - the state after the step; it holds the secrets, which effects do not carry */
   execute(effect: PairingEffect, state: PairingState): Promise<void>
   /** Sends the last messages, rejects the last claim if it failed, and ends the PIN at the coordinator. */
-  lastWords(state: PairingState): Promise<void>
+  shutDown(state: PairingState): Promise<void>
 }
 
-/** Effects on the world of `deps`. */
+/** Creates the effect executor. */
 export function createEffects(deps: EffectsDeps): Effects {
   const { dispatch, tasks, shows } = deps
   const calls = createCoordinatorCalls(deps)
-  const mailbox = createMailbox({
+  const mailbox = createMailboxClient({
     ...deps,
-    onAnswer(pairingId, answer, news) {
-      dispatch({ type: 'polled', pairingId, mailbox: answer.state, claimant: answer.claimant })
+    onResponse(pairingId, response, newMessages) {
+      dispatch({ type: 'polled', pairingId, mailbox: response.state, claimant: response.claimant })
       dispatch(() => {
-        for (const { claimId, body } of news) desk.receive(claimId, body)
+        for (const { claimId, body } of newMessages) claims.receive(claimId, body)
       })
     },
     onFailure: (pairingId, failure) => dispatch({ type: 'poll-failed', pairingId, failure }),
   })
   let current: { readonly pairingId: string; readonly client: MachineClient } | undefined
-  // Connection of the last claim: its last messages may still be on their way when a new pairing has begun.
+  // Connection of the last claim. Its final messages may still be in flight after a new pairing has started.
   let line: { readonly claimId: string; readonly pairingId: string; readonly client: MachineClient } | undefined
   const outbox = createOutbox({
     ...deps,
@@ -66,19 +66,19 @@ export function createEffects(deps: EffectsDeps): Effects {
       dispatch({ type: 'bad-message', claimId })
     },
   })
-  const desk = createClaimDesk({ ...deps, outbox, emit: dispatch })
+  const claims = createClaimHandler({ ...deps, outbox, emit: dispatch })
   tasks.start((signal) => outbox.run(signal))
 
   function request({ request: number }: EffectOf<'request'>): void {
     tasks.start(async (signal) => {
-      const answer = await calls.issue(signal)
-      const { facts } = answer
-      if ('failure' in answer) {
+      const response = await calls.issue(signal)
+      const { facts } = response
+      if ('failure' in response) {
         dispatch(() => shows.facts(facts))
-        dispatch({ type: 'request-failed', request: number, failure: answer.failure })
+        dispatch({ type: 'request-failed', request: number, failure: response.failure })
         return
       }
-      const { pairingId, pin, agentToken, verificationUrl, clockSkewMs } = answer.value
+      const { pairingId, pin, agentToken, verificationUrl, clockSkewMs } = response.value
       dispatch(() => {
         current = { pairingId, client: deps.api.withToken(agentToken) }
         mailbox.open(pairingId, agentToken)
@@ -91,22 +91,22 @@ export function createEffects(deps: EffectsDeps): Effects {
   function begin({ pairingId, claimant }: EffectOf<'begin-handshake'>, state: PairingState): void {
     if (!('live' in state) || current?.pairingId !== pairingId) return
     line = { claimId: claimant.claimId, ...current }
-    desk.begin(pairingId, claimant, state.live.pin.secret)
+    claims.begin(pairingId, claimant, state.live.pin.secret)
   }
 
   function complete({ pairingId, claimId }: EffectOf<'complete'>): void {
     const client = current?.client
     if (client === undefined) return
     tasks.start(async (signal) => {
-      const answer = await calls.complete(client, pairingId, claimId, signal)
-      if ('failure' in answer) dispatch({ type: 'complete-failed', claimId, failure: answer.failure })
-      else dispatch({ type: 'completed', claimId, machine: answer.value })
+      const response = await calls.complete(client, pairingId, claimId, signal)
+      if ('failure' in response) dispatch({ type: 'complete-failed', claimId, failure: response.failure })
+      else dispatch({ type: 'completed', claimId, machine: response.value })
     })
   }
 
   /**
-   * Calls for a pairing that may end meanwhile, one after the other: a claim has to be rejected before its PIN is burned, or
-   * the claimant would not learn why.
+   * Serializes calls for a pairing. A claim must be rejected before its PIN is revoked, or the claimant would not get
+   * the reason.
    */
   let lastCall: Promise<void> = Promise.resolve()
   function callInTurn(pairingId: string, call: (client: MachineClient, signal: AbortSignal) => Promise<void>): void {
@@ -121,7 +121,7 @@ export function createEffects(deps: EffectsDeps): Effects {
     })
   }
 
-  /** A failure is said on the console, and given back. */
+  /** Shows a failure on the console and returns it. */
   async function store<T>(what: string, task: () => Promise<T>): Promise<T | AgentError> {
     try {
       return await task()
@@ -133,15 +133,15 @@ export function createEffects(deps: EffectsDeps): Effects {
     }
   }
 
-  /** Stores owner and clients, then answers the claimant, who waits for that. */
+  /** Stores the owner and clients, then sends the response that the claimant is waiting for. */
   async function remember({ claimId, machine, keyring }: EffectOf<'remember'>): Promise<void> {
     const stored = await store('the pairing', () => deps.remember(machine, keyring))
-    const answer: MachineMessage =
+    const response: MachineMessage =
       stored instanceof AgentError
         ? { type: 'closed', code: stored.code, message: stored.message }
         : { type: 'introduced', machineId: machine.machineId, keys: stored }
-    desk.send(claimId, answer)
-    desk.drop(claimId)
+    claims.send(claimId, response)
+    claims.drop(claimId)
   }
 
   async function execute(effect: PairingEffect, state: PairingState): Promise<void> {
@@ -155,7 +155,7 @@ export function createEffects(deps: EffectsDeps): Effects {
       case 'begin-handshake':
         return begin(effect, state)
       case 'drop-keys':
-        return desk.drop(effect.claimId)
+        return claims.drop(effect.claimId)
       case 'reject':
         return callInTurn(effect.pairingId, (client, signal) => calls.reject(client, effect.pairingId, effect, signal))
       case 'burn':
@@ -165,16 +165,16 @@ export function createEffects(deps: EffectsDeps): Effects {
       case 'remember':
         return remember(effect)
       case 'forget':
-        await store('the end of the pairing', deps.forget)
+        await store('the removal of the pairing', deps.forget)
     }
   }
 
-  async function lastWords(state: PairingState): Promise<void> {
-    const limit = timeoutSignal(deps.clock, LAST_WORDS_MS)
+  async function shutDown(state: PairingState): Promise<void> {
+    const limit = timeoutSignal(deps.clock, SHUTDOWN_TIMEOUT_MS)
     const isOver = aborted(limit.signal)
     mailbox.close()
     await Promise.race([Promise.all([outbox.flushed(), lastCall]), isOver])
-    // A coordinator that is away would not hear it; the PIN is dead without this agent all the same.
+    // Skip this during an outage. The PIN is useless without this agent anyway.
     if ('live' in state && state.outage === undefined && current !== undefined) {
       const { client } = current
       await Promise.race([calls.burn(client, state.live.pairingId, limit.signal), isOver])
@@ -182,5 +182,5 @@ export function createEffects(deps: EffectsDeps): Effects {
     limit.cancel()
   }
 
-  return { execute, lastWords }
+  return { execute, shutDown }
 }

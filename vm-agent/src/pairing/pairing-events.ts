@@ -1,16 +1,16 @@
 import type { Pin } from '@muster/protocol/pairing/pin.ts'
-import type { Keyring } from '@muster/protocol/wire/keyring.ts'
-import type { PairingState as MailboxState } from '@muster/protocol/wire/pairings.ts'
+import type { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
+import type { PairingState as MailboxState } from '@muster/protocol/wire/machines/pairings.ts'
+import type { ConnectionProblem } from './connection-problem.ts'
 import type { Claimant, PairedMachine } from './pairing-state.ts'
-import type { Trouble } from './trouble.ts'
 
-/** Failure of a call to the coordinator: `gone` (401, 404, 410) it no longer knows this pairing or claim. */
+/** A failed call to the coordinator. `gone` (401, 404, 409, 410) means that the pairing or claim no longer exists. */
 export type CallFailure =
   | { readonly kind: 'gone' }
-  /** @param spread - 0 to 1, spreads the retries of many machines */
-  | { readonly kind: 'trouble'; readonly trouble: Trouble; readonly spread: number }
+  /** @param spread - jitter from 0 to 1 for the retry delay */
+  | { readonly kind: 'problem'; readonly problem: ConnectionProblem; readonly spread: number }
 
-/** Something that happened; `at` in monotonic ms. Answers carry the number or id of what they answer. */
+/** Input of `nextPairing`. `at` is monotonic ms. Responses carry the number or ID of their request. */
 export type PairingEvent = { readonly at: number } & (
   | { readonly type: 'start' }
   | { readonly type: 'tick' }
@@ -36,17 +36,17 @@ export type PairingEvent = { readonly at: number } & (
     }
   | { readonly type: 'completed'; readonly claimId: string; readonly machine: PairedMachine }
   | { readonly type: 'complete-failed'; readonly claimId: string; readonly failure: CallFailure }
-  /** The claimant says whom the machine shall obey. */
+  /** The claimant sent the keyring of clients to trust. */
   | { readonly type: 'introduced'; readonly claimId: string; readonly keyring: Keyring }
-  /** Something on the channel that does not authenticate, decode or fit. */
+  /** A message failed authentication or decoding, or was unexpected. */
   | { readonly type: 'bad-message'; readonly claimId: string }
-  /** The machine has other addresses or another way out than before. */
+  /** The machine's addresses or default route changed. */
   | { readonly type: 'network-changed' }
-  /** The machine is to join a cluster now, or no longer. */
+  /** The machine started or stopped being a cluster member. */
   | { readonly type: 'membership'; readonly isMember: boolean }
-  /** Root on this machine asks for a new PIN. */
+  /** Root requested a new PIN. */
   | { readonly type: 'renew' }
-  /** The coordinator does not know the machine any more. */
+  /** The machine was removed from the coordinator. */
   | { readonly type: 'forgotten' }
   | { readonly type: 'taken-over'; readonly owner: PairedMachine['owner'] }
 )
@@ -55,16 +55,20 @@ export type PairingEvent = { readonly at: number } & (
 export type EventOf<T extends PairingEvent['type']> = Extract<PairingEvent, { readonly type: T }>
 
 /**
- * What is to be done now, in this order. None carries the secret of the PIN, which stays in the state.
- *
- * `request` ask for a PIN · `poll` ask the mailbox once · `close-mailbox` stop asking it · `begin-handshake`,
- * `drop-keys` of a handshake or channel · `reject` the claim · `burn` the pairing at the coordinator · `complete` report
- * the owner to it · `remember` owner and clients on disk, and send the claimant the keys of the machine · `forget` both
+ * An effect of `nextPairing`. Effects run in order and never carry the PIN's secret, which stays in the state.
+ * - `request`: request a PIN
+ * - `poll`, `close-mailbox`: poll the mailbox once, or stop polling
+ * - `begin-handshake`, `drop-keys`: start a claim session, or discard its keys
+ * - `reject`: report a failed claim
+ * - `burn`: revoke the PIN at the coordinator
+ * - `complete`: report the new owner to the coordinator
+ * - `remember`: store the owner and clients, and send the machine's keys to the claimant
+ * - `forget`: delete the owner and clients
  */
 export type PairingEffect =
   | { readonly type: 'request'; readonly request: number }
   | { readonly type: 'close-mailbox' }
-  /** Ask the mailbox once, in place of a question that is still open; a probe does not wait for news. */
+  /** Replaces any poll in flight. A probe returns immediately instead of long-polling. */
   | { readonly type: 'poll'; readonly pairingId: string; readonly isProbe: boolean }
   | { readonly type: 'begin-handshake'; readonly pairingId: string; readonly claimant: Claimant }
   | { readonly type: 'drop-keys'; readonly claimId: string }

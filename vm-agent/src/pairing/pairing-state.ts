@@ -1,33 +1,38 @@
 import type { Pin } from '@muster/protocol/pairing/pin.ts'
 import type { Secret } from '@muster/protocol/secret.ts'
-import type { Keyring } from '@muster/protocol/wire/keyring.ts'
-import type { Trouble } from './trouble.ts'
+import type { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
+import type { ConnectionProblem } from './connection-problem.ts'
 
-/** Wrong PINs after which a PIN is burned. Higher: an attacker at the coordinator gains guesses. */
+/**
+ * Number of wrong attempts after which a PIN is burned (revoked). More would give a malicious coordinator more guesses.
+ */
 export const MAX_WRONG_TRIES = 3
-/** Claims of any end after which a PIN is burned: a coordinator that offers claims without end is not honest. */
+/**
+ * Number of failed claims of any kind after which a PIN is burned. An endless stream of claims indicates a malicious
+ * coordinator.
+ */
 export const MAX_CLAIMS = 20
-/** Time limit of a claim until the claimant has introduced its keyring; the coordinator has the same. */
-export const HANDSHAKE_LIMIT_MS = 2 * 60_000
+/** Time within which a claimant must send its keyring. The coordinator uses the same timeout. */
+export const HANDSHAKE_TIMEOUT_MS = 2 * 60_000
 /** Pause after the first burned PIN; doubles with each further one. */
 export const FIRST_PAUSE_MS = 5_000
-export const LONGEST_PAUSE_MS = 10 * 60_000
-/** Without a burned PIN for this time the pauses start small again. */
+export const MAX_PAUSE_MS = 10 * 60_000
+/** Time without a burned PIN after which the pause resets to its initial length. */
 export const PAUSE_MEMORY_MS = 60 * 60_000
-/** Wait for the next PIN when the coordinator forgot one that it had just issued. */
+/** Delay before requesting another PIN when the coordinator lost one that it had just issued. */
 export const FORGOTTEN_AT_ONCE_WAIT_MS = 5_000
-/** First wait after the coordinator could not be reached; doubles up to the longest. */
+/** Initial retry delay when the coordinator is unreachable. It doubles up to the maximum. */
 export const FIRST_RETRY_MS = 1_000
-export const LONGEST_RETRY_MS = 30_000
+export const MAX_RETRY_MS = 30_000
 
-/** Count of burned PINs, which makes guessing slower. */
+/** Tracks burned PINs to slow down guessing. */
 export interface Guard {
   readonly burned: number
   /** Monotonic ms of the last one. */
   readonly lastBurnedAt: number
 }
 
-/** Account that uses the PIN, by the word of the coordinator. */
+/** The account that is using the PIN, according to the coordinator. */
 export interface Claimant {
   readonly claimId: string
   readonly accountId: string
@@ -42,16 +47,16 @@ export interface LivePin {
   readonly expiresAt: number
   readonly verificationUrl: string
   readonly wrongTries: number
-  /** Claims that ended without success; they are not taken up again. */
+  /** Claims that failed. They are never resumed. */
   readonly endedClaims: readonly string[]
 }
 
-/** The coordinator does not answer as it should; tried again at a time. */
+/** An ongoing failure to reach the coordinator, with the time of the next retry. */
 export interface Outage {
-  readonly trouble: Trouble
+  readonly problem: ConnectionProblem
   /** Failures in a row, 1 or more. */
   readonly failures: number
-  /** Monotonic ms; infinite while it is being tried. */
+  /** Monotonic ms; infinite while a retry is in progress. */
   readonly retryAt: number
 }
 
@@ -64,18 +69,22 @@ export interface PairedMachine {
 
 interface Unowned {
   readonly guard: Guard
-  /** Number of the last request for a PIN: answers to earlier ones are stale. */
+  /** Sequence number of the last PIN request. Responses to earlier ones are stale. */
   readonly request: number
 }
 
 /**
- * State of the pairing; `next-pairing.dot` draws it.
- *
- * `unpaired` nothing asked yet · `member` it belongs to a cluster, and offers itself to nobody who reads its console ·
- * `requesting` a PIN was asked for · `offline` the coordinator could not be asked ·
- * `pausing` a PIN was burned, the next one waits · `showing` a PIN is on the console · `handshaking` a claimant uses it ·
- * `completing` the claimant has proved the PIN and introduced its keyring, which the coordinator has to confirm · `paired` ·
- * `forgotten` its owner has removed the machine at the coordinator
+ * State of the pairing; see `next-pairing.dot` for a diagram.
+ * - `unpaired`: no PIN has been requested yet
+ * - `member`: the machine is in a cluster and shows no PIN
+ * - `requesting`: a PIN request is in flight
+ * - `offline`: the coordinator is unreachable
+ * - `pausing`: waiting after a burned PIN
+ * - `showing`: a PIN is on the console
+ * - `handshaking`: a claimant is using the PIN
+ * - `completing`: the claimant proved the PIN and sent its keyring; waiting for the coordinator to confirm
+ * - `paired`: the machine has an owner
+ * - `forgotten`: the owner removed the machine from the coordinator
  */
 export type PairingState =
   | ({ readonly phase: 'unpaired' } & Unowned)
@@ -88,7 +97,7 @@ export type PairingState =
       readonly phase: 'handshaking'
       readonly live: LivePin
       readonly claimant: Claimant
-      /** It knows the PIN; what it says is believed. */
+      /** Whether the claimant has proved that it knows the PIN. */
       readonly isProven: boolean
       /** Monotonic ms. */
       readonly deadline: number
@@ -98,7 +107,7 @@ export type PairingState =
       readonly phase: 'completing'
       readonly live: LivePin
       readonly claimant: Claimant
-      /** Clients whose orders the machine will obey. */
+      /** The clients that the machine will trust. */
       readonly keyring: Keyring
       readonly outage: Outage | undefined
     } & Unowned)
@@ -120,7 +129,7 @@ export function pairedState(machine: PairedMachine): PhaseState<'paired'> {
   return { phase: 'paired', machine, request: 0 }
 }
 
-/** The outage that the state waits out; undefined while the coordinator answers. */
+/** Returns the state's current outage; undefined while the coordinator is reachable. */
 export function outageOf(state: PairingState): Outage | undefined {
   switch (state.phase) {
     case 'requesting':
@@ -138,7 +147,7 @@ export function outageOf(state: PairingState): Outage | undefined {
   }
 }
 
-/** When the state wants to be asked again without an event, monotonic ms; undefined: never. */
+/** Returns when the state next needs a `tick`, in monotonic ms; undefined if it needs none. */
 export function wakeAt(state: PairingState): number | undefined {
   switch (state.phase) {
     case 'offline':

@@ -1,39 +1,40 @@
-import { PIN_LIFE_MS } from '@muster/protocol/wire/pairings.ts'
+import { backoffMs, withJitter } from '@muster/protocol/time/backoff.ts'
+import { PIN_TTL_MS } from '@muster/protocol/wire/machines/pairings.ts'
 import type { CallFailure, PairingEffect } from './pairing-events.ts'
 import {
   FIRST_PAUSE_MS,
   FIRST_RETRY_MS,
   FORGOTTEN_AT_ONCE_WAIT_MS,
   type Guard,
-  LONGEST_PAUSE_MS,
-  LONGEST_RETRY_MS,
   MAX_CLAIMS,
+  MAX_PAUSE_MS,
+  MAX_RETRY_MS,
   type Outage,
   PAUSE_MEMORY_MS,
   type PairingState,
   type PhaseState,
 } from './pairing-state.ts'
 
-/** A new state, and what is to be done on the way to it. */
+/** A new state and the effects to run. */
 export interface Step {
   readonly state: PairingState
   readonly effects: readonly PairingEffect[]
 }
 
-/** A state in which a PIN lives. */
+/** A state with a valid PIN. */
 export type LiveState = PhaseState<'showing' | 'handshaking' | 'completing'>
 
-/** Longest wait that a coordinator may ask for; more would look like a dead machine. */
-const LONGEST_ASKED_WAIT_MS = 10 * 60_000
-/** A PIN that is lost earlier than this after its issue was never usable. */
+/** Maximum delay that the coordinator may request. A longer one would make the machine look dead. */
+const MAX_RETRY_AFTER_MS = 10 * 60_000
+/** A PIN that is lost within this time of being issued counts as a coordinator failure. */
 const USABLE_AFTER_MS = 10_000
 
-/** Nothing changes. */
+/** A step without effects. */
 export function stay(state: PairingState): Step {
   return { state, effects: [] }
 }
 
-/** Asks for a PIN, perhaps after failures in a row. */
+/** Requests a PIN. `after` is the current outage if this is a retry. */
 export function requestPin(guard: Guard, lastRequest: number, after?: Outage): Step {
   const request = lastRequest + 1
   return {
@@ -42,25 +43,25 @@ export function requestPin(guard: Guard, lastRequest: number, after?: Outage): S
   }
 }
 
-/** One more failure: when to try again. */
-export function nextOutage(before: number, failure: Extract<CallFailure, { kind: 'trouble' }>, at: number): Outage {
-  const full = Math.min(LONGEST_RETRY_MS, FIRST_RETRY_MS * 2 ** Math.min(before, 20))
-  const asked = Math.min(failure.trouble.retryAfterMs ?? 0, LONGEST_ASKED_WAIT_MS)
-  const waitMs = Math.max(full * (0.75 + 0.5 * failure.spread), asked)
-  return { trouble: failure.trouble, failures: before + 1, retryAt: at + Math.round(waitMs) }
+/** Counts another failure and schedules the retry. */
+export function nextOutage(before: number, failure: Extract<CallFailure, { kind: 'problem' }>, at: number): Outage {
+  const full = backoffMs(before, FIRST_RETRY_MS, MAX_RETRY_MS)
+  const requested = Math.min(failure.problem.retryAfterMs ?? 0, MAX_RETRY_AFTER_MS)
+  const waitMs = Math.max(withJitter(full, failure.spread, 0.25), requested)
+  return { problem: failure.problem, failures: before + 1, retryAt: at + Math.round(waitMs) }
 }
 
-/** The outage while it is being tried again. */
+/** Marks an outage as being retried. */
 export function retrying(outage: Outage): Outage {
   return { ...outage, retryAt: Number.POSITIVE_INFINITY }
 }
 
 /**
- * Ends a PIN; the next one is asked for at once, or after a pause when somebody may have guessed. A PIN that ends in
- * any other way after a wrong try counts as burned too: else a coordinator could forget each PIN after two guesses and
- * never meet the pause.
+ * Ends a PIN and requests the next one, after a pause if someone may have been guessing.
  *
- * @param isKnown - whether the coordinator still has the pairing and has to end it
+ * Any PIN that had a wrong attempt counts as burned, however it ends. Otherwise a coordinator could drop each PIN after
+ * two guesses and avoid the pause.
+ * @param isKnown - whether the coordinator still has the pairing and must revoke it
  */
 export function replacePin(state: LiveState, at: number, isKnown: boolean): Step {
   const { live, guard, request } = state
@@ -73,19 +74,19 @@ export function replacePin(state: LiveState, at: number, isKnown: boolean): Step
     const burned = burn(guard, at)
     return { state: { phase: 'pausing', until: at + pauseMs(burned), guard: burned, request }, effects }
   }
-  const livedMs = at - (live.expiresAt - PIN_LIFE_MS)
+  const livedMs = at - (live.expiresAt - PIN_TTL_MS)
   if (!isKnown && livedMs < USABLE_AFTER_MS) {
-    const trouble = { cause: 'server', detail: 'The coordinator forgot a PIN that it had just issued.' } as const
-    const outage = { trouble, failures: 1, retryAt: at + FORGOTTEN_AT_ONCE_WAIT_MS }
+    const problem = { cause: 'server', detail: 'The coordinator lost a PIN that it had just issued.' } as const
+    const outage = { problem, failures: 1, retryAt: at + FORGOTTEN_AT_ONCE_WAIT_MS }
     return { state: { phase: 'offline', outage, guard, request }, effects }
   }
   const next = requestPin(guard, request)
   return { state: next.state, effects: [...effects, ...next.effects] }
 }
 
-/** Pause before the PIN after the last burned one. */
+/** Returns the pause before the next PIN, based on the number of burned PINs. */
 export function pauseMs(guard: Guard): number {
-  return Math.min(LONGEST_PAUSE_MS, FIRST_PAUSE_MS * 2 ** Math.min(guard.burned - 1, 20))
+  return backoffMs(guard.burned - 1, FIRST_PAUSE_MS, MAX_PAUSE_MS)
 }
 
 function burn(guard: Guard, at: number): Guard {

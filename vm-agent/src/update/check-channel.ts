@@ -2,14 +2,14 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { openChannel } from '@muster/protocol/release/channel.ts'
 import { decodeReleaseKeys, type ReleaseKey } from '@muster/protocol/release/release-keys.ts'
-import { compareVersions } from '@muster/protocol/wire/version.ts'
+import { compareVersions } from '@muster/protocol/wire/releases/version.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
-import { type JudgeFacts, judgeRelease, type Verdict } from './judge-release.ts'
-import { type Ledger, withSeen } from './ledger.ts'
+import { evaluateRelease, type ReleaseFacts, type Verdict } from './evaluate-release.ts'
 import type { ReleaseSource } from './release-source.ts'
 import { UpdateError } from './update-error.ts'
+import { type UpdateHistory, withSeen } from './update-history.ts'
 
-/** Pinned keys, below the root of the machine. */
+/** File with the pinned release keys, relative to the machine's root. */
 const KEYS_PATH = '/etc/muster/release.keys'
 
 /** Dependencies of `checkChannel`. */
@@ -17,36 +17,35 @@ export interface ChannelCheck {
   readonly source: ReleaseSource
   readonly channel: string
   readonly root: string
-  readonly facts: Omit<JudgeFacts, 'seen' | 'failed'>
-  readonly ledger: Ledger
+  readonly facts: Omit<ReleaseFacts, 'seen' | 'failed'>
+  readonly history: UpdateHistory
   readonly signal: AbortSignal
 }
 
-/** The offer of a channel to this machine, and the ledger with that release. */
+/** The verdict on a channel's release, and the update history with that release recorded. */
 export interface CheckedChannel {
   readonly verdict: Verdict
-  readonly ledger: Ledger
+  readonly history: UpdateHistory
 }
 
 /**
- * Reads the channel, believes it by the pinned keys alone, and judges it.
- *
+ * Fetches a channel, verifies it against the pinned keys, and decides whether to install its release.
  * @throws {UpdateError} no-keys, unreachable, no-channel
- * @throws {ReleaseError} all of its codes
+ * @throws {ReleaseError} any of its codes
  */
 export async function checkChannel(check: ChannelCheck): Promise<CheckedChannel> {
-  const { source, channel, ledger, facts, signal } = check
-  // Read each time, so that a key that was removed counts no more from then on.
+  const { source, channel, history, facts, signal } = check
+  // Reread the keys every time, so that removing one takes effect immediately.
   const keys = await pinnedKeys(check.root)
   const { release } = await openChannel(await source.channel(channel, signal), { keys, channel })
-  const seen = ledger.seen.find((one) => one.channel === channel)
-  const verdict = judgeRelease(release, { ...facts, seen, failed: ledger.failed })
-  // A release that is refused as old, or as of the future, must not be compared with later ones.
-  if (verdict.verdict === 'refused' && !isLater(release, seen)) return { verdict, ledger }
-  if (verdict.verdict === 'refused' && Date.parse(release.publishedAt) > facts.now) return { verdict, ledger }
-  if (seen !== undefined && !isLater(release, seen)) return { verdict, ledger }
+  const seen = history.seen.find((one) => one.channel === channel)
+  const verdict = evaluateRelease(release, { ...facts, seen, failed: history.failed })
+  // Do not record a release that was rejected as outdated or future-dated: it would skew later comparisons.
+  if (verdict.verdict === 'refused' && !isLater(release, seen)) return { verdict, history }
+  if (verdict.verdict === 'refused' && Date.parse(release.publishedAt) > facts.now) return { verdict, history }
+  if (seen !== undefined && !isLater(release, seen)) return { verdict, history }
   const { version, publishedAt } = release
-  return { verdict, ledger: withSeen(ledger, { channel, version, publishedAt }) }
+  return { verdict, history: withSeen(history, { channel, version, publishedAt }) }
 }
 
 /** @throws {UpdateError} no-keys */
@@ -58,7 +57,7 @@ async function pinnedKeys(root: string): Promise<readonly ReleaseKey[]> {
   })
   if (text.replaceAll(/#.*/g, '').trim() === '') {
     throw new UpdateError('no-keys', 'no release key is pinned on this machine', {
-      hint: `Write the public key of the publisher into ${path}.`,
+      hint: `Add the publisher's public key to ${path}.`,
     })
   }
   return decodeReleaseKeys(text, path)

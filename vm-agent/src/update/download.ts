@@ -2,7 +2,7 @@ import { createHash, type Hash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { type FileHandle, mkdir, open, rm, stat, statfs } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import type { ReleaseFile } from '@muster/protocol/wire/release-manifest.ts'
+import type { ReleaseFile } from '@muster/protocol/wire/releases/release-manifest.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import type { ReleaseSource } from './release-source.ts'
 import { UpdateError } from './update-error.ts'
@@ -14,14 +14,13 @@ const RESERVE_BYTES = 64 * 1024 * 1024
 /** Dependencies of a download. */
 export interface DownloadDeps {
   readonly source: ReleaseSource
-  /** Free bytes where a path is. @default as the file system tells */
+  /** Returns the free bytes at a path. @default statfs */
   readonly freeBytes?: (path: string) => Promise<number>
 }
 
 /**
- * Fetches a file to `path`, which then has the size and sum that the release says, for good. What an earlier try has
- * left is gone on with; what turns out to be something else is removed.
- *
+ * Downloads a release file to `path`, verifies its size and checksum, and syncs it. Resumes a partial download, and
+ * deletes one that fails verification.
  * @throws {UpdateError} unreachable, damaged, disk-full, state; the signal's reason when aborted
  */
 export async function download(
@@ -36,7 +35,7 @@ export async function download(
     const kept = there > file.bytes ? 0 : there
     const needed = file.bytes - kept + RESERVE_BYTES
     const free = await freeBytes(dirname(path))
-    if (free < needed) throw noRoom(dirname(path), free, needed)
+    if (free < needed) throw notEnoughSpace(dirname(path), free, needed)
     if (kept < file.bytes || file.bytes === 0) await fetchRest(source, file, { path, from: kept, signal })
     else await checkWhole(file, path)
   })
@@ -52,11 +51,12 @@ async function fetchRest(source: ReleaseSource, file: ReleaseFile, { path, from,
   const part = await source.file(file.sha256, from, signal)
   const handle = await open(path, part.from === 0 ? 'w' : 'a', 0o600)
   try {
-    if (part.from !== 0 && part.from !== from) throw damaged(file, `a part from ${part.from} came instead of ${from}`)
+    if (part.from !== 0 && part.from !== from)
+      throw damaged(file, `received a range starting at ${part.from} instead of ${from}`)
     const hash = part.from === 0 ? createHash('sha256') : await hashOf(path)
     await writeAll(handle, hash, { file, from: part.from, pieces: part.pieces })
     await handle.sync()
-    if (hash.digest('hex') !== file.sha256) throw damaged(file, 'its sum is another one')
+    if (hash.digest('hex') !== file.sha256) throw damaged(file, 'checksum mismatch')
   } catch (error) {
     if (isFinal(error)) await rm(path, { force: true })
     throw error
@@ -77,20 +77,20 @@ async function writeAll(
   let bytes = from
   for await (const piece of pieces) {
     bytes += piece.length
-    if (bytes > file.bytes) throw damaged(file, `more than its ${file.bytes} bytes came`)
+    if (bytes > file.bytes) throw damaged(file, `received more than the expected ${file.bytes} bytes`)
     hash.update(piece)
     await handle.writeFile(piece)
   }
   if (bytes === file.bytes) return
   throw new UpdateError('unreachable', `the download ended after ${bytes} of ${file.bytes} bytes`, {
-    hint: 'It goes on from there at the next try.',
+    hint: 'The next attempt resumes from there.',
   })
 }
 
 async function checkWhole(file: ReleaseFile, path: string): Promise<void> {
   if ((await hashOf(path)).digest('hex') === file.sha256) return
   await rm(path, { force: true })
-  throw damaged(file, 'its sum is another one')
+  throw damaged(file, 'checksum mismatch')
 }
 
 async function hashOf(path: string): Promise<Hash> {
@@ -99,7 +99,7 @@ async function hashOf(path: string): Promise<Hash> {
   return hash
 }
 
-/** Going on with it would not help: it is another file, or it takes room that others need. */
+/** Whether the partial file should be deleted instead of resumed: it is corrupt, or the disk is full. */
 function isFinal(error: unknown): boolean {
   const isFull = ['ENOSPC', 'EDQUOT'].includes(systemCode(error) ?? '')
   return isFull || (error instanceof UpdateError && error.code === 'damaged')
@@ -118,14 +118,14 @@ async function freeOnDisk(path: string): Promise<number> {
 }
 
 function damaged(file: ReleaseFile, what: string): UpdateError {
-  return new UpdateError('damaged', `${file.name} ${file.sha256.slice(0, 12)} is not what the release says: ${what}`, {
-    hint: 'Check the server with: npm run release -- verify. It is fetched anew at the next try.',
+  return new UpdateError('damaged', `${file.name} ${file.sha256.slice(0, 12)} does not match the release: ${what}`, {
+    hint: 'Check the server with npm run release -- verify. The next attempt downloads the file again.',
   })
 }
 
-function noRoom(path: string, free: number, needed: number): UpdateError {
+function notEnoughSpace(path: string, free: number, needed: number): UpdateError {
   const mb = (bytes: number) => `${Math.ceil(bytes / 1e6)} MB`
-  return new UpdateError('disk-full', `a new version needs ${mb(needed)} in ${path}, ${mb(free)} are free`, {
-    hint: 'Free some space; it is tried again by itself.',
+  return new UpdateError('disk-full', `a new version needs ${mb(needed)} in ${path}, but only ${mb(free)} are free`, {
+    hint: 'Free up some space; the agent retries automatically.',
   })
 }

@@ -1,13 +1,13 @@
-import type { Fetch, FetchAnswer } from '@muster/protocol/api/requester.ts'
-import { channelPath, filePath, MAX_CHANNEL_CHARS } from '@muster/protocol/wire/release-manifest.ts'
+import type { Fetch, FetchResponse } from '@muster/protocol/api/requester.ts'
+import { channelPath, filePath, MAX_CHANNEL_CHARS } from '@muster/protocol/wire/releases/release-manifest.ts'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
 import type { FilePart, ReleaseSource } from './release-source.ts'
 import { UpdateError } from './update-error.ts'
 
-/** A connection without a byte for this time is dead. */
-const IDLE_LIMIT_MS = 60_000
+/** Idle timeout of a connection. */
+const IDLE_TIMEOUT_MS = 60_000
 
-/** An answer from elsewhere is no answer. */
+/** Request options. Redirects are not followed. */
 const PLAIN = { method: 'GET', redirect: 'manual', credentials: 'same-origin' } as const
 
 /** Dependencies of `createHttpSource`. */
@@ -16,15 +16,11 @@ export interface HttpSourceDeps {
   readonly fetch: Fetch
 }
 
-/**
- * Releases below an address, as a coordinator or any web server has them.
- *
- * @param baseUrl - without a slash at its end
- */
+/** Creates a release source for a coordinator or any static web server. @param baseUrl - without a trailing slash */
 export function createHttpSource({ clock, fetch }: HttpSourceDeps, baseUrl: string): ReleaseSource {
-  async function get(path: string, from: number, signal: AbortSignal): Promise<FetchAnswer> {
-    const deadline = timeoutSignal(clock, IDLE_LIMIT_MS, signal)
-    // Without compression the file is cut where we think.
+  async function get(path: string, from: number, signal: AbortSignal): Promise<FetchResponse> {
+    const deadline = timeoutSignal(clock, IDLE_TIMEOUT_MS, signal)
+    // Disable compression, so that byte ranges refer to the file itself.
     const headers = { 'accept-encoding': 'identity', ...(from === 0 ? {} : { range: `bytes=${from}-` }) }
     try {
       return await fetch(`${baseUrl}/${path}`, { ...PLAIN, headers, signal: deadline.signal })
@@ -39,32 +35,32 @@ export function createHttpSource({ clock, fetch }: HttpSourceDeps, baseUrl: stri
   return {
     name: baseUrl,
     async channel(channel, signal) {
-      const answer = await get(channelPath(channel), 0, signal)
-      if (answer.status === 404) {
-        await answer.body?.cancel()
+      const response = await get(channelPath(channel), 0, signal)
+      if (response.status === 404) {
+        await response.body?.cancel()
         throw new UpdateError('no-channel', `${baseUrl} has no channel ${channel}`, {
-          hint: 'Publish there, or set update_channel to one that is there.',
+          hint: 'Publish to that channel, or set update_channel to an existing one.',
         })
       }
-      if (!answer.ok) throw await badStatus(baseUrl, answer)
+      if (!response.ok) throw await badStatus(baseUrl, response)
       const pieces: Uint8Array[] = []
       let bytes = 0
-      for await (const piece of piecesOf(answer, signal)) {
+      for await (const piece of piecesOf(response, signal)) {
         bytes += piece.length
-        if (bytes > MAX_CHANNEL_CHARS) throw unreachable(baseUrl, 'its answer is too long to be a channel')
+        if (bytes > MAX_CHANNEL_CHARS) throw unreachable(baseUrl, 'the response is too long to be a channel')
         pieces.push(piece)
       }
       return Buffer.concat(pieces).toString('utf8')
     },
     async file(sha256, from, signal): Promise<FilePart> {
-      const answer = await get(filePath(sha256), from, signal)
-      if (!answer.ok) throw await badStatus(baseUrl, answer)
-      return { from: answer.status === 206 ? startOf(baseUrl, answer) : 0, pieces: piecesOf(answer, signal) }
+      const response = await get(filePath(sha256), from, signal)
+      if (!response.ok) throw await badStatus(baseUrl, response)
+      return { from: response.status === 206 ? startOf(baseUrl, response) : 0, pieces: piecesOf(response, signal) }
     },
   }
 
-  async function* piecesOf(answer: FetchAnswer, signal: AbortSignal): AsyncGenerator<Uint8Array, void, undefined> {
-    const reader = answer.body?.getReader()
+  async function* piecesOf(response: FetchResponse, signal: AbortSignal): AsyncGenerator<Uint8Array, void, undefined> {
+    const reader = response.body?.getReader()
     if (reader === undefined) return
     try {
       for (;;) {
@@ -81,7 +77,7 @@ export function createHttpSource({ clock, fetch }: HttpSourceDeps, baseUrl: stri
     reader: { read(): Promise<{ readonly value?: Uint8Array | undefined }> },
     signal: AbortSignal,
   ) {
-    const deadline = timeoutSignal(clock, IDLE_LIMIT_MS, signal)
+    const deadline = timeoutSignal(clock, IDLE_TIMEOUT_MS, signal)
     const late = Promise.withResolvers<never>()
     const onAbort = () => late.reject(deadline.signal.reason)
     deadline.signal.addEventListener('abort', onAbort, { once: true })
@@ -89,7 +85,7 @@ export function createHttpSource({ clock, fetch }: HttpSourceDeps, baseUrl: stri
       return (await Promise.race([reader.read(), late.promise])).value
     } catch (cause) {
       signal.throwIfAborted()
-      throw unreachable(baseUrl, `the connection broke: ${reasonOf(cause)}`, cause)
+      throw unreachable(baseUrl, `the connection was lost: ${reasonOf(cause)}`, cause)
     } finally {
       deadline.signal.removeEventListener('abort', onAbort)
       deadline.cancel()
@@ -98,25 +94,25 @@ export function createHttpSource({ clock, fetch }: HttpSourceDeps, baseUrl: stri
 }
 
 /** `Content-Range: bytes 5-9/10` begins at 5. */
-function startOf(baseUrl: string, answer: FetchAnswer): number {
-  const start = /^bytes (\d{1,15})-/.exec(answer.headers.get('content-range') ?? '')?.[1]
-  if (start === undefined) throw unreachable(baseUrl, 'it sends a part and does not say which')
+function startOf(baseUrl: string, response: FetchResponse): number {
+  const start = /^bytes (\d{1,15})-/.exec(response.headers.get('content-range') ?? '')?.[1]
+  if (start === undefined) throw unreachable(baseUrl, 'it sent a partial response without a valid range')
   return Number(start)
 }
 
-async function badStatus(baseUrl: string, answer: FetchAnswer): Promise<UpdateError> {
-  await answer.body?.cancel()
-  return unreachable(baseUrl, `it answers ${answer.status}`)
+async function badStatus(baseUrl: string, response: FetchResponse): Promise<UpdateError> {
+  await response.body?.cancel()
+  return unreachable(baseUrl, `it returned HTTP ${response.status}`)
 }
 
 function unreachable(baseUrl: string, why: string, cause?: unknown): UpdateError {
-  return new UpdateError('unreachable', `no release could be fetched from ${baseUrl}: ${why}`, {
+  return new UpdateError('unreachable', `cannot fetch a release from ${baseUrl}: ${why}`, {
     cause,
-    hint: 'It will be tried again automatically. If it lasts, look at that server and at the network.',
+    hint: 'The agent retries automatically. If the problem persists, check that server and the network.',
   })
 }
 
-/** `fetch` hides why behind "fetch failed". */
+/** Unwraps the real reason from the generic "fetch failed" error. */
 function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error)
   return error.cause instanceof Error ? error.cause.message || error.message : error.message

@@ -1,65 +1,70 @@
-import type { Release, ReleaseFile } from '@muster/protocol/wire/release-manifest.ts'
-import type { Verdict } from './judge-release.ts'
-import type { TrialRecord } from './ledger.ts'
+import type { Release, ReleaseFile } from '@muster/protocol/wire/releases/release-manifest.ts'
+import type { Verdict } from './evaluate-release.ts'
+import type { TrialRecord } from './update-history.ts'
 
-/** A release that is to be installed. */
-export interface Offer {
+/** A release to install. */
+export interface Candidate {
   readonly release: Release
   readonly file: ReleaseFile
   readonly folder: string
 }
 
-/** How a check has ended; `hint` is the next step. */
+/** The result of an update check. `hint` is the next step for the user. */
 export type CheckEnd =
   | { readonly end: 'current'; readonly version: string }
-  | { readonly end: 'offered'; readonly version: string; readonly why: string }
+  | { readonly end: 'available'; readonly version: string; readonly why: string }
   | { readonly end: 'refused'; readonly version: string; readonly why: string }
   | { readonly end: 'failed'; readonly code: string; readonly why: string; readonly hint: string | undefined }
 
-/** Where a running agent stands with updates. */
+/** State of the update state machine. */
 export type UpdateState =
   | { readonly phase: 'idle'; readonly last: CheckEnd | undefined }
   | { readonly phase: 'checking' }
-  | { readonly phase: 'fetching' | 'testing' | 'waiting' | 'beginning'; readonly offer: Offer }
+  | { readonly phase: 'fetching' | 'testing' | 'waiting' | 'beginning'; readonly candidate: Candidate }
   | { readonly phase: 'restarting'; readonly version: string }
   | { readonly phase: 'trial' | 'confirming'; readonly trial: TrialRecord }
-  | { readonly phase: 'taking-back'; readonly trial: TrialRecord; readonly why: string }
+  | { readonly phase: 'rolling-back'; readonly trial: TrialRecord; readonly why: string }
 
 /** An event of `nextUpdate`. */
 export type UpdateEvent =
   /** A check is due, or requested. */
   | { readonly type: 'due' }
-  /** @param held - why nothing may be installed now */
-  | { readonly type: 'judged'; readonly verdict: Verdict; readonly folder: string; readonly held: string | undefined }
-  | { readonly type: 'fetched' | 'works' | 'free' | 'begun' | 'confirmed' | 'taken-back' }
-  /** The new version says that it cannot work here. */
+  /** @param blockedBy - why updates are currently blocked, if they are */
+  | {
+      readonly type: 'judged'
+      readonly verdict: Verdict
+      readonly folder: string
+      readonly blockedBy: string | undefined
+    }
+  | { readonly type: 'fetched' | 'works' | 'free' | 'begun' | 'confirmed' | 'rolled-back' }
+  /** The new version failed its self-test. */
   | { readonly type: 'broken'; readonly why: string }
   | { readonly type: 'failed'; readonly code: string; readonly message: string; readonly hint: string | undefined }
-  /** On trial: it can do what the one before could, or it has had its time. */
+  /** The trial's result: the version reached all its peers (`healthy`), or ran out of time (`late`). */
   | { readonly type: 'healthy' }
   | { readonly type: 'late'; readonly missing: string }
 
-/** Work to be done; each effect ends with an event, but for `restart`. */
+/** An effect of `nextUpdate`. Each one except `restart` and `remember-broken` produces an event. */
 export type UpdateEffect =
   | { readonly type: 'check' | 'restart' }
-  | { readonly type: 'fetch' | 'test' | 'wait-until-free' | 'begin'; readonly offer: Offer }
-  | { readonly type: 'remember-broken'; readonly offer: Offer; readonly why: string }
+  | { readonly type: 'fetch' | 'test' | 'wait-until-free' | 'begin'; readonly candidate: Candidate }
+  | { readonly type: 'remember-broken'; readonly candidate: Candidate; readonly why: string }
   | { readonly type: 'confirm'; readonly trial: TrialRecord }
-  | { readonly type: 'take-back'; readonly trial: TrialRecord; readonly why: string }
+  | { readonly type: 'roll-back'; readonly trial: TrialRecord; readonly why: string }
 
-/** A state with what is to be done. */
+/** A new state and the effects to run. */
 export interface UpdateStep {
   readonly state: UpdateState
   readonly effects: readonly UpdateEffect[]
 }
 
 /**
- * One step of an update:
+ * The update state machine.
+ * - Old version: idle → checking → fetching → testing → waiting → beginning → restarting
+ * - New version, on success: trial → confirming → idle
+ * - New version, on failure: trial → taking-back → restarting
  *
- *     idle → checking → fetching → testing → waiting → beginning → restarting   (the old version)
- *     trial → confirming → idle      trial → taking-back → restarting           (the new one)
- *
- * A failure leads back to idle with its reason; events that do not belong to a state change nothing.
+ * A failure returns to idle with its reason. Unexpected events are ignored.
  */
 export function nextUpdate(state: UpdateState, event: UpdateEvent): UpdateStep {
   if (event.type === 'failed') return afterFailure(state, event)
@@ -69,25 +74,25 @@ export function nextUpdate(state: UpdateState, event: UpdateEvent): UpdateStep {
     case 'checking':
       return event.type === 'judged' ? afterVerdict(event) : stay(state)
     case 'fetching':
-      return event.type === 'fetched' ? go('testing', 'test', state.offer) : stay(state)
+      return event.type === 'fetched' ? go('testing', 'test', state.candidate) : stay(state)
     case 'testing':
-      if (event.type === 'works') return go('waiting', 'wait-until-free', state.offer)
-      return event.type === 'broken' ? afterBroken(state.offer, event.why) : stay(state)
+      if (event.type === 'works') return go('waiting', 'wait-until-free', state.candidate)
+      return event.type === 'broken' ? afterBroken(state.candidate, event.why) : stay(state)
     case 'waiting':
-      return event.type === 'free' ? go('beginning', 'begin', state.offer) : stay(state)
+      return event.type === 'free' ? go('beginning', 'begin', state.candidate) : stay(state)
     case 'beginning':
-      return event.type === 'begun' ? restart(state.offer.release.version) : stay(state)
+      return event.type === 'begun' ? restart(state.candidate.release.version) : stay(state)
     case 'trial':
     case 'confirming':
       return duringTrial(state, event)
-    case 'taking-back':
-      return event.type === 'taken-back' ? restart(state.trial.version) : stay(state)
+    case 'rolling-back':
+      return event.type === 'rolled-back' ? restart(state.trial.version) : stay(state)
     case 'restarting':
       return stay(state)
   }
 }
 
-function afterVerdict({ verdict, folder, held }: Extract<UpdateEvent, { type: 'judged' }>): UpdateStep {
+function afterVerdict({ verdict, folder, blockedBy }: Extract<UpdateEvent, { type: 'judged' }>): UpdateStep {
   const { version } = verdict.release
   switch (verdict.verdict) {
     case 'current':
@@ -95,14 +100,14 @@ function afterVerdict({ verdict, folder, held }: Extract<UpdateEvent, { type: 'j
     case 'refused':
       return rest({ end: 'refused', version, why: verdict.why })
     case 'newer':
-      if (held !== undefined) return rest({ end: 'offered', version, why: held })
+      if (blockedBy !== undefined) return rest({ end: 'available', version, why: blockedBy })
       return go('fetching', 'fetch', { release: verdict.release, file: verdict.file, folder })
   }
 }
 
-function afterBroken(offer: Offer, why: string): UpdateStep {
-  const end = { end: 'refused', version: offer.release.version, why } as const
-  return { state: { phase: 'idle', last: end }, effects: [{ type: 'remember-broken', offer, why }] }
+function afterBroken(candidate: Candidate, why: string): UpdateStep {
+  const end = { end: 'refused', version: candidate.release.version, why } as const
+  return { state: { phase: 'idle', last: end }, effects: [{ type: 'remember-broken', candidate, why }] }
 }
 
 function duringTrial(state: Extract<UpdateState, { phase: 'trial' | 'confirming' }>, event: UpdateEvent): UpdateStep {
@@ -112,16 +117,16 @@ function duringTrial(state: Extract<UpdateState, { phase: 'trial' | 'confirming'
   }
   if (event.type === 'healthy') return { state: { phase: 'confirming', trial }, effects: [{ type: 'confirm', trial }] }
   if (event.type !== 'late') return stay(state)
-  const why = `it did not reach ${event.missing}, which the version before did`
-  return { state: { phase: 'taking-back', trial, why }, effects: [{ type: 'take-back', trial, why }] }
+  const why = `it could not reach ${event.missing}, but the previous version could`
+  return { state: { phase: 'rolling-back', trial, why }, effects: [{ type: 'roll-back', trial, why }] }
 }
 
-/** A step that cannot be saved is tried again at the next start: the launcher counts the starts. */
+/** A step that cannot be saved is retried at the next start. The launcher limits the number of starts. */
 function afterFailure(state: UpdateState, event: Extract<UpdateEvent, { type: 'failed' }>): UpdateStep {
   switch (state.phase) {
     case 'confirming':
       return { state: { phase: 'trial', trial: state.trial }, effects: [] }
-    case 'taking-back':
+    case 'rolling-back':
       return restart(state.trial.version)
     case 'trial':
     case 'restarting':
@@ -134,9 +139,9 @@ function afterFailure(state: UpdateState, event: Extract<UpdateEvent, { type: 'f
 function go(
   phase: 'fetching' | 'testing' | 'waiting' | 'beginning',
   type: 'fetch' | 'test' | 'wait-until-free' | 'begin',
-  offer: Offer,
+  candidate: Candidate,
 ): UpdateStep {
-  return { state: { phase, offer }, effects: [{ type, offer }] }
+  return { state: { phase, candidate }, effects: [{ type, candidate }] }
 }
 
 function restart(version: string): UpdateStep {

@@ -6,14 +6,21 @@ import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { AGENT_VERSION } from '../machine/agent-version.ts'
 import { createHttpSource } from './http-source.ts'
-import { type FailedVersion, type Ledger, loadLedger, saveLedger, type TrialRecord, withFailed } from './ledger.ts'
 import type { CheckEnd, UpdateState } from './next-update.ts'
-import { createUpdatePerformer, type Occupation } from './perform-update.ts'
+import { type BusyReason, createUpdatePerformer } from './perform-update.ts'
 import { lastFailed, noticeOf, recoverUpdates } from './recover.ts'
 import type { ReleaseSource } from './release-source.ts'
 import { UpdateError } from './update-error.ts'
+import {
+  type FailedVersion,
+  loadUpdateHistory,
+  saveUpdateHistory,
+  type TrialRecord,
+  type UpdateHistory,
+  withFailed,
+} from './update-history.ts'
 import { createUpdateService, type UpdateService } from './update-service.ts'
-import { heldBecause, type UpdateSettings } from './update-settings.ts'
+import { blockedReason, type UpdateSettings } from './update-settings.ts'
 import { createVersionStore, type VersionStore } from './version-store.ts'
 
 /** Dependencies of `openUpdates`. */
@@ -24,34 +31,33 @@ export interface OpenUpdatesDeps {
   readonly fetch: Fetch
 }
 
-/** The agent that runs, as updates see it. */
+/** Options of `openUpdates`. */
 export interface OpenUpdatesOptions {
   readonly root: string
   readonly stateDir: string
   readonly coordinatorUrl: string
   readonly updates: UpdateSettings
-  /** Folder that the launcher has started this agent from; undefined: it was not the launcher. */
+  /** Version folder that the launcher started this agent from; undefined if it was started another way. */
   readonly runs: string | undefined
 }
 
-/** The running agent, asked for what decides on a new start. */
-export interface UpdateSurroundings {
-  readonly occupation: Occupation
+/** Hooks into the running agent that decide when it can restart, and restart it. */
+export interface UpdateHooks {
+  readonly busyReason: BusyReason
   readonly reached: () => TrialRecord['reached']
   readonly restart: () => void
 }
 
 /** Updates of a running agent. */
 export interface Updates {
-  /** For the console: what became of a version that was tried. */
+  /** Console notices about a version that was tried. */
   readonly notices: readonly string[]
-  service(surroundings: UpdateSurroundings): UpdateService
+  service(hooks: UpdateHooks): UpdateService
 }
 
 /**
- * Settles what an update has left behind, and goes on from there. Called before anything else begins, so that a version
- * on trial is known as such.
- *
+ * Recovers from any unfinished update and creates the update service. Call it before starting other services, so that a
+ * version on trial is recognized.
  * @throws {AgentError} state-unusable
  */
 export async function openUpdates(deps: OpenUpdatesDeps, options: OpenUpdatesOptions): Promise<Updates> {
@@ -63,27 +69,27 @@ export async function openUpdates(deps: OpenUpdatesDeps, options: OpenUpdatesOpt
   const facts = { running: AGENT_VERSION, runs: runs ?? 'checkout', channel: updates.channel }
   return {
     notices: settled.notices,
-    service(surroundings) {
-      const held = () => (runs === undefined ? NO_LAUNCHER : heldBecause(updates, clock.now()))
+    service(hooks) {
+      const blockedBy = () => (runs === undefined ? NO_LAUNCHER : blockedReason(updates, clock.now()))
       const platform = { os: process.platform, arch: process.arch }
       const judge = { running: AGENT_VERSION, runs, platform }
       const performer = createUpdatePerformer(
-        { clock, store, source, ...surroundings },
-        { root, stateDir, channel: updates.channel, judge, held },
-        settled.ledger,
+        { clock, store, source, ...hooks },
+        { root, stateDir, channel: updates.channel, judge, blockedBy },
+        settled.history,
       )
       const isPeriodic = updates.mode !== 'off' && source !== undefined && runs !== undefined
       const start = settled.state
       const { trialMs } = updates
-      const { reached } = surroundings
+      const { reached } = hooks
       return createUpdateService({ ...deps, performer, reached }, { start, trialMs, isPeriodic, facts })
     },
   }
 }
 
-const NO_LAUNCHER = 'this agent was not started by its service, which alone can start another version'
+const NO_LAUNCHER = 'this agent was not started by its service, which is required to switch versions'
 
-/** Where releases come from, as configured; undefined: nowhere. */
+/** Returns the configured release source, if any. */
 export function sourceFor(
   { clock, fetch }: Pick<OpenUpdatesDeps, 'clock' | 'fetch'>,
   { coordinatorUrl, updates }: Pick<OpenUpdatesOptions, 'coordinatorUrl' | 'updates'>,
@@ -100,28 +106,30 @@ interface SettleDeps {
 }
 
 interface Settled {
-  readonly ledger: Ledger
+  readonly history: UpdateHistory
   readonly state: UpdateState
   readonly notices: readonly string[]
 }
 
-/** Exported for tests that stop it at each step. A disk that does not take it must not keep the agent from running. */
+/**
+ * Cleans up after an update. Write failures are only logged, so that the agent still starts. Exported for crash tests.
+ */
 export async function settle(deps: SettleDeps, runs: string | undefined): Promise<Settled> {
   const { clock, log, store, stateDir } = deps
-  let ledger = await loadLedger(stateDir)
+  let history = await loadUpdateHistory(stateDir)
   const idle: UpdateState = { phase: 'idle', last: undefined }
-  if (runs === undefined) return { ledger, state: idle, notices: [] }
-  const found = { runs, version: AGENT_VERSION, pointers: await store.pointers(), ledger }
+  if (runs === undefined) return { history, state: idle, notices: [] }
+  const found = { runs, version: AGENT_VERSION, pointers: await store.pointers(), history }
   const recovery = recoverUpdates(found)
   const { failed, trial } = recovery
   if (failed !== undefined) {
     const { version, sha256 } = failed.trial
     const at = isoTime(clock.now())
-    ledger = withFailed(ledger, { version, sha256, reason: failed.reason, why: failed.why, at })
-  } else if (recovery.isRecordStale) ledger = { ...ledger, trial: undefined }
+    history = withFailed(history, { version, sha256, reason: failed.reason, why: failed.why, at })
+  } else if (recovery.isRecordStale) history = { ...history, trial: undefined }
   try {
-    // The ledger first: an agent that forgets that a version failed would try it again.
-    if (ledger !== found.ledger) await saveLedger(stateDir, ledger)
+    // Save the history first, or the agent could forget a failed version and try it again.
+    if (history !== found.history) await saveUpdateHistory(stateDir, history)
     if (recovery.endTrial) await store.endTrial()
     if (failed?.reason === 'crashed') await removeUnused(store)
     if (recovery.forgetCurrent) await store.forgetCurrent()
@@ -129,15 +137,15 @@ export async function settle(deps: SettleDeps, runs: string | undefined): Promis
     if (!(error instanceof UpdateError) && !isAgentError(error)) throw error
     log.warn({ error, path: join(stateDir, 'versions') }, 'cannot clean up after an update')
   }
-  const last = lastFailed(ledger, AGENT_VERSION)
+  const last = lastFailed(history, AGENT_VERSION)
   const notice = recovery.notice ?? (last && noticeOf(last, AGENT_VERSION))
   if (notice !== undefined) log.warn({ runs }, notice)
   const state: UpdateState =
     trial === undefined ? { phase: 'idle', last: last && endOf(last) } : { phase: 'trial', trial }
-  return { ledger, state, notices: notice === undefined ? [] : [notice] }
+  return { history, state, notices: notice === undefined ? [] : [notice] }
 }
 
-/** A version that is never tried again takes as much room as one that runs. */
+/** Deletes versions that will never run again, to free disk space. */
 async function removeUnused(store: VersionStore): Promise<void> {
   const { current, previous } = await store.pointers()
   const folders = [current, previous].filter((folder) => folder !== undefined)

@@ -2,27 +2,27 @@ import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { download } from './download.ts'
-import { folderOf, type JudgeFacts } from './judge-release.ts'
-import { type Ledger, saveLedger, type TrialRecord, withFailed } from './ledger.ts'
-import type { Offer, UpdateEffect, UpdateEvent } from './next-update.ts'
+import { folderOf, type ReleaseFacts } from './evaluate-release.ts'
+import type { Candidate, UpdateEffect, UpdateEvent } from './next-update.ts'
 import type { ReleaseSource } from './release-source.ts'
 import { selfCheck } from './self-check.ts'
 import { UpdateError } from './update-error.ts'
+import { saveUpdateHistory, type TrialRecord, type UpdateHistory, withFailed } from './update-history.ts'
 import type { VersionStore } from './version-store.ts'
 
-/** Whether the machine does something that a new start would break off: what it is, in words. */
-export type Occupation = () => Promise<string | undefined>
+/** Describes the activity that a restart would interrupt; undefined if the machine is idle. */
+export type BusyReason = () => Promise<string | undefined>
 
 /** Dependencies of `createUpdatePerformer`. */
 export interface UpdateDeps {
   readonly clock: Clock
   readonly store: VersionStore
-  /** Undefined: nothing to update from is configured. */
+  /** Undefined if no update source is configured. */
   readonly source: ReleaseSource | undefined
-  readonly occupation: Occupation
+  readonly busyReason: BusyReason
   /** Peers that this version has reached by now. */
   readonly reached: () => TrialRecord['reached']
-  /** Ends this process, to be started again. */
+  /** Exits this process so that the launcher restarts it. */
   readonly restart: () => void
   readonly selfCheck?: typeof selfCheck
   readonly freeBytes?: (path: string) => Promise<number>
@@ -33,44 +33,51 @@ export interface UpdateFacts {
   readonly root: string
   readonly stateDir: string
   readonly channel: string
-  readonly judge: Omit<JudgeFacts, 'seen' | 'failed' | 'now'>
-  /** Why nothing may be installed at this time. */
-  readonly held: () => string | undefined
+  readonly judge: Omit<ReleaseFacts, 'seen' | 'failed' | 'now'>
+  /** Returns why updates are currently blocked, if they are. */
+  readonly blockedBy: () => string | undefined
 }
 
-/** Does what the machine of states asks for. */
+/** Executes the effects of the update state machine. */
 export interface UpdatePerformer {
-  /** Resolves with what came of it; rejects only when the signal aborts, and for bugs. */
+  /** Resolves with the resulting event. Rejects only on abort or a bug. */
   perform(effect: UpdateEffect, signal: AbortSignal): Promise<UpdateEvent | undefined>
 }
 
-/** Between two looks whether the machine is busy. */
-const LOOK_EVERY_MS = 1_000
+/** Interval for checking whether the machine is idle. */
+const POLL_INTERVAL_MS = 1_000
 
-export function createUpdatePerformer(deps: UpdateDeps, facts: UpdateFacts, start: Ledger): UpdatePerformer {
+export function createUpdatePerformer(deps: UpdateDeps, facts: UpdateFacts, start: UpdateHistory): UpdatePerformer {
   const { clock, store } = deps
   const { stateDir } = facts
-  let ledger = start
+  let history = start
 
-  async function save(changed: Ledger): Promise<void> {
-    if (changed === ledger) return
-    await saveLedger(stateDir, changed)
-    ledger = changed
+  async function save(changed: UpdateHistory): Promise<void> {
+    if (changed === history) return
+    await saveUpdateHistory(stateDir, changed)
+    history = changed
   }
 
   async function check(signal: AbortSignal): Promise<UpdateEvent> {
     const { channel, root, judge } = facts
     const judgeFacts = { ...judge, now: clock.now() }
     const source = sourceOf(deps)
-    // Loaded at the first need: signatures bring a library with them that a waiting agent does without.
+    // Imported on first use, because signature verification needs a large library.
     const { checkChannel } = await import('./check-channel.ts')
-    const { verdict, ledger: after } = await checkChannel({ source, channel, root, facts: judgeFacts, ledger, signal })
+    const { verdict, history: after } = await checkChannel({
+      source,
+      channel,
+      root,
+      facts: judgeFacts,
+      history,
+      signal,
+    })
     await save(after)
     const folder = verdict.verdict === 'newer' ? folderOf(verdict.release, verdict.file) : ''
-    return { type: 'judged', verdict, folder, held: facts.held() }
+    return { type: 'judged', verdict, folder, blockedBy: facts.blockedBy() }
   }
 
-  async function fetchFile({ file, folder }: Offer, signal: AbortSignal): Promise<UpdateEvent> {
+  async function fetchFile({ file, folder }: Candidate, signal: AbortSignal): Promise<UpdateEvent> {
     await tidy([folder], file.sha256)
     if (await store.isInstalled(folder)) return { type: 'fetched' }
     const { freeBytes } = deps
@@ -80,41 +87,42 @@ export function createUpdatePerformer(deps: UpdateDeps, facts: UpdateFacts, star
     return { type: 'fetched' }
   }
 
-  async function test({ release, folder }: Offer, signal: AbortSignal): Promise<UpdateEvent> {
+  async function test({ release, folder }: Candidate, signal: AbortSignal): Promise<UpdateEvent> {
     const { root } = facts
-    const look = { program: store.programOf(folder), version: release.version, root, stateDir, signal }
-    const why = await (deps.selfCheck ?? selfCheck)(clock, look)
+    const options = { program: store.programOf(folder), version: release.version, root, stateDir, signal }
+    const why = await (deps.selfCheck ?? selfCheck)(clock, options)
     return why === undefined ? { type: 'works' } : { type: 'broken', why }
   }
 
-  async function begin({ release, file, folder }: Offer): Promise<UpdateEvent> {
+  async function begin({ release, file, folder }: Candidate): Promise<UpdateEvent> {
     const trial = { version: release.version, sha256: file.sha256, folder, reached: deps.reached() }
-    // First what the new version is measured by, then the word to the launcher.
-    await save({ ...ledger, trial })
+    // Save the trial's criteria before pointing the launcher at the new version.
+    await save({ ...history, trial })
     await store.beginTrial(folder)
     return { type: 'begun' }
   }
 
   async function waitUntilFree(signal: AbortSignal): Promise<UpdateEvent> {
-    while ((await deps.occupation()) !== undefined) await clock.sleep(LOOK_EVERY_MS, signal)
+    while ((await deps.busyReason()) !== undefined) await clock.sleep(POLL_INTERVAL_MS, signal)
     return { type: 'free' }
   }
 
   async function confirm({ folder }: TrialRecord): Promise<UpdateEvent> {
     await store.confirm(folder)
-    await save({ ...ledger, trial: undefined, failed: ledger.failed.filter(({ sha256 }) => !isOf(sha256, folder)) })
+    await save({ ...history, trial: undefined, failed: history.failed.filter(({ sha256 }) => !isOf(sha256, folder)) })
     await tidy([], undefined)
     return { type: 'confirmed' }
   }
 
-  async function takeBack({ version, sha256 }: TrialRecord, why: string): Promise<UpdateEvent> {
-    // In this order: interrupted, it is the old version that runs next. That it then forgets why costs one more try.
+  async function rollBack({ version, sha256 }: TrialRecord, why: string): Promise<UpdateEvent> {
+    // End the trial first, so that the old version runs next even after a crash. Losing the reason costs only one more
+    // attempt.
     await store.endTrial()
-    await save(withFailed(ledger, { version, sha256, reason: 'unreached', why, at: timeOf(clock) }))
-    return { type: 'taken-back' }
+    await save(withFailed(history, { version, sha256, reason: 'unreached', why, at: timeOf(clock) }))
+    return { type: 'rolled-back' }
   }
 
-  /** Keeps what the launcher may start, and what is on its way. */
+  /** Deletes everything except the versions that the launcher may start and the one being installed. */
   async function tidy(folders: readonly string[], download: string | undefined): Promise<void> {
     const { current, previous, trial } = await store.pointers()
     const kept = [current, previous, trial?.folder, ...folders].filter((folder) => folder !== undefined)
@@ -126,21 +134,21 @@ export function createUpdatePerformer(deps: UpdateDeps, facts: UpdateFacts, star
       case 'check':
         return check(signal)
       case 'fetch':
-        return fetchFile(effect.offer, signal)
+        return fetchFile(effect.candidate, signal)
       case 'test':
-        return test(effect.offer, signal)
+        return test(effect.candidate, signal)
       case 'wait-until-free':
         return waitUntilFree(signal)
       case 'begin':
-        return begin(effect.offer)
+        return begin(effect.candidate)
       case 'confirm':
         return confirm(effect.trial)
-      case 'take-back':
-        return takeBack(effect.trial, effect.why)
+      case 'roll-back':
+        return rollBack(effect.trial, effect.why)
       case 'remember-broken': {
-        const { release, file } = effect.offer
+        const { release, file } = effect.candidate
         const failed = { version: release.version, sha256: file.sha256, reason: 'self-check' as const, why: effect.why }
-        await save(withFailed(ledger, { ...failed, at: timeOf(clock) }))
+        await save(withFailed(history, { ...failed, at: timeOf(clock) }))
         await tidy([], undefined)
         return undefined
       }
@@ -166,7 +174,7 @@ export function createUpdatePerformer(deps: UpdateDeps, facts: UpdateFacts, star
 /** @throws {UpdateError} no-source */
 function sourceOf({ source }: Pick<UpdateDeps, 'source'>): ReleaseSource {
   if (source !== undefined) return source
-  throw new UpdateError('no-source', 'nothing to update from is configured', {
+  throw new UpdateError('no-source', 'no update source is configured', {
     hint: 'Set coordinator or update_url in /etc/muster/agent.conf.',
   })
 }

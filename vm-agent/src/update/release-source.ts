@@ -1,6 +1,6 @@
-/** Where releases come from. Nothing of what it gives is believed before it was checked. */
+/** A source of releases. Everything it returns is untrusted until verified. */
 export interface ReleaseSource {
-  /** For people, for example an address. */
+  /** Display name, such as a URL. */
   readonly name: string
   /**
    * The signed text of a channel.
@@ -9,9 +9,8 @@ export interface ReleaseSource {
    */
   channel(channel: string, signal: AbortSignal): Promise<string>
   /**
-   * A file from some byte on.
-   *
-   * @param from - how many bytes are there already; less than the file has
+   * Fetches a file from a byte offset.
+   * @param from - number of bytes already downloaded; less than the file's size
    * @throws {UpdateError} unreachable
    */
   file(sha256: string, from: number, signal: AbortSignal): Promise<FilePart>
@@ -19,7 +18,7 @@ export interface ReleaseSource {
 
 /** The rest of a file. */
 export interface FilePart {
-  /** Where it begins: what was asked for, or 0 when the source cannot leave out anything. */
+  /** Offset of the first byte: the requested one, or 0 if the source does not support ranges. */
   readonly from: number
   readonly pieces: AsyncIterable<Uint8Array>
 }

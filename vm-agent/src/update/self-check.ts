@@ -2,8 +2,8 @@ import { spawn } from 'node:child_process'
 import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
 
-/** A busy machine needs its time; one that needs more cannot work with it either. */
-const LIMIT_MS = 120_000
+/** Timeout of each self-check command, generous enough for a busy machine. */
+const TIMEOUT_MS = 120_000
 const MAX_OUTPUT_CHARS = 4_000
 
 /** The version that is checked. */
@@ -16,15 +16,15 @@ export interface SelfCheck {
 }
 
 /**
- * Has a new version say what it is, and try itself on this machine without changing anything.
- *
- * @returns why it does not work here; undefined when it does
+ * Runs a new version's `--version` and `self-test`, which change nothing.
+ * @returns the reason if it does not work here; otherwise undefined
  */
 export async function selfCheck(clock: Clock, check: SelfCheck): Promise<string | undefined> {
   const { program, version, root, stateDir, signal } = check
   const reply = await run(clock, program, ['--version'], signal)
   if (reply.failure !== undefined) return `--version ${reply.failure}`
-  if (reply.output.trim() !== version) return `it calls itself ${reply.output.trim().slice(0, 100) || 'nothing'}`
+  if (reply.output.trim() !== version)
+    return `it reports its version as ${reply.output.trim().slice(0, 100) || 'nothing'}`
   const tried = await run(clock, program, ['self-test', '--root', root, '--state', stateDir], signal)
   return tried.failure === undefined ? undefined : `its self-test ${tried.failure}`
 }
@@ -35,7 +35,7 @@ interface Ended {
 }
 
 async function run(clock: Clock, program: string, args: readonly string[], signal: AbortSignal): Promise<Ended> {
-  const deadline = timeoutSignal(clock, LIMIT_MS, signal)
+  const deadline = timeoutSignal(clock, TIMEOUT_MS, signal)
   try {
     return await new Promise((resolve) => {
       const child = spawn(program, args, {
@@ -54,12 +54,12 @@ async function run(clock: Clock, program: string, args: readonly string[], signa
       })
       child.once('error', (error) => {
         const isLate = deadline.signal.aborted && !signal.aborted
-        resolve({ output, failure: isLate ? `took longer than ${LIMIT_MS / 1000} s` : `failed: ${error.message}` })
+        resolve({ output, failure: isLate ? `took longer than ${TIMEOUT_MS / 1000} s` : `failed: ${error.message}` })
       })
-      // Not `close`: what it has started may hold the pipes open.
+      // Use `exit`, not `close`: its children may keep the pipes open.
       child.once('exit', (code, killedBy) => {
         const first = complaint.trim().split('\n')[0] ?? ''
-        const failure = `ended with ${code ?? killedBy}${first === '' ? '' : `: ${first}`}`
+        const failure = `exited with ${code ?? killedBy}${first === '' ? '' : `: ${first}`}`
         setImmediate(() => resolve({ output, failure: code === 0 ? undefined : failure }))
       })
     })

@@ -1,13 +1,17 @@
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 
 /**
- * Why an update did not come about.
- *
- * `no-source` nothing to update from is configured · `no-keys` no release key is pinned · `unreachable` the channel or
- * file could not be fetched · `no-channel` there is no such channel · `refused` the release is not for this machine, or
- * not newer than what was seen before · `damaged` what came is not what the release says · `disk-full` there is no room ·
- * `self-check` the new version does not work here · `state` the folder of versions cannot be read or written ·
- * `no-agent` no agent runs that could be updated
+ * Why an update failed.
+ * - `no-source`: no update source is configured
+ * - `no-keys`: no release key is pinned
+ * - `unreachable`: the channel or file could not be fetched
+ * - `no-channel`: the channel does not exist
+ * - `refused`: the release is not for this machine, or is outdated
+ * - `damaged`: the download does not match the release
+ * - `disk-full`: there is not enough space
+ * - `self-check`: the new version does not work here
+ * - `state`: the versions folder cannot be read or written
+ * - `no-agent`: no agent is running
  */
 export type UpdateErrorCode =
   | 'no-source'
@@ -21,5 +25,5 @@ export type UpdateErrorCode =
   | 'state'
   | 'no-agent'
 
-/** An update that did not come about; the agent goes on as it is. */
+/** A failed update. The agent keeps running its current version. */
 export class UpdateError extends CodedError<UpdateErrorCode> {}

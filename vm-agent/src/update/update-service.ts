@@ -1,19 +1,19 @@
 import { aborted } from '@muster/runtime/async/aborted.ts'
-import { createBell } from '@muster/runtime/async/bell.ts'
+import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
-import type { TrialRecord } from './ledger.ts'
 import { nextUpdate, type UpdateEvent, type UpdateState } from './next-update.ts'
 import type { UpdatePerformer } from './perform-update.ts'
-import { type UpdateStatus, updateStatusOf, updateWords } from './update-status.ts'
+import type { TrialRecord } from './update-history.ts'
+import { formatUpdate, type UpdateStatus, updateStatusOf } from './update-status.ts'
 
-/** Mean time between two checks of the channel, by chance up to half more or less: a fleet must not restart at once. */
-const CHECK_EVERY_MS = 6 * 3_600_000
-/** Between two looks at whether a version on trial has reached all that it must. */
-const LOOK_EVERY_MS = 1_000
+/** Mean interval between channel checks. It is jittered by ±50% so that a fleet does not restart all at once. */
+const CHECK_INTERVAL_MS = 6 * 3_600_000
+/** Interval for checking whether a version on trial has reached its peers. */
+const POLL_INTERVAL_MS = 1_000
 /** A version on trial must stay up for this time, or for a fifth of its trial if that is shorter. */
 const STEADY_MS = 15_000
 
@@ -27,12 +27,12 @@ export interface UpdateServiceDeps {
   readonly reached: () => TrialRecord['reached']
 }
 
-/** How updates run. */
+/** Options of `createUpdateService`. */
 export interface UpdateServiceOptions {
-  /** `idle`, or `trial` for a version that has to show that it works. */
+  /** `idle`, or `trial` for a new version that is not yet confirmed. */
   readonly start: UpdateState
   readonly trialMs: number
-  /** False: the channel is checked on request only. */
+  /** If false, the channel is checked only on request. */
   readonly isPeriodic: boolean
   readonly facts: Pick<UpdateStatus, 'running' | 'runs' | 'channel'>
 }
@@ -40,20 +40,26 @@ export interface UpdateServiceOptions {
 /** Keeps the agent up to date. */
 export interface UpdateService extends Service {
   status(): UpdateStatus
-  /** Calls the listener when the status has changed. @returns stops */
+  /** Calls the listener when the status has changed. @returns a function that unsubscribes */
   onChange(listener: () => void): () => void
-  /** Checks the channel as soon as possible. @returns whether that check has ended without a new version */
+  /**
+   * Checks the channel as soon as possible.
+   * @returns a function that reports whether that check finished without a restart
+   */
   check(): () => boolean
 }
 
-/** Last of the services but the one that notifies systemd: when it runs, all others are ready. */
+/**
+ * Creates the update service. Start it after all others except the systemd notifier, so that a trial begins only once
+ * they are ready.
+ */
 export function createUpdateService(deps: UpdateServiceDeps, options: UpdateServiceOptions): UpdateService {
   const { clock, random, log, performer } = deps
   const { isPeriodic, facts } = options
-  const requested = createBell()
+  const requested = createNotifier()
   const listeners = new Set<() => void>()
-  /** Requests so far; those that the present check answers; those that are answered. */
-  const requests = { made: 0, taken: 0, answered: 0 }
+  /** Counts of check requests: made so far, covered by the current check, and completed. */
+  const requests = { made: 0, taken: 0, completed: 0 }
   let state = options.start
   let checkedAt: string | null = null
 
@@ -63,8 +69,8 @@ export function createUpdateService(deps: UpdateServiceDeps, options: UpdateServ
       const step = nextUpdate(state, one)
       if (step.state !== state) enter(step.state)
       for (const effect of step.effects) {
-        const answer = await performer.perform(effect, signal)
-        if (answer !== undefined) events.push(answer)
+        const response = await performer.perform(effect, signal)
+        if (response !== undefined) events.push(response)
       }
     }
   }
@@ -73,18 +79,18 @@ export function createUpdateService(deps: UpdateServiceDeps, options: UpdateServ
     state = entered
     if (entered.phase === 'idle') {
       checkedAt = isoTime(clock.now())
-      requests.answered = requests.taken
+      requests.completed = requests.taken
     }
-    log[levelOf(entered)]({ phase: entered.phase }, `update: ${updateWords(entered)}`)
+    log[levelOf(entered)]({ phase: entered.phase }, `update: ${formatUpdate(entered)}`)
     for (const listener of listeners) listener()
   }
 
-  /** Until the version on trial has been confirmed, or has had its time. */
+  /** Runs until the version on trial is confirmed or times out. */
   async function passTrial(trial: TrialRecord, signal: AbortSignal): Promise<void> {
     const start = clock.monotonic()
     const steadyMs = Math.min(STEADY_MS, options.trialMs / 5)
     while (state.phase === 'trial') {
-      await clock.sleep(LOOK_EVERY_MS, signal)
+      await clock.sleep(POLL_INTERVAL_MS, signal)
       const missing = missingOf(trial, deps.reached())
       const upMs = clock.monotonic() - start
       if (missing === undefined && upMs >= steadyMs) await handle({ type: 'healthy' }, signal)
@@ -92,26 +98,26 @@ export function createUpdateService(deps: UpdateServiceDeps, options: UpdateServ
     }
   }
 
-  /** Until it is time for a check, or one is requested. */
+  /** Waits until a check is due or requested. */
   async function due(waitMs: number, signal: AbortSignal): Promise<void> {
     if (requests.made > requests.taken) return
-    if (!isPeriodic) return requested.rung(signal)
+    if (!isPeriodic) return requested.next(signal)
     const deadline = timeoutSignal(clock, waitMs, signal)
-    await requested.rung(deadline.signal).catch(() => signal.throwIfAborted())
+    await requested.next(deadline.signal).catch(() => signal.throwIfAborted())
     deadline.cancel()
   }
 
   async function run(signal: AbortSignal): Promise<void> {
     if (state.phase === 'trial') await passTrial(state.trial, signal)
-    // Machines that began together check at different times from the first time on.
-    let waitMs = CHECK_EVERY_MS * random.fraction()
+    // Randomize the first check too, so that machines started together do not check together.
+    let waitMs = CHECK_INTERVAL_MS * random.fraction()
     while (state.phase === 'idle') {
       await due(waitMs, signal)
       requests.taken = requests.made
       await handle({ type: 'due' }, signal)
-      waitMs = CHECK_EVERY_MS * (0.5 + random.fraction())
+      waitMs = CHECK_INTERVAL_MS * (0.5 + random.fraction())
     }
-    // The agent is asked to restart, which ends this service.
+    // The agent is about to restart, which stops this service.
     await aborted(signal)
   }
 
@@ -133,25 +139,25 @@ export function createUpdateService(deps: UpdateServiceDeps, options: UpdateServ
     check() {
       requests.made += 1
       const own = requests.made
-      requested.ring()
-      return () => requests.answered >= own
+      requested.notify()
+      return () => requests.completed >= own
     },
   }
 }
 
-/** Machines that are not to update themselves, or whose coordinator has no releases, do not say so four times a day. */
+/** Errors logged only at debug level. They are normal on machines that are not set up for updates. */
 const QUIET: ReadonlySet<string> = new Set(['no-keys', 'no-source', 'no-channel'])
 
 function levelOf(state: UpdateState): 'debug' | 'info' | 'warn' {
   if (state.phase === 'checking') return 'debug'
-  if (state.phase === 'taking-back') return 'warn'
+  if (state.phase === 'rolling-back') return 'warn'
   if (state.phase !== 'idle' || state.last === undefined) return 'info'
   const { last } = state
   if (last.end === 'current' || (last.end === 'failed' && QUIET.has(last.code))) return 'debug'
-  return last.end === 'offered' ? 'info' : 'warn'
+  return last.end === 'available' ? 'info' : 'warn'
 }
 
-/** Peers that the version before had reached and this one has not, in words. */
+/** Describes the peers that the previous version had reached but this one has not. */
 function missingOf(trial: TrialRecord, reached: TrialRecord['reached']): string | undefined {
   const missing = [
     trial.reached.coordinator && !reached.coordinator ? 'the coordinator' : undefined,

@@ -1,4 +1,4 @@
-import { CHANNEL_PATTERN, DEFAULT_CHANNEL } from '@muster/protocol/wire/release-manifest.ts'
+import { CHANNEL_PATTERN, DEFAULT_CHANNEL } from '@muster/protocol/wire/releases/release-manifest.ts'
 import { type Field, type FieldDecoder, integer, oneOf } from '@muster/runtime/config/config.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 
@@ -8,37 +8,37 @@ export interface UpdateSettings {
   readonly mode: 'on' | 'check' | 'off'
   readonly channel: string
   readonly freeze: Freeze
-  /** Where `channels/` and `sha256/` are; undefined: at the coordinator. No slash at its end. */
+  /** Base URL of `channels/` and `sha256/`, without a trailing slash; undefined means the coordinator. */
   readonly url: string | undefined
-  /** How long a new version may take to show that it works. */
+  /** How long a new version has to prove that it works. */
   readonly trialMs: number
 }
 
-/** When nothing new is installed: never, until a time in epoch milliseconds, or until the setting is another. */
+/** Whether updates are frozen: not at all, indefinitely, or until a time in epoch milliseconds. */
 export type Freeze = 'no' | 'yes' | { readonly until: number }
 
 const channel: FieldDecoder<string> = (value) =>
   new RegExp(CHANNEL_PATTERN).test(value)
     ? { value }
-    : { problem: 'must be a name of small letters, digits and dashes, 32 at most' }
+    : { problem: 'must be up to 32 lowercase letters, digits and dashes' }
 
 const freeze: FieldDecoder<Freeze> = (value) => {
   if (/^(yes|on|true)$/i.test(value)) return { value: 'yes' }
   if (/^(no|off|false)$/i.test(value)) return { value: 'no' }
   const until = /^\d{4}-\d{2}-\d{2}(T\d{2}:\d{2}(:\d{2})?Z)?$/.test(value) ? Date.parse(value) : Number.NaN
-  return Number.isNaN(until) ? { problem: 'must be yes, no, or a day like 2026-12-24 (UTC)' } : { value: { until } }
+  return Number.isNaN(until) ? { problem: 'must be yes, no, or a date such as 2026-12-24 (UTC)' } : { value: { until } }
 }
 
 const address: FieldDecoder<string> = (value) => {
   const parsed = URL.parse(value)
   const isUsable = parsed !== null && /^https?:$/.test(parsed.protocol) && parsed.username === ''
   if (!isUsable || parsed.search !== '' || parsed.hash !== '') {
-    return { problem: 'must be an address like https://mirror.example.org/muster' }
+    return { problem: 'must be a URL such as https://mirror.example.org/muster' }
   }
   return { value: value.replace(/\/+$/, '') }
 }
 
-/** Longest trial that the launcher waits for, in seconds; it ends it at 900. */
+/** Maximum trial duration in seconds. The launcher ends a trial at 900. */
 const MAX_TRIAL_SECONDS = 800
 const NEVER: Freeze = 'no'
 
@@ -70,9 +70,9 @@ export function updateSettingsOf(keys: UpdateKeys): UpdateSettings {
   }
 }
 
-/** Why nothing new is installed at this time; undefined when it is. */
-export function heldBecause({ mode, freeze }: UpdateSettings, now: number): string | undefined {
-  if (mode !== 'on') return `"update = ${mode}" is set: it is not installed`
+/** Returns why updates are currently blocked; undefined if they are allowed. */
+export function blockedReason({ mode, freeze }: UpdateSettings, now: number): string | undefined {
+  if (mode !== 'on') return `not installed because "update = ${mode}" is set`
   if (freeze === 'yes') return 'updates are frozen: "update_freeze = yes" is set'
   if (freeze === 'no' || now >= freeze.until) return undefined
   return `updates are frozen until ${isoTime(freeze.until)}`

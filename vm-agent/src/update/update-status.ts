@@ -13,17 +13,17 @@ export const UpdateStatus = Type.Object({
   phase: Text,
   channel: Text,
   /** The version that the phase is about. */
-  offered: TextOrNull,
-  /** For people. */
+  available: TextOrNull,
+  /** Human-readable status. */
   text: Text,
   hint: TextOrNull,
-  /** End of the last check: `current`, `offered`, `refused`, `failed`; null before the first one. */
+  /** End of the last check: `current`, `available`, `refused`, `failed`; null before the first one. */
   end: TextOrNull,
   checkedAt: TextOrNull,
 })
 export type UpdateStatus = Static<typeof UpdateStatus>
 
-/** Shows a state. */
+/** Converts the state machine's state to a status. */
 export function updateStatusOf(
   state: UpdateState,
   facts: Pick<UpdateStatus, 'running' | 'runs' | 'channel' | 'checkedAt'>,
@@ -32,52 +32,52 @@ export function updateStatusOf(
   return {
     ...facts,
     phase: state.phase,
-    offered: offeredBy(state) ?? null,
-    text: updateWords(state).slice(0, 2_000),
+    available: availableVersion(state) ?? null,
+    text: formatUpdate(state).slice(0, 2_000),
     hint: last?.end === 'failed' ? (last.hint ?? null) : null,
     end: last?.end ?? null,
   }
 }
 
-/** A state in words. */
-export function updateWords(state: UpdateState): string {
+/** Formats the update state for display. */
+export function formatUpdate(state: UpdateState): string {
   switch (state.phase) {
     case 'idle':
-      return state.last === undefined ? 'not looked yet' : endWords(state.last)
+      return state.last === undefined ? 'not checked yet' : formatCheckResult(state.last)
     case 'checking':
-      return 'looking for a new version'
+      return 'checking for a new version'
     case 'fetching':
-      return `fetching ${state.offer.release.version}`
+      return `downloading ${state.candidate.release.version}`
     case 'testing':
-      return `trying out ${state.offer.release.version}`
+      return `testing ${state.candidate.release.version}`
     case 'waiting':
-      return `${state.offer.release.version} is installed, and starts as soon as nothing is under way`
+      return `${state.candidate.release.version} is installed and will start once the machine is idle`
     case 'beginning':
     case 'restarting':
-      return 'starting again with another version'
+      return 'restarting with another version'
     case 'trial':
     case 'confirming':
       return `${state.trial.version} is on trial`
-    case 'taking-back':
-      return `${state.trial.version} is taken back: ${state.why}`
+    case 'rolling-back':
+      return `rolling back ${state.trial.version}: ${state.why}`
   }
 }
 
-function endWords(last: CheckEnd): string {
+function formatCheckResult(last: CheckEnd): string {
   switch (last.end) {
     case 'current':
-      return `${last.version} is what the channel offers`
-    case 'offered':
-      return `${last.version} is offered; ${last.why}`
+      return `${last.version} is the latest version on the channel`
+    case 'available':
+      return `${last.version} is available; ${last.why}`
     case 'refused':
-      return `${last.version} is offered and not taken: ${last.why}`
+      return `${last.version} is available but was rejected: ${last.why}`
     case 'failed':
       return last.why
   }
 }
 
-function offeredBy(state: UpdateState): string | undefined {
-  if ('offer' in state) return state.offer.release.version
+function availableVersion(state: UpdateState): string | undefined {
+  if ('candidate' in state) return state.candidate.release.version
   if ('trial' in state) return state.trial.version
   if (state.phase === 'idle')
     return state.last !== undefined && 'version' in state.last ? state.last.version : undefined

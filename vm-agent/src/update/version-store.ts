@@ -5,27 +5,30 @@ import { namesIn } from '@muster/runtime/files/read-file.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { UpdateError } from './update-error.ts'
 
-/** Name of the folder in the state directory; the launcher has it as a path. */
+/** Name of the versions folder in the state directory. The launcher hard-codes it too. */
 export const VERSIONS = 'versions'
-/** Folder for files that are on their way. */
+/** Folder for downloads in progress. */
 const DOWNLOADS = 'download'
-/** Starts of a version that is not confirmed. */
+/** Number of starts that an unconfirmed version gets. */
 export const TRIAL_STARTS = 3
 const PROGRAM = 'muster-agent'
-/** As the launcher takes it. */
+/** Folder names that the launcher accepts. */
 const FOLDER = /^[0-9A-Za-z+-][0-9A-Za-z.+-]*$/
 const TRIAL = /^trial\.\d$/
-/** A name and an end of line. */
+/** Maximum size of a pointer file, which holds one folder name. */
 const MAX_POINTER_BYTES = 300
 
-/** Files that the launcher reads. Each names a folder, whether or not it is there; a trial that names none has ''. */
+/**
+ * The pointer files that the launcher reads. Each names a folder, which may not exist. An invalid trial pointer has the
+ * folder ''.
+ */
 export interface Pointers {
   readonly current: string | undefined
   readonly previous: string | undefined
   readonly trial: { readonly folder: string; readonly startsLeft: number } | undefined
 }
 
-/** The installed versions below the state directory. Each step is whole or not there, whenever the machine stops. */
+/** The installed versions in the state directory. Every step is atomic, even across a power cut. */
 export interface VersionStore {
   readonly path: string
   /** Where a download is kept. */
@@ -33,14 +36,14 @@ export interface VersionStore {
   programOf(folder: string): string
   isInstalled(folder: string): Promise<boolean>
   pointers(): Promise<Pointers>
-  /** Makes a checked download the version `folder`. */
+  /** Installs a verified download as the version `folder`. */
   install(sha256: string, folder: string): Promise<void>
-  /** Has the launcher start the version at the next start, {@link TRIAL_STARTS} times. */
+  /** Makes the launcher try this version for the next {@link TRIAL_STARTS} starts. */
   beginTrial(folder: string): Promise<void>
-  /** The version on trial is the one from now on; the one that was stays as the previous. */
+  /** Makes the version on trial the current one, and keeps the old one as `previous`. */
   confirm(folder: string): Promise<void>
   endTrial(): Promise<void>
-  /** Points at no version but the one of the image. */
+  /** Falls back to the version in the image. */
   forgetCurrent(): Promise<void>
   /** Removes all versions and downloads but these. */
   tidy(keep: { readonly folders: readonly string[]; readonly download: string | undefined }): Promise<void>
@@ -52,7 +55,7 @@ export interface VersionStoreOptions {
   readonly onStep?: (step: string) => void
 }
 
-/** @throws {UpdateError} disk-full, state - from all that it does */
+/** All methods of the store may throw. @throws {UpdateError} disk-full, state */
 export function createVersionStore(stateDir: string, options: VersionStoreOptions = {}): VersionStore {
   const path = join(stateDir, VERSIONS)
   const at = (name: string) => join(path, name)
@@ -71,7 +74,7 @@ export function createVersionStore(stateDir: string, options: VersionStoreOption
       const folder = (await readFile(at(name), 'utf8')).trim()
       return FOLDER.test(folder) ? folder : undefined
     } catch {
-      // As for the launcher: what cannot be read points nowhere.
+      // Like the launcher, treat an unreadable pointer as absent.
       return undefined
     }
   }
@@ -112,7 +115,7 @@ export function createVersionStore(stateDir: string, options: VersionStoreOption
         step('move download')
         await rename(join(path, DOWNLOADS, sha256), join(fresh, PROGRAM))
         step('seal program')
-        // Root alone runs it, since the folders above are closed to others anyway.
+        // Only root needs to run it; the parent folders are private anyway.
         await chmod(join(fresh, PROGRAM), 0o700)
         await syncPath(join(fresh, PROGRAM))
         await syncPath(fresh)
@@ -154,7 +157,7 @@ export function createVersionStore(stateDir: string, options: VersionStoreOption
   }
 }
 
-/** Turns failures of the disk into errors that say what to do. */
+/** Runs `work` and converts file system errors into `UpdateError`s with a hint. */
 export async function guarded<T>(path: string, work: () => Promise<T>): Promise<T> {
   try {
     return await work()
@@ -162,12 +165,12 @@ export async function guarded<T>(path: string, work: () => Promise<T>): Promise<
     const code = systemCode(cause)
     if (code === undefined || cause instanceof UpdateError) throw cause
     if (code === 'ENOSPC' || code === 'EDQUOT') {
-      const hint = `Free some space below ${path}; it is tried again by itself.`
-      throw new UpdateError('disk-full', `there is no room for a new version in ${path}`, { cause, hint })
+      const hint = `Free up some space in ${path}; the agent retries automatically.`
+      throw new UpdateError('disk-full', `not enough space for a new version in ${path}`, { cause, hint })
     }
     throw new UpdateError('state', `${path} cannot be used (${code})`, {
       cause,
-      hint: 'Look at the rights and the file system of the state directory.',
+      hint: "Check the state directory's permissions and file system.",
     })
   }
 }

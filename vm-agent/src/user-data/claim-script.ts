@@ -1,32 +1,33 @@
 import { readdir, readFile, rename, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { readBytesAsText } from '@muster/contexts/userdata/readable-text.ts'
+import { readBytesAsText } from '@muster/contexts/userdata/encoding/readable-text.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
-import { pathInRoot } from '../apply/disk-tree.ts'
+import { pathInRoot } from '../apply/filesystem/disk-tree.ts'
 import type { ContestedScript } from './find-context.ts'
 
 /** The program that runs the script at the top of a context. */
 export type ScriptOwner = 'agent' | 'cloud-init'
 
-/** Where cloud-init puts scripts of user-data that it runs at the end of the boot, and what it leaves when it begins. */
+/**
+ * cloud-init's instance directory. It holds the user-data scripts, and the semaphores that mark when they have started.
+ */
 const INSTANCE = '/var/lib/cloud/instance'
 const SCRIPTS = 'scripts'
-/** Modules were named with a hyphen once. */
+/** Semaphores of the scripts-user module. Older cloud-init versions spell it with hyphens. */
 const BEGUN = ['sem/config_scripts_user', 'sem/config-scripts-user']
-/** Beside the folder of the scripts, where cloud-init does not look. */
+/** Where a claimed script is moved: next to the scripts folder, so that cloud-init ignores it. */
 const ASIDE = 'muster-script'
 const MAX_SCRIPTS = 100
 
 /**
- * Decides who runs a script that cloud-init would run as well, so that exactly one of them does.
+ * Ensures that exactly one of the agent and cloud-init runs a script that both would run.
  *
- * Contexts are written for the agent (phase, order, who is an ancestor), so the agent takes the script out of
- * cloud-init's hands by moving it away, unless cloud-init has begun to run scripts. The move comes before the second
- * look, so that whoever of the two is first keeps it. A guarded script does nothing when cloud-init runs it.
- *
- * @param before - what was decided at an earlier start: it stays so. cloud-init puts the script back at each boot, so it
- *   is moved away again as long as cloud-init has not had its turn.
+ * Contexts are written for the agent (phase, order, parent process), so the agent claims the script by moving it away,
+ * unless cloud-init has started running scripts. It checks again after the move, so whichever came first wins. A
+ * guarded script does nothing under cloud-init and is left in place.
+ * @param before - the decision from an earlier start, which is final. cloud-init rewrites the script at each boot, so
+ *   it is moved again until cloud-init has run its scripts.
  */
 export async function claimScript(
   deps: { readonly root: string; readonly log: Log },
@@ -44,7 +45,7 @@ export async function claimScript(
   } catch (error) {
     const code = systemCode(error)
     if (code === undefined) throw error
-    deps.log.warn({ code }, 'cannot take over the script of the user-data from cloud-init')
+    deps.log.warn({ code }, 'cannot take over the user-data script from cloud-init')
     return before ?? 'cloud-init'
   }
   if (before === 'agent' || !(await hasBegun(instance))) return 'agent'
@@ -56,31 +57,31 @@ async function instancePath(root: string): Promise<string> {
   return pathInRoot(root, INSTANCE)
 }
 
-/** The file that cloud-init has made of this text; undefined when it has made none. */
+/** Finds the script file that cloud-init created from this text, if any. */
 async function ownCopyOf(directory: string, raw: string): Promise<string | undefined> {
-  const wanted = plain(raw)
+  const expected = plain(raw)
   const names = await readdir(directory).catch(() => [])
   for (const name of names.slice(0, MAX_SCRIPTS)) {
     const path = join(directory, name)
     const { size } = await stat(path).catch(() => ({ size: Number.POSITIVE_INFINITY }))
     if (size > 2 * Buffer.byteLength(raw) + 16) continue
     const bytes = await readFile(path).catch(() => new Uint8Array())
-    if (plain(readBytesAsText(bytes)?.text ?? '') === wanted) return path
+    if (plain(readBytesAsText(bytes)?.text ?? '') === expected) return path
   }
   return undefined
 }
 
-/** cloud-init takes CR away, and white space at the ends may go. */
+/** Normalizes text for comparison: cloud-init strips CRs and may trim whitespace. */
 function plain(text: string): string {
   return text.replaceAll('\r\n', '\n').trim()
 }
 
 async function hasBegun(instance: string): Promise<boolean> {
-  const looks = BEGUN.map((name) =>
+  const checks = BEGUN.map((name) =>
     stat(join(instance, name)).then(
       () => true,
       () => false,
     ),
   )
-  return (await Promise.all(looks)).includes(true)
+  return (await Promise.all(checks)).includes(true)
 }

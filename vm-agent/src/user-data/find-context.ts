@@ -1,14 +1,14 @@
 import { digestText } from '@muster/contexts/context/digest.ts'
 import { JOIN_SECTION } from '@muster/contexts/join/join-section.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
-import type { Diagnostic } from '@muster/contexts/userdata/diagnostic.ts'
+import type { Diagnostic } from '@muster/contexts/userdata/diagnostics/diagnostic.ts'
+import { createProblemList } from '@muster/contexts/userdata/diagnostics/problem.ts'
+import { suggest } from '@muster/contexts/userdata/diagnostics/suggest.ts'
 import type { ContextDocument } from '@muster/contexts/userdata/document.ts'
-import { readIni } from '@muster/contexts/userdata/ini-reader.ts'
+import { readIni } from '@muster/contexts/userdata/ini/ini-reader.ts'
 import { BOOT_BLOCK_BEGIN, knownSections } from '@muster/contexts/userdata/known-sections.ts'
-import { ownLines, textOf } from '@muster/contexts/userdata/message.ts'
-import { isMime, readMime } from '@muster/contexts/userdata/mime.ts'
-import { createProblemList } from '@muster/contexts/userdata/problem.ts'
-import { suggest } from '@muster/contexts/userdata/suggest.ts'
+import { isMime, readMime } from '@muster/contexts/userdata/mime/mime-parser.ts'
+import { ownLines, textOf } from '@muster/contexts/userdata/mime/mime-parts.ts'
 import { splitLines } from '@muster/contexts/userdata/text.ts'
 import type { FoundUserData } from './read-user-data.ts'
 
@@ -16,32 +16,35 @@ import type { FoundUserData } from './read-user-data.ts'
 export interface UserDataContext {
   /** The context to apply. */
   readonly text: string
-  /** Tells this context from others, however it came: alone, as a part, or in a whole message. SHA-256, hex. */
+  /** SHA-256 in hex. It is the same whether the context arrived alone, as a part, or in a whole MIME message. */
   readonly digest: string
-  /** The script at its top, when cloud-init takes the whole text for a script of its own and runs it as well. */
+  /** The leading script, if cloud-init treats the whole text as a script and would run it too. */
   readonly contested: ContestedScript | undefined
-  /** Problems with the bytes of the text. */
+  /** Diagnostics from decoding the raw bytes. */
   readonly diagnostics: readonly Diagnostic[]
 }
 
-/** A script that two programs would run. */
+/** A script that both the agent and cloud-init would run. */
 export interface ContestedScript {
-  /** All of the user-data, as cloud-init keeps it to run it. */
+  /** The whole user-data, as cloud-init saves it for running. */
   readonly raw: string
-  /** It ends by itself when anybody but the agent runs it (CONTEXT-SPEC 1.3.4). */
+  /**
+   * Whether the script exits early unless the agent runs it, by looking for `amiconfig` in its ancestors' command
+   * lines.
+   */
   readonly isGuarded: boolean
-  /** The context without it. Empty: there is nothing else. */
+  /** The context without the script; empty if there is nothing else. */
   readonly rest: string
 }
 
-/** The first line of a script that only a reader of contexts gives a meaning: `sh.before`, `sh before`, … */
+/** Matches shebang lines that are meaningful only in contexts: `sh.before`, `sh before`, and so on. */
 const PHASED = /^#!\s*\S*sh(?:\.(?:before|after)\b|\s+(?:before|after)\s*$)/
-/** Sections of which one has to be known. */
+/** Maximum number of section names to check against the known ones. */
 const MAX_NAMES = 200
-/** Lines in which contexts look who runs them. */
+/** Number of leading script lines to search for a guard. */
 const GUARD_LINES = 20
 
-/** Finds the context; undefined when there is nothing for the agent in it. Pure, and total. */
+/** Extracts the context from user-data; undefined if none of it is for the agent. Pure, and never throws. */
 export function findContext(found: Extract<FoundUserData, { kind: 'found' }>): UserDataContext | undefined {
   if (!found.isRaw) return joined(found.texts)
   const [raw = ''] = found.texts
@@ -54,14 +57,14 @@ export function namesCluster({ text }: UserDataContext): boolean {
   return readIni(splitLines(text)).sections.has(JOIN_SECTION)
 }
 
-/** The texts in a message that are for the agent, each without what cloud-init does. */
+/** Returns the parts of a MIME message that are for the agent, without the content that cloud-init handles. */
 export function contextParts(message: string): readonly string[] {
   return readMime(splitLines(message), createProblemList())
     .map((part) => textOf(ownLines(part) ?? []))
     .filter((text) => text.trim() !== '')
 }
 
-/** Several parts are one context, in which the later ones win. */
+/** Combines several parts into one context, in which later parts win. */
 function joined(texts: readonly string[]): UserDataContext | undefined {
   if (texts.length === 0) return undefined
   const parts = texts.map(normalized)
@@ -70,13 +73,13 @@ function joined(texts: readonly string[]): UserDataContext | undefined {
   return { text, digest, contested: undefined, diagnostics: [] }
 }
 
-/** On its way a part may lose or gain empty lines at its end. */
+/** A part may lose or gain trailing empty lines in transit. */
 function normalized(text: string): string {
   return `${text.trimEnd()}\n`
 }
 
 function messageOf(parts: readonly string[], digest: string): string {
-  // Made of the digest of all of them, so none of them can hold it.
+  // The boundary is derived from the digest of all parts, so no part can contain it.
   const boundary = `part-${digest}`
   const bodies = parts.map((part) => `--${boundary}\nContent-Type: text/amiconfig-user-data\n\n${part}\n`)
   return `Content-Type: multipart/mixed; boundary="${boundary}"\n\n${bodies.join('')}--${boundary}--\n`
@@ -93,11 +96,11 @@ function fromRaw(raw: string, found: readonly Diagnostic[]): UserDataContext | u
 }
 
 /**
- * A text that is all for cloud-init, a script of a person who knows nothing of contexts among them, is none of the
- * agent's. A sealed one was meant for us, and somebody must be told that it cannot be read.
+ * Whether a text is meant for the agent rather than only for cloud-init, like an ordinary shell script. A sealed
+ * context counts, so that the user learns that it cannot be read.
  */
 function isOurs({ ini, scripts: [script], publicKeys, diagnostics }: ContextDocument): boolean {
-  // Somebody must be told of a misspelled one, too.
+  // A misspelled section name also counts, so that it gets reported.
   const isKnown = (name: string) => name !== BOOT_BLOCK_BEGIN && suggest(name, knownSections()) !== undefined
   if ([...ini.sections.keys()].slice(0, MAX_NAMES).some(isKnown) || publicKeys.length > 0) return true
   if (diagnostics.some(({ code }) => code === 'sealed')) return true
@@ -112,7 +115,7 @@ function isGuarded(script: string): boolean {
   return /\/proc\/.*cmdline/.test(head) && /\bamiconfig\b/.test(head)
 }
 
-/** Without the first one: cloud-init comes to no other. */
+/** Removes only the first script, because cloud-init never reaches the others. */
 function withoutScript({ lines, scripts, ini }: ContextDocument): string {
   const [script] = scripts
   if (script === undefined || (ini.sections.size === 0 && scripts.length === 1)) return ''

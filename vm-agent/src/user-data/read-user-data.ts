@@ -1,36 +1,39 @@
 import { join } from 'node:path'
-import type { Diagnostic } from '@muster/contexts/userdata/diagnostic.ts'
+import type { Diagnostic } from '@muster/contexts/userdata/diagnostics/diagnostic.ts'
 import { MAX_CONTEXT_BYTES } from '@muster/contexts/userdata/document.ts'
-import { MAX_PARTS } from '@muster/contexts/userdata/mime.ts'
-import type { ReadableText } from '@muster/contexts/userdata/readable-text.ts'
-import { readTransport } from '@muster/contexts/userdata/transport.ts'
+import type { ReadableText } from '@muster/contexts/userdata/encoding/readable-text.ts'
+import { readTransport } from '@muster/contexts/userdata/encoding/transport.ts'
+import { MAX_PARTS } from '@muster/contexts/userdata/mime/mime-parser.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { namesIn, openRegular, readUpTo } from '@muster/runtime/files/read-file.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { ApplyError } from '../apply/apply-error.ts'
-import { pathInRoot } from '../apply/disk-tree.ts'
+import { pathInRoot } from '../apply/filesystem/disk-tree.ts'
 import { contextParts } from './find-context.ts'
 import { COMPLETE, PARTS_DIRECTORY, RAW_FILE } from './user-data-files.ts'
 
 /** The user-data of this machine, as cloud-init has left it. */
 export type FoundUserData =
   | { readonly kind: 'none' }
-  /** `isRaw`: one text as the cloud gave it; else parts of our types, in order, which cloud-init does nothing with. */
+  /**
+   * If `isRaw`, the single text from the cloud. Otherwise, in order, the MIME parts of Muster's types, which cloud-init
+   * ignores.
+   */
   | {
       readonly kind: 'found'
       readonly isRaw: boolean
       readonly texts: readonly string[]
-      /** Problems with the bytes of a raw text. */
+      /** Diagnostics from decoding the raw bytes. */
       readonly diagnostics: readonly Diagnostic[]
     }
-  /** There is something, and it cannot be read as text; no secret in it. */
+  /** There is user-data, but it cannot be read as text. The message contains no secrets. */
   | { readonly kind: 'unreadable'; readonly message: string; readonly hint: string | undefined }
 
 const PART_NAME = /^part-\d{1,6}$/
 
 /**
- * Reads the user-data: the parts for us when cloud-init has handed some over, else the whole text. Links can lead
- * neither out of the tree nor to another file at their end; nothing is read beyond the limits of a context.
+ * Reads the user-data: the parts that cloud-init's part handler saved, or else the whole text. Links cannot escape the
+ * tree, a final link is not followed, and reads are limited to the maximum context size.
  */
 export async function readUserData(root: string): Promise<FoundUserData> {
   try {
@@ -39,7 +42,7 @@ export async function readUserData(root: string): Promise<FoundUserData> {
       if (texts.length === 0) throw error
       return undefined
     })
-    // The handler is given parts of our own types only, but also those that the message merely names.
+    // The part handler gets only parts of Muster's types, but that includes parts that the message only references.
     const hasAll = texts.length > 0 && (raw === undefined || contextParts(raw.text).length <= texts.length)
     if (hasAll) return { kind: 'found', isRaw: false, texts, diagnostics: [] }
     if (raw === undefined || raw.text.trim() === '') return { kind: 'none' }
@@ -71,7 +74,7 @@ function byNumber(left: string, right: string): number {
   return Number(left.slice('part-'.length)) - Number(right.slice('part-'.length))
 }
 
-/** @returns undefined: there is no such file, or it is no regular one */
+/** @returns undefined if the file does not exist or is not a regular file */
 async function readText(path: string): Promise<ReadableText | undefined> {
   const file = await openRegular(path)
   if (file === undefined) return undefined
@@ -85,7 +88,7 @@ async function readText(path: string): Promise<ReadableText | undefined> {
 
 function tooMuch(what: string): ApplyError {
   return new ApplyError('too-large', `The user-data ${what}`, {
-    hint: 'Put large files where the machine can fetch them, and let the context name them.',
+    hint: 'Host large files where the machine can download them, and reference them from the context.',
   })
 }
 
@@ -99,6 +102,6 @@ function unreadable(error: unknown): FoundUserData {
   return {
     kind: 'unreadable',
     message: `The user-data cannot be read (${code})`,
-    hint: 'Look at the log of cloud-init.',
+    hint: 'Check the cloud-init log.',
   }
 }

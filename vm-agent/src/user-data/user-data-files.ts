@@ -1,6 +1,6 @@
 import { access } from 'node:fs/promises'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
-import { pathInRoot } from '../apply/disk-tree.ts'
+import { pathInRoot } from '../apply/filesystem/disk-tree.ts'
 
 /** Written by the part handler: `part-001`, …, and at last {@link COMPLETE}. */
 export const PARTS_DIRECTORY = '/run/muster/user-data'
@@ -8,7 +8,7 @@ export const COMPLETE = 'complete'
 /** The user-data as the cloud gave it. `instance` is a link that cloud-init makes. */
 export const RAW_FILE = '/var/lib/cloud/instance/user-data.txt'
 
-/** Whether cloud-init has left anything; what it is, and whether it can be read, is for `readUserData` to say. */
+/** Whether cloud-init left any user-data files. `readUserData` determines whether they are usable. */
 export async function hasUserDataFiles(root: string): Promise<boolean> {
   const found = await Promise.all([PARTS_DIRECTORY, RAW_FILE].map((path) => isThere(root, path)))
   return found.includes(true)

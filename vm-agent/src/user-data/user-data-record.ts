@@ -2,27 +2,27 @@ import { join } from 'node:path'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { Timestamp } from '@muster/protocol/wire/common.ts'
 import { Type } from 'typebox'
-import { readStateText, writeStateText } from '../apply/state-text.ts'
+import { readStateText, writeStateText } from '../apply/state/state-text.ts'
 
 /** Name of the record in the state directory, mode 0600. */
 export const USER_DATA_FILE = 'user-data.json'
-/** One for each instance that this machine has been; the oldest go. */
+/** Maximum number of entries, one per instance and context. The oldest is dropped first. */
 const MAX_ENTRIES = 16
 
-const Words = Type.String({ maxLength: 2000 })
+const Message = Type.String({ maxLength: 2000 })
 const Entry = Type.Object({
-  /** As cloud-init names the instance; empty without a name. */
+  /** cloud-init's instance ID; empty if there is none. */
   instance: Type.String({ maxLength: 256 }),
-  /** Of the context in the user-data, SHA-256. */
+  /** SHA-256 of the user-data context. */
   digest: Type.String({ pattern: '^[0-9a-f]{64}$' }),
   script: Type.Union([Type.Literal('agent'), Type.Literal('cloud-init')]),
-  /** `begun`: the try has not ended, or is to be made again. */
+  /** `begun` means that the attempt is unfinished or will be retried. */
   phase: Type.Union([Type.Literal('begun'), Type.Literal('applied'), Type.Literal('failed')]),
-  /** Starts in a row at which the apply did not end, the last one included. */
+  /** Consecutive starts at which the apply did not finish, including the last. */
   tries: Type.Integer({ minimum: 1 }),
   at: Timestamp,
-  /** Of the last try that failed. */
-  problem: Type.Union([Type.Object({ message: Words, hint: Type.Union([Words, Type.Null()]) }), Type.Null()]),
+  /** The problem of the last failed attempt. */
+  problem: Type.Union([Type.Object({ message: Message, hint: Type.Union([Message, Type.Null()]) }), Type.Null()]),
 })
 const Stored = Type.Object({ version: Type.Literal(1), entries: Type.Array(Entry, { maxItems: 1000 }) })
 
@@ -30,10 +30,9 @@ const Stored = Type.Object({ version: Type.Literal(1), entries: Type.Array(Entry
 export type UserDataEntry = Type.Static<typeof Entry>
 
 /**
- * All outcomes, newest last. A record that cannot be understood counts as empty: the context is applied again, which
- * changes nothing and runs no script twice.
- *
- * @throws {ApplyError} not-permitted, write-failed - it cannot be read
+ * Reads all entries, newest last. An invalid file counts as empty: the context is then reapplied, which changes nothing
+ * and runs no script twice.
+ * @throws {ApplyError} not-permitted, write-failed - the file cannot be read
  */
 export async function readUserDataEntries(stateDirectory: string): Promise<readonly UserDataEntry[]> {
   return decodeJson(Stored, await readStateText(join(stateDirectory, USER_DATA_FILE)))?.entries ?? []
@@ -47,7 +46,7 @@ export function entryOf(
   return entries.find(({ instance, digest }) => instance === key.instance && digest === key.digest)
 }
 
-/** Remembers an entry in place of an older one of the same context and instance. @throws {ApplyError} */
+/** Saves an entry, replacing any older one for the same context and instance. @throws {ApplyError} */
 export async function writeUserDataEntry(stateDirectory: string, entry: UserDataEntry): Promise<void> {
   const before = await readUserDataEntries(stateDirectory)
   const others = before.filter((other) => entryOf([other], entry) === undefined)

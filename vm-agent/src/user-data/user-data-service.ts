@@ -11,28 +11,28 @@ import { readInstanceName } from '../machine/machine-evidence.ts'
 import { createTreeReader } from '../machine/small-file.ts'
 import { claimScript, type ScriptOwner } from './claim-script.ts'
 import type { UserDataContext } from './find-context.ts'
-import { lookForContext } from './look-for-context.ts'
-import { endingOf, failed, MAX_TRIES } from './user-data-ending.ts'
+import { searchUserData } from './search-user-data.ts'
 import { entryOf, readUserDataEntries, type UserDataEntry, writeUserDataEntry } from './user-data-record.ts'
+import { endingOf, failed, MAX_TRIES } from './user-data-result.ts'
 import type { UserDataView } from './user-data-view.ts'
 
 /** Dependencies of applying user-data. */
 export interface UserDataDeps {
   readonly clock: Clock
   readonly log: Log
-  /** Through which contexts are applied here, so that nobody plans again meanwhile. */
+  /** The apply goes through this gate, so that replanning does not overlap it. */
   readonly gate: ApplyGate
   readonly applyDeps: ApplyDeps
 }
 
-/** The user-data of the machine, while the agent runs. */
+/** The user-data service and its status. */
 export interface UserData {
   readonly service: Service
-  /** Undefined: there is nothing to tell of. */
+  /** Returns undefined if there is no status to show. */
   view(): UserDataView | undefined
-  /** The view has changed. @returns stops */
+  /** Calls the listener when the view has changed. @returns a function that unsubscribes */
   onChange(listener: () => void): () => void
-  /** Told when an apply of this service has ended. @returns stops */
+  /** Calls the listener after each apply by this service. @returns a function that unsubscribes */
   onApplied(listener: (report: ApplyReport) => void): () => void
 }
 
@@ -42,14 +42,14 @@ interface Job extends Pick<UserDataEntry, 'instance' | 'digest' | 'script' | 'tr
   readonly found: UserDataContext['diagnostics']
 }
 
-/** As contexts are called that come with user-data. */
+/** Name given to contexts that come from user-data. */
 const USER_DATA_NAME = 'user-data'
-/** Wait for another apply, for example of the owner; as long as a script may take. */
+/** How long to wait for another apply to release the lock. It matches the maximum run time of a script. */
 const LOCK_WAIT_SECONDS = 600
 
 /**
- * Applies the context in the user-data: once for each instance and context, at the start of the agent, beside all else.
- * Its failures never end the agent.
+ * Applies the user-data context in the background at agent startup, once per instance and context. Failures never stop
+ * the agent.
  */
 export function createUserData(deps: UserDataDeps): UserData {
   const { log, applyDeps } = deps
@@ -63,7 +63,7 @@ export function createUserData(deps: UserDataDeps): UserData {
 
   /** Finds the context to apply; its script is claimed by then. */
   async function prepare(signal: AbortSignal): Promise<Job | undefined> {
-    const found = await lookForContext(applyDeps.root)
+    const found = await searchUserData(applyDeps.root)
     if (found.kind === 'none') return undefined
     if (found.kind === 'unreadable') {
       const { message, hint } = found
@@ -72,7 +72,7 @@ export function createUserData(deps: UserDataDeps): UserData {
       return undefined
     }
     if (found.kind === 'context') return jobFor(found.context, signal)
-    log.info({ parts: found.texts }, 'no context for the agent in the user-data')
+    log.info({ parts: found.texts }, 'the user-data contains no context for the agent')
     return undefined
   }
 
@@ -91,14 +91,15 @@ export function createUserData(deps: UserDataDeps): UserData {
         text: textFor(context, script),
         found: context.diagnostics,
       }
-    else log.info({ digest: context.digest }, 'context of the user-data was applied before')
+    else log.info({ digest: context.digest }, 'the user-data context was already applied')
     return undefined
   }
 
   async function scriptOwner({ contested }: UserDataContext, before: UserDataEntry | undefined): Promise<ScriptOwner> {
     if (contested === undefined) return 'agent'
     const owner = await claimScript({ root: applyDeps.root, log }, contested, before?.script)
-    if (owner === 'cloud-init') log.info({ owner }, 'cloud-init runs the script of the user-data; it had already begun')
+    if (owner === 'cloud-init')
+      log.info({ owner }, 'leaving the user-data script to cloud-init, which has already started running scripts')
     return owner
   }
 
@@ -137,8 +138,8 @@ export function createUserData(deps: UserDataDeps): UserData {
 
   async function giveUp(entry: UserDataEntry): Promise<void> {
     const problem = entry.problem ?? {
-      message: `it did not end at ${MAX_TRIES} starts of this machine`,
-      hint: 'It may itself restart the machine. Correct it, and apply it with muster-agent apply FILE.',
+      message: `it was interrupted on ${MAX_TRIES} consecutive starts of this machine`,
+      hint: 'It may be rebooting the machine. Fix it, then apply it with muster-agent apply FILE.',
     }
     const after: UserDataEntry = { ...entry, phase: 'failed', at: now(), problem }
     await writeUserDataEntry(applyDeps.stateDirectory, after)
@@ -146,9 +147,9 @@ export function createUserData(deps: UserDataDeps): UserData {
   }
 
   function showFailure({ phase, problem, tries }: UserDataEntry): void {
-    const { message, hint } = problem ?? { message: 'it did not end', hint: null }
+    const { message, hint } = problem ?? { message: 'it did not finish', hint: null }
     const isTriedAgain = phase === 'begun'
-    log.warn({ problem: message, tries, isTriedAgain }, 'cannot apply the context of the user-data')
+    log.warn({ problem: message, tries, isTriedAgain }, 'cannot apply the user-data context')
     show({ phase: 'failed', message, hint: hint ?? undefined, isTriedAgain })
   }
 
@@ -165,7 +166,7 @@ export function createUserData(deps: UserDataDeps): UserData {
       async run({ signal, ready }) {
         try {
           const job = await prepare(signal)
-          // Not before: systemd goes on with the boot then, and cloud-init comes to its scripts.
+          // Signal readiness only now: systemd then continues the boot, and cloud-init runs its scripts.
           ready()
           if (job !== undefined) await apply(job, signal)
         } catch (error) {
@@ -182,7 +183,7 @@ export function createUserData(deps: UserDataDeps): UserData {
   }
 }
 
-/** The whole context, or what cloud-init leaves of it. */
+/** Returns the whole context, or the context without its script if cloud-init runs that. */
 function textFor(context: UserDataContext, script: ScriptOwner): string {
   return script === 'agent' ? context.text : (context.contested?.rest ?? '')
 }

@@ -1,6 +1,6 @@
-import type { ApplySummary } from '@muster/protocol/wire/machines.ts'
+import type { ApplySummary } from '@muster/protocol/wire/machines/machines.ts'
 
-/** State of the context in the user-data, for people; no secrets. */
+/** State of the user-data context, for display. Contains no secrets. */
 export type UserDataView =
   /** `total` is 0 until it is known. */
   | { readonly phase: 'applying'; readonly done: number; readonly total: number }
@@ -10,6 +10,6 @@ export type UserDataView =
       /** One sentence. */
       readonly message: string
       readonly hint: string | undefined
-      /** At the next start of the agent. */
+      /** Whether it is retried at the next agent start. */
       readonly isTriedAgain: boolean
     }

@@ -2,12 +2,12 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type AgentFlags, loadAgentSettings } from '@muster/vm-agent/agent/agent-settings.ts'
-import { chooseDnsEndpoint } from '@muster/vm-agent/cluster/endpoint.ts'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { chooseDnsAddress } from '../../src/cluster/listen-address.ts'
 
 let folder: string
 let config: string
-const wanted = { needsCoordinator: true }
+const desired = { needsCoordinator: true }
 
 beforeEach(async () => {
   folder = await mkdtemp(join(tmpdir(), 'muster-config-'))
@@ -18,7 +18,7 @@ afterEach(() => rm(folder, { recursive: true, force: true }))
 
 test('flags come before the file, the file before the defaults', async () => {
   await writeFile(config, 'coordinator = https://one.example/\nconsole = /dev/ttyS0\nlog_format = human\n')
-  const settings = await loadAgentSettings({ config, root: folder, console: 'none' }, wanted)
+  const settings = await loadAgentSettings({ config, root: folder, console: 'none' }, desired)
   expect(settings).toMatchObject({
     coordinatorUrl: 'https://one.example',
     root: folder,
@@ -47,17 +47,17 @@ test.each([
   ['metrics_listen = 127.0.0.1:99999', /metrics_listen must be off, or a loopback address/],
 ])('a bad line is named: %s', async (line, message) => {
   await writeFile(config, `${line}\n`)
-  await expect(loadAgentSettings({ config }, wanted)).rejects.toMatchObject({
+  await expect(loadAgentSettings({ config }, desired)).rejects.toMatchObject({
     name: 'ConfigError',
     message: expect.stringMatching(message),
   })
 })
 
 test('a missing coordinator, a missing named file and a bad flag are named', async () => {
-  await expect(loadAgentSettings({ config }, wanted)).rejects.toMatchObject({ code: 'unreadable' })
+  await expect(loadAgentSettings({ config }, desired)).rejects.toMatchObject({ code: 'unreadable' })
   await writeFile(config, '')
-  await expect(loadAgentSettings({ config }, wanted)).rejects.toMatchObject({ code: 'missing' })
-  await expect(loadAgentSettings({ config, consoleMode: 'x' }, wanted)).rejects.toMatchObject({
+  await expect(loadAgentSettings({ config }, desired)).rejects.toMatchObject({ code: 'missing' })
+  await expect(loadAgentSettings({ config, consoleMode: 'x' }, desired)).rejects.toMatchObject({
     message: expect.stringMatching(/^--console-mode must be one of/),
   })
   await expect(loadAgentSettings({ config }, { needsCoordinator: false })).resolves.toMatchObject({
@@ -67,7 +67,7 @@ test('a missing coordinator, a missing named file and a bad flag are named', asy
 
 test('user-data is used on a running machine, and in a tree only when somebody says so', async () => {
   await writeFile(config, 'coordinator = https://one.example\n')
-  const isUsed = async (flags: AgentFlags) => (await loadAgentSettings({ config, ...flags }, wanted)).isUserDataUsed
+  const isUsed = async (flags: AgentFlags) => (await loadAgentSettings({ config, ...flags }, desired)).isUserDataUsed
   expect(await isUsed({ root: '/' })).toBe(true)
   expect(await isUsed({ root: folder })).toBe(false)
   expect(await isUsed({ root: '/', userData: 'off' })).toBe(false)
@@ -81,14 +81,14 @@ test('DNS and metrics listen where the file says, and on loopback only', async (
     config,
     'coordinator = https://one.example\ndns_listen = 127.0.0.7:5353\nmetrics_listen = [::1]:9100\n',
   )
-  const settings = await loadAgentSettings({ config }, wanted)
+  const settings = await loadAgentSettings({ config }, desired)
   expect(settings.dnsListen).toEqual({ host: '127.0.0.7', port: 5353 })
   expect(settings.metricsListen).toEqual({ host: '::1', port: 9100 })
-  expect((await loadAgentSettings({ config, dnsListen: 'off' }, wanted)).dnsListen).toBeUndefined()
+  expect((await loadAgentSettings({ config, dnsListen: 'off' }, desired)).dnsListen).toBeUndefined()
 })
 
 test('without a word about DNS it is answered on a machine of its own alone', () => {
-  expect(chooseDnsEndpoint('auto', { root: '/', isPrivileged: true })).toEqual({ host: '127.53.53.53', port: 53 })
-  expect(chooseDnsEndpoint('auto', { root: '/', isPrivileged: false })).toBeUndefined()
-  expect(chooseDnsEndpoint('auto', { root: '/srv/tree', isPrivileged: true })).toBeUndefined()
+  expect(chooseDnsAddress('auto', { root: '/', isPrivileged: true })).toEqual({ host: '127.53.53.53', port: 53 })
+  expect(chooseDnsAddress('auto', { root: '/', isPrivileged: false })).toBeUndefined()
+  expect(chooseDnsAddress('auto', { root: '/srv/tree', isPrivileged: true })).toBeUndefined()
 })

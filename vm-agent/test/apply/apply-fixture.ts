@@ -11,10 +11,10 @@ import type { ApplyDeps, ApplyRequest } from '../../src/apply/apply-report.ts'
 import { commitApply } from '../../src/apply/commit-apply.ts'
 import { createApplyMachine, createPreviewMachine } from '../../src/apply/create-machine.ts'
 import { type Execution, executePlan } from '../../src/apply/executor.ts'
+import { loadPriorState } from '../../src/apply/inventory/prior-state.ts'
+import { createTransaction } from '../../src/apply/journal/transaction.ts'
 import type { ApplySetting } from '../../src/apply/machine.ts'
-import { recollect } from '../../src/apply/memory/recollect.ts'
-import { prepareStateDirectory } from '../../src/apply/state-directory.ts'
-import { createTransaction } from '../../src/apply/transaction.ts'
+import { prepareStateDirectory } from '../../src/apply/state/state-directory.ts'
 import { readFacts } from '../../src/machine/read-facts.ts'
 import { temporaryDirectory } from './tree-fixture.ts'
 
@@ -79,10 +79,10 @@ export async function applyResources(
       () => undefined,
     ),
   )
-  const machine = createApplyMachine(setting, await recollect(deps, { isPreview: false }), transaction)
+  const machine = createApplyMachine(setting, await loadPriorState(deps, { isPreview: false }), transaction)
   const execution: Execution = { changes: [], notDone: [], warnings: [] }
   await executePlan({ contextDigest: 'digest', resources }, machine, execution, { isStrict: false })
-  return { ...execution, runs: machine.runs, ledger: machine.ledger, transaction, actions: actionsOf(execution) }
+  return { ...execution, runs: machine.runs, runState: machine.runState, transaction, actions: actionsOf(execution) }
 }
 
 /** Resources applied as those of a context of this name, with all that the machine remembers of it. */
@@ -97,14 +97,14 @@ export async function applyAs(
   const setting = settingFor(deps, { contextDigest: digest, ...overrides })
   const title = { contextDigest: digest, contextName: name, startedAt: 0 }
   const transaction = createTransaction(transactionDepsOf(deps, setting), title)
-  const recollection = await recollect(deps, { isPreview: false })
-  const machine = createApplyMachine(setting, recollection, transaction)
+  const priorState = await loadPriorState(deps, { isPreview: false })
+  const machine = createApplyMachine(setting, priorState, transaction)
   const execution: Execution = { changes: [], notDone: [], warnings: [] }
   try {
     await executePlan({ contextDigest: digest, resources }, machine, execution, { isStrict: false })
     const request = { ...requestFor(name), context: { name, version: 1, digest } }
     const planned = { waitingFor: [], values: new Map<string, string>(), origins: [] }
-    await commitApply(deps, transaction, { request, planned, machine, ledger: recollection.ledger })
+    await commitApply(deps, transaction, { request, planned, machine, runState: priorState.runState })
   } catch (error) {
     await transaction.rollback()
     throw error
@@ -119,7 +119,7 @@ export async function previewResources(
   resources: readonly Resource[],
   overrides: Partial<ApplySetting> = {},
 ) {
-  const machine = createPreviewMachine(settingFor(deps, overrides), await recollect(deps, { isPreview: true }))
+  const machine = createPreviewMachine(settingFor(deps, overrides), await loadPriorState(deps, { isPreview: true }))
   const execution: Execution = { changes: [], notDone: [], warnings: [] }
   await executePlan({ contextDigest: 'digest', resources }, machine, execution, { isStrict: false })
   return { ...execution, tree: machine.tree, actions: actionsOf(execution) }

@@ -6,8 +6,8 @@ import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
 import { describe, expect, test } from 'vitest'
 import { transactionDepsOf } from '../../src/apply/apply-context.ts'
 import type { ApplyDeps, Recovery } from '../../src/apply/apply-report.ts'
-import { readApplyStatus } from '../../src/apply/apply-status.ts'
-import { recoverJournal } from '../../src/apply/open-journal.ts'
+import { recoverJournal } from '../../src/apply/journal/recover-journal.ts'
+import { readApplyStatus } from '../../src/apply/state/apply-status.ts'
 import { BARE_ENVIRONMENT } from '../agent-program.ts'
 import { applyText, depsFor } from './apply-fixture.ts'
 import { makeTree, snapshot, temporaryDirectory } from './tree-fixture.ts'
@@ -91,9 +91,9 @@ describe('an apply that is killed at any step of its journal', () => {
     const before = snapshot(machine.root, { withTimes: true })
     const whole = copyOf(machine)
     await runChild('apply', whole, 0)
-    const wanted = snapshot(whole.root)
-    expect(wanted).not.toEqual(snapshot(machine.root))
-    const seen = { before: 0, wanted: 0, recovered: 0 }
+    const desired = snapshot(whole.root)
+    expect(desired).not.toEqual(snapshot(machine.root))
+    const seen = { before: 0, desired: 0, recovered: 0 }
     for (const [index, { root, state }] of (await killedAtEachStep('apply', machine)).entries()) {
       const step = `step ${index + 1}`
       const deps = depsForStep(root, state)
@@ -104,17 +104,17 @@ describe('an apply that is killed at any step of its journal', () => {
         if (recovery !== undefined) seen.recovered += 1
         expect(recovery?.isComplete ?? true, step).toBe(true)
       } else {
-        expect(snapshot(root), step).toEqual(wanted)
+        expect(snapshot(root), step).toEqual(desired)
         expect(recovery, step).toBeUndefined()
-        seen.wanted += 1
+        seen.desired += 1
       }
       const again = await applyText(deps, CONTEXT)
       expect(again.error, step).toBeUndefined()
-      expect(snapshot(root), `${step}, applied again`).toEqual(wanted)
+      expect(snapshot(root), `${step}, applied again`).toEqual(desired)
     }
     expect(seen.before).toBeGreaterThan(10)
     expect(seen.recovered).toBeGreaterThan(10)
-    expect(seen.wanted).toBeGreaterThan(0)
+    expect(seen.desired).toBeGreaterThan(0)
   })
 
   test('and so does a rollback: started again, it comes to its end', async () => {
@@ -122,12 +122,12 @@ describe('an apply that is killed at any step of its journal', () => {
     const before = snapshot(machine.root)
     const whole = copyOf(machine)
     await runChild('apply', whole, 0)
-    const wanted = snapshot(whole.root)
+    const desired = snapshot(whole.root)
     const left = await killedAtEachStep('rollback', whole)
     expect(left.length).toBeGreaterThan(10)
     for (const [index, { root, state }] of left.entries()) {
       await recover(depsForStep(root, state))
-      expect(snapshot(root), `step ${index + 1}`).toEqual((await hasEarlier(state)) ? before : wanted)
+      expect(snapshot(root), `step ${index + 1}`).toEqual((await hasEarlier(state)) ? before : desired)
     }
   })
 })

@@ -9,8 +9,8 @@ import { readFacts } from '../../src/machine/read-facts.ts'
 import { fillFiles, snapshotFiles } from './full-disk-tree.ts'
 
 /** Applies on a small file system that has less and less space left, and prints what came of it. */
-const place = process.argv[2] ?? ''
-const root = join(place, 'tree')
+const location = process.argv[2] ?? ''
+const root = join(location, 'tree')
 mkdirSync(root)
 fillFiles(root)
 const before = snapshotFiles(root)
@@ -20,9 +20,9 @@ let isSame = true
 
 const text = `[cernvm]\nusers=ann:ann:$6$s$abc\nenvironment=${Array.from({ length: 40 }, (_, i) => `V${i}=${'x'.repeat(400)}`).join(',')}\n`
 for (const freeBytes of [0, 8192, 16_384, 24_576]) {
-  const stateDirectory = join(place, `state-${freeBytes}`)
+  const stateDirectory = join(location, `state-${freeBytes}`)
   mkdirSync(join(stateDirectory, 'journal'), { recursive: true, mode: 0o700 })
-  const filler = join(place, 'filler')
+  const filler = join(location, 'filler')
   fillDisk(filler, freeBytes)
   const report = await applyContext(
     { root, stateDirectory, clock: systemClock, random: systemRandom, log: silentLog, readFacts },
@@ -37,7 +37,7 @@ for (const freeBytes of [0, 8192, 16_384, 24_576]) {
 process.stdout.write(JSON.stringify({ outcomes, codes, isSame }))
 
 function fillDisk(path: string, freeBytes: number): void {
-  const reserve = join(place, 'reserve')
+  const reserve = join(location, 'reserve')
   writeFileSync(reserve, new Uint8Array(freeBytes).fill(1))
   for (const size of [65_536, 4096]) {
     try {

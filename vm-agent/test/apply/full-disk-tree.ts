@@ -13,13 +13,13 @@ export function fillFiles(root: string): void {
 
 /** Paths with mode and content. */
 export function snapshotFiles(root: string, path = '/'): readonly string[] {
-  const place = join(root, path)
-  const stats = lstatSync(place)
-  if (stats.isSymbolicLink()) return [`${path} -> ${readlinkSync(place)}`]
-  if (!stats.isDirectory()) return [`${path} ${stats.mode} ${readFileSync(place, 'utf8')}`]
+  const location = join(root, path)
+  const stats = lstatSync(location)
+  if (stats.isSymbolicLink()) return [`${path} -> ${readlinkSync(location)}`]
+  if (!stats.isDirectory()) return [`${path} ${stats.mode} ${readFileSync(location, 'utf8')}`]
   return [
     `${path} ${stats.mode}`,
-    ...readdirSync(place)
+    ...readdirSync(location)
       .sort()
       .flatMap((name) => snapshotFiles(root, join(path, name))),
   ]

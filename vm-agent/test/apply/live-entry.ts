@@ -31,13 +31,13 @@ for (const tool of [
   'hostname',
   'setpriv',
 ]) {
-  const place = join(wrappers, tool)
+  const location = join(wrappers, tool)
   const real =
     SYSTEM_PATH.split(':')
       .map((path) => join(path, tool))
       .find((path) => existsSync(path)) ?? tool
-  writeFileSync(place, `#!/bin/sh\nprintf '%s\\n' "${tool} $*" >> ${LOG}\nexec ${real} "$@"\n`)
-  chmodSync(place, 0o755)
+  writeFileSync(location, `#!/bin/sh\nprintf '%s\\n' "${tool} $*" >> ${LOG}\nexec ${real} "$@"\n`)
+  chmodSync(location, 0o755)
 }
 
 const deps: ApplyDeps = {
@@ -49,9 +49,9 @@ const deps: ApplyDeps = {
   readFacts,
   path: `${wrappers}:${SYSTEM_PATH}`,
 }
-const requestFor = (wanted: string) => ({
-  text: wanted,
-  context: { name: 'live', digest: digestText(wanted) },
+const requestFor = (desired: string) => ({
+  text: desired,
+  context: { name: 'live', digest: digestText(desired) },
   isStrict: false,
 })
 const request = requestFor(text)
@@ -59,15 +59,15 @@ const entryIn = (file: string) =>
   readFileSync(file, 'utf8')
     .split('\n')
     .find((line) => line.startsWith('mustertest:'))
-const look = () => ({ hostname: hostname(), etc: snapshotFiles('/', '/etc'), homes: readdirSync('/home') })
+const inspect = () => ({ hostname: hostname(), etc: snapshotFiles('/', '/etc'), homes: readdirSync('/home') })
 
-const before = look()
+const before = inspect()
 const applied = await applyContext(deps, request)
 const [account, shadow] = [entryIn('/etc/passwd'), entryIn('/etc/shadow')]
 const nameAfter = hostname()
 const again = await applyContext(deps, request)
 const rollback = await rollbackApply(deps)
-const after = look()
+const after = inspect()
 await applyContext(deps, request)
 const other = await applyContext(deps, requestFor('[cernvm]\nshell=/bin/sh\n'))
 const givenUp = { shadow: entryIn('/etc/shadow'), hostname: hostname(), failures: other.summary.failures }

@@ -44,15 +44,15 @@ test('a machine keeps the values, asks for new ones only, and has the old ones b
   expect(refused.error?.message).toContain('"site"')
   expect(environment(deps)).toContain('SLOTS=8\n')
 
-  const asked = await planProposal(deps, requestFor(SECOND), new AbortController().signal)
-  expect(asked).toMatchObject({
+  const requested = await planProposal(deps, requestFor(SECOND), new AbortController().signal)
+  expect(requested).toMatchObject({
     code: 'parameters-missing',
     parameters: [
       { name: 'key', source: 'kept' },
       { name: 'site', source: 'missing' },
     ],
   })
-  expect(JSON.stringify(asked)).not.toContain('k1')
+  expect(JSON.stringify(requested)).not.toContain('k1')
 
   const report = await applyContext(deps, requestFor(SECOND, { site: 'north' }))
   expect(report.summary.outcome).toBe('applied')
@@ -85,8 +85,8 @@ test('a value that would be more than one is refused by name, before anything is
   const deps = depsFor(makeTree())
   const text = FIRST.replace('environment=', 'users=pool:pool:{{parameter.key}}\nenvironment=')
   const hostile = requestFor(text, { key: 'x,mallory:root:pw' })
-  const answer = await planProposal(deps, hostile, new AbortController().signal)
-  expect(answer).toMatchObject({ code: 'parameters-refused' })
-  expect(JSON.stringify(answer)).not.toContain('mallory')
+  const response = await planProposal(deps, hostile, new AbortController().signal)
+  expect(response).toMatchObject({ code: 'parameters-refused' })
+  expect(JSON.stringify(response)).not.toContain('mallory')
   expect((await applyContext(deps, hostile)).error).toMatchObject({ code: 'refused' })
 })

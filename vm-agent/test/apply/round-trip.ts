@@ -4,14 +4,14 @@ import { applyResources, depsFor, previewResources } from './apply-fixture.ts'
 import { snapshot } from './tree-fixture.ts'
 
 /** Applies, looks again (nothing left to do), takes back (as before). */
-export async function roundTrip(root: string, resources: readonly Resource[], look: () => void = () => undefined) {
+export async function roundTrip(root: string, resources: readonly Resource[], inspect: () => void = () => undefined) {
   const deps = depsFor(root)
   const before = snapshot(root, { withTimes: true })
   const preview = await previewResources(deps, resources)
   expect(snapshot(root, { withTimes: true })).toEqual(before)
   const applied = await applyResources(deps, resources)
   expect(applied.actions).toEqual(preview.actions)
-  look()
+  inspect()
   const again = await applyResources(depsFor(root), resources)
   expect(again.actions.every((action) => action === 'none')).toBe(true)
   expect(await applied.transaction.rollback()).toEqual({ problems: [], irreversible: [] })

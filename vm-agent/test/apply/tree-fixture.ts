@@ -61,17 +61,17 @@ export function makeTree(nodes: Readonly<Record<string, Node>> = MINIMAL): strin
 /** Adds entries to a tree; files get an old time, so that a lost time shows. */
 export function fillTree(root: string, nodes: Readonly<Record<string, Node>>): void {
   for (const [path, node] of Object.entries(nodes)) {
-    const place = join(root, path)
-    mkdirSync(dirname(place), { recursive: true })
+    const location = join(root, path)
+    mkdirSync(dirname(location), { recursive: true })
     if (typeof node === 'object' && 'link' in node) {
-      symlinkSync(node.link, place)
+      symlinkSync(node.link, location)
     } else if (typeof node === 'object' && 'directory' in node) {
-      mkdirSync(place, { recursive: true })
-      chmodSync(place, node.directory)
+      mkdirSync(location, { recursive: true })
+      chmodSync(location, node.directory)
     } else {
-      writeFileSync(place, typeof node === 'string' ? node : node.text)
-      chmodSync(place, typeof node === 'string' ? 0o644 : node.mode)
-      utimesSync(place, 1_600_000_000, 1_600_000_000)
+      writeFileSync(location, typeof node === 'string' ? node : node.text)
+      chmodSync(location, typeof node === 'string' ? 0o644 : node.mode)
+      utimesSync(location, 1_600_000_000, 1_600_000_000)
     }
   }
 }
@@ -89,16 +89,16 @@ export function snapshot(root: string, options: SnapshotOptions = {}): Readonly<
   const found: Record<string, string> = {}
   const visit = (path: string) => {
     if (options.except?.includes(path) === true) return
-    const place = join(root, path)
-    const stats = lstatSync(place)
+    const location = join(root, path)
+    const stats = lstatSync(location)
     const owner = `${stats.uid}:${stats.gid}`
     const mode = (stats.mode & 0o7777).toString(8)
-    if (stats.isSymbolicLink()) found[path] = `link ${owner} ${readlinkSync(place)}`
+    if (stats.isSymbolicLink()) found[path] = `link ${owner} ${readlinkSync(location)}`
     else if (stats.isDirectory()) {
       found[path] = `directory ${owner} ${mode}`
-      for (const name of readdirSync(place).sort()) visit(join(path, name))
+      for (const name of readdirSync(location).sort()) visit(join(path, name))
     } else {
-      const content = stats.isFile() ? createHash('sha256').update(readFileSync(place)).digest('hex') : 'other'
+      const content = stats.isFile() ? createHash('sha256').update(readFileSync(location)).digest('hex') : 'other'
       found[path] = `file ${owner} ${mode} ${content}${options.withTimes === true ? ` ${stats.mtimeMs}` : ''}`
     }
   }

@@ -4,14 +4,14 @@ import { join } from 'node:path'
 import { digestText } from '@muster/contexts/context/digest.ts'
 import type { MeshNode, NetworkHost, PeerId } from '@muster/mesh/mesh.ts'
 import { createMeshNode } from '@muster/mesh/node/create-mesh-node.ts'
-import { CONTEXT_PROTOCOL } from '@muster/mesh/node/program-requests.ts'
+import { CONTEXT_PROTOCOL } from '@muster/mesh/rpc/program-requests.ts'
 import { openMeshStorage } from '@muster/mesh/storage/open-mesh-storage.ts'
 import { createLibp2pHost } from '@muster/mesh/transport/libp2p/create-host.ts'
 import { signDefinition } from '@muster/mesh/trust/definition.ts'
 import { createIdentity, type Identity } from '@muster/mesh/trust/identity.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
-import { type Assignment, AssignmentRequest } from '@muster/protocol/wire/assignments.ts'
-import { createBell } from '@muster/runtime/async/bell.ts'
+import { type Assignment, AssignmentRequest } from '@muster/protocol/wire/clusters/assignments.ts'
+import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { runUnless } from '@muster/runtime/async/run-unless.ts'
 import {
   BASE,
@@ -24,7 +24,7 @@ import {
 } from '../cluster/cluster-rig.ts'
 
 /** Waits that suit a test: an agent is silent after 2.5 s. */
-const WAITS = { newsMs: 1_500, graceMs: 1_000, baseMs: 50, maxMs: 200 }
+const WAITS = { longPollMs: 1_500, graceMs: 1_000, baseMs: 50, maxMs: 200 }
 
 /** How a cloud agent of a test answers. */
 type Mood = 'well' | 'malformed' | 'never'
@@ -81,14 +81,14 @@ export async function createCloud(count: number): Promise<Cloud> {
   const assigned = createAssigned()
   const started = await Promise.all(prepared.map((one) => startAgent(one, definition, assigned)))
   const machines: RigMachine[] = []
-  let places = 0
+  let instances = 0
   return {
     agents: started,
     assign: assigned.change,
     async machine(name, options) {
       const root = join(folder, name)
       const isNew = machines.every((one) => one.root !== root)
-      if (isNew) await admit(root, { agent: started[0], coordinator: coordinator.peer, slot: places++ })
+      if (isNew) await admit(root, { agent: started[0], coordinator: coordinator.peer, slot: instances++ })
       const machine = await startMachine(root, { waits: WAITS, ...options })
       machines.push(machine)
       return machine
@@ -101,14 +101,14 @@ export async function createCloud(count: number): Promise<Cloud> {
   }
 }
 
-interface Place {
+interface Instance {
   readonly agent: Awaited<ReturnType<typeof startAgent>> | undefined
   readonly coordinator: PeerId
   readonly slot: number
 }
 
 /** Gives the machine below `root` what a cloud agent gives with user-data. */
-async function admit(root: string, { agent, coordinator, slot }: Place): Promise<void> {
+async function admit(root: string, { agent, coordinator, slot }: Instance): Promise<void> {
   const token = await agent?.node.issuer()?.issueToken({ service: 'worker', cloud: 'a', slot, generation: 0 })
   if (agent === undefined || token === undefined) throw new Error('nobody admits machines to this cloud')
   const lines = {
@@ -122,21 +122,21 @@ async function admit(root: string, { agent, coordinator, slot }: Place): Promise
 
 /** What all machines shall be, with news for those who wait. */
 function createAssigned() {
-  const bell = createBell()
+  const notifier = createNotifier()
   let content: Omit<Assignment, 'digest'> = { secrets: {}, isDraining: false }
   return {
-    bell,
+    notifier,
     now: (): Assignment => ({ digest: digestText(JSON.stringify(content)), ...content }),
     change(change: Partial<typeof content>) {
       content = { ...content, ...change }
-      bell.ring()
+      notifier.notify()
     },
   }
 }
 
 async function prepare(folder: string): Promise<Prepared> {
-  const keeping = await openMeshStorage(folder, BASE)
-  const seed = await keeping.seed()
+  const storage = await openMeshStorage(folder, BASE)
+  const seed = await storage.seed()
   const listen = ['/ip4/127.0.0.1/tcp/0']
   const options = { listen, announce: [], isMulticastEnabled: false, isRelay: true, relays: [] }
   return { folder, identity: createIdentity(seed), host: await createLibp2pHost({ ...BASE, seed, options }) }
@@ -149,7 +149,7 @@ async function startAgent(
 ) {
   const node = createMeshNode({
     ...BASE,
-    ...{ host, identity, keeping: await openMeshStorage(folder, BASE), trust: definition },
+    ...{ host, identity, storage: await openMeshStorage(folder, BASE), trust: definition },
     admission: { kind: 'named', definition: definition.token },
     rendezvous: [],
     program: 'cloud agent',
@@ -165,11 +165,11 @@ async function startAgent(
     requests.push(request)
     if (mood === 'never') await new Promise(() => undefined)
     if (mood === 'malformed') return new TextEncoder().encode('{"digest":"?"}')
-    const isOver = () => assigned.now().digest !== request.holding
+    const isOver = () => assigned.now().digest !== request.received
     const signal = new AbortController().signal
     await runUnless((either) => BASE.clock.sleep(request.waitMs, either), {
       isOver,
-      changed: assigned.bell.rung,
+      changed: assigned.notifier.next,
       signal,
     })
     return isOver() ? new TextEncoder().encode(JSON.stringify(assigned.now())) : new Uint8Array()

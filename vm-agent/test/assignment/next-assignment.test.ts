@@ -1,17 +1,17 @@
-import type { AssignmentNews } from '@muster/protocol/wire/assignments.ts'
-import type { ApplySummary } from '@muster/protocol/wire/machines.ts'
+import type { AssignmentResponse } from '@muster/protocol/wire/clusters/assignments.ts'
+import type { ApplySummary } from '@muster/protocol/wire/machines/machines.ts'
 import { type AssignmentState, reportOf, restoredState } from '@muster/vm-agent/assignment/assignment-state.ts'
-import { type AssignmentEvent, MAX_CUTS, nextAssignment } from '@muster/vm-agent/assignment/next-assignment.ts'
+import { type AssignmentEvent, MAX_INTERRUPTIONS, nextAssignment } from '@muster/vm-agent/assignment/next-assignment.ts'
 import { describe, expect, test } from 'vitest'
 
 const CLUSTER = 'clu_a'
 let digests = 0
 
-function answer(more: Partial<AssignmentNews> = {}): AssignmentEvent {
+function status(more: Partial<AssignmentResponse> = {}): AssignmentEvent {
   const digest = `${++digests}`.padStart(64, '0')
   const context = { name: 'worker', version: 1, text: 'one' }
   return {
-    type: 'answered',
+    type: 'received',
     cluster: CLUSTER,
     assignment: { digest, context, secrets: {}, isDraining: false, ...more },
   }
@@ -32,58 +32,61 @@ function live(events: readonly (readonly [at: number, AssignmentEvent])[], first
     for (const effect of step.effects)
       done.push(effect.type === 'wait' ? `${at}: wait ${effect.ms}` : `${at}: apply ${effect.context.text}`)
   }
-  return { state, done, told: reportOf(state).context }
+  return { state, done, reported: reportOf(state).context }
 }
 
 const two = { context: { name: 'worker', version: 2, text: 'two' } }
 
 describe('the assignment of a machine', () => {
   test('is applied once, whatever else is the same in the next one', () => {
-    const { done, told } = live([
-      [0, answer()],
+    const { done, reported } = live([
+      [0, status()],
       [1, ended('applied')],
-      [2, answer()],
+      [2, status()],
       [3, { type: 'tick' }],
-      [4, answer({ isDraining: true })],
-      [5, answer()],
+      [4, status({ isDraining: true })],
+      [5, status()],
     ])
     expect(done).toEqual(['0: apply one'])
-    expect(told).toBe('configured')
+    expect(reported).toBe('configured')
   })
 
   test('is applied again for other secrets', () => {
     const { done } = live([
-      [0, answer({ secrets: { a: '1', b: '2' } })],
+      [0, status({ secrets: { a: '1', b: '2' } })],
       [1, ended('applied')],
-      [2, answer({ secrets: { b: '2', a: '1' } })],
-      [3, answer({ secrets: { a: '1', b: '3' } })],
+      [2, status({ secrets: { b: '2', a: '1' } })],
+      [3, status({ secrets: { a: '1', b: '3' } })],
     ])
     expect(done).toEqual(['0: apply one', '3: apply one'])
   })
 
   test('waits for the apply in progress, whose end says nothing about it', () => {
     const before = live([
-      [0, answer()],
-      [1, answer(two)],
+      [0, status()],
+      [1, status(two)],
     ])
-    expect(before).toMatchObject({ done: ['0: apply one'], told: 'none' })
-    expect(live([[2, ended('rolled-back')]], before.state)).toMatchObject({ done: ['2: apply two'], told: 'applying' })
+    expect(before).toMatchObject({ done: ['0: apply one'], reported: 'none' })
+    expect(live([[2, ended('rolled-back')]], before.state)).toMatchObject({
+      done: ['2: apply two'],
+      reported: 'applying',
+    })
   })
 
   test('is tried again when its wait is over, and not before; another one at once', () => {
     const failed = live([
-      [0, answer()],
+      [0, status()],
       [1, ended('rolled-back')],
       [500, { type: 'tick' }],
     ])
-    expect(failed).toMatchObject({ done: ['0: apply one', '1: wait 1000'], told: 'failed' })
+    expect(failed).toMatchObject({ done: ['0: apply one', '1: wait 1000'], reported: 'failed' })
     expect(live([[1001, { type: 'tick' }]], failed.state).done).toEqual(['1001: apply one'])
-    expect(live([[501, answer(two)]], failed.state).done).toEqual(['501: apply two'])
+    expect(live([[501, status(two)]], failed.state).done).toEqual(['501: apply two'])
   })
 
   test('is left alone after a change that could not be taken back', () => {
     const { done, state } = live([
-      [0, answer()],
+      [0, status()],
       [1, ended('rollback-failed')],
       [1e9, { type: 'tick' }],
     ])
@@ -93,27 +96,30 @@ describe('the assignment of a machine', () => {
 
   test('that waits for the cluster is configured when the agent has followed it', () => {
     const waiting = live([
-      [0, answer()],
+      [0, status()],
       [1, ended('waiting')],
     ])
-    expect(waiting.told).toBe('applying')
+    expect(waiting.reported).toBe('applying')
     const { summary } = ended('applied') as Extract<AssignmentEvent, { type: 'ended' }>
-    expect(live([[2, { type: 'followed', summary }]], waiting.state)).toMatchObject({ done: [], told: 'configured' })
+    expect(live([[2, { type: 'followed', summary }]], waiting.state)).toMatchObject({
+      done: [],
+      reported: 'configured',
+    })
   })
 
   test('is not begun while the machine drains, and is when that is taken back', () => {
     const { done, state } = live([
-      [0, answer({ isDraining: true })],
+      [0, status({ isDraining: true })],
       [1, { type: 'tick' }],
     ])
     expect(done).toEqual([])
-    expect(live([[2, answer()]], state).done).toEqual(['2: apply one'])
+    expect(live([[2, status()]], state).done).toEqual(['2: apply one'])
   })
 
   test('without a context changes nothing', () => {
     const { digest, ...rest } = { digest: 'a'.repeat(64), secrets: {}, isDraining: false }
-    const event = { type: 'answered', cluster: CLUSTER, assignment: { digest, ...rest } } as const
-    expect(live([[0, event]])).toMatchObject({ done: [], told: 'none' })
+    const event = { type: 'received', cluster: CLUSTER, assignment: { digest, ...rest } } as const
+    expect(live([[0, event]])).toMatchObject({ done: [], reported: 'none' })
   })
 })
 
@@ -124,30 +130,30 @@ describe('at the next start', () => {
     const ends = { applied: [], 'rolled-back': ['0: apply one'], waiting: [] } as const
     for (const [outcome, done] of Object.entries(ends)) {
       const before = live([
-        [0, answer()],
+        [0, status()],
         [1, ended(outcome as keyof typeof ends)],
       ])
       expect(live([[0, joined]], restoredState(before.state.record)).done, outcome).toEqual(done)
     }
-    const cut = live([[0, answer()]])
+    const cut = live([[0, status()]])
     expect(live([[0, joined]], restoredState(cut.state.record)).done).toEqual(['0: apply one'])
   })
 
   test('an apply that never ends is given up', () => {
-    let { state } = live([[0, answer()]])
+    let { state } = live([[0, status()]])
     let starts = 1
     for (; starts < 20; starts++) {
       const next = live([[0, joined]], restoredState(state.record))
       state = next.state
       if (next.done.length === 0) break
     }
-    expect(starts).toBe(MAX_CUTS)
+    expect(starts).toBe(MAX_INTERRUPTIONS)
     expect(reportOf(state).context).toBe('failed')
-    expect(live([[1, answer(two)]], state).done).toEqual(['1: apply two'])
+    expect(live([[1, status(two)]], state).done).toEqual(['1: apply two'])
   })
 
   test('in another cluster nothing of it counts', () => {
-    const before = live([[0, answer()]])
+    const before = live([[0, status()]])
     const { done, state } = live([[0, { type: 'joined', cluster: 'clu_b' }]], restoredState(before.state.record))
     expect(done).toEqual([])
     expect(reportOf(state)).toEqual({ context: 'none' })
@@ -158,14 +164,14 @@ test('the first request to be moved stands through new assignments, until it is 
   const moveAfter = (...events: readonly AssignmentEvent[]) =>
     events.reduce((state, event) => nextAssignment(state, event, 0).state, restoredState(undefined)).record?.move
   const move = { since: '2026-01-01T00:00:00.000Z', reason: 'disk errors' }
-  const asked: readonly AssignmentEvent[] = [answer(), { type: 'move', move }]
-  expect(moveAfter(...asked, { type: 'move', move: { since: 'later' } }, answer())).toEqual(move)
-  expect(moveAfter(...asked, { type: 'move', move: undefined })).toBeUndefined()
-  const accepted = answer({ moveAnswer: { state: 'accepted' } })
-  expect(moveAfter(...asked, accepted)).toEqual({ ...move, answer: { state: 'accepted' } })
-  expect(moveAfter(...asked, accepted, answer())).toEqual(move)
-  expect(moveAfter(...asked, accepted, { type: 'move', move: undefined }, accepted, { type: 'move', move })).toEqual(
-    move,
-  )
-  expect(moveAfter(...asked, { type: 'joined', cluster: 'clu_b' }, answer())).toBeUndefined()
+  const requested: readonly AssignmentEvent[] = [status(), { type: 'move', move }]
+  expect(moveAfter(...requested, { type: 'move', move: { since: 'later' } }, status())).toEqual(move)
+  expect(moveAfter(...requested, { type: 'move', move: undefined })).toBeUndefined()
+  const accepted = status({ moveStatus: { state: 'accepted' } })
+  expect(moveAfter(...requested, accepted)).toEqual({ ...move, status: { state: 'accepted' } })
+  expect(moveAfter(...requested, accepted, status())).toEqual(move)
+  expect(
+    moveAfter(...requested, accepted, { type: 'move', move: undefined }, accepted, { type: 'move', move }),
+  ).toEqual(move)
+  expect(moveAfter(...requested, { type: 'joined', cluster: 'clu_b' }, status())).toBeUndefined()
 })

@@ -39,8 +39,8 @@ export const BASE = { clock: systemClock, random: systemRandom, log: silentLog }
 /** Starts it with these services. */
 export async function createRig(services: DefinitionContent['services']): Promise<Rig> {
   const folder = await mkdtemp(join(tmpdir(), 'muster-mesh-'))
-  const keeping = await openMeshStorage(join(folder, 'coordinator'), BASE)
-  const seed = await keeping.seed()
+  const storage = await openMeshStorage(join(folder, 'coordinator'), BASE)
+  const seed = await storage.seed()
   const identity = createIdentity(seed)
   const definition = await signDefinition(
     {
@@ -65,7 +65,7 @@ export async function createRig(services: DefinitionContent['services']): Promis
     ...BASE,
     host,
     identity,
-    keeping,
+    storage,
     trust: { cluster: CLUSTER, coordinator: identity.peer },
     admission: { kind: 'named', definition: definition.token },
     rendezvous: [],

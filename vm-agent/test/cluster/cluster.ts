@@ -44,11 +44,11 @@ export function createCluster(clock: Clock, self = 'self' as PeerId): Cluster {
   const trace: TraceEntry[] = []
   const changed = new Set<() => void>()
   const traced = new Set<(entry: TraceEntry) => void>()
-  const look = (service: string) => resolve(directory, service, clock.monotonic())
+  const recheck = (service: string) => resolve(directory, service, clock.monotonic())
 
   function change(next: DirectoryState): void {
     directory = next
-    for (const tell of changed) tell()
+    for (const report of changed) report()
   }
 
   return {
@@ -58,7 +58,7 @@ export function createCluster(clock: Clock, self = 'self' as PeerId): Cluster {
       phase: () => phase,
       membership: () => undefined,
       definition: () => undefined,
-      resolve: look,
+      resolve: recheck,
       services: () => serviceNames(directory),
       members: () => members,
       trace: () => trace,
@@ -77,15 +77,15 @@ export function createCluster(clock: Clock, self = 'self' as PeerId): Cluster {
     },
     setPhase(next) {
       phase = next
-      for (const tell of changed) tell()
+      for (const report of changed) report()
     },
     setMembers(next) {
       members = next
-      for (const tell of changed) tell()
+      for (const report of changed) report()
     },
     happen(entry) {
       trace.push(entry)
-      for (const tell of traced) tell(entry)
+      for (const report of traced) report(entry)
     },
     listening: () => changed.size + traced.size,
   }

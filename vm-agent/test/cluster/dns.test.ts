@@ -9,20 +9,20 @@ import { createCluster } from './cluster.ts'
 const [ANN, BOB, EVE] = ['ann', 'bob', 'eve'] as readonly string[] as readonly [PeerId, PeerId, PeerId]
 const HTTP = { name: 'http', port: 3128 }
 
-function place() {
+function setUp() {
   const cluster = createCluster(createVirtualClock())
   return {
     ...cluster,
-    ask: (name: string, type: RecordType = 'A', more: AskOptions = {}) => ask(cluster.mesh, name, type, more),
+    query: (name: string, type: RecordType = 'A', more: QueryOptions = {}) => send(cluster.mesh, name, type, more),
   }
 }
 
-interface AskOptions {
+interface QueryOptions {
   readonly carrier?: DnsCarrier
   readonly udpPayloadSize?: number
 }
 
-function ask(mesh: Parameters<typeof answerDnsMessage>[1], name: string, type: RecordType, more: AskOptions) {
+function send(mesh: Parameters<typeof answerDnsMessage>[1], name: string, type: RecordType, more: QueryOptions) {
   const { carrier = 'udp', udpPayloadSize } = more
   const query: Packet = { type: 'query', id: 7, flags: 1 << 8, questions: [{ type, name }] }
   if (udpPayloadSize !== undefined) query.additionals = [opt(udpPayloadSize)]
@@ -50,9 +50,9 @@ function dataOf(packet: Packet): readonly unknown[] {
 
 describe('a name below service.muster', () => {
   test('is the address of the service, for five seconds, spelled as it was asked', () => {
-    const { state, ask } = place()
+    const { state, query } = setUp()
     state(ANN, 'squid', { address: '10.0.0.1', ports: [HTTP] })
-    const reply = ask('sQuId.SERVICE.muster')
+    const reply = query('sQuId.SERVICE.muster')
     expect(reply).toMatchObject({
       id: 7,
       flag_qr: true,
@@ -66,60 +66,60 @@ describe('a name below service.muster', () => {
   })
 
   test('follows a service that has moved', () => {
-    const { state, see, ask } = place()
+    const { state, see, query } = setUp()
     state(ANN, 'squid', { address: '10.0.0.1' })
     state(BOB, 'squid', { address: '10.0.0.2', cloud: 'south' })
-    expect(dataOf(ask('squid.service.muster'))).toEqual(['10.0.0.1'])
+    expect(dataOf(query('squid.service.muster'))).toEqual(['10.0.0.1'])
     see(ANN, 'gone')
-    expect(dataOf(ask('squid.service.muster'))).toEqual(['10.0.0.2'])
+    expect(dataOf(query('squid.service.muster'))).toEqual(['10.0.0.2'])
   })
 
   test('gives those that are as good as the first, and no worse ones', () => {
-    const { state, mesh, ask } = place()
+    const { state, mesh, query } = setUp()
     state(ANN, 'squid', { address: '10.0.0.1' })
     state(BOB, 'squid', { address: '10.0.0.2' })
     state(EVE, 'squid', { address: '10.0.0.3', health: 'failing' })
     const ranked = mesh.resolve('squid').map(({ address }) => address)
-    expect(dataOf(ask('squid.service.muster'))).toEqual(ranked.slice(0, 2))
+    expect(dataOf(query('squid.service.muster'))).toEqual(ranked.slice(0, 2))
     expect(ranked[2]).toBe('10.0.0.3')
   })
 
   test('still gives the last known address when nobody is well: a doubtful address is better than none', () => {
-    const { state, see, ask } = place()
+    const { state, see, query } = setUp()
     state(ANN, 'squid', { address: '10.0.0.1', health: 'failing' })
     see(ANN, 'gone')
-    expect(dataOf(ask('squid.service.muster'))).toEqual(['10.0.0.1'])
+    expect(dataOf(query('squid.service.muster'))).toEqual(['10.0.0.1'])
   })
 
   test('can name the cloud', () => {
-    const { state, ask } = place()
+    const { state, query } = setUp()
     state(ANN, 'squid', { address: '10.0.0.1' })
     state(BOB, 'squid', { address: '10.1.0.2', cloud: 'south' })
-    expect(dataOf(ask('squid.south.service.muster'))).toEqual(['10.1.0.2'])
-    expect(ask('squid.west.service.muster').rcode).toBe('NXDOMAIN')
-    expect(ask('south.service.muster').rcode).toBe('NOERROR')
+    expect(dataOf(query('squid.south.service.muster'))).toEqual(['10.1.0.2'])
+    expect(query('squid.west.service.muster').rcode).toBe('NXDOMAIN')
+    expect(query('south.service.muster').rcode).toBe('NOERROR')
   })
 
   test('is an AAAA record for IPv6, a CNAME for a host name, and nothing for what is neither', () => {
-    const { state, ask } = place()
+    const { state, query } = setUp()
     state(ANN, 'six', { address: 'fd00::1' })
     state(ANN, 'host', { address: 'proxy.example.org' })
     state(ANN, 'odd', { address: 'two words' })
     state(ANN, 'local', { address: 'fe80::1%eth0' })
-    expect(dataOf(ask('six.service.muster', 'AAAA'))).toEqual(['fd00::1'])
-    expect(ask('six.service.muster', 'A')).toMatchObject({ rcode: 'NOERROR', answers: [] })
-    expect(ask('host.service.muster').answers).toMatchObject([{ type: 'CNAME', data: 'proxy.example.org' }])
-    expect(ask('odd.service.muster').rcode).toBe('NXDOMAIN')
-    expect(ask('local.service.muster', 'AAAA').rcode).toBe('NXDOMAIN')
+    expect(dataOf(query('six.service.muster', 'AAAA'))).toEqual(['fd00::1'])
+    expect(query('six.service.muster', 'A')).toMatchObject({ rcode: 'NOERROR', answers: [] })
+    expect(query('host.service.muster').answers).toMatchObject([{ type: 'CNAME', data: 'proxy.example.org' }])
+    expect(query('odd.service.muster').rcode).toBe('NXDOMAIN')
+    expect(query('local.service.muster', 'AAAA').rcode).toBe('NXDOMAIN')
   })
 })
 
 describe('SRV records', () => {
   test('name each instance with its port, ranked, and bring the addresses along', () => {
-    const { state, ask } = place()
+    const { state, query } = setUp()
     state(ANN, 'squid', { address: '10.0.0.1', ports: [HTTP, { name: 'snmp', port: 3401 }] })
     state(BOB, 'squid', { address: 'fd00::2', cloud: 'south', ports: [HTTP] })
-    const reply = ask('_http._tcp.squid.service.muster', 'SRV', { udpPayloadSize: 1232 })
+    const reply = query('_http._tcp.squid.service.muster', 'SRV', { udpPayloadSize: 1232 })
     expect(dataOf(reply)).toEqual([
       { priority: 1, weight: 1, port: 3128, target: '10-0-0-1.ip.addr.service.muster' },
       { priority: 2, weight: 1, port: 3128, target: 'fd00--2.ip.addr.service.muster' },
@@ -129,56 +129,56 @@ describe('SRV records', () => {
       { type: 'AAAA', name: 'fd00--2.ip.addr.service.muster', data: 'fd00::2' },
       { type: 'OPT' },
     ])
-    expect(dataOf(ask('squid.service.muster', 'SRV'))).toHaveLength(3)
-    expect(dataOf(ask('_http._tcp.squid.south.service.muster', 'SRV'))).toHaveLength(1)
-    expect(ask('_gopher._tcp.squid.service.muster', 'SRV').rcode).toBe('NXDOMAIN')
-    expect(ask('_tcp.squid.service.muster', 'SRV')).toMatchObject({ rcode: 'NOERROR', answers: [] })
-    expect(ask('_http._tcp.squid.service.muster', 'A')).toMatchObject({ rcode: 'NOERROR', answers: [] })
+    expect(dataOf(query('squid.service.muster', 'SRV'))).toHaveLength(3)
+    expect(dataOf(query('_http._tcp.squid.south.service.muster', 'SRV'))).toHaveLength(1)
+    expect(query('_gopher._tcp.squid.service.muster', 'SRV').rcode).toBe('NXDOMAIN')
+    expect(query('_tcp.squid.service.muster', 'SRV')).toMatchObject({ rcode: 'NOERROR', answers: [] })
+    expect(query('_http._tcp.squid.service.muster', 'A')).toMatchObject({ rcode: 'NOERROR', answers: [] })
   })
 
   test('have targets that resolve, and only those: the zone gives a name to no other address', () => {
-    const { state, ask } = place()
+    const { state, query } = setUp()
     state(ANN, 'squid', { address: '10.0.0.1' })
     state(BOB, 'squid', { address: '::1' })
-    expect(dataOf(ask('10-0-0-1.ip.addr.service.muster'))).toEqual(['10.0.0.1'])
-    expect(ask('10-0-0-1.ip.addr.service.muster', 'AAAA')).toMatchObject({ rcode: 'NOERROR', answers: [] })
-    expect(dataOf(ask('0--1.ip.addr.service.muster', 'AAAA'))).toEqual(['::1'])
-    expect(ask('127-0-0-1.ip.addr.service.muster').rcode).toBe('NXDOMAIN')
-    expect(ask('ip.addr.service.muster').rcode).toBe('NOERROR')
+    expect(dataOf(query('10-0-0-1.ip.addr.service.muster'))).toEqual(['10.0.0.1'])
+    expect(query('10-0-0-1.ip.addr.service.muster', 'AAAA')).toMatchObject({ rcode: 'NOERROR', answers: [] })
+    expect(dataOf(query('0--1.ip.addr.service.muster', 'AAAA'))).toEqual(['::1'])
+    expect(query('127-0-0-1.ip.addr.service.muster').rcode).toBe('NXDOMAIN')
+    expect(query('ip.addr.service.muster').rcode).toBe('NOERROR')
   })
 })
 
 describe('what there is not', () => {
   test('is said with how long to believe it', () => {
-    const { ask } = place()
-    const reply = ask('squid.service.muster')
+    const { query } = setUp()
+    const reply = query('squid.service.muster')
     expect(reply).toMatchObject({ rcode: 'NXDOMAIN', flag_aa: true, answers: [] })
     expect(reply.authorities).toMatchObject([{ type: 'SOA', name: 'service.muster', ttl: 2, data: { minimum: 2 } }])
-    expect(ask('service.muster', 'SOA').answers).toMatchObject([{ type: 'SOA' }])
-    expect(ask('service.muster', 'TXT')).toMatchObject({ rcode: 'NOERROR', authorities: [{ type: 'SOA' }] })
+    expect(query('service.muster', 'SOA').answers).toMatchObject([{ type: 'SOA' }])
+    expect(query('service.muster', 'TXT')).toMatchObject({ rcode: 'NOERROR', authorities: [{ type: 'SOA' }] })
   })
 
   test('is not said by a machine that has yet to join: it does not know', () => {
-    const { state, setPhase, ask } = place()
-    setPhase({ phase: 'joining', trouble: undefined })
-    expect(ask('squid.service.muster')).toMatchObject({ rcode: 'SERVFAIL', flag_aa: false, authorities: [] })
-    expect(ask('example.org').rcode).toBe('REFUSED')
+    const { state, setPhase, query } = setUp()
+    setPhase({ phase: 'joining', problem: undefined })
+    expect(query('squid.service.muster')).toMatchObject({ rcode: 'SERVFAIL', flag_aa: false, authorities: [] })
+    expect(query('example.org').rcode).toBe('REFUSED')
     state(ANN, 'squid', { address: '10.0.0.1' })
-    setPhase({ phase: 'lapsed', trouble: 'nobody renews' })
-    expect(dataOf(ask('squid.service.muster'))).toEqual(['10.0.0.1'])
-    expect(ask('nobody.service.muster').rcode).toBe('NXDOMAIN')
+    setPhase({ phase: 'lapsed', problem: 'nobody renews' })
+    expect(dataOf(query('squid.service.muster'))).toEqual(['10.0.0.1'])
+    expect(query('nobody.service.muster').rcode).toBe('NXDOMAIN')
   })
 
   test.each(['example.org', 'muster', 'servic.muster', 'xservice.muster', '.'])('is refused outside: %s', (name) => {
-    expect(place().ask(name)).toMatchObject({ rcode: 'REFUSED', flag_aa: false, authorities: [] })
+    expect(setUp().query(name)).toMatchObject({ rcode: 'REFUSED', flag_aa: false, authorities: [] })
   })
 
   test('is refused for transfers and other classes, and a type nobody knows has no data', () => {
-    const { state, ask, mesh } = place()
+    const { state, query, mesh } = setUp()
     state(ANN, 'squid', {})
-    expect(ask('service.muster', 'AXFR').rcode).toBe('REFUSED')
-    const query = encode({ type: 'query', questions: [{ type: 'TXT', name: 'version.bind', class: 'CH' }] })
-    expect(read(answerDnsMessage(query, mesh, 'udp')).rcode).toBe('REFUSED')
+    expect(query('service.muster', 'AXFR').rcode).toBe('REFUSED')
+    const chaos = encode({ type: 'query', questions: [{ type: 'TXT', name: 'version.bind', class: 'CH' }] })
+    expect(read(answerDnsMessage(chaos, mesh, 'udp')).rcode).toBe('REFUSED')
     const https = encode({ type: 'query', questions: [{ type: 'A', name: 'squid.service.muster' }] })
     https.writeUInt16BE(65, https.length - 4)
     expect(read(answerDnsMessage(https, mesh, 'udp'))).toMatchObject({
@@ -191,28 +191,28 @@ describe('what there is not', () => {
 
 describe('size', () => {
   test('of a datagram is what the other side can take; the rest goes by stream', () => {
-    const { state, ask } = place()
+    const { state, query } = setUp()
     const ports = Array.from({ length: 8 }, (_, index) => ({ name: `port-${index}`, port: 9000 + index }))
     state(ANN, 'squid', { address: '10.0.0.1', ports })
-    const small = ask('squid.service.muster', 'SRV')
+    const small = query('squid.service.muster', 'SRV')
     expect(small).toMatchObject({ flag_tc: true, answers: [] })
     expect(small.size).toBeLessThanOrEqual(512)
-    const large = ask('squid.service.muster', 'SRV', { udpPayloadSize: 4096 })
+    const large = query('squid.service.muster', 'SRV', { udpPayloadSize: 4096 })
     expect(large).toMatchObject({ flag_tc: false })
     expect(large.answers).toHaveLength(8)
     expect(large.size).toBeLessThanOrEqual(1232)
-    expect(ask('squid.service.muster', 'SRV', { carrier: 'tcp' }).answers).toHaveLength(8)
+    expect(query('squid.service.muster', 'SRV', { carrier: 'tcp' }).answers).toHaveLength(8)
   })
 
   test('of an answer is bounded however many provide a service', () => {
-    const { state, ask } = place()
+    const { state, query } = setUp()
     for (let index = 0; index < 60; index += 1)
       state(`m${index}` as PeerId, 'squid', { address: `10.0.0.${index + 1}` })
-    expect(ask('squid.service.muster').answers).toHaveLength(8)
+    expect(query('squid.service.muster').answers).toHaveLength(8)
   })
 
   test('an unknown version of EDNS is told so', () => {
-    const { mesh } = place()
+    const { mesh } = setUp()
     const query = encode({
       type: 'query',
       questions: [{ type: 'A', name: 'a.service.muster' }],
@@ -226,7 +226,7 @@ describe('size', () => {
 
 describe('what is no question', () => {
   test('gets no answer, or is told why', () => {
-    const { mesh } = place()
+    const { mesh } = setUp()
     const rcodeOf = (bytes: Uint8Array) => {
       const reply = answerDnsMessage(bytes, mesh, 'udp')
       return reply === undefined ? undefined : (reply[3] ?? 0) & 0xf
@@ -244,7 +244,7 @@ describe('what is no question', () => {
   })
 
   test('never throws, never grows, never loops: any bytes, and any question with some bytes changed', () => {
-    const { state, mesh } = place()
+    const { state, mesh } = setUp()
     state(ANN, 'squid', { address: '10.0.0.1', ports: [HTTP] })
     const check = (bytes: Uint8Array) => {
       const reply = answerDnsMessage(bytes, mesh, 'udp')

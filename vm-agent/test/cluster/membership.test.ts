@@ -1,7 +1,7 @@
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { MeshError } from '@muster/mesh/fault.ts'
+import { MeshError } from '@muster/mesh/mesh-error.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
@@ -68,7 +68,7 @@ describe('the membership of a machine', () => {
     await expect.poll(() => tries.length, { timeout: 30_000 }).toBe(1)
     await expect
       .poll(() => membership.view())
-      .toMatchObject({ phase: 'trouble', code: 'unreachable', hint: 'Choose another.' })
+      .toMatchObject({ phase: 'problem', code: 'unreachable', hint: 'Choose another.' })
     expect(await membership.placeholders()).toEqual({ kind: 'cluster', values: new Map(), known: [] })
     await stop()
   })
@@ -76,7 +76,7 @@ describe('the membership of a machine', () => {
   test('is tried again with growing waits, and at once for another file', async () => {
     await write(JOIN)
     const { clock, tries, membership, stop } = startMembership()
-    await expect.poll(() => membership.view()?.phase, { timeout: 30_000 }).toBe('trouble')
+    await expect.poll(() => membership.view()?.phase, { timeout: 30_000 }).toBe('problem')
     for (let round = 0; round < 20 && tries.length < 5; round++) {
       await expect.poll(() => clock.pending, { timeout: 30_000 }).toBeGreaterThan(0)
       await clock.advance(20_000)

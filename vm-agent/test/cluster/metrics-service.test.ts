@@ -1,17 +1,17 @@
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
-import type { Endpoint } from '@muster/vm-agent/cluster/endpoint.ts'
 import { createMetricsService } from '@muster/vm-agent/cluster/metrics-service.ts'
 import { expect, test } from 'vitest'
+import type { ListenAddress } from '../../src/cluster/listen-address.ts'
 
 test('metrics are given as they are at the moment, at one address and to readers only', async () => {
   const stopper = new AbortController()
-  const listening = Promise.withResolvers<Endpoint>()
-  let looks = 0
+  const listening = Promise.withResolvers<ListenAddress>()
+  let checks = 0
   const run = createMetricsService({
     listen: { host: '127.0.0.1', port: 0 },
-    render: () => `muster_mesh_looks_total ${++looks}\n`,
+    render: () => `muster_mesh_looks_total ${++checks}\n`,
     clock: systemClock,
     random: systemRandom,
     log: silentLog,

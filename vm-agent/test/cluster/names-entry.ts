@@ -7,8 +7,8 @@ import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 import { createDnsService } from '@muster/vm-agent/cluster/dns/dns-service.ts'
-import { DEFAULT_DNS, type Endpoint } from '@muster/vm-agent/cluster/endpoint.ts'
-import { namesCheck } from '@muster/vm-agent/commands/doctor/doctor-names.ts'
+import { DEFAULT_DNS, type ListenAddress } from '../../src/cluster/listen-address.ts'
+import { namesCheck } from '../../src/commands/doctor/check-dns.ts'
 import { controlBelow } from './agent-control.ts'
 import { createCluster } from './cluster.ts'
 
@@ -21,7 +21,7 @@ const { mesh, state } = createCluster(createVirtualClock())
 state('ann', 'squid', { address: '10.0.0.1' })
 state('ann', 'six', { address: 'fd00::1' })
 const stopper = new AbortController()
-const listening = Promise.withResolvers<Endpoint>()
+const listening = Promise.withResolvers<ListenAddress>()
 const parts = { clock: systemClock, random: systemRandom, log: silentLog }
 const services = runServices(
   [

@@ -1,6 +1,6 @@
-import type { Answer } from '@muster/mesh/internal/directory/resolve.ts'
+import type { Endpoint } from '@muster/mesh/internal/directory/resolve.ts'
 import type { SignedDefinition } from '@muster/mesh/trust/definition.ts'
-import { type AnsweringMesh, placeholderValues } from '@muster/vm-agent/cluster/placeholder-values.ts'
+import { type PlaceholderMesh, placeholderValues } from '@muster/vm-agent/cluster/placeholder-values.ts'
 import { describe, expect, test } from 'vitest'
 
 const definition: SignedDefinition = {
@@ -18,7 +18,7 @@ const definition: SignedDefinition = {
   ],
 }
 
-function answer(service: string, address: string, change: Partial<Answer> = {}): Answer {
+function endpoint(service: string, address: string, change: Partial<Endpoint> = {}): Endpoint {
   const ports = [{ name: 'http', port: 3128 }]
   return {
     service,
@@ -34,22 +34,22 @@ function answer(service: string, address: string, change: Partial<Answer> = {}):
   }
 }
 
-function meshWith(answers: readonly Answer[], isKnown = true): AnsweringMesh {
+function meshWith(endpoints: readonly Endpoint[], isKnown = true): PlaceholderMesh {
   return {
     cluster: 'clu_1',
     definition: () => (isKnown ? definition : undefined),
     membership: () => undefined,
-    services: () => [...new Set(answers.map(({ service }) => service))],
-    resolve: (service) => answers.filter((one) => one.service === service),
+    services: () => [...new Set(endpoints.map(({ service }) => service))],
+    resolve: (service) => endpoints.filter((one) => one.service === service),
   }
 }
 
-const valuesOf = (mesh: AnsweringMesh) => Object.fromEntries(placeholderValues(mesh, '10.0.0.9').values)
+const valuesOf = (mesh: PlaceholderMesh) => Object.fromEntries(placeholderValues(mesh, '10.0.0.9').values)
 
 describe('what a cluster answers to placeholders', () => {
   test('is the best answer of each service with its ports, the first fixed one under the old name too', () => {
     expect(
-      valuesOf(meshWith([answer('proxy', '10.0.0.1'), answer('proxy', '10.0.0.2'), answer('head', 'fd00::1')])),
+      valuesOf(meshWith([endpoint('proxy', '10.0.0.1'), endpoint('proxy', '10.0.0.2'), endpoint('head', 'fd00::1')])),
     ).toEqual({
       'cluster.id': 'clu_1',
       'cluster.name': 'analysis',
@@ -63,9 +63,9 @@ describe('what a cluster answers to placeholders', () => {
   })
 
   test('passes over what fails or is gone as long as there is something better', () => {
-    const failing = answer('head', '10.0.0.1', { health: 'failing' })
-    const gone = answer('head', '10.0.0.2', { status: 'gone' })
-    expect(valuesOf(meshWith([failing, gone, answer('head', '10.0.0.3')]))['service.head.address']).toBe('10.0.0.3')
+    const failing = endpoint('head', '10.0.0.1', { health: 'failing' })
+    const gone = endpoint('head', '10.0.0.2', { status: 'gone' })
+    expect(valuesOf(meshWith([failing, gone, endpoint('head', '10.0.0.3')]))['service.head.address']).toBe('10.0.0.3')
     expect(valuesOf(meshWith([failing, gone]))['service.head.address']).toBe('10.0.0.1')
   })
 

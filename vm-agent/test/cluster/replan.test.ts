@@ -13,17 +13,17 @@ import { describe, expect, test } from 'vitest'
 function createRun() {
   let state: ReplanState = initialReplan(0)
   let now = 0
-  const applies: { readonly at: number; readonly wanted: string }[] = []
+  const applies: { readonly at: number; readonly desired: string }[] = []
   const send = (event: ReplanEvent) => {
     const step = nextReplan(state, event, now)
     state = step.state
-    for (const { wanted } of step.effects) applies.push({ at: now, wanted })
+    for (const { desired } of step.effects) applies.push({ at: now, desired })
   }
   return {
     applies,
     send,
-    look: (wanted: string | undefined, applied: string | undefined = state.applied) =>
-      send({ type: 'looked', wanted, applied }),
+    poll: (desired: string | undefined, applied: string | undefined = state.applied) =>
+      send({ type: 'compared', desired, applied }),
     end: (isApplied = true) => send({ type: 'ended', isApplied }),
     /** Lets time pass, with a tick whenever the machine asks for one. */
     pass(ms: number) {
@@ -46,15 +46,15 @@ function createRun() {
 describe('planning again', () => {
   test('waits until the change has settled, and applies it once', () => {
     const run = createRun()
-    run.look('a', undefined)
+    run.poll('a', undefined)
     run.pass(200)
-    run.look('b')
+    run.poll('b')
     run.pass(200)
     expect(run.applies).toEqual([])
     run.pass(1_000)
-    expect(run.applies).toEqual([{ at: 500, wanted: 'b' }])
+    expect(run.applies).toEqual([{ at: 500, desired: 'b' }])
     run.end()
-    run.look('b', 'b')
+    run.poll('b', 'b')
     run.pass(3_600_000)
     expect(run.applies).toHaveLength(1)
   })
@@ -62,7 +62,7 @@ describe('planning again', () => {
   test('does not wait for ever for a cluster that never rests', () => {
     const run = createRun()
     for (let change = 0; change < 30; change++) {
-      run.look(`${change}`)
+      run.poll(`${change}`)
       run.pass(100)
     }
     expect(run.applies[0]?.at).toBe(DEFAULT_REPLAN.maxSettleMs)
@@ -70,9 +70,9 @@ describe('planning again', () => {
 
   test('is nothing to do for what is applied already, and for what is not known', () => {
     const run = createRun()
-    run.look('a', 'a')
+    run.poll('a', 'a')
     run.pass(60_000)
-    run.look(undefined, 'a')
+    run.poll(undefined, 'a')
     run.pass(60_000)
     expect(run.applies).toEqual([])
     expect(dueAt(run.state)).toBeUndefined()
@@ -81,43 +81,43 @@ describe('planning again', () => {
   test('does not begin while somebody else applies, and then applies the latest', () => {
     const run = createRun()
     run.send({ type: 'busy', isBusy: true })
-    run.look('a', undefined)
+    run.poll('a', undefined)
     run.pass(60_000)
-    run.look('b')
+    run.poll('b')
     run.pass(60_000)
     expect(run.applies).toEqual([])
     run.send({ type: 'busy', isBusy: false })
-    expect(run.applies).toEqual([{ at: 120_000, wanted: 'b' }])
+    expect(run.applies).toEqual([{ at: 120_000, desired: 'b' }])
   })
 
   test('does not begin a second apply beside the first, and catches up with what changed meanwhile', () => {
     const run = createRun()
-    run.look('a', undefined)
+    run.poll('a', undefined)
     run.pass(1_000)
-    run.look('b')
+    run.poll('b')
     run.pass(60_000)
-    run.look('c')
+    run.poll('c')
     run.pass(60_000)
     expect(run.applies).toHaveLength(1)
     run.end()
     run.pass(1_000)
-    expect(run.applies.map(({ wanted }) => wanted)).toEqual(['a', 'c'])
+    expect(run.applies.map(({ desired }) => desired)).toEqual(['a', 'c'])
   })
 
   test('goes back when the first value is back before the apply of the second has ended', () => {
     const run = createRun()
-    run.look('b', 'a')
+    run.poll('b', 'a')
     run.pass(1_000)
-    run.look('a', 'a')
+    run.poll('a', 'a')
     run.end()
     run.pass(1_000)
-    expect(run.applies.map(({ wanted }) => wanted)).toEqual(['b', 'a'])
+    expect(run.applies.map(({ desired }) => desired)).toEqual(['b', 'a'])
   })
 
   test('of values that come and go is limited, three at once and then one each 30 seconds', () => {
     const run = createRun()
     for (let change = 0; change < 300; change++) {
-      run.look(`${change}`)
+      run.poll(`${change}`)
       run.pass(400)
       if (run.state.running !== undefined) run.end()
     }
@@ -125,12 +125,12 @@ describe('planning again', () => {
     expect(run.applies).toHaveLength(3 + 3)
     expect(Math.min(...gaps.slice(1))).toBeGreaterThanOrEqual(30_000)
     run.pass(60_000)
-    expect(run.applies.at(-1)?.wanted).toBe('299')
+    expect(run.applies.at(-1)?.desired).toBe('299')
   })
 
   test('that fails is tried again with growing waits, and at once for other values', () => {
     const run = createRun()
-    run.look('a', undefined)
+    run.poll('a', undefined)
     for (let failure = 0; failure < 5; failure++) {
       run.pass(10 * 60_000)
       run.end(false)
@@ -138,9 +138,9 @@ describe('planning again', () => {
     expect(run.applies).toHaveLength(5)
     const due = dueAt(run.state) ?? 0
     expect(due - run.now).toBe(DEFAULT_REPLAN.retryMs * 16)
-    run.look('b')
+    run.poll('b')
     run.pass(DEFAULT_REPLAN.settleMs)
-    expect(run.applies.at(-1)?.wanted).toBe('b')
+    expect(run.applies.at(-1)?.desired).toBe('b')
   })
 })
 
@@ -167,10 +167,10 @@ function createMachine() {
     if (running === undefined) return
     if (isApplied) disk = running
     run.end(isApplied)
-    run.look(run.state.wanted, disk)
+    run.poll(run.state.desired, disk)
   }
   const perform = (step: Step) => {
-    if (step.do === 'look') run.look(step.value, disk)
+    if (step.do === 'look') run.poll(step.value, disk)
     else if (step.do === 'busy') run.send({ type: 'busy', isBusy: step.value })
     else if (step.do === 'pass') run.pass(step.value)
     else finish(step.value)
@@ -189,7 +189,7 @@ describe('whatever happens', () => {
           const begun = run.applies.length - before.count
           expect(begun).toBeLessThanOrEqual(1)
           if (begun === 0) continue
-          expect(run.applies.at(-1)?.wanted).toBe(run.state.wanted)
+          expect(run.applies.at(-1)?.desired).toBe(run.state.desired)
           if (step.do === 'pass' || step.do === 'look')
             expect([before.running, before.isBusy]).toEqual([undefined, false])
         }
@@ -208,7 +208,7 @@ describe('whatever happens', () => {
           run.pass(60 * 60_000)
         }
         finish(true)
-        if (run.state.wanted !== undefined) expect(disk()).toBe(run.state.wanted)
+        if (run.state.desired !== undefined) expect(disk()).toBe(run.state.desired)
         for (const { at } of run.applies) {
           expect(run.applies.filter((one) => one.at >= at && one.at < at + 30_000).length).toBeLessThanOrEqual(4)
         }

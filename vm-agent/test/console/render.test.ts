@@ -65,18 +65,19 @@ describe('the PIN screen at 80 by 24', () => {
 
   test('spells the PIN in words on demand', () => {
     const text = drawn(viewOf(pinBody), ascii, { isSpelled: true, hasKeys: true })
-    for (const word of ['Whiskey', 'Delta', 'Juliett', 'Bravo', 'Mike', 'Hotel', 'Tango']) expect(text).toContain(word)
+    for (const token of ['Whiskey', 'Delta', 'Juliett', 'Bravo', 'Mike', 'Hotel', 'Tango'])
+      expect(text).toContain(token)
     expect(text).toContain(`PIN  ${PIN}`)
   })
 
   test('says who uses the PIN, and that a wrong one was tried', () => {
     expect(drawn(viewOf({ ...pinBody, claimant: 'alice' }), ascii)).toContain('alice is using this PIN now.')
-    expect(drawn(viewOf({ ...pinBody, wrongTries: 2 }), ascii)).toContain('A wrong PIN was tried (2 of 3).')
+    expect(drawn(viewOf({ ...pinBody, wrongTries: 2 }), ascii)).toContain('A wrong PIN was entered (2 of 3).')
   })
 
   test('names a cause and what to do while the coordinator is away, and a wrong clock', () => {
     const text = drawn(viewOf({ ...pinBody, outage }, { clockSkewMs: 3 * 3_600_000 }), { ...ascii, rows: 40 })
-    expect(text).toContain('The name of the coordinator is not known.')
+    expect(text).toContain("The coordinator's host name was not found.")
     expect(text).toContain('/etc/resolv.conf')
     expect(text).toContain('Next try in 12 seconds.')
     expect(text).toContain('3 hours behind')
@@ -133,13 +134,13 @@ test('the cluster and what the context waits for stand beside the coordinator, o
   expect(paired).toMatch(/Coordinator +https:.*\n +Cluster +clu_1 \(REFUSED: token-used\)\n +Another machine has used/)
   expect(paired).toMatch(/Waiting for +service head/)
   const alone = drawn(viewOf({ kind: 'member' }, { cluster, coordinatorUrl: undefined }), screen)
-  expect(alone).toContain('This machine works in a cluster.')
+  expect(alone).toContain('This machine is a member of a cluster.')
   expect(alone).not.toContain('Coordinator')
 })
 
 test('a screen shows how far the user-data of the machine is applied, also without a coordinator', () => {
   const userData = { phase: 'applying', done: 3, total: 14 } as const
   const text = drawn(viewOf({ kind: 'alone' }, { userData, coordinatorUrl: undefined }), screen)
-  expect(text).toContain('This machine has no coordinator, and nobody can pair it.')
+  expect(text).toContain('This machine has no coordinator and cannot be paired.')
   expect(text).toMatch(/User-data +being applied, 3 of 14/)
 })

@@ -5,12 +5,12 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { bodies, outage, PIN, pairedBody, pinBody, viewOf } from './views.ts'
 
-function said(...views: readonly ConsoleView[]): string {
+function printed(...views: readonly ConsoleView[]): string {
   return views.flatMap((view, index) => renderSerial(views[index - 1], view)).join('\n')
 }
 
 test('a PIN is said once, with where to type it and until when', () => {
-  const text = said(
+  const text = printed(
     viewOf(pinBody),
     viewOf({ ...pinBody, expiresInMs: 60_000 }),
     viewOf({ ...pinBody, claimant: 'al' }),
@@ -22,7 +22,7 @@ test('a PIN is said once, with where to type it and until when', () => {
 })
 
 test('a new PIN is a new block', () => {
-  const text = said(viewOf(pinBody), viewOf({ ...pinBody, pin: new Secret('BBBB-CCCC') }))
+  const text = printed(viewOf(pinBody), viewOf({ ...pinBody, pin: new Secret('BBBB-CCCC') }))
   expect(text.indexOf('BBBB-CCCC')).toBeGreaterThan(text.indexOf(PIN))
 })
 
@@ -35,21 +35,21 @@ test('a countdown, another try or a claim that was given up says nothing', () =>
 
 test('an outage and its end are said once each', () => {
   const away = viewOf({ ...pinBody, outage })
-  const text = said(viewOf(pinBody), away, { ...away }, viewOf(pinBody), viewOf(pinBody))
+  const text = printed(viewOf(pinBody), away, { ...away }, viewOf(pinBody), viewOf(pinBody))
   expect(text.match(/is away just now/g)).toHaveLength(1)
   expect(text.match(/is there again/g)).toHaveLength(1)
 })
 
 test('another cause of an outage is news', () => {
-  const refused = { trouble: { cause: 'refused', detail: 'Nothing listens.' }, retryInMs: 1 } as const
-  const text = said(viewOf({ kind: 'offline', ...outage }), viewOf({ kind: 'offline', ...refused }))
+  const refused = { problem: { cause: 'refused', detail: 'Nothing listens.' }, retryInMs: 1 } as const
+  const text = printed(viewOf({ kind: 'offline', ...outage }), viewOf({ kind: 'offline', ...refused }))
   expect(text).toContain('Nothing listens.')
 })
 
 test('an apply is said at its start and at its end', () => {
   const applying = { step: 'applying', context: 'atlas, version 3', done: 0, total: 14 } as const
   const before = { ...pairedBody, lastApply: undefined }
-  const text = said(
+  const text = printed(
     viewOf(before),
     viewOf({ ...before, activity: applying }),
     viewOf({ ...before, activity: { ...applying, done: 7 } }),
@@ -63,7 +63,7 @@ test('a context that becomes outdated is said once, with what to take instead', 
   const successor = { id: 'ctx_01hzzzzzzzzzzzzzzzzzzzzzzz', owner: 'alice', name: 'atlas-25' }
   const notice = { deprecation: { reason: 'ATLAS has left this release.', successor }, isWithdrawn: true } as const
   const outdated = viewOf({ ...pairedBody, notice })
-  const text = said(viewOf(pairedBody), outdated, { ...outdated }, viewOf(pairedBody))
+  const text = printed(viewOf(pairedBody), outdated, { ...outdated }, viewOf(pairedBody))
   expect(text.replaceAll(/\s+/g, ' ').match(/Deprecated: [^:]*/g)).toEqual([
     'Deprecated: ATLAS has left this release. Take alice/atlas-25 instead. Withdrawn',
   ])
@@ -71,7 +71,7 @@ test('a context that becomes outdated is said once, with what to take instead', 
 
 test('a notice is said once', () => {
   const noticed = viewOf(pairedBody, { notices: ['An apply was taken back.'] })
-  expect(said(noticed, noticed).match(/taken back/g)).toHaveLength(1)
+  expect(printed(noticed, noticed).match(/taken back/g)).toHaveLength(1)
 })
 
 test('every change is ASCII within 80 columns', () => {
@@ -96,10 +96,10 @@ test('of the cluster its state is said, and not each member that comes and goes'
     slot: 3,
     members: 7,
   } as const
-  const text = said(
+  const text = printed(
     viewOf({ kind: 'member' }),
     viewOf({ kind: 'member' }, { cluster: { phase: 'starting', cluster: 'c' } }),
-    viewOf({ kind: 'member' }, { cluster: { phase: 'joining', cluster: 'c', trouble: 'nobody answers' } }),
+    viewOf({ kind: 'member' }, { cluster: { phase: 'joining', cluster: 'c', problem: 'nobody answers' } }),
     viewOf({ kind: 'member' }, { cluster: member, waitingFor: ['service head'] }),
     viewOf({ kind: 'member' }, { cluster: { ...member, members: 8 }, waitingFor: ['service head'] }),
   )
@@ -114,18 +114,24 @@ test('what the cloud agent wants is said when it changes, and that the machine i
   const context = 'worker, version 1: applied'
   const assigned = (draining?: string) =>
     viewOf({ kind: 'member' }, { assignment: { context, notice: undefined, draining } })
-  const text = said(viewOf({ kind: 'member' }), assigned(), assigned(), assigned('it takes no more work'), assigned())
+  const text = printed(
+    viewOf({ kind: 'member' }),
+    assigned(),
+    assigned(),
+    assigned('it takes no more work'),
+    assigned(),
+  )
   expect(text.match(/^(?:Assigned|Draining|The machine).*$/gm)).toEqual([
     `Assigned: ${context}`,
     'Draining: it takes no more work',
-    'The machine takes work again.',
+    'The machine is accepting work again.',
   ])
 })
 
 test('of user-data its begin and its end are said, and not each step', () => {
   const applying = { phase: 'applying', done: 0, total: 0 } as const
   const view = viewOf({ kind: 'starting' })
-  const text = said(
+  const text = printed(
     view,
     { ...view, userData: applying },
     { ...view, userData: { ...applying, done: 3, total: 14 } },
@@ -133,26 +139,26 @@ test('of user-data its begin and its end are said, and not each step', () => {
   )
   expect(text.match(/^User-data: .*$/gm)).toEqual([
     'User-data: being applied',
-    'User-data: NOT APPLIED: line 4: no name. Write one. It is not tried again.',
+    'User-data: NOT APPLIED: line 4: no name. Write one. It will not be retried.',
   ])
 })
 
 test('a machine that its cluster refuses is told what to do', () => {
   const cluster = { phase: 'refused', cluster: 'clu_1', cause: 'token-used' } as const
-  const text = said(viewOf({ kind: 'member' }), viewOf({ kind: 'member' }, { cluster }))
+  const text = printed(viewOf({ kind: 'member' }), viewOf({ kind: 'member' }, { cluster }))
   expect(text).toContain('Cluster: clu_1 (REFUSED: token-used)\nAnother machine has used this join token')
 })
 
 test('a certificate that is not valid yet shows what time the machine believes it is, and what comes by itself', () => {
-  const trouble = { cause: 'clock', detail: 'The certificate is not valid now.' } as const
-  const text = said(viewOf({ kind: 'offline', trouble, retryInMs: 1 }))
-  expect(text).toContain('The clock of this machine says 22 Nov 2026 15:04 UTC.')
+  const problem = { cause: 'clock', detail: 'The certificate is not valid now.' } as const
+  const text = printed(viewOf({ kind: 'offline', problem, retryInMs: 1 }))
+  expect(text).toContain("This machine's clock reads 22 Nov 2026 15:04 UTC.")
   expect(text).toContain('The PIN appears as soon as it works.')
 })
 
 test('steps of an apply are not counted before their number is known', () => {
   const activity = { step: 'applying', context: 'atlas, version 3', done: 0, total: 0 } as const
-  const text = said(viewOf(pairedBody), viewOf({ ...pairedBody, activity }))
+  const text = printed(viewOf(pairedBody), viewOf({ ...pairedBody, activity }))
   expect(text).toContain('Now: applying atlas, version 3')
   expect(text).not.toContain('0 of 0')
 })

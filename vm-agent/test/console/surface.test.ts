@@ -1,7 +1,7 @@
 import { mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { createBell } from '@muster/runtime/async/bell.ts'
+import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { createLog } from '@muster/runtime/logging/log.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { createConsoleService } from '@muster/vm-agent/console/console-service.ts'
@@ -125,7 +125,7 @@ test('a closed standard output is a console that cannot be written', async () =>
 
 test('the service draws changes and countdowns, tells of a broken console once, and ends with its last words', async () => {
   const clock = createVirtualClock()
-  const bell = createBell()
+  const notifier = createNotifier()
   const { device, writes } = memoryDevice()
   const lines: string[] = []
   const log = createLog({ level: 'debug', format: 'json', destination: { write: (line) => void lines.push(line) } })
@@ -136,13 +136,13 @@ test('the service draws changes and countdowns, tells of a broken console once, 
   const service = createConsoleService({
     clock,
     log,
-    source: { view: () => view, changed: (abort) => bell.rung(abort) },
+    source: { view: () => view, changed: (abort) => notifier.next(abort) },
     surfaces: [broken, serial],
   })
   const run = service.run({ signal: stop.signal, ready: () => undefined })
   await expect.poll(() => writes.join(''), { timeout: 20_000 }).toContain(PIN)
   view = viewOf(pairedBody)
-  bell.ring()
+  notifier.notify()
   await expect.poll(() => writes.join(''), { timeout: 20_000 }).toContain('belongs to alice')
   stop.abort()
   await run

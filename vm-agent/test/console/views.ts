@@ -4,7 +4,7 @@ import type { ConsoleBody, ConsoleView } from '@muster/vm-agent/console/view.ts'
 export const PIN = 'WDJB-MJHT'
 
 export const outage = {
-  trouble: { cause: 'dns', detail: 'The name of the coordinator is not known.' },
+  problem: { cause: 'dns', detail: "The coordinator's host name was not found." },
   retryInMs: 12_000,
 } as const
 

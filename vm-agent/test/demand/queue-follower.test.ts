@@ -1,17 +1,17 @@
-import { NO_MACHINES } from '@muster/clusters/autoscaler/sight.ts'
+import { NO_MACHINES } from '@muster/clusters/autoscaler/scaling-view.ts'
 import { digestText } from '@muster/contexts/context/digest.ts'
-import { MeshError } from '@muster/mesh/fault.ts'
-import { DEFINITION_PROTOCOL } from '@muster/mesh/node/program-requests.ts'
+import { MeshError } from '@muster/mesh/mesh-error.ts'
+import { DEFINITION_PROTOCOL } from '@muster/mesh/rpc/program-requests.ts'
 import { createIdentity } from '@muster/mesh/trust/identity.ts'
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
-import type { ScaleAnswer, ScaleRequest } from '@muster/protocol/wire/scaling.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { ScaleRequest, ScaleResponse } from '@muster/protocol/wire/clusters/scaling.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { expect, test } from 'vitest'
-import { createAskAgent } from '../../src/demand/ask-program.ts'
+import { QueueError } from '../../src/batch/queue-program.ts'
 import type { ClusterSession } from '../../src/demand/demand-service.ts'
+import { createScaleRequestSender } from '../../src/demand/peer-requests.ts'
 import { createQueueFollower } from '../../src/demand/queue-follower.ts'
-import { QueueError } from '../../src/demand/queue-program.ts'
 import { createDefinitionReader } from '../../src/demand/read-definition.ts'
 
 const DEFINITION: ClusterDefinition = {
@@ -27,13 +27,21 @@ const MINUTE = 60_000
 function startHead(definition = DEFINITION) {
   const clock = createVirtualClock()
   const queue = { jobs: 0, fault: undefined as QueueError | undefined }
-  const agent = { isAway: false, heard: [] as ScaleRequest[], coming: 0 }
+  const agent = { isAway: false, requests: [] as ScaleRequest[], provisioning: 0 }
   const placeholders: string[] = []
   const document = JSON.stringify(definition)
   const encode = (value: unknown) => new TextEncoder().encode(JSON.stringify(value))
-  const answer = (): ScaleAnswer => ({
+  const response = (): ScaleResponse => ({
     ...{ number: 1, isReady: true, machines: 1 },
-    services: [{ service: 'worker', ...NO_MACHINES, coming: agent.coming, allowed: agent.coming, memoryMiB: 10_000 }],
+    services: [
+      {
+        service: 'worker',
+        ...NO_MACHINES,
+        provisioning: agent.provisioning,
+        allowed: agent.provisioning,
+        memoryMiB: 10_000,
+      },
+    ],
   })
   const session = {
     mesh: {
@@ -43,23 +51,25 @@ function startHead(definition = DEFINITION) {
     },
     node: {
       programs: {
-        ask: async (_: string, protocol: unknown, request: Uint8Array) => {
+        send: async (_: string, protocol: unknown, request: Uint8Array) => {
           if (protocol === DEFINITION_PROTOCOL) return new TextEncoder().encode(document)
-          agent.heard.push(JSON.parse(new TextDecoder().decode(request)))
+          agent.requests.push(JSON.parse(new TextDecoder().decode(request)))
           if (agent.isAway) throw new MeshError('unreachable', 'away')
           // Its machines never finish booting.
-          agent.coming = agent.heard.at(-1)?.targets?.[0]?.count ?? agent.coming
-          return encode(answer())
+          agent.provisioning = agent.requests.at(-1)?.targets?.[0]?.count ?? agent.provisioning
+          return encode(response())
         },
       },
     },
   } as unknown as ClusterSession
   const follow = createQueueFollower({
-    ...{ clock, log: silentLog, forgetWorkers: async () => undefined },
+    ...{ clock, log: silentLog, removeMachines: async () => undefined },
     readDefinition: createDefinitionReader(clock),
-    askAgent: createAskAgent(clock),
-    keepPlaceholders: async (shapes) => {
-      placeholders.push(shapes.map(({ service, cloud, memoryMiB }) => `${service.name} ${cloud} ${memoryMiB}`).join())
+    sendScaleRequest: createScaleRequestSender(clock),
+    reconcilePlaceholders: async ({ source }, shapes) => {
+      placeholders.push(
+        shapes.map(({ service, cloud, memoryMiB }) => `${source} ${service.name} ${cloud} ${memoryMiB}`).join(),
+      )
     },
     readQueue: async () => {
       if (queue.fault !== undefined) throw queue.fault
@@ -68,12 +78,12 @@ function startHead(definition = DEFINITION) {
   })
   /** @returns what the agent has heard meanwhile */
   const run = async (ms: number) => {
-    const before = agent.heard.length
+    const before = agent.requests.length
     for (const end = clock.monotonic() + ms; clock.monotonic() < end; ) {
-      const { lookMs } = await follow(session, new AbortController().signal)
-      await clock.advance(lookMs)
+      const { pollMs } = await follow(session, new AbortController().signal)
+      await clock.advance(pollMs)
     }
-    return agent.heard.slice(before)
+    return agent.requests.slice(before)
   }
   return { queue, agent, placeholders, run }
 }
@@ -81,18 +91,18 @@ function startHead(definition = DEFINITION) {
 test('the agents of a quiet cluster hear from the head often enough to believe it, and no more often', async () => {
   const { run } = startHead()
   await run(MINUTE)
-  const heard = await run(15 * MINUTE)
-  const words = heard.filter(({ targets }) => targets !== undefined)
-  expect(words).toHaveLength(30)
-  expect(heard).toHaveLength(60)
+  const requests = await run(15 * MINUTE)
+  const text = requests.filter(({ targets }) => targets !== undefined)
+  expect(text).toHaveLength(30)
+  expect(requests).toHaveLength(60)
 })
 
 test('jobs that come bring machines with the next look, though the clouds were left in peace', async () => {
   const { queue, run } = startHead()
   await run(2 * MINUTE)
   queue.jobs = 8
-  const heard = await run(5_000)
-  expect(heard.at(-1)?.targets).toMatchObject([{ service: 'worker', count: 2 }])
+  const requests = await run(5_000)
+  expect(requests.at(-1)?.targets).toMatchObject([{ service: 'worker', count: 2 }])
 })
 
 test('numbers that jump fill no cloud: a peak brings one limited step, and what is on its way is neither doubled nor ended', async () => {
@@ -103,17 +113,17 @@ test('numbers that jump fill no cloud: a peak brings one limited step, and what 
   for (const jobs of [1_000_000, 0, 128, 0, 4, 128, 0, 128]) {
     queue.jobs = jobs
     await run(5_000)
-    counts.push(agent.coming)
+    counts.push(agent.provisioning)
   }
   expect(counts).toEqual(Array(8).fill(32))
 })
 
-test('Slurm, and no other queue, is told which workers may come, with the flavor that the agent has chosen', async () => {
+test('the batch system is told which workers may come, with the flavor that the agent has chosen', async () => {
   const services = DEFINITION.services.map((one) => (one.demand ? { ...one, demand: { source: 'htcondor' } } : one))
   const [slurm, other] = [startHead(), startHead({ ...DEFINITION, services })]
   for (const { run } of [slurm, other]) await run(5_000)
-  expect(slurm.placeholders).toEqual(['worker cern 8500'])
-  expect(other.placeholders).toEqual([])
+  expect(slurm.placeholders).toEqual(['slurm worker cern 8500'])
+  expect(other.placeholders).toEqual(['htcondor worker cern 8500'])
 })
 
 test('an agent that does not answer is asked again and again', async () => {
@@ -124,9 +134,9 @@ test('an agent that does not answer is asked again and again', async () => {
   expect((await run(2 * MINUTE)).length).toBeGreaterThanOrEqual(8)
 })
 
-const SILENT = new QueueError('no-queue', 'squeue cannot read the queue: it did not end in time')
+const SILENT = new QueueError('no-queue', 'squeue cannot read the queue: it timed out')
 const RUBBISH = new QueueError('bad-report', 'What /opt/report prints is not a queue report: it is not JSON')
-const wordsIn = (heard: readonly ScaleRequest[]) => heard.filter(({ targets }) => targets !== undefined)
+const messagesIn = (requests: readonly ScaleRequest[]) => requests.filter(({ targets }) => targets !== undefined)
 
 test.each([SILENT, RUBBISH])(
   'while a queue cannot be read, the count stays and agents hear why: $code',
@@ -135,22 +145,22 @@ test.each([SILENT, RUBBISH])(
     queue.jobs = 8
     await run(MINUTE)
     Object.assign(queue, { jobs: 40, fault })
-    const words = wordsIn(await run(20 * MINUTE))
-    expect(words.length).toBeGreaterThanOrEqual(20)
-    for (const word of words) {
-      expect(word).toMatchObject({ trouble: fault.message, targets: [{ count: 2 }] })
-      expect(word.targets?.[0]?.why[0]).toBe(fault.message)
+    const text = messagesIn(await run(20 * MINUTE))
+    expect(text.length).toBeGreaterThanOrEqual(20)
+    for (const token of text) {
+      expect(token).toMatchObject({ problem: fault.message, targets: [{ count: 2 }] })
+      expect(token.targets?.[0]?.why[0]).toBe(fault.message)
     }
     queue.fault = undefined
-    const last = wordsIn(await run(MINUTE)).at(-1)
-    expect([last?.trouble, last?.targets?.[0]?.count]).toEqual([undefined, 10])
+    const last = messagesIn(await run(MINUTE)).at(-1)
+    expect([last?.problem, last?.targets?.[0]?.count]).toEqual([undefined, 10])
   },
 )
 
 test('a queue that has never answered is no trouble in the first three minutes of its head', async () => {
   const { queue, run } = startHead()
   queue.fault = SILENT
-  const troublesIn = async (ms: number) => new Set(wordsIn(await run(ms)).map(({ trouble }) => trouble))
-  expect(await troublesIn(3 * MINUTE)).toEqual(new Set([undefined]))
-  expect(await troublesIn(MINUTE)).toEqual(new Set([SILENT.message]))
+  const problemsIn = async (ms: number) => new Set(messagesIn(await run(ms)).map(({ problem }) => problem))
+  expect(await problemsIn(3 * MINUTE)).toEqual(new Set([undefined]))
+  expect(await problemsIn(MINUTE)).toEqual(new Set([SILENT.message]))
 })

@@ -1,4 +1,4 @@
-import { queueReading, unheardMachines } from '@muster/vm-agent/demand/queue-workers.ts'
+import { queueReading, unreachableMachines } from '@muster/vm-agent/demand/queue-workers.ts'
 import { expect, test } from 'vitest'
 
 const member = (cloud: string, slot: number, address: string) => ({
@@ -64,5 +64,5 @@ test('a head asks for the machines of its queue that it does not hear, also if i
   const [first, second] = MEMBERS
   if (first === undefined || second === undefined) throw new Error('there are members')
   const awaited = ['10.0.0.2', '10.0.0.3', '10.0.0.4']
-  expect(unheardMachines(awaited, [first, { ...second, status: 'gone' }])).toEqual(['10.0.0.3', '10.0.0.4'])
+  expect(unreachableMachines(awaited, [first, { ...second, status: 'gone' }])).toEqual(['10.0.0.3', '10.0.0.4'])
 })

@@ -1,5 +1,5 @@
 import { digestText } from '@muster/contexts/context/digest.ts'
-import { MeshError } from '@muster/mesh/fault.ts'
+import { MeshError } from '@muster/mesh/mesh-error.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import type { ClusterSession } from '@muster/vm-agent/demand/demand-service.ts'
 import { createDefinitionReader } from '@muster/vm-agent/demand/read-definition.ts'
@@ -12,7 +12,7 @@ const TEXT = JSON.stringify({
 
 /** A machine in the south, and what each member gives it; who gives nothing cannot be reached. */
 function machine(texts: Readonly<Record<string, string>>) {
-  const asked: string[] = []
+  const requested: string[] = []
   const clouds = ['north', 'south'].map((name) => ({ name, agents: [{ peer: `agent of ${name}`, addresses: [] }] }))
   const session = {
     mesh: {
@@ -21,8 +21,8 @@ function machine(texts: Readonly<Record<string, string>>) {
     },
     node: {
       programs: {
-        async ask(peer: string) {
-          asked.push(peer)
+        async send(peer: string) {
+          requested.push(peer)
           const text = texts[peer]
           if (text === undefined) throw new MeshError('unreachable', 'no answer')
           return new TextEncoder().encode(text)
@@ -31,25 +31,25 @@ function machine(texts: Readonly<Record<string, string>>) {
     },
   } as unknown as ClusterSession
   const read = createDefinitionReader(createVirtualClock())
-  return { asked, read: () => read(session, new AbortController().signal) }
+  return { requested, read: () => read(session, new AbortController().signal) }
 }
 
 test('the agent of the own cloud is asked first, and once for each version', async () => {
-  const { asked, read } = machine({ 'agent of south': TEXT })
+  const { requested, read } = machine({ 'agent of south': TEXT })
   expect((await read())?.services).toMatchObject([{ name: 'head' }])
   expect(await read()).toBeDefined()
-  expect(asked).toEqual(['agent of south'])
+  expect(requested).toEqual(['agent of south'])
 })
 
 test('another text than the signed definition names is not believed, and the next one is asked', async () => {
-  const { asked, read } = machine({ 'agent of south': TEXT.replace('head', 'thief'), coordinator: TEXT })
+  const { requested, read } = machine({ 'agent of south': TEXT.replace('head', 'thief'), coordinator: TEXT })
   expect((await read())?.services).toMatchObject([{ name: 'head' }])
-  expect(asked).toEqual(['agent of south', 'agent of north', 'coordinator'])
+  expect(requested).toEqual(['agent of south', 'agent of north', 'coordinator'])
 })
 
 test('while nobody gives it there is none, and all are asked again', async () => {
-  const { asked, read } = machine({})
+  const { requested, read } = machine({})
   expect(await read()).toBeUndefined()
   expect(await read()).toBeUndefined()
-  expect(asked).toHaveLength(6)
+  expect(requested).toHaveLength(6)
 })

@@ -8,8 +8,8 @@ import { expect, onTestFinished, test } from 'vitest'
 function watch(isSpot = true) {
   const clock = createVirtualClock()
   const stop = new AbortController()
-  const cloud: { word: EvictionNotice | undefined; isAway: boolean; reads: number } = {
-    word: undefined,
+  const cloud: { token: EvictionNotice | undefined; isAway: boolean; reads: number } = {
+    token: undefined,
     isAway: false,
     reads: 0,
   }
@@ -25,7 +25,7 @@ function watch(isSpot = true) {
       async read() {
         cloud.reads += 1
         if (cloud.isAway) throw new Error('no metadata')
-        return cloud.word
+        return cloud.token
       },
     },
     leave: async () => void events.push(`left at ${clock.now() - start}`),
@@ -46,7 +46,7 @@ test('a notice is known within 5 s, and the machine leaves its cluster 20 s befo
   const { clock, cloud, events, evictions, start } = watch()
   expect(evictions.notice()).toBeUndefined()
   await clock.advance(12_000)
-  cloud.word = { from: 'EC2', endsAt: start + 132_000 }
+  cloud.token = { from: 'EC2', endsAt: start + 132_000 }
   await clock.advance(180_000)
   expect(events).toEqual(['no notice at 0', 'notice at 15000', 'left at 115000'])
 })
@@ -54,12 +54,12 @@ test('a notice is known within 5 s, and the machine leaves its cluster 20 s befo
 test('a notice that is withdrawn is gone, and one that cannot be read stays', async () => {
   const { clock, cloud, events, evictions } = watch()
   await clock.advance(1_000)
-  cloud.word = { from: 'EC2', endsAt: undefined }
+  cloud.token = { from: 'EC2', endsAt: undefined }
   await clock.advance(5_000)
   cloud.isAway = true
   await clock.advance(60_000)
-  expect(evictions.notice()).toEqual(cloud.word)
-  Object.assign(cloud, { isAway: false, word: undefined })
+  expect(evictions.notice()).toEqual(cloud.token)
+  Object.assign(cloud, { isAway: false, token: undefined })
   await clock.advance(5_000)
   expect([evictions.notice(), events.length]).toEqual([null, 3])
 })

@@ -17,9 +17,9 @@ export interface PlayedMetadata {
 export async function startPlayedMetadata(): Promise<PlayedMetadata> {
   const entries = new Map<string, string>()
   let [requests, tokens] = [0, 1]
-  const server = createServer(({ method, url = '', headers }, answer) => {
+  const server = createServer(({ method, url = '', headers }, response) => {
     requests += 1
-    const reply = (status: number, text = '') => void answer.writeHead(status).end(text)
+    const reply = (status: number, text = '') => void response.writeHead(status).end(text)
     const lifetime = Number(headers['x-aws-ec2-metadata-token-ttl-seconds'])
     if (method === 'PUT' && url === '/latest/api/token') {
       return lifetime >= 1 && lifetime <= 21_600 ? reply(200, `token-${tokens}`) : reply(400)

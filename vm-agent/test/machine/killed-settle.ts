@@ -1,11 +1,11 @@
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
-import { settleIdentity } from '@muster/vm-agent/machine/settle-identity.ts'
+import { checkIdentity } from '../../src/machine/detect-clone.ts'
 
 /** Looks whether a machine is a copy, in a process that is killed right after one step of that. */
 const [, , root = '', stateDir = '', last = ''] = process.argv
 
-await settleIdentity(
+await checkIdentity(
   {
     clock: systemClock,
     log: silentLog,

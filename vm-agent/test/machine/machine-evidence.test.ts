@@ -1,5 +1,5 @@
 import {
-  judgeMachine,
+  compareEvidence,
   type MachineEvidence,
   mergeEvidence,
   readMachineEvidence,
@@ -74,8 +74,8 @@ describe('evidence of a machine', () => {
 
   test.each(['/run/systemd/container', '/.dockerenv', '/run/.containerenv', '/run/host/container-manager'])(
     'is no hardware of the host around a container (%s)',
-    async (mark) => {
-      expect(await read({ [mark]: '', '/sys/class/dmi/id/product_uuid': UUID })).toEqual(NOTHING)
+    async (marker) => {
+      expect(await read({ [marker]: '', '/sys/class/dmi/id/product_uuid': UUID })).toEqual(NOTHING)
     },
   )
 })
@@ -169,12 +169,12 @@ const CASES: readonly Case[] = [
 
 describe('a machine compared with what it was', () => {
   test.each(CASES)('$name: $verdict', ({ known, now, verdict, changed }) => {
-    expect(judgeMachine({ ...NOTHING, ...known }, { ...NOTHING, ...now })).toEqual({ verdict, changed })
+    expect(compareEvidence({ ...NOTHING, ...known }, { ...NOTHING, ...now })).toEqual({ verdict, changed })
   })
 
   test('remembers what is not seen just now, so that a copy made meanwhile is found later', () => {
     const kept = mergeEvidence({ ...NOTHING, instanceId: ID }, { ...NOTHING, productUuid: UUID })
     expect(kept).toEqual({ productUuid: UUID, instanceId: ID, machineId: undefined })
-    expect(judgeMachine(kept, { ...NOTHING, instanceId: 'i-2' }).verdict).toBe('clone')
+    expect(compareEvidence(kept, { ...NOTHING, instanceId: 'i-2' }).verdict).toBe('clone')
   })
 })

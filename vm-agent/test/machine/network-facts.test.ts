@@ -1,4 +1,9 @@
-import { cardNames, defaultInterface, defaultInterface6, networkMark } from '@muster/vm-agent/machine/network-facts.ts'
+import {
+  cardNames,
+  defaultInterface,
+  defaultInterface6,
+  networkFingerprint,
+} from '@muster/vm-agent/machine/network-facts.ts'
 import { expect, test } from 'vitest'
 
 const HEADER = 'Iface\tDestination\tGateway \tFlags\tRefCnt\tUse\tMetric\tMask\t\tMTU\tWindow\tIRTT'
@@ -45,7 +50,7 @@ test('network cards are told from interfaces that lead nowhere by themselves', (
 test('the mark of a network differs with its addresses and its way out, not with cables', () => {
   const network = { addresses: ['192.0.2.5'], outside: 'eth0', mac: undefined, cards: [] }
   const card = { name: 'eth0', mac: undefined, isConnected: true }
-  expect(networkMark({ ...network, cards: [card] })).toBe(networkMark(network))
-  expect(networkMark({ ...network, outside: undefined })).not.toBe(networkMark(network))
-  expect(networkMark({ ...network, addresses: [] })).not.toBe(networkMark(network))
+  expect(networkFingerprint({ ...network, cards: [card] })).toBe(networkFingerprint(network))
+  expect(networkFingerprint({ ...network, outside: undefined })).not.toBe(networkFingerprint(network))
+  expect(networkFingerprint({ ...network, addresses: [] })).not.toBe(networkFingerprint(network))
 })

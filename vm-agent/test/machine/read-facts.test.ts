@@ -1,7 +1,7 @@
 import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
 import { hostname, tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { MachineFacts } from '@muster/protocol/wire/pairings.ts'
+import { MachineFacts } from '@muster/protocol/wire/machines/pairings.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { readMachineFacts } from '@muster/vm-agent/machine/machine-facts.ts'
 import { readFacts } from '@muster/vm-agent/machine/read-facts.ts'

@@ -1,8 +1,8 @@
 import { createApiClient } from '@muster/protocol/api/client.ts'
 import { Secret } from '@muster/protocol/secret.ts'
-import type { MachineStatus } from '@muster/protocol/wire/machines.ts'
-import type { ExchangeAnswer, MachineExchange } from '@muster/protocol/wire/orders.ts'
-import { createBell } from '@muster/runtime/async/bell.ts'
+import type { MachineStatus } from '@muster/protocol/wire/machines/machines.ts'
+import type { ExchangeResponse, MachineExchange } from '@muster/protocol/wire/machines/orders.ts'
+import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { createLog } from '@muster/runtime/logging/log.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
@@ -13,8 +13,8 @@ import { expect, test } from 'vitest'
 
 const status: MachineStatus = { state: 'paired', hostname: 'vm', addresses: [], agentVersion: '0.1.0' }
 const report: Report = { token: new Secret('msm_1'), status }
-const nothing: ExchangeAnswer = { orders: [], keyrings: [] }
-const answer = { orderId: 'ord_01hzzzzzzzzzzzzzzzzzzzzzzz', number: 1, isLast: true, body: 'AAAA' }
+const nothing: ExchangeResponse = { orders: [], keyrings: [] }
+const response = { orderId: 'ord_01hzzzzzzzzzzzzzzzzzzzzzzz', number: 1, isLast: true, body: 'AAAA' }
 
 function problem(code: number, name = 'no', headers: Record<string, string> = {}): Response {
   const body = { type: 'x', title: 'no', status: code, detail: 'no', code: name, requestId: 'req_1' }
@@ -25,16 +25,16 @@ function problem(code: number, name = 'no', headers: Record<string, string> = {}
 function createMachine() {
   const clock = createVirtualClock()
   const random = createSeededRandom(1)
-  const bell = createBell()
+  const notifier = createNotifier()
   const sent: (MachineExchange & { readonly at: number; readonly token: string | null })[] = []
   const log: string[] = []
   const outcomes: (CallFailure | undefined)[] = []
-  const taken: ExchangeAnswer[] = []
+  const taken: ExchangeResponse[] = []
   const pinRequests: string[] = []
-  const notices: ExchangeAnswer['notice'][] = []
+  const notices: ExchangeResponse['notice'][] = []
   const state = {
     report: undefined as Report | undefined,
-    answers: [] as OrderReport['answers'],
+    responses: [] as OrderReport['responses'],
     reply: (): Response | undefined => undefined,
     forgotten: 0,
   }
@@ -42,8 +42,8 @@ function createMachine() {
   const fetch = async (_: string, init: RequestInit) => {
     const exchange = JSON.parse(String(init.body)) as MachineExchange
     sent.push({ ...exchange, at: clock.monotonic(), token: new Headers(init.headers).get('authorization') })
-    const told = state.reply()
-    if (told !== undefined) return told
+    const reported = state.reply()
+    if (reported !== undefined) return reported
     await clock.sleep(exchange.waitMs, init.signal ?? undefined)
     return Response.json(nothing)
   }
@@ -54,14 +54,14 @@ function createMachine() {
     api: createApiClient({ baseUrl: 'http://muster', fetch, random }),
     report: () => state.report,
     orders: {
-      hasAnswers: () => state.answers.length > 0,
-      report: async () => ({ keyring: 0, answers: state.answers, holding: [] }),
-      async take(given, told) {
+      hasResponses: () => state.responses.length > 0,
+      report: async () => ({ keyring: 0, responses: state.responses, received: [] }),
+      async take(given, reported) {
         taken.push(given)
-        state.answers = state.answers.filter((one) => !told.answers.includes(one))
+        state.responses = state.responses.filter((one) => !reported.responses.includes(one))
       },
     },
-    changed: (signal) => bell.rung(signal),
+    changed: (signal) => notifier.next(signal),
     onReported: (failure) => outcomes.push(failure),
     onNotice: (notice) => notices.push(notice),
     onPinRequest: async (id) => void pinRequests.push(id),
@@ -73,7 +73,7 @@ function createMachine() {
   const run = service.run({ signal: stop.signal, ready: () => undefined })
   const set = async (change: Partial<typeof state>) => {
     Object.assign(state, change)
-    bell.ring()
+    notifier.notify()
     await clock.advance(0)
   }
   const end = async () => {
@@ -111,9 +111,9 @@ test('news goes at once in place of the request that waits, but not each of many
     await clock.advance(20)
   }
   await clock.advance(500)
-  const news = sent.slice(before).filter(({ waitMs }) => waitMs === 0)
-  expect(news.length).toBeLessThanOrEqual(6)
-  expect(news.at(-1)?.status.progress).toEqual({ done: 99, total: 100 })
+  const updates = sent.slice(before).filter(({ waitMs }) => waitMs === 0)
+  expect(updates.length).toBeLessThanOrEqual(6)
+  expect(updates.at(-1)?.status.progress).toEqual({ done: 99, total: 100 })
   await end()
 })
 
@@ -121,16 +121,16 @@ test('answers are repeated until the coordinator has confirmed them', async () =
   const { clock, sent, state, set, end } = createMachine()
   await set({ report })
   await clock.advance(1_000)
-  await set({ answers: [answer], reply: () => problem(503) })
+  await set({ responses: [response], reply: () => problem(503) })
   await clock.advance(5_000)
-  expect(state.answers).toEqual([answer])
+  expect(state.responses).toEqual([response])
   await set({ reply: () => undefined })
   await clock.advance(30_000)
-  const tries = sent.filter(({ answers }) => answers.length > 0)
+  const tries = sent.filter(({ responses }) => responses.length > 0)
   expect(tries.length).toBeGreaterThan(2)
-  expect(tries.every(({ answers }) => answers[0]?.number === 1)).toBe(true)
-  expect(state.answers).toEqual([])
-  expect(sent.at(-1)?.answers).toEqual([])
+  expect(tries.every(({ responses }) => responses[0]?.number === 1)).toBe(true)
+  expect(state.responses).toEqual([])
+  expect(sent.at(-1)?.responses).toEqual([])
   await end()
 })
 
@@ -140,7 +140,7 @@ test('a coordinator that fails is asked again, later each time, and the log says
   await clock.advance(20_000)
   expect(sent.length).toBeGreaterThan(2)
   expect(sent.length).toBeLessThan(8)
-  expect(outcomes.at(-1)).toMatchObject({ kind: 'trouble', trouble: { cause: 'server' } })
+  expect(outcomes.at(-1)).toMatchObject({ kind: 'problem', problem: { cause: 'server' } })
   await set({ reply: () => undefined })
   await clock.advance(30_000)
   expect(outcomes.at(-1)).toBeUndefined()
@@ -208,8 +208,8 @@ test('a machine of another owner reports at once with its new token', async () =
 test('a request for a PIN is passed on before the next exchange', async () => {
   const { sent, pinRequests, set, end } = createMachine()
   const pinRequest = 'req_01hzzzzzzzzzzzzzzzzzzzzzzz'
-  let answers = 0
-  await set({ report, reply: () => (answers++ === 0 ? Response.json({ ...nothing, pinRequest }) : undefined) })
+  let responses = 0
+  await set({ report, reply: () => (responses++ === 0 ? Response.json({ ...nothing, pinRequest }) : undefined) })
   await expect.poll(() => sent.length).toBe(2)
   expect(pinRequests).toEqual([pinRequest])
   await end()

@@ -1,13 +1,13 @@
 import { withClient, withoutClient } from '@muster/protocol/orders/keyring.ts'
 import type { Party } from '@muster/protocol/orders/party.ts'
 import { signStatement } from '@muster/protocol/orders/statement.ts'
-import type { Guest, MachineAccess, TakeOver } from '@muster/protocol/wire/machine-access.ts'
-import type { OrderRequest } from '@muster/protocol/wire/order-messages.ts'
+import type { Guest, MachineAccess, TakeOver } from '@muster/protocol/wire/machines/machine-access.ts'
+import type { OrderRequest } from '@muster/protocol/wire/machines/order-messages.ts'
 import { beforeEach, expect, test } from 'vitest'
 import { ACCOUNT, clientOf, createHousehold, type Household, MACHINE, proposalOf } from './household.ts'
 
 const GUEST = 'acc_02hzzzzzzzzzzzzzzzzzzzzzzz'
-const LOOK: OrderRequest = { type: 'look', parts: [] }
+const INSPECT: OrderRequest = { type: 'inspect', parts: [] }
 
 let house: Household
 beforeEach(async () => {
@@ -28,22 +28,22 @@ function admit(by: Party, guests: readonly Guest[], change: Partial<MachineAcces
 
 /** Whether the machine does what the guest orders. */
 function obeysEve(change = {}): boolean {
-  house.order(house.eve, LOOK, { accountId: GUEST, ...change })
+  house.order(house.eve, INSPECT, { accountId: GUEST, ...change })
   return house.effects.length > 0
 }
 
 /** What eve gets for an order. */
-function answerToEve(request: OrderRequest) {
-  return house.answerTo(house.order(house.eve, request, { accountId: GUEST }))
+function responseToEve(request: OrderRequest) {
+  return house.responseTo(house.order(house.eve, request, { accountId: GUEST }))
 }
 
 test('a guest whose key the owner has signed applies contexts, and the machine remembers who it was', () => {
   expect(obeysEve()).toBe(false)
   admit(house.alice, [guestOf(house.eve)])
   const planned = house.order(house.eve, { type: 'plan', ...proposalOf(1) }, { accountId: GUEST })
-  const answer = { changes: [], diagnostics: [] }
+  const result = { changes: [], diagnostics: [] }
   const proposal = proposalOf(1)
-  house.happen({ type: 'planned', orderId: planned, ticket: 't', proposal, snapshot: house.snapshot, answer })
+  house.happen({ type: 'planned', orderId: planned, ticket: 't', proposal, snapshot: house.snapshot, result })
   const orderId = house.order(house.eve, { type: 'apply', ticket: 't' }, { accountId: GUEST })
   expect(house.effects).toEqual([{ type: 'apply', orderId, proposal, by: 'eve' }])
 })
@@ -51,8 +51,8 @@ test('a guest whose key the owner has signed applies contexts, and the machine r
 test('a guest does not decide what the machine takes by itself', () => {
   admit(house.alice, [guestOf(house.eve)])
   const refused = expect.objectContaining({ type: 'refused', code: 'owner-only' })
-  expect(answerToEve({ type: 'follow', ticket: 't', isFollowing: true })).toEqual(refused)
-  expect(answerToEve({ type: 'update', ...proposalOf(1) })).toEqual(refused)
+  expect(responseToEve({ type: 'follow', ticket: 't', isFollowing: true })).toEqual(refused)
+  expect(responseToEve({ type: 'update', ...proposalOf(1) })).toEqual(refused)
   expect(house.effects).toEqual([])
 })
 
@@ -96,18 +96,18 @@ test('a list is void when the client that has signed it is removed, and when a P
 const NEW_KEYRING = (party: Party) => ({ accountId: GUEST, version: 4, clients: [clientOf(party, 'eve')] })
 
 /** The owner has offered the machine to eve; what comes to the machine is as somebody has signed it. */
-function handOver(
+function transfer(
   by: Party,
   change: Partial<TakeOver> = {},
   list: Partial<MachineAccess> = {},
   keyrings: readonly Uint8Array[] = [],
 ): void {
   const guests = [guestOf(house.eve)]
-  const offer = { accountId: ACCOUNT, machineId: MACHINE, version: 1, guests, heir: GUEST, ...list }
-  const takeOver = { machineId: MACHINE, offer: 1, keyring: NEW_KEYRING(house.eve), ...change }
+  const transferList = { accountId: ACCOUNT, machineId: MACHINE, version: 1, guests, heir: GUEST, ...list }
+  const takeOver = { machineId: MACHINE, transferVersion: 1, keyring: NEW_KEYRING(house.eve), ...change }
   house.happen({
-    type: 'handed-over',
-    offer: signStatement('machine-access', offer, house.alice.signer),
+    type: 'transferred',
+    transferList: signStatement('machine-access', transferList, house.alice.signer),
     takeOver: signStatement('take-over', takeOver, by.signer),
     keyrings,
   })
@@ -115,23 +115,23 @@ function handOver(
 
 test('a machine that was taken over obeys the clients of its new owner, and nobody else', () => {
   house.plan(house.alice, 1)
-  handOver(house.eve)
+  transfer(house.eve)
   expect(house.state).toMatchObject({ authority: { accountId: GUEST, heir: 'eve' }, tickets: [], accessSeen: 0 })
   expect(obeysEve()).toBe(true)
   for (const former of [house.alice, house.bob]) {
-    house.order(former, LOOK)
+    house.order(former, INSPECT)
     expect(house.effects).toEqual([])
   }
 })
 
 test.each<readonly [string, () => void]>([
-  ['that the heir has not accepted', () => handOver(house.bob)],
-  ['for another machine', () => handOver(house.eve, { machineId: MACHINE.replace('1', '2') })],
-  ['of an earlier offer', () => handOver(house.eve, {}, { version: 2 })],
-  ['to a guest who is no heir', () => handOver(house.eve, {}, { heir: ACCOUNT })],
+  ['that the heir has not accepted', () => transfer(house.bob)],
+  ['for another machine', () => transfer(house.eve, { machineId: MACHINE.replace('1', '2') })],
+  ['of an earlier offer', () => transfer(house.eve, {}, { version: 2 })],
+  ['to a guest who is no heir', () => transfer(house.eve, {}, { heir: ACCOUNT })],
   [
     'with the clients of somebody else',
-    () => handOver(house.eve, { keyring: { ...NEW_KEYRING(house.eve), accountId: ACCOUNT } }),
+    () => transfer(house.eve, { keyring: { ...NEW_KEYRING(house.eve), accountId: ACCOUNT } }),
   ],
 ])('a hand-over %s changes no owner', (_, give) => {
   give()
@@ -145,7 +145,7 @@ test.each(['was removed', 'came'])(
     const without = withoutClient(keyring, house.alice.keys.signing)
     if (what === 'came') house.happen({ type: 'introduced', keyring: without })
     const newer = what === 'came' ? withClient(without, clientOf(house.alice, 'alice')) : without
-    handOver(house.eve, {}, {}, [signStatement('keyring', newer, house.bob.signer)])
+    transfer(house.eve, {}, {}, [signStatement('keyring', newer, house.bob.signer)])
     expect(house.state).toMatchObject({ authority: { accountId: GUEST }, isOwnerDisputed: false, keyringSeen: 4 })
   },
 )

@@ -1,8 +1,8 @@
 import { withClient } from '@muster/protocol/orders/keyring.ts'
-import { drawParty, openParty, type Party } from '@muster/protocol/orders/party.ts'
-import type { Client } from '@muster/protocol/wire/keyring.ts'
-import type { ApplySummary, ContextReference } from '@muster/protocol/wire/machines.ts'
-import type { MachineReply, Order, OrderRequest } from '@muster/protocol/wire/order-messages.ts'
+import { generateParty, openParty, type Party } from '@muster/protocol/orders/party.ts'
+import type { Client } from '@muster/protocol/wire/accounts/keyring.ts'
+import type { ApplySummary, ContextReference } from '@muster/protocol/wire/machines/machines.ts'
+import type { MachineReply, Order, OrderRequest } from '@muster/protocol/wire/machines/order-messages.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { nextOrders } from '@muster/vm-agent/orders/next-orders.ts'
 import type { OrderEffect, OrderEvent, Reply } from '@muster/vm-agent/orders/order-events.ts'
@@ -18,7 +18,7 @@ export function clientOf({ keys }: Party, name: string): Client {
 }
 
 async function newParty(seed: number): Promise<Party> {
-  return openParty(await drawParty(createSeededRandom(seed)))
+  return openParty(await generateParty(createSeededRandom(seed)))
 }
 
 type Outcome = ApplySummary['outcome']
@@ -48,12 +48,12 @@ export interface Household {
   /** @returns id of the order */
   order(by: Party, request: OrderRequest, change?: Partial<Order>): string
   /** Looks; gives the ticket. */
-  look(by: Party): string
+  inspect(by: Party): string
   plan(by: Party, version: number, id?: string): string
   /** Ends the change that is being made. */
   end(outcome?: Outcome, context?: ContextReference): readonly OrderEffect[]
   /** The newest answer to an order; undefined: none. */
-  answerTo(orderId: string): MachineReply | undefined
+  responseTo(orderId: string): MachineReply | undefined
   readonly effects: readonly OrderEffect[]
 }
 
@@ -72,7 +72,7 @@ export async function createHousehold(): Promise<Household> {
     bob,
     eve,
     state: ordersOf({ machineId: MACHINE, accountId: ACCOUNT, keyring }),
-    snapshot: { mark: 'm0', context: undefined, isBusy: false },
+    snapshot: { fingerprint: 'm0', context: undefined, isBusy: false },
     get effects() {
       return effects
     },
@@ -88,29 +88,29 @@ export async function createHousehold(): Promise<Household> {
       house.happen({ type: 'ordered', orderId, by: by.keys.signing, order, snapshot: house.snapshot })
       return orderId
     },
-    look(by) {
-      const orderId = house.order(by, { type: 'look', parts: [] })
+    inspect(by) {
+      const orderId = house.order(by, { type: 'inspect', parts: [] })
       const ticket = next('ticket_')
-      house.happen({ type: 'looked', orderId, ticket, snapshot: house.snapshot, sight: {} })
+      house.happen({ type: 'inspected', orderId, ticket, snapshot: house.snapshot, details: {} })
       return ticket
     },
     plan(by, version, id) {
       const proposal = proposalOf(version, id)
       const orderId = house.order(by, { type: 'plan', ...proposal })
       const ticket = next('ticket_')
-      const answer = { changes: [], diagnostics: [] }
-      house.happen({ type: 'planned', orderId, ticket, proposal, snapshot: house.snapshot, answer })
+      const result = { changes: [], diagnostics: [] }
+      house.happen({ type: 'planned', orderId, ticket, proposal, snapshot: house.snapshot, result })
       return ticket
     },
     end(outcome = 'applied', context = house.state.work?.context) {
       const { work } = house.state
       if (work === undefined) throw new Error('nothing is being changed')
       const isChanged = outcome !== 'rolled-back'
-      if (isChanged) house.snapshot = { ...house.snapshot, mark: next('m'), context }
+      if (isChanged) house.snapshot = { ...house.snapshot, fingerprint: next('m'), context }
       const { orderId } = work
       return house.happen({ type: 'ended', orderId, reply: finished(outcome), snapshot: house.snapshot })
     },
-    answerTo: (orderId) => house.state.held.find((held) => held.orderId === orderId)?.unheard.at(-1)?.reply,
+    responseTo: (orderId) => house.state.pending.find((pending) => pending.orderId === orderId)?.unacked.at(-1)?.reply,
   }
   return house
 }

@@ -4,19 +4,19 @@ import { join } from 'node:path'
 import type { Party } from '@muster/protocol/orders/party.ts'
 import { openSealed, sealFor } from '@muster/protocol/orders/sealed.ts'
 import { readStatement, signStatement } from '@muster/protocol/orders/statement.ts'
-import type { PartyKeys } from '@muster/protocol/wire/keyring.ts'
-import { type OrderRequest, SignedReply } from '@muster/protocol/wire/order-messages.ts'
+import type { PartyKeys } from '@muster/protocol/wire/accounts/keyring.ts'
+import { type OrderRequest, SignedReply } from '@muster/protocol/wire/machines/order-messages.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { createSeededRandom, systemRandom } from '@muster/runtime/time/random.ts'
 import { applyContext } from '@muster/vm-agent/apply/apply-context.ts'
 import { createApplyGate } from '@muster/vm-agent/apply/apply-gate.ts'
-import { ordersLines, readOrdersStatus } from '@muster/vm-agent/commands/status-orders.ts'
 import { loadAgentKey } from '@muster/vm-agent/machine/agent-key.ts'
 import { openEnvelopes } from '@muster/vm-agent/orders/envelopes.ts'
 import { createMachineOrders, type MachineOrders } from '@muster/vm-agent/orders/machine-orders.ts'
 import { createMachineWork } from '@muster/vm-agent/orders/machine-work.ts'
 import { ordersFor } from '@muster/vm-agent/orders/orders-record.ts'
 import { expect, onTestFinished, test } from 'vitest'
+import { ordersLines, readOrdersStatus } from '../../src/commands/status.ts'
 import { depsFor } from '../apply/apply-fixture.ts'
 import { makeTree, temporaryDirectory } from '../apply/tree-fixture.ts'
 import { ACCOUNT, clientOf, createHousehold, MACHINE } from './household.ts'
@@ -35,7 +35,7 @@ async function start(root: string, stateDir: string): Promise<MachineOrders> {
       log: silentLog,
       stateDir,
       work: createMachineWork(applyDeps, createApplyGate(applyContext)),
-      drawTicket: () => Buffer.from(systemRandom.bytes(16)).toString('base64url'),
+      generateTicket: () => Buffer.from(systemRandom.bytes(16)).toString('base64url'),
       openEnvelopes: () => openEnvelopes(stateDir, key, random),
       onChange: () => undefined,
       onEnded: () => undefined,
@@ -66,10 +66,10 @@ async function give(orders: MachineOrders, to: PartyKeys, by: Party, request: Or
 }
 
 /** What the coordinator is told in answer to an order, once there is something. */
-async function answersTo(orders: MachineOrders, orderId: string) {
-  const answers = async () => (await orders.report()).answers.filter((answer) => answer.orderId === orderId)
-  await expect.poll(async () => (await answers()).some(({ isLast }) => isLast), patient).toBe(true)
-  return answers()
+async function responsesTo(orders: MachineOrders, orderId: string) {
+  const responses = async () => (await orders.report()).responses.filter((response) => response.orderId === orderId)
+  await expect.poll(async () => (await responses()).some(({ isLast }) => isLast), patient).toBe(true)
+  return responses()
 }
 
 async function read(party: Party, body: string): Promise<SignedReply> {
@@ -86,26 +86,26 @@ test('how a change ended is told until the coordinator has it, also after a powe
   const { alice } = await createHousehold()
   const before = await start(root, stateDir)
   const keys = await before.introduce({ accountId: ACCOUNT, version: 1, clients: [clientOf(alice, 'laptop')] })
-  const [planned] = await answersTo(
+  const [planned] = await responsesTo(
     before,
     await give(before, keys, alice, { type: 'plan', ...hostnameContext('one') }),
   )
   const { reply } = await read(alice, planned?.body ?? '')
   if (reply.type !== 'planned') throw new Error(`the machine said ${reply.type}`)
   const orderId = await give(before, keys, alice, { type: 'apply', ticket: reply.ticket })
-  const told = await answersTo(before, orderId)
-  expect((await read(alice, told.at(-1)?.body ?? '')).reply).toMatchObject({ summary: { outcome: 'applied' } })
+  const reported = await responsesTo(before, orderId)
+  expect((await read(alice, reported.at(-1)?.body ?? '')).reply).toMatchObject({ summary: { outcome: 'applied' } })
 
   // The first one is as good as switched off: nobody hears it any more.
   const after = await start(root, stateDir)
-  const again = await answersTo(after, orderId)
-  expect(again.map(({ number }) => number)).toEqual(told.map(({ number }) => number))
+  const again = await responsesTo(after, orderId)
+  expect(again.map(({ number }) => number)).toEqual(reported.map(({ number }) => number))
   expect((await read(alice, again.at(-1)?.body ?? '')).reply).toMatchObject({ summary: { outcome: 'applied' } })
   await after.take(NOTHING, await after.report())
-  expect(await after.report()).toMatchObject({ answers: [], holding: [] })
+  expect(await after.report()).toMatchObject({ responses: [], received: [] })
   expect(readFileSync(join(root, 'etc/hostname'), 'utf8')).toBe('one\n')
   const replayed = await give(after, keys, alice, { type: 'apply', ticket: reply.ticket })
-  const [refusal] = await answersTo(after, replayed)
+  const [refusal] = await responsesTo(after, replayed)
   expect((await read(alice, refusal?.body ?? '')).reply).toMatchObject({ code: 'ticket-stale' })
 })
 
@@ -120,7 +120,7 @@ test('what nobody has signed, or a stranger has, is ended with a byte that nobod
   const garbage = `ord_${'9'.repeat(26)}`
   await orders.take({ ...NOTHING, orders: [{ orderId: garbage, body: 'A'.repeat(1001) }] }, await orders.report())
   for (const orderId of [ofEve, garbage])
-    expect(await answersTo(orders, orderId)).toEqual([{ orderId, number: 1, isLast: true, body: 'AA' }])
+    expect(await responsesTo(orders, orderId)).toEqual([{ orderId, number: 1, isLast: true, body: 'AA' }])
   expect(readFileSync(record, 'utf8')).toBe(known)
 })
 
@@ -148,8 +148,8 @@ test('a machine whose journal cannot be read says so to its owner, and goes on',
     [['undo'], 'refused'],
     [[], 'view'],
   ] as const) {
-    const orderId = await give(orders, keys, alice, { type: 'look', parts: [...parts] })
-    const [answer] = await answersTo(orders, orderId)
-    expect((await read(alice, answer?.body ?? '')).reply.type).toBe(type)
+    const orderId = await give(orders, keys, alice, { type: 'inspect', parts: [...parts] })
+    const [response] = await responsesTo(orders, orderId)
+    expect((await read(alice, response?.body ?? '')).reply.type).toBe(type)
   }
 })

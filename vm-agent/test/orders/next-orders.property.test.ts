@@ -1,9 +1,9 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { OrderRequest } from '@muster/protocol/wire/order-messages.ts'
+import type { OrderRequest } from '@muster/protocol/wire/machines/order-messages.ts'
 import { encodeOrders, ordersFor, saveOrders } from '@muster/vm-agent/orders/orders-record.ts'
-import type { HeldOrder, OrdersState } from '@muster/vm-agent/orders/orders-state.ts'
+import type { OrdersState, PendingOrder } from '@muster/vm-agent/orders/orders-state.ts'
 import fc from 'fast-check'
 import { expect, onTestFinished, test } from 'vitest'
 import { ACCOUNT, createHousehold, type Household, MACHINE, proposalOf } from './household.ts'
@@ -17,15 +17,15 @@ const index = fc.nat({ max: 30 })
 /** Orders of anybody, with tickets of any age, repeated and out of order. */
 const move: fc.Arbitrary<Move> = fc.oneof(
   fc.tuple(who, version).map(
-    ([by, wanted]): Move =>
+    ([by, desired]): Move =>
       (house, tickets) => {
-        if (house.state.work === undefined) tickets.push(house.plan(house[by], wanted))
+        if (house.state.work === undefined) tickets.push(house.plan(house[by], desired))
       },
   ),
   who.map(
     (by): Move =>
       (house, tickets) =>
-        tickets.push(house.look(house[by])),
+        tickets.push(house.inspect(house[by])),
   ),
   fc.tuple(who, index, fc.constantFrom('apply' as const, 'undo' as const, 'follow' as const), fc.boolean()).map(
     ([by, at, type, flag]): Move =>
@@ -41,9 +41,9 @@ const move: fc.Arbitrary<Move> = fc.oneof(
       },
   ),
   fc.tuple(who, version).map(
-    ([by, wanted]): Move =>
+    ([by, desired]): Move =>
       (house) => {
-        house.order(house[by], { type: 'update', ...proposalOf(wanted) })
+        house.order(house[by], { type: 'update', ...proposalOf(desired) })
       },
   ),
   fc.constantFrom('applied' as const, 'rolled-back' as const, 'waiting' as const).map(
@@ -55,19 +55,19 @@ const move: fc.Arbitrary<Move> = fc.oneof(
   index.map(
     (at): Move =>
       (house) => {
-        const order = house.state.held[at % Math.max(1, house.state.held.length)]
-        const answers = (order?.unheard ?? []).map(({ number }) => ({ orderId: order?.orderId ?? '', number }))
-        house.happen({ type: 'heard', answers })
+        const order = house.state.pending[at % Math.max(1, house.state.pending.length)]
+        const responses = (order?.unacked ?? []).map(({ number }) => ({ orderId: order?.orderId ?? '', number }))
+        house.happen({ type: 'acknowledged', responses })
       },
   ),
 )
 
 /** Whatever is not confirmed is there, in order, and nothing follows the last word. */
-function expectWhole(order: HeldOrder): void {
-  const numbers = order.unheard.map(({ number }) => number)
-  expect(numbers).toEqual(numbers.map((_, at) => order.said - numbers.length + 1 + at))
-  expect(order.unheard.slice(0, -1).some(({ isLast }) => isLast)).toBe(false)
-  expect(order.unheard.at(-1)?.isLast ?? false).toBe(order.isOver && order.unheard.length > 0)
+function expectWhole(order: PendingOrder): void {
+  const numbers = order.unacked.map(({ number }) => number)
+  expect(numbers).toEqual(numbers.map((_, at) => order.lastSequence - numbers.length + 1 + at))
+  expect(order.unacked.slice(0, -1).some(({ isLast }) => isLast)).toBe(false)
+  expect(order.unacked.at(-1)?.isLast ?? false).toBe(order.isOver && order.unacked.length > 0)
 }
 
 test('whatever comes in whatever order, only known clients change the machine, one change at a time, by each ticket once', async () => {
@@ -76,7 +76,7 @@ test('whatever comes in whatever order, only known clients change the machine, o
   fc.assert(
     fc.property(fc.array(move, { maxLength: 60 }), (moves) => {
       start.state = empty
-      start.snapshot = { mark: 'm0', context: undefined, isBusy: false }
+      start.snapshot = { fingerprint: 'm0', context: undefined, isBusy: false }
       const tickets: string[] = []
       const used = new Set<string>()
       for (const one of moves) {
@@ -90,14 +90,14 @@ test('whatever comes in whatever order, only known clients change the machine, o
 })
 
 function expectOrderly(before: OrdersState, { state, effects, eve }: Household, used: Set<string>): void {
-  state.held.forEach(expectWhole)
+  state.pending.forEach(expectWhole)
   expect(state.tickets.every(({ by }) => by !== eve.keys.signing)).toBe(true)
   if (state.work === undefined || state.work.orderId === before.work?.orderId) return
   expect(effects.filter(({ type }) => type === 'apply' || type === 'undo')).toHaveLength(1)
   expect(state.tickets).toEqual([])
   expect(used.has(state.work.orderId)).toBe(false)
   used.add(state.work.orderId)
-  const order = state.held.find(({ orderId }) => orderId === state.work?.orderId)
+  const order = state.pending.find(({ orderId }) => orderId === state.work?.orderId)
   expect(order).toMatchObject({ isChange: true, isOver: false })
   expect(order?.client?.signing).not.toBe(eve.keys.signing)
 }
@@ -114,15 +114,15 @@ test('switched off at any time, the machine still tells how each change ended, o
       for (const one of moves) one(start, tickets)
       await saveOrders(stateDir, encodeOrders(start.state))
       const after = await ordersFor(stateDir, { machineId: MACHINE, owner: { accountId: ACCOUNT } })
-      const changes = start.state.held.filter(({ isChange }) => isChange)
-      expect(after.held.map(({ orderId }) => orderId)).toEqual(changes.map(({ orderId }) => orderId))
-      after.held.forEach((order, at) => {
+      const changes = start.state.pending.filter(({ isChange }) => isChange)
+      expect(after.pending.map(({ orderId }) => orderId)).toEqual(changes.map(({ orderId }) => orderId))
+      after.pending.forEach((order, at) => {
         expectWhole(order)
-        const unheard = changes[at]?.unheard ?? []
-        expect(order.unheard.slice(0, unheard.length)).toEqual(unheard)
+        const unacked = changes[at]?.unacked ?? []
+        expect(order.unacked.slice(0, unacked.length)).toEqual(unacked)
         expect(order.isOver).toBe(true)
         if (changes[at]?.isOver === false)
-          expect(order.unheard.at(-1)).toMatchObject({ reply: { type: 'refused', code: 'interrupted' } })
+          expect(order.unacked.at(-1)).toMatchObject({ reply: { type: 'refused', code: 'interrupted' } })
       })
       expect(after).toMatchObject({ tickets: [], work: undefined, following: start.state.following })
       expect(after.versions).toEqual(start.state.versions)

@@ -1,7 +1,7 @@
 import { decodeBase64url } from '@muster/protocol/encoding/bytes.ts'
 import { signKeyring, withClient, withoutClient } from '@muster/protocol/orders/keyring.ts'
-import type { OrderRequest } from '@muster/protocol/wire/order-messages.ts'
-import { MAX_EXCHANGED } from '@muster/protocol/wire/orders.ts'
+import type { OrderRequest } from '@muster/protocol/wire/machines/order-messages.ts'
+import { MAX_EXCHANGED } from '@muster/protocol/wire/machines/orders.ts'
 import { isFollowing } from '@muster/vm-agent/orders/orders-state.ts'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { clientOf, contextOf, createHousehold, type Household, proposalOf } from './household.ts'
@@ -19,7 +19,7 @@ const follows = () => isFollowing(house.state, house.snapshot.context)
 function follow(version: number): void {
   house.order(house.alice, { type: 'apply', ticket: house.plan(house.alice, version) })
   house.end()
-  house.order(house.alice, { type: 'follow', ticket: house.look(house.alice), isFollowing: true })
+  house.order(house.alice, { type: 'follow', ticket: house.inspect(house.alice), isFollowing: true })
 }
 
 describe('a machine', () => {
@@ -28,9 +28,9 @@ describe('a machine', () => {
     const orderId = house.order(house.alice, { type: 'apply', ticket })
     expect(house.effects).toEqual([{ type: 'apply', orderId, proposal: proposalOf(1) }])
     house.end()
-    expect(house.answerTo(orderId)).toMatchObject({ type: 'finished' })
+    expect(house.responseTo(orderId)).toMatchObject({ type: 'finished' })
     const again = house.order(house.alice, { type: 'apply', ticket })
-    expect(house.answerTo(again)).toEqual(refused('ticket-stale'))
+    expect(house.responseTo(again)).toEqual(refused('ticket-stale'))
     expect(house.effects).toEqual([])
   })
 
@@ -38,15 +38,15 @@ describe('a machine', () => {
     const [one, other] = [house.plan(house.alice, 1), house.plan(house.bob, 2)]
     house.order(house.alice, { type: 'apply', ticket: one })
     house.end()
-    expect(house.answerTo(house.order(house.bob, { type: 'apply', ticket: other }))).toEqual(refused('ticket-stale'))
+    expect(house.responseTo(house.order(house.bob, { type: 'apply', ticket: other }))).toEqual(refused('ticket-stale'))
 
     const later = house.plan(house.bob, 2)
-    house.snapshot = { ...house.snapshot, mark: 'changed by hand' }
-    expect(house.answerTo(house.order(house.bob, { type: 'apply', ticket: later }))).toEqual(refused('ticket-stale'))
+    house.snapshot = { ...house.snapshot, fingerprint: 'changed by hand' }
+    expect(house.responseTo(house.order(house.bob, { type: 'apply', ticket: later }))).toEqual(refused('ticket-stale'))
   })
 
   test('makes one change at a time', () => {
-    const ticket = house.look(house.alice)
+    const ticket = house.inspect(house.alice)
     house.order(house.alice, { type: 'apply', ticket: house.plan(house.alice, 1) })
     const requests: OrderRequest[] = [
       { type: 'plan', ...proposalOf(2) },
@@ -54,37 +54,37 @@ describe('a machine', () => {
       { type: 'follow', ticket, isFollowing: false },
     ]
     for (const request of requests)
-      expect(house.answerTo(house.order(house.bob, request)), request.type).toEqual(refused('busy'))
+      expect(house.responseTo(house.order(house.bob, request)), request.type).toEqual(refused('busy'))
   })
 
   test('looks while it applies, and says that it does', () => {
     house.order(house.alice, { type: 'apply', ticket: house.plan(house.alice, 1) })
-    const orderId = house.order(house.bob, { type: 'look', parts: ['history'] })
-    expect(house.effects).toEqual([{ type: 'look', orderId, parts: ['history'] }])
-    house.happen({ type: 'looked', orderId, ticket: 't', snapshot: house.snapshot, sight: { history: [] } })
-    expect(house.answerTo(orderId)).toMatchObject({ type: 'view', isApplying: true, history: [] })
+    const orderId = house.order(house.bob, { type: 'inspect', parts: ['history'] })
+    expect(house.effects).toEqual([{ type: 'inspect', orderId, parts: ['history'] }])
+    house.happen({ type: 'inspected', orderId, ticket: 't', snapshot: house.snapshot, details: { history: [] } })
+    expect(house.responseTo(orderId)).toMatchObject({ type: 'view', isApplying: true, history: [] })
   })
 
   test('takes no more orders at once than the coordinator may give', () => {
-    for (let count = 0; count < MAX_EXCHANGED + 5; count++) house.order(house.alice, { type: 'look', parts: [] })
-    expect(house.state.held).toHaveLength(MAX_EXCHANGED)
+    for (let count = 0; count < MAX_EXCHANGED + 5; count++) house.order(house.alice, { type: 'inspect', parts: [] })
+    expect(house.state.pending).toHaveLength(MAX_EXCHANGED)
   })
 
   test('forgets an order when its last answer is confirmed, and not before', () => {
     const orderId = house.order(house.alice, { type: 'apply', ticket: house.plan(house.alice, 1) })
     const progress = { type: 'progress', index: 1, total: 1, address: 'hostname', phase: 'done' } as const
     house.happen({ type: 'progressed', orderId, progress })
-    house.happen({ type: 'heard', answers: [{ orderId, number: 1 }] })
+    house.happen({ type: 'acknowledged', responses: [{ orderId, number: 1 }] })
     house.end()
-    house.happen({ type: 'heard', answers: [{ orderId, number: 1 }] })
-    expect(house.answerTo(orderId)).toMatchObject({ type: 'finished' })
-    house.happen({ type: 'heard', answers: [{ orderId, number: 2 }] })
-    expect(house.state.held.map((held) => held.orderId)).not.toContain(orderId)
+    house.happen({ type: 'acknowledged', responses: [{ orderId, number: 1 }] })
+    expect(house.responseTo(orderId)).toMatchObject({ type: 'finished' })
+    house.happen({ type: 'acknowledged', responses: [{ orderId, number: 2 }] })
+    expect(house.state.pending.map((pending) => pending.orderId)).not.toContain(orderId)
   })
 })
 
 describe('nothing changes by an order', () => {
-  const request: OrderRequest = { type: 'look', parts: [] }
+  const request: OrderRequest = { type: 'inspect', parts: [] }
   const cases: readonly (readonly [string, () => string])[] = [
     ['of somebody else', () => house.order(house.eve, request)],
     ['for another machine', () => house.order(house.alice, request, { machines: ['mch_02hzzzzzzzzzzzzzzzzzzzzzzz'] })],
@@ -98,22 +98,22 @@ describe('nothing changes by an order', () => {
     ],
   ]
   test.each(cases)('%s; it is ended without a word', (_, give) => {
-    const { held: _held, ...before } = house.state
+    const { pending: _pending, ...before } = house.state
     const orderId = give()
     expect(house.effects).toEqual([])
-    const { held, ...after } = house.state
+    const { pending, ...after } = house.state
     expect(after).toEqual(before)
-    expect(held).toMatchObject([{ orderId, client: undefined, isOver: true, unheard: [{ reply: undefined }] }])
+    expect(pending).toMatchObject([{ orderId, client: undefined, isOver: true, unacked: [{ reply: undefined }] }])
   })
 
   test('with the ticket of another client', () => {
     const ticket = house.plan(house.alice, 1)
-    expect(house.answerTo(house.order(house.bob, { type: 'apply', ticket }))).toEqual(refused('ticket-stale'))
+    expect(house.responseTo(house.order(house.bob, { type: 'apply', ticket }))).toEqual(refused('ticket-stale'))
   })
 
   test('with the ticket of a view where a plan is needed', () => {
-    const ticket = house.look(house.alice)
-    expect(house.answerTo(house.order(house.alice, { type: 'apply', ticket }))).toEqual(refused('ticket-stale'))
+    const ticket = house.inspect(house.alice)
+    expect(house.responseTo(house.order(house.alice, { type: 'apply', ticket }))).toEqual(refused('ticket-stale'))
   })
 
   test('of a client that was removed, though it had a ticket', () => {
@@ -123,7 +123,7 @@ describe('nothing changes by an order', () => {
     house.happen({ type: 'keyrings', statements: [statement] })
     const orderId = house.order(house.bob, { type: 'apply', ticket })
     expect(house.effects).toEqual([])
-    expect(house.state.held.at(-1)).toMatchObject({ orderId, client: undefined })
+    expect(house.state.pending.at(-1)).toMatchObject({ orderId, client: undefined })
   })
 })
 
@@ -138,9 +138,9 @@ describe('the keyring', () => {
   test('that comes with a PIN is believed whatever its version is', () => {
     const keyring = { ...house.state.authority.keyring, version: 0, clients: [clientOf(house.eve, 'new laptop')] }
     house.happen({ type: 'introduced', keyring })
-    house.order(house.eve, { type: 'look', parts: [] })
+    house.order(house.eve, { type: 'inspect', parts: [] })
     expect(house.effects).toHaveLength(1)
-    house.order(house.alice, { type: 'look', parts: [] })
+    house.order(house.alice, { type: 'inspect', parts: [] })
     expect(house.effects).toEqual([])
   })
 })
@@ -149,12 +149,12 @@ describe('a machine that follows its context', () => {
   test('takes higher versions only, each once', () => {
     follow(3)
     const update = (version: number) => house.order(house.alice, { type: 'update', ...proposalOf(version) })
-    expect(house.answerTo(update(3))).toEqual(refused('version-old'))
+    expect(house.responseTo(update(3))).toEqual(refused('version-old'))
     update(5)
     expect(house.effects).toMatchObject([{ type: 'apply' }])
     house.end()
     expect(follows()).toBe(true)
-    for (const version of [4, 5]) expect(house.answerTo(update(version))).toEqual(refused('version-old'))
+    for (const version of [4, 5]) expect(house.responseTo(update(version))).toEqual(refused('version-old'))
   })
 
   test('does not try a version again that failed', () => {
@@ -163,17 +163,17 @@ describe('a machine that follows its context', () => {
     house.end('rolled-back')
     expect(follows()).toBe(true)
     const again = house.order(house.alice, { type: 'update', ...proposalOf(2) })
-    expect(house.answerTo(again)).toEqual(refused('version-old'))
+    expect(house.responseTo(again)).toEqual(refused('version-old'))
   })
 
   test('takes the highest of those that came while it was busy', () => {
     follow(1)
     house.order(house.alice, { type: 'update', ...proposalOf(2) })
     const waiting = [3, 5, 4].map((version) => house.order(house.alice, { type: 'update', ...proposalOf(version) }))
-    expect(waiting.map(house.answerTo)).toEqual([undefined, undefined, undefined])
+    expect(waiting.map(house.responseTo)).toEqual([undefined, undefined, undefined])
     expect(house.end()).toEqual([{ type: 'apply', orderId: waiting[1], proposal: proposalOf(5) }])
     house.end()
-    expect([waiting[0], waiting[2]].map((id) => house.answerTo(id ?? ''))).toEqual([
+    expect([waiting[0], waiting[2]].map((id) => house.responseTo(id ?? ''))).toEqual([
       refused('version-old'),
       refused('version-old'),
     ])
@@ -183,7 +183,7 @@ describe('a machine that follows its context', () => {
     [
       'an undo',
       () => {
-        house.order(house.alice, { type: 'undo', ticket: house.look(house.alice), isForced: false })
+        house.order(house.alice, { type: 'undo', ticket: house.inspect(house.alice), isForced: false })
         house.end('undone', contextOf(1))
       },
     ],
@@ -204,13 +204,13 @@ describe('a machine that follows its context', () => {
     [
       'a person who goes back by hand',
       () => {
-        house.snapshot = { ...house.snapshot, mark: 'by hand', context: contextOf(1) }
+        house.snapshot = { ...house.snapshot, fingerprint: 'by hand', context: contextOf(1) }
       },
     ],
     [
       'its owner who says so',
       () => {
-        house.order(house.alice, { type: 'follow', ticket: house.look(house.alice), isFollowing: false })
+        house.order(house.alice, { type: 'follow', ticket: house.inspect(house.alice), isFollowing: false })
       },
     ],
   ])('is stopped by %s', (_, stop) => {
@@ -219,11 +219,11 @@ describe('a machine that follows its context', () => {
     stop()
     expect(follows()).toBe(false)
     const update = house.order(house.alice, { type: 'update', ...proposalOf(20) })
-    expect(house.answerTo(update)).toEqual(refused('not-following'))
+    expect(house.responseTo(update)).toEqual(refused('not-following'))
   })
 
   test('needs a context with a version first', () => {
-    const orderId = house.order(house.alice, { type: 'follow', ticket: house.look(house.alice), isFollowing: true })
-    expect(house.answerTo(orderId)).toEqual(refused('no-context'))
+    const orderId = house.order(house.alice, { type: 'follow', ticket: house.inspect(house.alice), isFollowing: true })
+    expect(house.responseTo(orderId)).toEqual(refused('no-context'))
   })
 })

@@ -1,9 +1,9 @@
 import { ApiError, unreachable } from '@muster/protocol/api/api-error.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import type { NetworkCard } from '@muster/vm-agent/machine/network-facts.ts'
-import { callFailureOf, failureOn, troubleOf } from '@muster/vm-agent/pairing/call-failure.ts'
-import { TROUBLE_HINTS } from '@muster/vm-agent/pairing/trouble.ts'
+import { callFailureOf, failureOn, problemOf } from '@muster/vm-agent/pairing/call-failure.ts'
 import { expect, test } from 'vitest'
+import { PROBLEM_HINTS } from '../../src/pairing/connection-problem.ts'
 
 function failedFetch(code: string): ApiError {
   const cause = Object.assign(new Error(code), { code })
@@ -24,10 +24,10 @@ test.each([
   ['CERT_HAS_EXPIRED', 'clock'],
   ['EWHATEVER', 'unknown'],
 ])('a call that ends with %s is %s, with the code and a hint', (code, cause) => {
-  const trouble = troubleOf(failedFetch(code))
-  expect(trouble.cause).toBe(cause)
-  expect(trouble.detail).toContain(code)
-  expect(TROUBLE_HINTS[trouble.cause]).toMatch(/\.$/)
+  const problem = problemOf(failedFetch(code))
+  expect(problem.cause).toBe(cause)
+  expect(problem.detail).toContain(code)
+  expect(PROBLEM_HINTS[problem.cause]).toMatch(/\.$/)
 })
 
 test.each([
@@ -39,7 +39,7 @@ test.each([
   [400, 'refuses'],
   [403, 'refuses'],
 ])('an answer %i is %s', (status, cause) => {
-  expect(troubleOf(new ApiError('x', 'no', { status })).cause).toBe(cause)
+  expect(problemOf(new ApiError('x', 'no', { status })).cause).toBe(cause)
 })
 
 test.each([
@@ -50,15 +50,15 @@ test.each([
   ['CERT_NOT_YET_VALID', 'clock'],
 ])('a call of a machine without any address that ends with %s is %s', (code, cause) => {
   const failure = callFailureOf(failedFetch(code), createSeededRandom(1))
-  expect(failureOn({ addresses: [], cards: [] }, failure)).toMatchObject({ trouble: { cause } })
+  expect(failureOn({ addresses: [], cards: [] }, failure)).toMatchObject({ problem: { cause } })
   expect(failureOn({ addresses: ['192.0.2.1'], cards: [] }, failure)).toBe(failure)
 })
 
 test('a machine without any address names its network cards, and how far each is', () => {
   const failure = callFailureOf(failedFetch('ENETUNREACH'), createSeededRandom(1))
   const detail = (...cards: readonly NetworkCard[]) => {
-    const told = failureOn({ addresses: [], cards }, failure)
-    return told.kind === 'trouble' ? told.trouble.detail : ''
+    const reported = failureOn({ addresses: [], cards }, failure)
+    return reported.kind === 'problem' ? reported.problem.detail : ''
   }
   expect(detail()).toBe('This machine has no network address yet: it has no network card.')
   const mac = '52:54:00:12:34:56'
@@ -74,15 +74,15 @@ test('a machine without any address names its network cards, and how far each is
 })
 
 test('name servers that are silent are told from a name that they do not know', () => {
-  expect(troubleOf(failedFetch('EAI_AGAIN')).detail).toContain('No name server answers')
-  expect(troubleOf(failedFetch('ENOTFOUND')).detail).toContain('is not known')
+  expect(problemOf(failedFetch('EAI_AGAIN')).detail).toContain('No name server answers')
+  expect(problemOf(failedFetch('ENOTFOUND')).detail).toContain('is not known')
 })
 
 test('an answer of something else is not taken for an answer about the pairing', () => {
   const random = createSeededRandom(1)
-  for (const code of ['bad-answer', 'redirected']) {
+  for (const code of ['bad-response', 'redirected']) {
     const failure = callFailureOf(new ApiError(code, 'no', { status: 404 }), random)
-    expect(failure).toMatchObject({ kind: 'trouble', trouble: { cause: 'not-muster' } })
+    expect(failure).toMatchObject({ kind: 'problem', problem: { cause: 'not-muster' } })
   }
   for (const status of [401, 404, 409, 410]) {
     expect(callFailureOf(new ApiError('claim-ended', 'no', { status }), random)).toEqual({ kind: 'gone' })
@@ -90,7 +90,7 @@ test('an answer of something else is not taken for an answer about the pairing',
 })
 
 test('the wait that the coordinator asks for is passed on', () => {
-  expect(troubleOf(new ApiError('slow-down', 'no', { status: 429, retryAfterMs: 7000 })).retryAfterMs).toBe(7000)
+  expect(problemOf(new ApiError('slow-down', 'no', { status: 429, retryAfterMs: 7000 })).retryAfterMs).toBe(7000)
 })
 
 test('a bug is not taken for trouble', () => {

@@ -4,14 +4,14 @@ import type { PairingEffect, PairingEvent } from '@muster/vm-agent/pairing/pairi
 import { type PairingState, unpairedState, wakeAt } from '@muster/vm-agent/pairing/pairing-state.ts'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { type Happening, keyring, machine } from './story.ts'
+import { keyring, machine, type UntimedEvent } from './story.ts'
 
 const failure = fc.oneof(
   fc.constant({ kind: 'gone' } as const),
   fc.record({
-    kind: fc.constant('trouble' as const),
+    kind: fc.constant('problem' as const),
     spread: fc.double({ min: 0, max: 1, noNaN: true }),
-    trouble: fc.record(
+    problem: fc.record(
       { cause: fc.constantFrom('dns', 'busy', 'server'), detail: fc.string(), retryAfterMs: fc.nat() },
       { requiredKeys: ['cause', 'detail'] },
     ),
@@ -26,7 +26,7 @@ const claimant = fc.option(
   { nil: undefined },
 )
 /** Any event, whether it fits or not. */
-const happening: fc.Arbitrary<Happening> = fc.oneof(
+const happening: fc.Arbitrary<UntimedEvent> = fc.oneof(
   fc.constant({ type: 'start' } as const),
   fc.constant({ type: 'tick' } as const),
   fc.constant({ type: 'network-changed' } as const),
@@ -59,7 +59,7 @@ const happening: fc.Arbitrary<Happening> = fc.oneof(
 )
 
 interface Move {
-  readonly happening: Happening
+  readonly happening: UntimedEvent
   /** Whether its ids are made to fit the state. */
   readonly isFitting: boolean
   readonly waitMs: number
@@ -75,7 +75,7 @@ const moves: fc.Arbitrary<readonly Move[]> = fc.array(
 )
 
 /** Makes an event fit the state where it can, and gives each issued PIN a secret of its own, as the driver does. */
-function adapt(state: PairingState, event: Happening, isFitting: boolean, secret: Secret): Happening {
+function adapt(state: PairingState, event: UntimedEvent, isFitting: boolean, secret: Secret): UntimedEvent {
   const live = 'live' in state ? state.live : undefined
   const claim = 'claimant' in state ? state.claimant.claimId : undefined
   if (event.type === 'issued') {

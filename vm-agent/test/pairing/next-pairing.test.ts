@@ -1,4 +1,4 @@
-import { PIN_LIFE_MS } from '@muster/protocol/wire/pairings.ts'
+import { PIN_TTL_MS } from '@muster/protocol/wire/machines/pairings.ts'
 import type { PairingEffect } from '@muster/vm-agent/pairing/pairing-events.ts'
 import { expect, test } from 'vitest'
 import {
@@ -9,9 +9,9 @@ import {
   keyring,
   machine,
   pairedStory,
+  problem,
   type Story,
   showingStory,
-  trouble,
   types,
 } from './story.ts'
 
@@ -19,7 +19,7 @@ test('a new machine asks for a PIN and shows it', () => {
   const story = createStory()
   expect(types(story.happen({ type: 'start' }))).toEqual(['request'])
   story.issue()
-  expect(story.state).toMatchObject({ phase: 'showing', live: { wrongTries: 0, expiresAt: story.at + PIN_LIFE_MS } })
+  expect(story.state).toMatchObject({ phase: 'showing', live: { wrongTries: 0, expiresAt: story.at + PIN_TTL_MS } })
 })
 
 test('a claimant who proves the PIN and says whom to obey becomes the owner, and the console is cleared', () => {
@@ -55,7 +55,7 @@ test('the pause doubles with each burned PIN up to ten minutes, and is short aga
   }
   expect(pauses.map((ms) => ms / 1000)).toEqual([5, 10, 20, 40, 80, 160, 320, 600, 600, 600])
   for (let quarter = 0; quarter < 4; quarter++) {
-    story.wait(PIN_LIFE_MS)
+    story.wait(PIN_TTL_MS)
     current = story.issue()
   }
   for (const claim of ['x', 'y', 'z']) guessWrong(story, current, `clm_${claim}`)
@@ -72,13 +72,13 @@ test('a coordinator that forgets a PIN after two guesses meets the pause all the
 
 test('an expired PIN is replaced by itself and told to be dead at once', () => {
   const { story } = showingStory()
-  expect(story.wait(PIN_LIFE_MS - 1)).toEqual([])
+  expect(story.wait(PIN_TTL_MS - 1)).toEqual([])
   expect(types(story.wait(1))).toEqual(['close-mailbox', 'burn', 'request'])
 })
 
 test('a claim in progress outlives its PIN, but a failure of it does not bring the PIN back', () => {
   const { story, pairingId } = showingStory()
-  story.wait(PIN_LIFE_MS - 1)
+  story.wait(PIN_TTL_MS - 1)
   story.happen({ type: 'polled', pairingId, mailbox: 'claimed', claimant: alice })
   expect(story.wait(10)).toEqual([])
   const ended = story.happen({ type: 'handshake-ended', claimId: alice.claimId, outcome: 'protocol' })
@@ -154,7 +154,7 @@ test('an unreachable coordinator is tried again, later each time and at most eac
   const waits: number[] = []
   for (let failure = 0; failure < 8; failure++) {
     const request = story.state.phase === 'requesting' ? story.state.request : -1
-    story.happen({ type: 'request-failed', request, failure: trouble })
+    story.happen({ type: 'request-failed', request, failure: problem })
     const wait = story.state.phase === 'offline' ? story.state.outage.retryAt - story.at : Number.NaN
     waits.push(wait / 1000)
     expect(types(story.wait(wait))).toEqual(['request'])
@@ -167,7 +167,7 @@ test('when the network has changed, an unreachable coordinator is tried at once,
   story.happen({ type: 'start' })
   const fail = () => {
     const request = story.state.phase === 'requesting' ? story.state.request : -1
-    story.happen({ type: 'request-failed', request, failure: trouble })
+    story.happen({ type: 'request-failed', request, failure: problem })
     return story.state.phase === 'offline' ? story.state.outage.retryAt - story.at : Number.NaN
   }
   for (let failure = 0; failure < 6; failure++) expect(types(story.wait(fail()))).toEqual(['request'])
@@ -179,7 +179,7 @@ test('when the network has changed, an unreachable coordinator is tried at once,
 test('a change of the network brings a shown PIN back into use, and means nothing while all is well', () => {
   const { story, pairingId } = showingStory()
   expect(story.happen({ type: 'network-changed' })).toEqual([])
-  story.happen({ type: 'poll-failed', pairingId, failure: trouble })
+  story.happen({ type: 'poll-failed', pairingId, failure: problem })
   expect(story.happen({ type: 'network-changed' })).toEqual([{ type: 'poll', pairingId, isProbe: true }])
 })
 
@@ -187,9 +187,9 @@ test('a change of the network does not shorten a wait that the coordinator has a
   const story = createStory()
   story.happen({ type: 'start' })
   const busy = {
-    kind: 'trouble',
+    kind: 'problem',
     spread: 0.5,
-    trouble: { cause: 'busy', detail: 'later', retryAfterMs: 90_000 },
+    problem: { cause: 'busy', detail: 'later', retryAfterMs: 90_000 },
   } as const
   story.happen({ type: 'request-failed', request: 1, failure: busy })
   expect(story.happen({ type: 'network-changed' })).toEqual([])
@@ -197,25 +197,25 @@ test('a change of the network does not shorten a wait that the coordinator has a
 
 test('a coordinator that asks for patience gets it, within reason', () => {
   const busy = (retryAfterMs: number) =>
-    ({ kind: 'trouble', spread: 0.5, trouble: { cause: 'busy', detail: 'later', retryAfterMs } }) as const
-  for (const [asked, given] of [
+    ({ kind: 'problem', spread: 0.5, problem: { cause: 'busy', detail: 'later', retryAfterMs } }) as const
+  for (const [requested, given] of [
     [90_000, 90_000],
     [10, 1000],
     [86_400_000, 600_000],
   ] as const) {
     const story = createStory()
     story.happen({ type: 'start' })
-    story.happen({ type: 'request-failed', request: 1, failure: busy(asked) })
+    story.happen({ type: 'request-failed', request: 1, failure: busy(requested) })
     expect(story.state).toMatchObject({ phase: 'offline', outage: { retryAt: story.at + given } })
   }
 })
 
 test('a PIN stays on the console while the coordinator is away, and is probed without long waits', () => {
   const { story, pairingId } = showingStory()
-  story.happen({ type: 'poll-failed', pairingId, failure: trouble })
+  story.happen({ type: 'poll-failed', pairingId, failure: problem })
   expect(story.state).toMatchObject({ phase: 'showing', outage: { failures: 1 } })
   expect(story.wait(1000)).toEqual([{ type: 'poll', pairingId, isProbe: true }])
-  story.happen({ type: 'poll-failed', pairingId, failure: trouble })
+  story.happen({ type: 'poll-failed', pairingId, failure: problem })
   expect(story.state).toMatchObject({ outage: { failures: 2 } })
   story.wait(2000)
   story.happen({ type: 'polled', pairingId, mailbox: 'waiting', claimant: undefined })
@@ -226,7 +226,7 @@ test('an agreed claim is told again to a coordinator that did not answer, and gi
   const { story, pairingId } = showingStory()
   story.happen({ type: 'polled', pairingId, mailbox: 'claimed', claimant: alice })
   introduce(story)
-  story.happen({ type: 'complete-failed', claimId: alice.claimId, failure: trouble })
+  story.happen({ type: 'complete-failed', claimId: alice.claimId, failure: problem })
   expect(types(story.wait(1000))).toEqual(['complete'])
   const gone = story.happen({ type: 'complete-failed', claimId: alice.claimId, failure: { kind: 'gone' } })
   expect(types(gone)).toContain('close-mailbox')
@@ -236,10 +236,10 @@ test.each<[string, (story: Story) => readonly PairingEffect[]]>([
   ['before the proof', (story) => story.happen({ type: 'introduced', claimId: alice.claimId, keyring })],
   ['for another account', (story) => introduce(story, { ...keyring, accountId: 'acc_eve' })],
   ['in words that do not fit', (story) => story.happen({ type: 'bad-message', claimId: alice.claimId })],
-])('a claimant who says whom to obey %s is refused, and the PIN stays', (_, say) => {
+])('a claimant who says whom to obey %s is refused, and the PIN stays', (_, send) => {
   const { story, pairingId } = showingStory()
   story.happen({ type: 'polled', pairingId, mailbox: 'claimed', claimant: alice })
-  expect(types(say(story))).toEqual(['reject', 'drop-keys'])
+  expect(types(send(story))).toEqual(['reject', 'drop-keys'])
   expect(story.state).toMatchObject({ phase: 'showing', live: { wrongTries: 0 } })
 })
 
@@ -258,12 +258,12 @@ test('a paired machine shows a new PIN when somebody at it wants one', () => {
 
 test('answers to questions of an earlier PIN change nothing', () => {
   const { story, pairingId } = showingStory()
-  story.wait(PIN_LIFE_MS)
+  story.wait(PIN_TTL_MS)
   story.issue()
   const { state } = story
   expect(story.happen({ type: 'polled', pairingId, mailbox: 'claimed', claimant: alice })).toEqual([])
   expect(story.happen({ type: 'poll-failed', pairingId, failure: { kind: 'gone' } })).toEqual([])
-  expect(story.happen({ type: 'request-failed', request: 1, failure: trouble })).toEqual([])
+  expect(story.happen({ type: 'request-failed', request: 1, failure: problem })).toEqual([])
   expect(story.happen({ type: 'completed', claimId: alice.claimId, machine })).toEqual([])
   expect(story.state).toBe(state)
 })
@@ -290,7 +290,7 @@ test('a machine that is to join a cluster takes its PIN back, and root alone can
   story.happen({ type: 'polled', pairingId, mailbox: 'claimed', claimant: alice })
   expect(types(story.happen({ type: 'membership', isMember: true }))).toEqual(['drop-keys', 'close-mailbox', 'burn'])
   expect(story.state.phase).toBe('member')
-  expect([story.happen({ type: 'start' }), story.wait(PIN_LIFE_MS)]).toEqual([[], []])
+  expect([story.happen({ type: 'start' }), story.wait(PIN_TTL_MS)]).toEqual([[], []])
   expect(types(story.happen({ type: 'renew' }))).toEqual(['request'])
 })
 

@@ -1,18 +1,18 @@
 import { Secret } from '@muster/protocol/secret.ts'
-import type { Keyring } from '@muster/protocol/wire/keyring.ts'
+import type { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
 import { nextPairing } from '@muster/vm-agent/pairing/next-pairing.ts'
 import type { PairingEffect, PairingEvent } from '@muster/vm-agent/pairing/pairing-events.ts'
 import { type PairedMachine, type PairingState, unpairedState } from '@muster/vm-agent/pairing/pairing-state.ts'
 
 /** An event without its time. */
-export type Happening = PairingEvent extends infer E ? (E extends unknown ? Omit<E, 'at'> : never) : never
+export type UntimedEvent = PairingEvent extends infer E ? (E extends unknown ? Omit<E, 'at'> : never) : never
 
 /** Plays events on the state machine and keeps what it wanted done. */
 export interface Story {
   readonly state: PairingState
   /** Monotonic ms. */
   readonly at: number
-  happen(event: Happening): readonly PairingEffect[]
+  happen(event: UntimedEvent): readonly PairingEffect[]
   wait(ms: number): readonly PairingEffect[]
   /** Answers the last request for a PIN; gives the pairing id. */
   issue(): string
@@ -33,13 +33,13 @@ export const keyring: Keyring = {
   clients: [{ signing: 'k', sealing: 'age1', name: 'laptop', addedAt: '2026-11-22T10:00:00Z' }],
 }
 
-export const trouble = { kind: 'trouble', trouble: { cause: 'refused', detail: 'no' }, spread: 0.5 } as const
+export const problem = { kind: 'problem', problem: { cause: 'refused', detail: 'no' }, spread: 0.5 } as const
 
 export function createStory(from: PairingState = unpairedState): Story {
   let state = from
   let at = 1000
   let issued = 0
-  const happen = (event: Happening) => {
+  const happen = (event: UntimedEvent) => {
     const step = nextPairing(state, { ...event, at } as PairingEvent)
     state = step.state
     return step.effects

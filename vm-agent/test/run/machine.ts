@@ -75,12 +75,12 @@ export function makeCloudMachine(root = makeTree()): CloudMachine {
 export function startAgent(args: readonly string[], by: readonly string[] = []): RunningAgent {
   const [program = '', ...rest] = [...ENDS_WITH_TEST, ...by, LAUNCHER, ...args]
   const child = spawn(program, rest, { stdio: ['ignore', 'pipe', 'pipe'], env: BARE_ENVIRONMENT })
-  const said = { out: '', err: '' }
+  const printed = { out: '', err: '' }
   child.stdout.setEncoding('utf8').on('data', (text: string) => {
-    said.out += text
+    printed.out += text
   })
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
-    said.err += text
+    printed.err += text
   })
   const ended = once(child, 'close').then(([code]) => code as number | null)
   onTestFinished(async () => {
@@ -89,9 +89,9 @@ export function startAgent(args: readonly string[], by: readonly string[] = []):
   })
   return {
     child,
-    console: () => said.out,
-    log: () => said.err,
-    shows: (text) => expect.poll(() => said.out.replaceAll(/\s+/g, ' '), patient).toMatch(text),
+    console: () => printed.out,
+    log: () => printed.err,
+    shows: (text) => expect.poll(() => printed.out.replaceAll(/\s+/g, ' '), patient).toMatch(text),
     stop() {
       child.kill('SIGTERM')
       return ended

@@ -3,7 +3,7 @@ import { appendFileSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
-import { folderOf } from '../../src/update/judge-release.ts'
+import { folderOf } from '../../src/update/evaluate-release.ts'
 import { nextUpdate, type UpdateEvent, type UpdateState } from '../../src/update/next-update.ts'
 import { settle } from '../../src/update/open-updates.ts'
 import { createUpdatePerformer } from '../../src/update/perform-update.ts'
@@ -49,17 +49,17 @@ const release = {
 }
 
 const store = createVersionStore(stateDir, { onStep: step })
-let isToStartAgain = false
+let shouldRestart = false
 const settled = await settle({ clock: systemClock, log: silentLog, store, stateDir }, runs)
 const performer = createUpdatePerformer(
   {
     clock: systemClock,
     store,
     source,
-    occupation: async () => undefined,
+    busyReason: async () => undefined,
     reached: () => ({ coordinator: true, mesh: false }),
     restart() {
-      isToStartAgain = true
+      shouldRestart = true
     },
     selfCheck: async () => undefined,
   },
@@ -68,13 +68,13 @@ const performer = createUpdatePerformer(
     stateDir,
     channel: 'stable',
     judge: { running: '', runs, platform: { os: 'linux', arch: 'x64' } },
-    held: () => undefined,
+    blockedBy: () => undefined,
   },
-  settled.ledger,
+  settled.history,
 )
 let state: UpdateState = settled.state
 if (state.phase === 'trial') await handle({ type: 'healthy' })
-const isDone = runs.startsWith('1.0.0-') || settled.ledger.failed.length > 0
+const isDone = runs.startsWith('1.0.0-') || settled.history.failed.length > 0
 if (!isDone) {
   const [one] = release.files
   if (one === undefined) throw new Error('no file')
@@ -83,10 +83,10 @@ if (!isDone) {
     type: 'judged',
     verdict: { verdict: 'newer', release, file: one },
     folder: folderOf(release, one),
-    held: undefined,
+    blockedBy: undefined,
   })
 }
-process.exitCode = isToStartAgain ? 79 : 0
+process.exitCode = shouldRestart ? 79 : 0
 
 async function handle(event: UpdateEvent): Promise<void> {
   const events = [event]
@@ -95,8 +95,8 @@ async function handle(event: UpdateEvent): Promise<void> {
     state = entered
     for (const effect of effects) {
       step(effect.type)
-      const answer = await performer.perform(effect, signal)
-      if (answer !== undefined) events.push(answer)
+      const response = await performer.perform(effect, signal)
+      if (response !== undefined) events.push(response)
     }
   }
   if (state.phase === 'idle' && state.last?.end === 'failed') throw new Error(state.last.why)

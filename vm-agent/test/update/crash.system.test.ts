@@ -12,7 +12,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { loadLedger } from '../../src/update/ledger.ts'
+import { loadUpdateHistory } from '../../src/update/update-history.ts'
 import { bundleEntry } from '../bundled-entry.ts'
 
 /** Some dozens of stories, each of several processes. */
@@ -36,7 +36,7 @@ interface Story {
 }
 
 /** From the version of the image to the end of an update, under the real launcher. */
-function tell(crashAt: number, newVersion: string): Story {
+function report(crashAt: number, newVersion: string): Story {
   const home = join(folder, String(crashAt))
   const stateDir = join(home, 'state')
   mkdirSync(stateDir, { recursive: true })
@@ -65,11 +65,11 @@ function tell(crashAt: number, newVersion: string): Story {
 const pointersIn = (versions: string) => readdirSync(versions).filter((name) => /^(current|previous|trial)/.test(name))
 
 test('an update that is killed at any step is confirmed all the same, and leaves nothing behind', async () => {
-  const whole = tell(0, 'works')
+  const whole = report(0, 'works')
   expect(whole.codes).toEqual([79, 0])
   expect(whole.steps.length).toBeGreaterThan(15)
   for (let at = 1; at <= whole.steps.length; at++) {
-    const { stateDir, codes } = tell(at, 'works')
+    const { stateDir, codes } = report(at, 'works')
     const where = `killed before step ${at}, ${whole.steps[at - 1]}: ${codes}`
     const versions = join(stateDir, 'versions')
     expect(codes.at(-1), where).toBe(0)
@@ -77,19 +77,19 @@ test('an update that is killed at any step is confirmed all the same, and leaves
     expect(pointersIn(versions), where).toEqual(['current'])
     const current = readFileSync(join(versions, 'current'), 'utf8').trim()
     expect(existsSync(join(versions, current, 'muster-agent')), where).toBe(true)
-    expect(await loadLedger(stateDir), where).toMatchObject({ failed: [], trial: undefined })
+    expect(await loadUpdateHistory(stateDir), where).toMatchObject({ failed: [], trial: undefined })
   }
 })
 
 test('a version that does not stay up is taken back, at whatever step that is killed', async () => {
-  const whole = tell(0, 'exits')
+  const whole = report(0, 'exits')
   expect(whole.codes).toEqual([79, 3, 3, 3, 0])
   for (let at = 1; at <= whole.steps.length; at++) {
-    const { stateDir, codes } = tell(at, 'exits')
+    const { stateDir, codes } = report(at, 'exits')
     const where = `killed before step ${at}, ${whole.steps[at - 1]}: ${codes}`
     expect(codes.at(-1), where).toBe(0)
     expect(pointersIn(join(stateDir, 'versions')), where).toEqual([])
-    const { failed, trial } = await loadLedger(stateDir)
+    const { failed, trial } = await loadUpdateHistory(stateDir)
     expect(trial, where).toBeUndefined()
     expect(
       failed.map(({ version, reason }) => [version, reason]),

@@ -1,11 +1,11 @@
-import type { Release } from '@muster/protocol/wire/release-manifest.ts'
-import { type JudgeFacts, judgeRelease } from '@muster/vm-agent/update/judge-release.ts'
-import { EMPTY_LEDGER, type Ledger, type TrialRecord } from '@muster/vm-agent/update/ledger.ts'
+import type { Release } from '@muster/protocol/wire/releases/release-manifest.ts'
 import { nextUpdate, type UpdateEvent, type UpdateState } from '@muster/vm-agent/update/next-update.ts'
 import { lastFailed, noticeOf, recoverUpdates } from '@muster/vm-agent/update/recover.ts'
-import { heldBecause, type UpdateSettings } from '@muster/vm-agent/update/update-settings.ts'
+import { blockedReason, type UpdateSettings } from '@muster/vm-agent/update/update-settings.ts'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
+import { evaluateRelease, type ReleaseFacts } from '../../src/update/evaluate-release.ts'
+import { EMPTY_UPDATE_HISTORY, type TrialRecord, type UpdateHistory } from '../../src/update/update-history.ts'
 
 const SHA = 'ab'.repeat(32)
 const DAY = 24 * 3_600_000
@@ -20,7 +20,7 @@ const release = (change: Partial<Release> = {}, file: object = {}): Release => (
   files: [{ name: 'muster-agent', os: 'linux', arch: 'x64', bytes: 7, sha256: SHA, ...file }],
   ...change,
 })
-const facts = (change: Partial<JudgeFacts> = {}): JudgeFacts => ({
+const facts = (change: Partial<ReleaseFacts> = {}): ReleaseFacts => ({
   running: '1.1.0+0123abc',
   runs: 'baked',
   platform: { os: 'linux', arch: 'x64' },
@@ -33,7 +33,7 @@ const failed = (reason: 'crashed' | 'unreached', at: number, tries: number) =>
   facts({ failed: [{ version: '1.2.0', sha256: SHA, reason, why: 'so', at: timeOf(at), tries }] })
 
 describe('a release', () => {
-  test.each<[string, Release, JudgeFacts, string]>([
+  test.each<[string, Release, ReleaseFacts, string]>([
     ['of a later version is newer', release(), facts(), 'newer'],
     ['of the version that runs is current', release({ version: '1.1.0+0123abc' }), facts(), 'current'],
     ['of the same version and another commit is newer', release({ version: '1.1.0+fff0000' }), facts(), 'newer'],
@@ -49,8 +49,8 @@ describe('a release', () => {
     ['that found nobody is not tried again at once', release(), failed('unreached', NOW - 1000, 1), 'taken back'],
     ['that found nobody is tried again a day later', release(), failed('unreached', NOW - DAY, 1), 'newer'],
     ['that found nobody three times is left alone', release(), failed('unreached', NOW - DAY, 3), 'taken back'],
-  ])('%s', (_, offered, judged, expected) => {
-    const found = judgeRelease(offered, judged)
+  ])('%s', (_, available, judged, expected) => {
+    const found = evaluateRelease(available, judged)
     if (found.verdict === 'refused') expect(found.why).toContain(expected)
     else expect(found.verdict).toBe(expected)
   })
@@ -67,10 +67,10 @@ describe('a machine', () => {
   })
   test('that is frozen until a day takes new versions from that day on', () => {
     const freeze = { until: NOW }
-    expect(heldBecause(settings({ freeze }), NOW - 1)).toContain('frozen until 2026-06-01')
-    expect(heldBecause(settings({ freeze }), NOW)).toBeUndefined()
-    expect(heldBecause(settings({ freeze: 'yes' }), NOW)).toContain('update_freeze')
-    expect(heldBecause(settings({ mode: 'check' }), NOW)).toContain('update = check')
+    expect(blockedReason(settings({ freeze }), NOW - 1)).toContain('frozen until 2026-06-01')
+    expect(blockedReason(settings({ freeze }), NOW)).toBeUndefined()
+    expect(blockedReason(settings({ freeze: 'yes' }), NOW)).toContain('update_freeze')
+    expect(blockedReason(settings({ mode: 'check' }), NOW)).toContain('update = check')
   })
 })
 
@@ -82,12 +82,12 @@ const TRIAL: TrialRecord = {
 }
 
 describe('what a starting agent finds', () => {
-  const find = (runs: string, pointers: object, ledger: Partial<Ledger> = {}) =>
+  const find = (runs: string, pointers: object, history: Partial<UpdateHistory> = {}) =>
     recoverUpdates({
       runs,
       version: '1.1.0',
       pointers: { current: undefined, previous: undefined, trial: undefined, ...pointers },
-      ledger: { ...EMPTY_LEDGER, ...ledger },
+      history: { ...EMPTY_UPDATE_HISTORY, ...history },
     })
   const onTrial = (startsLeft: number) => ({ trial: { folder: TRIAL.folder, startsLeft } })
 
@@ -118,14 +118,19 @@ describe('what a starting agent finds', () => {
   })
 
   test.each([
-    ['as long as it is newer than what runs', '1.1.0', 'crashed', 'Version 1.2.0 was tried and taken back, as so.'],
+    [
+      'as long as it is newer than what runs',
+      '1.1.0',
+      'crashed',
+      'Version 1.2.0 was tried and rolled back because so.',
+    ],
     ['no more when what runs is as new', '1.2.0', 'crashed', undefined],
     ['not when it was never started', '1.1.0', 'self-check', undefined],
-  ] as const)('a version that was taken back is told of %s', (_, running, reason, told) => {
+  ] as const)('a version that was taken back is told of %s', (_, running, reason, reported) => {
     const failed = [{ version: '1.2.0', sha256: 'ab', reason, why: 'so', at: timeOf(NOW), tries: 1 }]
-    const last = lastFailed({ ...EMPTY_LEDGER, failed }, running)
+    const last = lastFailed({ ...EMPTY_UPDATE_HISTORY, failed }, running)
     const notice = last === undefined ? undefined : noticeOf(last, running)
-    expect(notice).toEqual(told === undefined ? undefined : expect.stringContaining(told))
+    expect(notice).toEqual(reported === undefined ? undefined : expect.stringContaining(reported))
   })
 
   test('a confirmed version that the launcher could not start: it is forgotten, and people are told', () => {
@@ -135,30 +140,30 @@ describe('what a starting agent finds', () => {
 })
 
 describe('the machine of states', () => {
-  const offer = { release: release(), file: release().files[0] ?? never(), folder: TRIAL.folder }
+  const candidate = { release: release(), file: release().files[0] ?? never(), folder: TRIAL.folder }
   const states: readonly UpdateState[] = [
     { phase: 'idle', last: undefined },
     { phase: 'checking' },
-    { phase: 'fetching', offer },
-    { phase: 'testing', offer },
-    { phase: 'waiting', offer },
-    { phase: 'beginning', offer },
+    { phase: 'fetching', candidate },
+    { phase: 'testing', candidate },
+    { phase: 'waiting', candidate },
+    { phase: 'beginning', candidate },
     { phase: 'restarting', version: '1.2.0' },
     { phase: 'trial', trial: TRIAL },
     { phase: 'confirming', trial: TRIAL },
-    { phase: 'taking-back', trial: TRIAL, why: 'so' },
+    { phase: 'rolling-back', trial: TRIAL, why: 'so' },
   ]
   const events: readonly UpdateEvent[] = [
     { type: 'due' },
-    { type: 'judged', verdict: { verdict: 'newer', ...offer }, folder: offer.folder, held: undefined },
-    { type: 'judged', verdict: { verdict: 'newer', ...offer }, folder: offer.folder, held: 'frozen' },
+    { type: 'judged', verdict: { verdict: 'newer', ...candidate }, folder: candidate.folder, blockedBy: undefined },
+    { type: 'judged', verdict: { verdict: 'newer', ...candidate }, folder: candidate.folder, blockedBy: 'frozen' },
     { type: 'fetched' },
     { type: 'works' },
     { type: 'broken', why: 'so' },
     { type: 'free' },
     { type: 'begun' },
     { type: 'confirmed' },
-    { type: 'taken-back' },
+    { type: 'rolled-back' },
     { type: 'failed', code: 'disk-full', message: 'full', hint: undefined },
     { type: 'healthy' },
     { type: 'late', missing: 'the coordinator' },
@@ -185,7 +190,7 @@ describe('the machine of states', () => {
     for (const state of states) {
       for (const event of events) {
         const { state: entered, effects } = nextUpdate(state, event)
-        if (state.phase === 'trial') expect(['trial', 'confirming', 'taking-back']).toContain(entered.phase)
+        if (state.phase === 'trial') expect(['trial', 'confirming', 'rolling-back']).toContain(entered.phase)
         // Whoever enters a state in which work is done has also been told to do it.
         const works = !['idle', 'trial'].includes(entered.phase)
         if (works && entered !== state) expect(effects.length, `${state.phase} ${event.type}`).toBe(1)
@@ -194,7 +199,7 @@ describe('the machine of states', () => {
   })
 })
 
-function seen(version: string, publishedAt: number): JudgeFacts {
+function seen(version: string, publishedAt: number): ReleaseFacts {
   return facts({ seen: { channel: 'stable', version, publishedAt: timeOf(publishedAt) } })
 }
 

@@ -42,7 +42,7 @@ export interface UpdateRig {
   readonly versions: string
   readonly faults: Faults
   /** Paths that were asked for, with their ranges. */
-  readonly asked: string[]
+  readonly requested: string[]
   /** How each start of the service has ended, in order; undefined while it runs. */
   readonly starts: { readonly pid: number; code: number | null | undefined }[]
   /** What the service has said. */
@@ -101,18 +101,18 @@ export async function createUpdateRig(): Promise<UpdateRig> {
   writeProgram(join(root, 'usr/lib/muster/muster-agent'), programText('0.1.0', 'works'))
 
   const faults: Faults = {}
-  const asked: string[] = []
+  const requested: string[] = []
   const kept = () => bytesIn(join(versions, 'download'))
-  const server = createServer((request, reply) => serve(dist, { request, reply, faults, asked, kept }))
+  const server = createServer((request, reply) => serve(dist, { request, reply, faults, requested, kept }))
   server.listen(0, '127.0.0.1')
   await once(server, 'listening')
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
 
   const starts: { pid: number; code: number | null | undefined }[] = []
-  let said = ''
+  let printed = ''
   let console_ = ''
   let child: ChildProcess | undefined
-  let isWanted = false
+  let isRequested = false
 
   function startOnce(): void {
     const args = ['run', '--root', root, '--config', config, '--console-mode', 'serial']
@@ -126,11 +126,11 @@ export async function createUpdateRig(): Promise<UpdateRig> {
       console_ += piece
     })
     one.stderr?.setEncoding('utf8').on('data', (piece: string) => {
-      said += piece
+      printed += piece
     })
     one.once('exit', (code) => {
       start.code = code
-      if (isWanted) startOnce()
+      if (isRequested) startOnce()
     })
   }
 
@@ -139,9 +139,9 @@ export async function createUpdateRig(): Promise<UpdateRig> {
     versions,
     dist,
     faults,
-    asked,
+    requested,
     starts,
-    log: () => said,
+    log: () => printed,
     console: () => console_,
     configure: (lines) =>
       writeFileSync(config, `coordinator = ${url}\nupdate_url = ${url}/dist\nupdate_trial_seconds = 5\n${lines}\n`),
@@ -169,11 +169,11 @@ export async function createUpdateRig(): Promise<UpdateRig> {
     makeKey: (name) => release(folder, ['keygen', '--out', `${name}.pem`]).trim(),
     pin: (...keys) => writeFileSync(join(root, 'etc/muster/release.keys'), keys.map((key) => `${key}\n`).join('')),
     start() {
-      isWanted = true
+      isRequested = true
       startOnce()
     },
     async stop() {
-      isWanted = false
+      isRequested = false
       const one = child
       if (one === undefined || one.exitCode !== null || one.signalCode !== null) return
       const ended = once(one, 'exit')
@@ -196,7 +196,7 @@ export async function createUpdateRig(): Promise<UpdateRig> {
       return { code, out, err }
     },
     async end() {
-      isWanted = false
+      isRequested = false
       for (const { pid } of starts) endGroup(pid)
       server.closeAllConnections()
       server.close()
@@ -232,17 +232,17 @@ interface Exchange {
   readonly request: IncomingMessage
   readonly reply: ServerResponse
   readonly faults: Faults
-  readonly asked: string[]
+  readonly requested: string[]
   /** Bytes of downloads that the machine has. */
   readonly kept: () => number
 }
 
 /** A dist folder below `/dist`, and 200 for everything else, as a coordinator that answers. */
-function serve(dist: string, { request, reply, faults, asked, kept }: Exchange): void {
+function serve(dist: string, { request, reply, faults, requested, kept }: Exchange): void {
   const path = new URL(request.url ?? '/', 'http://x').pathname
   if (!path.startsWith('/dist/')) return void reply.end('{}')
   const range = request.headers.range
-  asked.push(range === undefined ? path : `${path} ${range}`)
+  requested.push(range === undefined ? path : `${path} ${range}`)
   const file = join(dist, path.slice('/dist/'.length))
   if (!existsSync(file)) return void reply.writeHead(404).end()
   const bytes = readFileSync(file)

@@ -32,7 +32,7 @@ test('a newer version is fetched, tried, confirmed, and the one before is kept',
   await started()
   const first = await rig.run('update')
   expect(first).toMatchObject({ code: 0, err: '' })
-  expect(first.out).toContain('1.0.0 runs and is confirmed.')
+  expect(first.out).toContain('1.0.0 is running and confirmed.')
   expect(current()).toMatch(/^1\.0\.0-[0-9a-f]{12}$/)
   expect(rig.starts.map(({ code }) => code)).toEqual([79, undefined])
   expect(statSync(join(rig.versions, current(), 'muster-agent')).mode & 0o777).toBe(0o700)
@@ -45,9 +45,9 @@ test('a newer version is fetched, tried, confirmed, and the one before is kept',
   const again = await rig.run('update')
   expect(again.code).toBe(0)
   // It tells of the look only when that takes long enough to be seen.
-  expect(again.out).toMatch(/^(looking for a new version …\n)?1\.2\.0 is what the channel offers\.\n$/)
+  expect(again.out).toMatch(/^(checking for a new version …\n)?1\.2\.0 is the latest version on the channel\.\n$/)
   const status = await rig.run('status')
-  expect(status.out).toMatch(/update: +1\.2\.0 is what the channel offers/)
+  expect(status.out).toMatch(/update: +1\.2\.0 is the latest version on the channel/)
 })
 
 test('a version whose protocol the command does not know is a success all the same', async () => {
@@ -55,7 +55,7 @@ test('a version whose protocol the command does not know is a success all the sa
   await started()
   const ended = await rig.run('update')
   expect(ended).toMatchObject({ code: 0, err: '' })
-  expect(ended.out).toContain('1.0.0 runs and is confirmed.')
+  expect(ended.out).toContain('1.0.0 is running and confirmed.')
   expect(current()).toMatch(/^1\.0\.0-/)
   expect((await rig.run('members')).err).toContain('other-version')
 })
@@ -65,7 +65,7 @@ test('a version that ends at once is tried three times, taken back, remembered, 
   await started()
   const ended = await rig.run('update')
   expect(ended).toMatchObject({ code: 1, err: '' })
-  expect(ended.out).toContain('1.0.0 was tried and taken back: it did not stay up.')
+  expect(ended.out).toContain('1.0.0 was tried and rolled back: it did not stay up.')
   expect(rig.starts.map(({ code }) => code)).toEqual([79, 3, 3, 3, undefined])
   expect(current()).toBe('baked')
   expect(folders()).toEqual([])
@@ -73,7 +73,7 @@ test('a version that ends at once is tried three times, taken back, remembered, 
   await expect.poll(() => rig.console(), patient).toContain('Version 1.0.0 was tried and taken back')
   const again = await rig.run('update')
   expect(again.code).toBe(1)
-  expect(again.out).toContain('1.0.0 is offered and not taken: it was tried here and taken back')
+  expect(again.out).toContain('1.0.0 is available but was rejected: it was tried here and taken back')
   expect(rig.starts).toHaveLength(5)
   rig.publish('1.0.1', 'works')
   expect((await rig.run('update')).code).toBe(0)
@@ -83,7 +83,7 @@ test('a version that hangs is ended by the launcher, and taken back', async () =
   rig.publish('1.0.0', 'hangs')
   await started()
   const ended = await rig.run('update')
-  expect(ended.out).toContain('1.0.0 was tried and taken back: it did not stay up.')
+  expect(ended.out).toContain('1.0.0 was tried and rolled back: it did not stay up.')
   expect(rig.starts.map(({ code }) => code)).toEqual([79, null, null, null, undefined])
   expect(current()).toBe('baked')
 })
@@ -93,11 +93,11 @@ test('a version that cannot reach the coordinator, which the one before could, t
   await started()
   const ended = await rig.run('update')
   expect(ended).toMatchObject({ code: 1, err: '' })
-  expect(ended.out).toContain('it did not reach the coordinator, which the version before did')
+  expect(ended.out).toContain('it did not reach the coordinator, but the previous version could')
   expect(rig.starts.map(({ code }) => code)).toEqual([79, 79, undefined])
   await expect
     .poll(() => rig.console(), patient)
-    .toContain('Version 1.0.0 was tried and taken back, as it did not reach')
+    .toContain('Version 1.0.0 was tried and rolled back because it did not reach')
 })
 
 test('a version that says in its self-test that it cannot work here is never started', async () => {
@@ -128,12 +128,12 @@ test('what is not signed by a pinned key, older, of another channel or damaged i
   rig.publish('1.1.0', 'works', { key: 'after' })
   rig.faults.isDamaged = true
   const damaged = await rig.run('update')
-  expect(damaged.err).toContain('is not what the release says: its sum is another one')
+  expect(damaged.err).toContain('is not what the release says: checksum mismatch')
   rig.faults.isDamaged = false
   writeFileSync(join(rig.dist, 'channels/stable.jws'), stale)
   const replayed = await rig.run('update')
   expect(replayed.code).toBe(1)
-  expect(replayed.out).toContain('1.0.0 is offered and not taken: it is of')
+  expect(replayed.out).toContain('1.0.0 is available but was rejected: it is of')
   rig.publish('2.0.0', 'works', { key: 'after', channel: 'edge' })
   writeFileSync(join(rig.dist, 'channels/stable.jws'), readFileSync(join(rig.dist, 'channels/edge.jws')))
   expect((await rig.run('update')).err).toContain('asked for channel stable, this one was signed as edge')
@@ -147,8 +147,8 @@ test('a download that is cut goes on where it was', async () => {
   const cut = await rig.run('update')
   expect(cut.code).toBe(69)
   const ended = await rig.run('update')
-  expect(ended.out).toContain('1.0.0 runs and is confirmed.')
-  expect(rig.asked.filter((path) => /^\/dist\/sha256\/\w+ bytes=[1-9]\d*-$/.test(path))).toHaveLength(1)
+  expect(ended.out).toContain('1.0.0 is running and confirmed.')
+  expect(rig.requested.filter((path) => /^\/dist\/sha256\/\w+ bytes=[1-9]\d*-$/.test(path))).toHaveLength(1)
 })
 
 test('a frozen machine looks and tells, and one that only checks does as well', async () => {

@@ -1,8 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ApplyReport } from '@muster/vm-agent/apply/apply-report.ts'
-import { userDataLines } from '@muster/vm-agent/commands/status-origin.ts'
-import { endingOf, failed } from '@muster/vm-agent/user-data/user-data-ending.ts'
 import {
   entryOf,
   readUserDataEntries,
@@ -11,6 +9,8 @@ import {
   writeUserDataEntry,
 } from '@muster/vm-agent/user-data/user-data-record.ts'
 import { describe, expect, test } from 'vitest'
+import { userDataLines } from '../../src/commands/status.ts'
+import { endingOf, failed } from '../../src/user-data/user-data-result.ts'
 import { temporaryDirectory } from '../apply/tree-fixture.ts'
 
 const entry: UserDataEntry = {
@@ -60,7 +60,7 @@ describe('an apply of user-data', () => {
   })
 
   test.each(['locked', 'disk-full', 'command-failed', 'wrong-type', 'not-permitted', 'too-large'])(
-    'that failed because of %s is tried again at the next start',
+    'that failed because of %s is will retry at the next start',
     (code) => {
       expect(endingOf(reportOf('rolled-back', code))).toMatchObject({
         phase: 'begun',
@@ -83,6 +83,6 @@ test('status tells an apply that is under way from one that has not ended', () =
   const begun = { ...entry, phase: 'begun' } as const
   expect(userDataLines(undefined, false)).toEqual([])
   expect(userDataLines(begun, true)[0]?.[1]).toMatch(/^being applied/)
-  expect(userDataLines(begun, false)[0]?.[1]).toMatch(/^NOT applied .*1 try.*tried again at the next start/)
+  expect(userDataLines(begun, false)[0]?.[1]).toMatch(/^NOT applied .*1 try.*will retry at the next start/)
   expect(userDataLines({ ...entry, script: 'cloud-init' }, false)[0]?.[1]).toMatch(/^applied .*left to cloud-init/)
 })

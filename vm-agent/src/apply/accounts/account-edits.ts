@@ -1,23 +1,24 @@
+import type { Clock } from '@muster/runtime/time/clock.ts'
 import { ApplyError } from '../apply-error.ts'
 import { type AccountFiles, findAccount, findGroupId } from './account-files.ts'
 import { entriesOf, entryOf, numbersIn, withEntry } from './account-lines.ts'
 import type { LoginDefs } from './login-defs.ts'
 
-/** Id that other programs use for "no id": never given away. */
+/** The ID that other programs use to mean "no ID". It is never assigned. */
 const OVERFLOW_ID = 65534
 
-/** A new account; the rest follows from the machine's settings. */
+/** An account to create. All other fields come from the machine's defaults. */
 export interface NewAccount {
   readonly name: string
   readonly home: string
   readonly shell: string
-  /** Primary group when it exists already; otherwise a group of the account's name is made. */
+  /** An existing primary group. If undefined, a group with the account's name is created. */
   readonly group: string | undefined
-  /** Days since 1970, for the age of the password. */
+  /** Days since 1970, stored as the date of the last password change. */
   readonly today: number
 }
 
-/** Adds a group as `groupadd` does: the id above all in use, or for a system group the one below. */
+/** Adds a group as `groupadd` does: with the next ID above those in use, or below them for a system group. */
 export function addGroup(files: AccountFiles, defs: LoginDefs, name: string, isSystem: boolean): AccountFiles {
   const used = numbersIn(files.group ?? '', 2)
   const id = isSystem
@@ -26,7 +27,7 @@ export function addGroup(files: AccountFiles, defs: LoginDefs, name: string, isS
   return withGroup(files, name, id)
 }
 
-/** Adds an account as `useradd` does, with its own group unless one is given; the home is made elsewhere. */
+/** Adds an account as `useradd` does, with its own group unless one is given. Does not create the home directory. */
 export function addAccount(files: AccountFiles, defs: LoginDefs, account: NewAccount): AccountFiles {
   const { name } = account
   const uid = idAbove(numbersIn(files.passwd ?? '', 2), defs.uidMin, defs.uidMax, name)
@@ -59,14 +60,14 @@ export function setShellAndGroup(files: AccountFiles, name: string, shell: strin
   return { ...files, passwd: withEntry(files.passwd ?? '', fields.with(3, `${gid}`).with(6, shell)) }
 }
 
-/** The password field of an account: from shadow, or from passwd where that holds it. */
+/** Returns an account's password field from shadow, or else from passwd. */
 export function passwordHashOf(files: AccountFiles, name: string): string | undefined {
   return entryOf(files.shadow ?? '', name)?.[1] ?? entryOf(files.passwd ?? '', name)?.[1]
 }
 
 /**
- * Stores a password hash. It goes to the shadow file, which is made (0600) when the machine has none: passwd may be
- * read by everybody.
+ * Stores a password hash in the shadow file. The file is created (0600) if it is missing, because passwd is
+ * world-readable.
  */
 export function setPasswordHash(
   files: AccountFiles,
@@ -88,8 +89,8 @@ export function setPasswordHash(
 function requireAccount(files: AccountFiles, name: string): readonly string[] {
   const fields = entryOf(files.passwd ?? '', name)
   if (fields !== undefined && findAccount(files, name) !== undefined) return fields
-  throw new ApplyError('unknown-account', `there is no account ${name}`, {
-    hint: `Let the context make the user ${name} first.`,
+  throw new ApplyError('unknown-account', `user ${name} does not exist`, {
+    hint: `Define the user ${name} earlier in the context.`,
   })
 }
 
@@ -107,7 +108,7 @@ function shadowEntry(name: string, hash: string, today: number, defs: LoginDefs)
   return [name, hash, `${today}`, days(min), days(max), days(warn), '', '', '']
 }
 
-/** Above the highest id in use, and when that is the last one the lowest free one. */
+/** Returns the ID after the highest one in use, or the lowest free ID if the range ends there. */
 function idAbove(used: ReadonlySet<number>, min: number, max: number, name: string): number {
   const inRange = [...used].filter((id) => id >= min && id <= max)
   const next = inRange.length === 0 ? min : Math.max(...inRange) + 1
@@ -116,7 +117,7 @@ function idAbove(used: ReadonlySet<number>, min: number, max: number, name: stri
   throw noFreeId(name, min, max)
 }
 
-/** Below the lowest id in use, and when that is the first one the highest free one. */
+/** Returns the ID before the lowest one in use, or the highest free ID if the range starts there. */
 function idBelow(used: ReadonlySet<number>, min: number, max: number, name: string): number {
   const inRange = [...used].filter((id) => id >= min && id <= max)
   const next = inRange.length === 0 ? max : Math.min(...inRange) - 1
@@ -126,16 +127,25 @@ function idBelow(used: ReadonlySet<number>, min: number, max: number, name: stri
 }
 
 function noFreeId(name: string, min: number, max: number): ApplyError {
-  return new ApplyError('accounts-full', `there is no free id from ${min} to ${max} for ${name}`, {
-    hint: 'Remove accounts that are not used, or widen the range in /etc/login.defs.',
+  return new ApplyError('accounts-full', `no free ID between ${min} and ${max} for ${name}`, {
+    hint: 'Remove unused accounts, or widen the range in /etc/login.defs.',
   })
 }
 
-/** Subordinate ids come after all ranges in use; a machine without the file, or without room, gives none. */
+/**
+ * Allocates subordinate IDs after all ranges in use. Allocates none if the file is missing or the range is exhausted.
+ */
 function withSubordinate(text: string | undefined, defs: LoginDefs, name: string): string | undefined {
   if (text === undefined || entryOf(text, name) !== undefined) return text
   const { min, max, count } = defs.subordinate
   const ends = entriesOf(text).map((fields) => Number(fields[1]) + Number(fields[2]))
   const start = Math.max(min, ...ends.filter(Number.isFinite))
   return count <= 0 || start + count - 1 > max ? text : withEntry(text, [name, `${start}`, `${count}`])
+}
+
+const MS_PER_DAY = 86_400_000
+
+/** Days since 1970-01-01, as the shadow file counts them. */
+export function daysSinceEpoch(clock: Clock): number {
+  return Math.floor(clock.now() / MS_PER_DAY)
 }

@@ -1,55 +1,55 @@
-import type { Mutation, Owner, TreeReader } from '../entry.ts'
-import { resolveInRoot } from '../resolve-in-root.ts'
+import type { Mutation, Owner, TreeReader } from '../filesystem/entry.ts'
+import { resolveInRoot } from '../filesystem/resolve-in-root.ts'
 import { entryOf } from './account-lines.ts'
 import { decodeLoginDefs, type LoginDefs } from './login-defs.ts'
 
-/** Account files of a machine, by name below `/etc`. */
+/** Names of the account files in `/etc`. */
 export const ACCOUNT_FILE_NAMES = ['passwd', 'shadow', 'group', 'gshadow', 'subuid', 'subgid'] as const
-/** Name of one of them. */
+/** Name of an account file. */
 export type AccountFileName = (typeof ACCOUNT_FILE_NAMES)[number]
 
-/** Their texts; undefined for a file that the machine does not have. */
+/** Contents of the account files; undefined for a file that does not exist. */
 export type AccountFiles = Readonly<Record<AccountFileName, string | undefined>>
 
-/** An account of the passwd file. */
+/** An entry of the passwd file. */
 export interface Account extends Owner {
   readonly name: string
   readonly home: string
   readonly shell: string
 }
 
-/** Largest account file that is read: a hundred thousand accounts. */
+/** Maximum size of an account file, enough for about 100,000 accounts. */
 const MAX_BYTES = 16 * 1024 * 1024
 const MAX_DEFS_BYTES = 256 * 1024
 
-/** Reads the account files of a tree. Bytes are kept as they are (Latin 1), so that foreign encodings survive. */
+/** Reads the account files of a tree as Latin-1, which preserves the bytes of any encoding. */
 export async function readAccountFiles(tree: TreeReader): Promise<AccountFiles> {
   const texts = await Promise.all(ACCOUNT_FILE_NAMES.map((name) => readText(tree, `/etc/${name}`, MAX_BYTES)))
   const [passwd, shadow, group, gshadow, subuid, subgid] = texts
   return { passwd, shadow, group, gshadow, subuid, subgid }
 }
 
-/** Reads what the tree says about new accounts. */
+/** Reads the tree's defaults for new accounts. */
 export async function readLoginDefs(tree: TreeReader): Promise<LoginDefs> {
   const defs = await readText(tree, '/etc/login.defs', MAX_DEFS_BYTES)
   const useradd = await readText(tree, '/etc/default/useradd', MAX_DEFS_BYTES)
   return decodeLoginDefs(defs ?? '', useradd ?? '')
 }
 
-/** The account of this name, or undefined. */
+/** Finds an account by name. */
 export function findAccount(files: AccountFiles, name: string): Account | undefined {
   const fields = entryOf(files.passwd ?? '', name)
   if (fields === undefined) return undefined
   return { name, uid: Number(fields[2]), gid: Number(fields[3]), home: fields[5] ?? '/', shell: fields[6] ?? '' }
 }
 
-/** The id of the group of this name, or undefined. */
+/** Finds a group's ID by name. */
 export function findGroupId(files: AccountFiles, name: string): number | undefined {
   const id = entryOf(files.group ?? '', name)?.[2]
   return id === undefined ? undefined : Number(id)
 }
 
-/** The changes from the texts as they are to wanted ones; files that keep their text are left alone. */
+/** Returns the writes that turn `before` into `after`. Unchanged files are skipped. */
 export async function accountMutations(
   tree: TreeReader,
   before: AccountFiles,

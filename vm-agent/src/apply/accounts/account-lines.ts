@@ -1,11 +1,12 @@
 import { ApplyError } from '../apply-error.ts'
 
 /**
- * Texts of account files (passwd, shadow, group, gshadow, subuid, subgid): one entry a line, fields by colons, the name
- * first. Lines that are not touched stay byte for byte, comments and NIS entries (`+…`) included.
+ * Parsing and editing of account files (passwd, shadow, group, gshadow, subuid, subgid). Each line is one entry with
+ * colon-separated fields, name first. Other lines are preserved byte for byte, including comments and NIS entries
+ * (`+…`).
  */
 
-/** The fields of each entry; lines that are empty, comments or NIS entries are left out. */
+/** Returns the fields of each entry. Skips empty lines, comments and NIS entries. */
 export function entriesOf(text: string): readonly (readonly string[])[] {
   return text
     .split('\n')
@@ -13,21 +14,20 @@ export function entriesOf(text: string): readonly (readonly string[])[] {
     .map((line) => line.split(':'))
 }
 
-/** The fields of the entry of this name, or undefined. The first one counts, as for the C library. */
+/** Returns the fields of the named entry. The first match wins, as in the C library. */
 export function entryOf(text: string, name: string): readonly string[] | undefined {
   return entriesOf(text).find((fields) => fields[0] === name)
 }
 
 /**
- * A field holds nothing that ends it, the entry, or for some programs the text. Each character is one byte of the file, so
- * one above 255 would lose its upper half when written, and may end a line then: U+010A becomes U+000A.
+ * Valid field content: no colon, line break or NUL. Characters above 255 are also rejected, because each character is
+ * written as one byte: U+010A would become U+000A, a line break.
  */
 const FIELD = /^[^:\n\r\0\u0100-\uffff]*$/
 
 /**
- * The text with the entry of this name replaced, or added: before NIS entries, which must stay last.
- *
- * @throws {ApplyError} refused - a field would end early, and what follows would count as another field or account
+ * Replaces the entry with this name, or adds it before any NIS entries, which must stay last.
+ * @throws {ApplyError} refused - a field contains a character that could inject another field or account
  */
 export function withEntry(text: string, fields: readonly string[]): string {
   const wrong = fields.findIndex((field) => !FIELD.test(field))
@@ -35,9 +35,9 @@ export function withEntry(text: string, fields: readonly string[]): string {
     const name = JSON.stringify(fields[0])
     throw new ApplyError(
       'refused',
-      `field ${wrong + 1} of the account or group ${name} holds a colon, a line end or a foreign letter`,
+      `field ${wrong + 1} of the account or group ${name} contains a colon, a line break or an unsupported character`,
       {
-        hint: 'Let the context give a name, home and shell of plain ASCII letters.',
+        hint: 'Use plain ASCII for the name, home and shell in the context.',
       },
     )
   }
@@ -50,7 +50,7 @@ export function withEntry(text: string, fields: readonly string[]): string {
   return `${text}${text === '' || text.endsWith('\n') ? '' : '\n'}${line}\n`
 }
 
-/** The text without the entry of this name. */
+/** Removes the named entry. */
 export function withoutEntry(text: string, name: string): string {
   return text
     .split('\n')
@@ -58,7 +58,7 @@ export function withoutEntry(text: string, name: string): string {
     .join('\n')
 }
 
-/** Numbers in one field of all entries; what is no number is left out. */
+/** Collects the numeric values of one field across all entries. */
 export function numbersIn(text: string, field: number): ReadonlySet<number> {
   const numbers = entriesOf(text).map((fields) => Number(fields[field] ?? ''))
   return new Set(numbers.filter((number) => Number.isInteger(number) && number >= 0))

@@ -5,10 +5,10 @@ import { entryOf, withEntry } from './account-lines.ts'
 /** Fields of a shadow entry: name, hash, last change, minimum, maximum, warning, inactivity, expiry, reserved. */
 const SHADOW_FIELDS = 9
 const EXPIRY = 7
-/** An account that expired on the day after 1 January 1970: nobody enters it, by key either (usermod(8), --lock). */
+/** Expiry date of January 2, 1970. It blocks all logins, including by SSH key (see --lock in usermod(8)). */
 export const LONG_EXPIRED = '1'
 
-/** Whether taking the lock off a password field leaves a password. */
+/** Whether a password field holds a real password behind a lock. */
 export function hasLockedPassword(hash: string | undefined): boolean {
   return hash !== undefined && /^![^!*]/.test(hash)
 }
@@ -19,13 +19,13 @@ export function lockAccount(files: AccountFiles, name: string): AccountFiles {
   return withShadow(files, name, hash.startsWith('!') ? hash : `!${hash}`, LONG_EXPIRED)
 }
 
-/** Opens a locked account, with the password that it had, if any. */
+/** Unlocks an account and restores its password, if it had one. */
 export function unlockAccount(files: AccountFiles, name: string): AccountFiles {
   const hash = passwordHashOf(files, name) ?? '!'
   return withShadow(files, name, hasLockedPassword(hash) ? hash.slice(1) : hash, '')
 }
 
-/** Sets a password field and the day of its last change as they were. */
+/** Restores a password field and the date of its last change. */
 export function restorePassword(files: AccountFiles, name: string, hash: string, lastChange: string): AccountFiles {
   const present = entryOf(files.shadow ?? '', name)
   if (present === undefined) return withPasswdField(files, name, hash)
@@ -38,7 +38,7 @@ function withShadow(files: AccountFiles, name: string, hash: string, expiry: str
   return { ...files, shadow: withEntry(files.shadow ?? '', padded(present).with(1, hash).with(EXPIRY, expiry)) }
 }
 
-/** Where passwd itself holds the password, there is no expiry. */
+/** Used when passwd itself holds the password. It has no expiry field. */
 function withPasswdField(files: AccountFiles, name: string, hash: string): AccountFiles {
   const fields = entryOf(files.passwd ?? '', name)
   if (fields === undefined || findAccount(files, name) === undefined) return files

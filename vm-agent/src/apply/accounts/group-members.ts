@@ -13,12 +13,12 @@ export function groupsOf(files: AccountFiles, name: string): readonly string[] {
   return entriesOf(files.group ?? '').flatMap((fields) => (membersOf(fields).includes(name) ? [fields[0] ?? ''] : []))
 }
 
-/** Members in the last field of a group entry. */
+/** Returns the members listed in the last field of a group entry. */
 export function membersOf(fields: readonly string[]): readonly string[] {
   return (fields[3] ?? '').split(',').filter((member) => member !== '')
 }
 
-/** Adds an account to a group, in group and gshadow; a group that does not exist is left out. */
+/** Adds an account to a group, in group and gshadow. Does nothing if the group does not exist. */
 export function joinGroup(files: AccountFiles, name: string, group: string): AccountFiles {
   const fields = entryOf(files.group ?? '', group)
   if (fields === undefined || membersOf(fields).includes(name)) return files
@@ -30,7 +30,7 @@ export function joinGroup(files: AccountFiles, name: string, group: string): Acc
   }
 }
 
-/** Takes an account out of a group, in group and gshadow. */
+/** Removes an account from a group, in group and gshadow. */
 export function leaveGroup(files: AccountFiles, name: string, group: string): AccountFiles {
   const without = (text: string | undefined) => {
     const fields = entryOf(text ?? '', group)
@@ -48,7 +48,7 @@ export function leaveGroup(files: AccountFiles, name: string, group: string): Ac
   return { ...files, group: without(files.group), gshadow: without(files.gshadow) }
 }
 
-/** Whether an account belongs to a group, as its primary one or otherwise. */
+/** Whether any account has this group as its primary or a supplementary group. */
 export function hasMembers(files: AccountFiles, group: string): boolean {
   const fields = entryOf(files.group ?? '', group)
   const gid = `${findGroupId(files, group)}`

@@ -1,20 +1,20 @@
 import type { Ownership } from '@muster/contexts/resources/resource.ts'
 import { findAccount, findGroupId, readAccountFiles } from '../accounts/account-files.ts'
 import { ApplyError } from '../apply-error.ts'
-import type { DirectoryEntry, FileEntry, Owner } from '../entry.ts'
+import type { DirectoryEntry, FileEntry, Owner } from '../filesystem/entry.ts'
 import type { Machine } from '../machine.ts'
 import type { NotDoneNote } from './handler.ts'
 
-/** Wanted mode and owner, compared with what is there. */
+/** The desired mode and owner compared with the actual ones. */
 export interface AttributeFinding {
-  /** Owner for a change; undefined where this process may not give files away. */
+  /** Owner to set; undefined if this process cannot change ownership. */
   readonly owner: Owner | undefined
   readonly differs: boolean
   readonly notes: readonly string[]
   readonly notDone: readonly NotDoneNote[]
 }
 
-/** Looks an owner up in the accounts of the machine itself. @throws {ApplyError} unknown-account */
+/** Resolves user and group names using the target machine's account files. @throws {ApplyError} unknown-account */
 async function ownerIds(machine: Machine, owner: Ownership): Promise<Owner> {
   const user = owner.user ?? 'root'
   const group = owner.group ?? 'root'
@@ -28,42 +28,39 @@ async function ownerIds(machine: Machine, owner: Ownership): Promise<Owner> {
 }
 
 /**
- * The path of a file, with the numeric id of an account in the place of `{uid}` where the plan asks for it.
- *
+ * Returns a file's path with `{uid}` replaced by the numeric ID of the `uidOf` account, if one is set.
  * @throws {ApplyError} unknown-account
  */
 export async function pathWithId(
   machine: Machine,
-  want: { readonly path: string; readonly uidOf?: string },
+  desired: { readonly path: string; readonly uidOf?: string },
 ): Promise<string> {
-  if (want.uidOf === undefined) return want.path
-  const { uid } = await ownerIds(machine, { user: want.uidOf })
-  return want.path.replaceAll('{uid}', String(uid))
+  if (desired.uidOf === undefined) return desired.path
+  const { uid } = await ownerIds(machine, { user: desired.uidOf })
+  return desired.path.replaceAll('{uid}', String(uid))
 }
 
 /**
- * Returns the changes to mode and owner.
- *
- * Without root's rights an owner that is not this process' own cannot be given: that part is told as not done, and does
- * not count as a difference, so that a second apply is quiet.
+ * Compares mode and owner. Without root privileges the owner cannot be changed. That is reported as not done and does
+ * not count as a difference, so a second apply changes nothing.
  */
 export async function compareAttributes(
   machine: Machine,
   present: FileEntry | DirectoryEntry | undefined,
-  want: { readonly mode: number; readonly owner: Ownership },
+  desired: { readonly mode: number; readonly owner: Ownership },
 ): Promise<AttributeFinding> {
-  const ids = await ownerIds(machine, want.owner)
-  const names = `${want.owner.user ?? 'root'}:${want.owner.group ?? 'root'}`
+  const ids = await ownerIds(machine, desired.owner)
+  const names = `${desired.owner.user ?? 'root'}:${desired.owner.group ?? 'root'}`
   const notes: string[] = []
-  const isModeOther = present !== undefined && present.mode !== want.mode
-  if (isModeOther) notes.push(`mode ${octal(present.mode)}, wanted ${octal(want.mode)}`)
+  const isModeOther = present !== undefined && present.mode !== desired.mode
+  if (isModeOther) notes.push(`mode ${octal(present.mode)}, expected ${octal(desired.mode)}`)
   const actual = present ?? { uid: process.geteuid?.() ?? 0, gid: process.getegid?.() ?? 0 }
   const isOwnerOther = actual.uid !== ids.uid || actual.gid !== ids.gid
   if (!machine.setting.isRoot) {
-    const notDone = isOwnerOther ? [{ reason: `owner ${names} can be set by root only`, needsRoot: true }] : []
+    const notDone = isOwnerOther ? [{ reason: `only root can set the owner to ${names}`, needsRoot: true }] : []
     return { owner: undefined, differs: isModeOther, notes, notDone }
   }
-  if (present !== undefined && isOwnerOther) notes.push(`owner ${actual.uid}:${actual.gid}, wanted ${names}`)
+  if (present !== undefined && isOwnerOther) notes.push(`owner ${actual.uid}:${actual.gid}, expected ${names}`)
   return { owner: ids, differs: isModeOther || (present !== undefined && isOwnerOther), notes, notDone: [] }
 }
 
@@ -72,7 +69,7 @@ function octal(mode: number): string {
 }
 
 function unknown(kind: 'user' | 'group', name: string): ApplyError {
-  return new ApplyError('unknown-account', `there is no ${kind} ${name} on this machine`, {
-    hint: `Let the context make the ${kind} ${name} before what belongs to it.`,
+  return new ApplyError('unknown-account', `${kind} ${name} does not exist on this machine`, {
+    hint: `Define the ${kind} ${name} in the context before anything that belongs to it.`,
   })
 }

@@ -1,22 +1,22 @@
 import { ApplyError } from '../apply-error.ts'
 import { missingParents, resolveOn } from '../machine.ts'
 import { compareAttributes } from './attributes.ts'
-import { AS_WANTED, type ResourceHandler } from './handler.ts'
+import { type ResourceHandler, UP_TO_DATE } from './handler.ts'
 
-/** A directory with its mode and owner; what is in it does not matter. */
+/** Manages a directory's existence, mode and owner, but not its contents. */
 export const directoryHandler: ResourceHandler<'directory'> = {
   kind: 'directory',
-  async inspect(want, machine) {
-    const path = await resolveOn(machine, want.path)
+  async inspect(desired, machine) {
+    const path = await resolveOn(machine, desired.path)
     const present = await machine.tree.entry(path)
     if (present !== undefined && present.type !== 'directory') {
-      throw new ApplyError('wrong-type', `${path} is there, but not as a directory`, {
-        hint: `Move ${path} away on the machine, or let the context name another path.`,
+      throw new ApplyError('wrong-type', `${path} exists but is not a directory`, {
+        hint: `Move ${path} out of the way on the machine, or use a different path in the context.`,
         details: { path },
       })
     }
-    const { owner, differs, notes, notDone } = await compareAttributes(machine, present, want)
-    if (present !== undefined && !differs) return { ...AS_WANTED, notDone }
+    const { owner, differs, notes, notDone } = await compareAttributes(machine, present, desired)
+    if (present !== undefined && !differs) return { ...UP_TO_DATE, notDone }
     const change = present === undefined ? ('directory' as const) : ('attributes' as const)
     return {
       action: present === undefined ? 'create' : 'update',
@@ -24,7 +24,7 @@ export const directoryHandler: ResourceHandler<'directory'> = {
       notDone,
       async perform(target) {
         const parents = await missingParents(target, path)
-        await target.change([...parents, { do: change, path, mode: want.mode, owner }])
+        await target.change([...parents, { do: change, path, mode: desired.mode, owner }])
         return undefined
       },
     }

@@ -1,25 +1,25 @@
 import type { TextEdit } from '@muster/contexts/resources/text-edit.ts'
 import { applyTextEdits } from '@muster/contexts/resources/text-edit-apply.ts'
 import { ApplyError } from '../apply-error.ts'
+import { withoutEarlierLines } from '../inventory/record-change.ts'
 import { givenOwner, missingParents, resolveOn } from '../machine.ts'
-import { withoutEarlierLines } from '../memory/remember-change.ts'
 import { readPresent } from './file.ts'
-import { AS_WANTED, notDoneHere, type ResourceHandler } from './handler.ts'
+import { notDoneHere, type ResourceHandler, UP_TO_DATE } from './handler.ts'
 
-/** Largest file whose lines are edited. */
+/** Maximum size of a file to edit. */
 const MAX_EDITED_BYTES = 4 * 1024 * 1024
 
-/** Lines of a file that somebody else may own too; mode and owner of an existing file stay. */
+/** Edits individual lines of a file that others may also manage. An existing file keeps its mode and owner. */
 export const editHandler: ResourceHandler<'edit'> = {
   kind: 'edit',
-  async inspect(want, machine) {
-    const path = await resolveOn(machine, want.path)
+  async inspect(desired, machine) {
+    const path = await resolveOn(machine, desired.path)
     const found = await readPresent(machine, path, MAX_EDITED_BYTES)
-    if (found === undefined && want.whenMissing !== 'create') return missing(want.path, want.whenMissing)
+    if (found === undefined && desired.whenMissing !== 'create') return missing(desired.path, desired.whenMissing)
     const { entry: present, content: before } = found ?? { entry: undefined, content: new Uint8Array() }
-    const content = editBytes(withoutEarlierLines(want, machine, { path, content: before }), want.edits)
-    if (Buffer.from(before).equals(content)) return AS_WANTED
-    const mode = present?.mode ?? want.mode
+    const content = editBytes(withoutEarlierLines(desired, machine, { path, content: before }), desired.edits)
+    if (Buffer.from(before).equals(content)) return UP_TO_DATE
+    const mode = present?.mode ?? desired.mode
     return {
       action: present === undefined ? 'create' : 'update',
       async perform(target) {
@@ -31,7 +31,7 @@ export const editHandler: ResourceHandler<'edit'> = {
   },
 }
 
-/** Edits bytes as the text they are, or, when they are not UTF-8, byte by byte: what is not edited stays as it is. */
+/** Applies edits as UTF-8 text, or byte by byte if the content is not valid UTF-8. Unedited bytes are preserved. */
 export function editBytes(before: Uint8Array, edits: readonly TextEdit[]): Uint8Array {
   try {
     const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(before)
@@ -43,7 +43,7 @@ export function editBytes(before: Uint8Array, edits: readonly TextEdit[]): Uint8
   }
 }
 
-/** The same edit with each text as its UTF-8 bytes in Latin 1. */
+/** Re-encodes an edit's strings as UTF-8 bytes viewed as Latin-1. */
 function asBytes(edit: TextEdit): TextEdit {
   const bytes = (text: string) => Buffer.from(text, 'utf8').toString('latin1')
   switch (edit.edit) {
@@ -63,12 +63,12 @@ function asBytes(edit: TextEdit): TextEdit {
   }
 }
 
-function missing(path: string, whenMissing: 'skip' | 'tell' | 'fail') {
-  if (whenMissing === 'tell')
-    return notDoneHere(`${path} does not exist, and is not made: what reads it is not installed`, false)
-  if (whenMissing === 'skip') return { ...AS_WANTED, notes: [`${path} does not exist: nothing to edit`] }
-  throw new ApplyError('write-failed', `${path} does not exist, and this context edits it`, {
-    hint: `Install what brings ${path} into the image, or leave this part of the context out.`,
+function missing(path: string, whenMissing: 'skip' | 'warn' | 'fail') {
+  if (whenMissing === 'warn')
+    return notDoneHere(`${path} does not exist and was not created: the software that reads it is not installed`, false)
+  if (whenMissing === 'skip') return { ...UP_TO_DATE, notes: [`${path} does not exist: nothing to edit`] }
+  throw new ApplyError('write-failed', `this context edits ${path}, which does not exist`, {
+    hint: `Install the package that provides ${path} in the image, or remove this part of the context.`,
     details: { path },
   })
 }

@@ -1,42 +1,43 @@
 import { Secret } from '@muster/protocol/secret.ts'
 import { ApplyError } from '../apply-error.ts'
-import { type Entry, type FileContent, type FileEntry, parentOf } from '../entry.ts'
+import { type Entry, type FileContent, type FileEntry, parentOf } from '../filesystem/entry.ts'
+import { isOpenToOthers } from '../filesystem/open-to-others.ts'
 import { type Machine, missingParents, resolveOn } from '../machine.ts'
-import { isOpenToOthers } from '../open-to-others.ts'
 import type { WarningCode } from '../warning-codes.ts'
 import { compareAttributes, pathWithId } from './attributes.ts'
-import { AS_WANTED, type Finding, type ResourceHandler, type ResourceOf } from './handler.ts'
+import { type Finding, type ResourceHandler, type ResourceOf, UP_TO_DATE } from './handler.ts'
 
-/** Largest file that is copied within the machine. */
+/** Maximum size of a file that is copied from elsewhere on the machine. */
 const MAX_COPIED_BYTES = 1024 * 1024
 
 /**
- * A whole file: content, mode and owner. A link at its path is followed inside the machine, unless others could have put
- * it there or the file is for a user: then the file takes the place of the link, and what that leads to stays.
+ * Manages a whole file: content, mode and owner. A link at its path is followed within the machine, unless another user
+ * could have planted it or the file belongs to a non-root user. In those cases the file replaces the link, and the
+ * link's target is left alone.
  */
 export const fileHandler: ResourceHandler<'file'> = {
   kind: 'file',
-  async inspect(want, machine) {
-    const followLast = (want.owner.user ?? 'root') === 'root'
-    const path = await resolveOn(machine, await pathWithId(machine, want), { followLast })
+  async inspect(desired, machine) {
+    const followLast = (desired.owner.user ?? 'root') === 'root'
+    const path = await resolveOn(machine, await pathWithId(machine, desired), { followLast })
     const entry = await machine.tree.entry(path)
     if (isInTheWay(entry) && (await isOpenToOthers(machine.tree, parentOf(path)))) {
-      return leftOut('path-taken', `${path} was not made: somebody has put something else there`)
+      return leftOut('path-taken', `${path} was not created: something else already exists at that path`)
     }
     const present = entry?.type === 'link' ? undefined : requireFile(entry, path)
-    const content = await contentOf(want.content, machine)
-    if (content instanceof ApplyError) return leftOut('source-missing', `${path} was not made: ${content.message}`)
-    const attributes = await compareAttributes(machine, present, want)
+    const content = await contentOf(desired.content, machine)
+    if (content instanceof ApplyError) return leftOut('source-missing', `${path} was not created: ${content.message}`)
+    const attributes = await compareAttributes(machine, present, desired)
     const isSame = present !== undefined && !present.isForeign && (await hasContent(machine, path, present, content))
     const notes = [...notesOn(entry, isSame), ...attributes.notes]
     const { owner, notDone } = attributes
-    if (isSame && !attributes.differs) return { ...AS_WANTED, notDone }
+    if (isSame && !attributes.differs) return { ...UP_TO_DATE, notDone }
     const finding = { action: entry === undefined ? 'create' : 'update', notes, notDone } as const
     // The previous owner may still have the file open: a new owner gets a new file.
     const isKept = isSame && (owner === undefined || owner.uid === present.uid)
     const mutation = isKept
-      ? ({ do: 'attributes', path, mode: want.mode, owner } as const)
-      : ({ do: 'write', path, content, mode: want.mode, owner } as const)
+      ? ({ do: 'attributes', path, mode: desired.mode, owner } as const)
+      : ({ do: 'write', path, content, mode: desired.mode, owner } as const)
     return {
       ...finding,
       async perform(target) {
@@ -47,56 +48,61 @@ export const fileHandler: ResourceHandler<'file'> = {
   },
 }
 
-/** In a shared directory anybody could stop a whole context with a directory or pipe: there only the file is left out. */
+/**
+ * In a shared directory, anyone could block the whole context by creating a directory or pipe. Only this file is
+ * skipped there.
+ */
 function isInTheWay(entry: Entry | undefined): boolean {
   return entry?.type === 'directory' || entry?.type === 'other'
 }
 
 function leftOut(code: WarningCode, message: string): Finding {
-  return { ...AS_WANTED, warnings: [{ code, message }] }
+  return { ...UP_TO_DATE, warnings: [{ code, message }] }
 }
 
-/** @returns an error where the file to copy is not there, or is not to be trusted */
+/** @returns an error if the file to copy is missing or untrusted */
 async function contentOf(content: ResourceOf<'file'>['content'], machine: Machine): Promise<Uint8Array | ApplyError> {
   if (content instanceof Secret) return new TextEncoder().encode(content.reveal())
   if (!('copyOf' in content)) return content
   const { copyOf } = content
   try {
     const source = await readPresent(machine, await resolveOn(machine, copyOf), MAX_COPIED_BYTES)
-    return source?.content ?? new ApplyError('write-failed', `there is no ${copyOf}`)
+    return source?.content ?? new ApplyError('write-failed', `${copyOf} does not exist`)
   } catch (error) {
     if (error instanceof ApplyError) return error
     throw error
   }
 }
 
-/** The file that is there, if any. @throws {ApplyError} wrong-type when something else is */
+/**
+ * Returns the entry if it is a file, or undefined if there is none.
+ * @throws {ApplyError} wrong-type - it is not a file
+ */
 export function requireFile(entry: Entry | undefined, path: string): FileEntry | undefined {
   if (entry === undefined || entry.type === 'file') return entry
   throw new ApplyError('wrong-type', `${path} is a ${entry.type === 'other' ? 'device, socket or pipe' : entry.type}`, {
-    hint: `Move ${path} away on the machine, or let the context name another path.`,
+    hint: `Move ${path} out of the way on the machine, or use a different path in the context.`,
     details: { path },
   })
 }
 
 /**
- * Content, mode and owner of the file whose lines are to be changed, or undefined where there is none.
- *
- * @throws {ApplyError} wrong-type - something else is there, or a file that may be anybody's
+ * Reads the content, mode and owner of a file to edit; undefined if it does not exist.
+ * @throws {ApplyError} wrong-type - it is not a file, or may be a hard link planted by another user
  */
 export async function readPresent(machine: Machine, path: string, limit: number): Promise<FileContent | undefined> {
   if (requireFile(await machine.tree.entry(path), path) === undefined) return undefined
   const present = await machine.tree.file(path, limit)
   if (!present.entry.isForeign) return present
-  throw new ApplyError('wrong-type', `${path} has a second name, and lies where others may write`, {
-    hint: `Put a copy of its own in the place of ${path} on the machine.`,
+  throw new ApplyError('wrong-type', `${path} has multiple hard links and is in a directory that others can write to`, {
+    hint: `Replace ${path} on the machine with a separate copy.`,
     details: { path },
   })
 }
 
 function notesOn(entry: Entry | undefined, isSame: boolean): readonly string[] {
   if (entry === undefined || isSame) return []
-  return [entry.type === 'link' ? `takes the place of a link to ${entry.target}` : 'other content']
+  return [entry.type === 'link' ? `replaces a link to ${entry.target}` : 'content differs']
 }
 
 async function hasContent(machine: Machine, path: string, present: FileEntry, content: Uint8Array): Promise<boolean> {

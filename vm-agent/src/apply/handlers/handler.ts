@@ -3,7 +3,7 @@ import type { Resource, ResourceKind, Undo } from '@muster/contexts/resources/re
 import type { Machine } from '../machine.ts'
 import type { WarningCode } from '../warning-codes.ts'
 
-/** Something that went otherwise than wished, although the apply goes on. */
+/** A problem that does not stop the apply. */
 export interface HandlerWarning {
   readonly code: WarningCode
   readonly message: string
@@ -12,11 +12,11 @@ export interface HandlerWarning {
 /** Result of making a change. */
 export interface Performed {
   readonly warnings?: readonly HandlerWarning[]
-  /** Reason why it was not done after all. */
+  /** Parts of the change that could not be made after all. */
   readonly notDone?: readonly NotDoneNote[]
 }
 
-/** One thing that cannot be done here. */
+/** Something that cannot be done on this machine, and why. */
 export interface NotDoneNote {
   readonly reason: string
   readonly needsRoot: boolean
@@ -25,13 +25,13 @@ export interface NotDoneNote {
 /** The change that one resource needs on this machine. */
 export interface Finding {
   readonly action: ChangeAction
-  /** How exactly it can be undone here. @default what the kind promises */
+  /** How precisely the change can be undone here. @default the default for the resource kind */
   readonly undo?: Undo
-  /** The differences, for people; no secrets. */
+  /** Human-readable differences. Must not contain secrets. */
   readonly notes?: readonly string[]
   readonly notDone?: readonly NotDoneNote[]
   readonly warnings?: readonly HandlerWarning[]
-  /** Makes the change; there is one for each action but `none`. */
+  /** Makes the change. Present for every action except `none`. */
   readonly perform?: (machine: Machine) => Promise<Performed | undefined>
 }
 
@@ -39,18 +39,19 @@ export interface Finding {
 export type ResourceOf<K extends ResourceKind> = Extract<Resource, { kind: K }>
 
 /**
- * Knows one kind of resource: reads what the machine has, tells what differs, and makes the change through the
- * machine's journalled ways, which are also what undoes it. `inspect` changes nothing.
+ * Implements one resource kind. `inspect` compares the desired state with the machine and changes nothing. The
+ * `perform` function that it returns makes the change through the journaled methods of `Machine`, which makes it
+ * undoable.
  */
 export interface ResourceHandler<K extends ResourceKind> {
   readonly kind: K
-  inspect(want: ResourceOf<K>, machine: Machine): Promise<Finding>
+  inspect(desired: ResourceOf<K>, machine: Machine): Promise<Finding>
 }
 
 /** No change is needed. */
-export const AS_WANTED: Finding = { action: 'none' }
+export const UP_TO_DATE: Finding = { action: 'none' }
 
-/** No change; reports what cannot be done here. */
+/** Returns a finding that changes nothing and reports why the resource cannot be applied here. */
 export function notDoneHere(reason: string, needsRoot: boolean, notes: readonly string[] = []): Finding {
   return { action: 'none', notDone: [{ reason, needsRoot }], notes: [`not done: ${reason}`, ...notes] }
 }

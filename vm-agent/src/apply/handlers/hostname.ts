@@ -1,30 +1,30 @@
 import { hostname } from 'node:os'
-import type { Mutation } from '../entry.ts'
+import type { Mutation } from '../filesystem/entry.ts'
 import { givenOwner, type Machine, missingParents, resolveOn } from '../machine.ts'
 import { editBytes } from './edit.ts'
 import { requireFile } from './file.ts'
-import { AS_WANTED, type ResourceHandler } from './handler.ts'
+import { type ResourceHandler, UP_TO_DATE } from './handler.ts'
 
 const MAX_FILE_BYTES = 64 * 1024
 
-/** The name of the machine: in its files for the next boot, and on the running system in the kernel. */
+/** Sets the host name in the files for the next boot and, on a live system, in the kernel. */
 export const hostnameHandler: ResourceHandler<'hostname'> = {
   kind: 'hostname',
-  async inspect(want, machine) {
-    const mutations = await nameFiles(machine, want.name)
-    const now = machine.setting.isLive ? hostname() : want.name
-    if (mutations.length === 0 && now === want.name) return AS_WANTED
+  async inspect(desired, machine) {
+    const mutations = await nameFiles(machine, desired.name)
+    const now = machine.setting.isLive ? hostname() : desired.name
+    if (mutations.length === 0 && now === desired.name) return UP_TO_DATE
     return {
       action: 'update',
-      notes: now === want.name ? [] : [`the running system is called ${now}`],
+      notes: now === desired.name ? [] : [`the current host name is ${now}`],
       async perform(target) {
         await target.change(mutations)
-        if (now === want.name) return undefined
+        if (now === desired.name) return undefined
         const result = await target.effect({ what: 'host name', undo: [['hostname', now]] }, () =>
-          target.runTool({ argv: ['hostname', want.name] }),
+          target.runTool({ argv: ['hostname', desired.name] }),
         )
         if (result === undefined || result.exitCode === 0) return undefined
-        const message = `the running system keeps the name ${now} until its next start`
+        const message = `the host name remains ${now} until the next boot`
         return { warnings: [{ code: 'hostname-failed', message }] }
       },
     }
@@ -43,7 +43,7 @@ async function nameFiles(machine: Machine, name: string): Promise<readonly Mutat
   return [...mutations, ...(await oldNameFile(machine, name))]
 }
 
-/** Red Hat systems up to 6 take the name from a line of another file. */
+/** Red Hat 6 and older read the host name from /etc/sysconfig/network. */
 async function oldNameFile(machine: Machine, name: string): Promise<readonly Mutation[]> {
   const path = await resolveOn(machine, '/etc/sysconfig/network')
   const present = await machine.tree.entry(path)

@@ -1,28 +1,31 @@
 import { ApplyError } from '../apply-error.ts'
 import { givenOwner, missingParents, resolveOn } from '../machine.ts'
-import { AS_WANTED, type ResourceHandler } from './handler.ts'
+import { type ResourceHandler, UP_TO_DATE } from './handler.ts'
 
-/** A symbolic link with its target as written; a file in its place is replaced, a directory is not. */
+/** Manages a symbolic link. It replaces an existing file, but not a directory. */
 export const linkHandler: ResourceHandler<'link'> = {
   kind: 'link',
-  async inspect(want, machine) {
-    const path = await resolveOn(machine, want.path, { followLast: false })
+  async inspect(desired, machine) {
+    const path = await resolveOn(machine, desired.path, { followLast: false })
     const present = await machine.tree.entry(path)
-    if (present?.type === 'link' && present.target === want.target) return AS_WANTED
+    if (present?.type === 'link' && present.target === desired.target) return UP_TO_DATE
     if (present?.type === 'directory' || present?.type === 'other') {
-      throw new ApplyError('wrong-type', `${path} is there, but not as a link or file`, {
-        hint: `Move ${path} away on the machine, or let the context name another path.`,
+      throw new ApplyError('wrong-type', `${path} exists but is not a link or file`, {
+        hint: `Move ${path} out of the way on the machine, or use a different path in the context.`,
         details: { path },
       })
     }
     const notes =
-      present === undefined ? [] : [present.type === 'link' ? `leads to ${present.target}` : 'is a regular file']
+      present === undefined ? [] : [present.type === 'link' ? `points to ${present.target}` : 'is a regular file']
     return {
       action: present === undefined ? 'create' : 'update',
       notes,
       async perform(target) {
         const owner = givenOwner(target, { uid: 0, gid: 0 })
-        await target.change([...(await missingParents(target, path)), { do: 'link', path, target: want.target, owner }])
+        await target.change([
+          ...(await missingParents(target, path)),
+          { do: 'link', path, target: desired.target, owner },
+        ])
         return undefined
       },
     }

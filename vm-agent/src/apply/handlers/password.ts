@@ -1,36 +1,35 @@
-import { passwordHashOf, setPasswordHash } from '../accounts/account-edits.ts'
+import { daysSinceEpoch, passwordHashOf, setPasswordHash } from '../accounts/account-edits.ts'
 import { findAccount, readAccountFiles, readLoginDefs } from '../accounts/account-files.ts'
-import { hashOfDrawnPassword, hashPassword, hasPassword, isHashOf, isLocked } from '../accounts/password-hash.ts'
+import { changeAccounts } from '../accounts/change-accounts.ts'
+import { hashOfRandomPassword, hashPassword, hasPassword, isHashOf, isLocked } from '../accounts/password-hash.ts'
 import { ApplyError } from '../apply-error.ts'
-import { changeAccounts } from '../change-accounts.ts'
-import { daysSinceEpoch } from '../epoch-days.ts'
 import type { Machine } from '../machine.ts'
-import { AS_WANTED, type ResourceHandler, type ResourceOf } from './handler.ts'
+import { type ResourceHandler, type ResourceOf, UP_TO_DATE } from './handler.ts'
 
 type Password = ResourceOf<'password'>
 
 /**
- * The password of an account. A plain one is hashed here and compared by hashing it again with the present salt; the
- * hash reaches the tools on standard input only.
+ * Manages an account's password. A plain password is compared by hashing it with the current salt. Hashes are passed to
+ * tools only on standard input.
  */
 export const passwordHandler: ResourceHandler<'password'> = {
   kind: 'password',
-  async inspect(want, machine) {
+  async inspect(desired, machine) {
     const files = await readAccountFiles(machine.tree)
-    if (findAccount(files, want.user) === undefined) throw unknownUser(want.user)
-    const present = passwordHashOf(files, want.user)
-    if (isAsWanted(want, present)) return AS_WANTED
+    if (findAccount(files, desired.user) === undefined) throw unknownUser(desired.user)
+    const present = passwordHashOf(files, desired.user)
+    if (isUpToDate(desired, present)) return UP_TO_DATE
     return {
       action: hasPassword(present) ? 'update' : 'create',
       async perform(target) {
-        const hash = hashFor(want, target)
+        const hash = hashFor(desired, target)
         await changeAccounts(target, {
-          tools: [{ argv: ['chpasswd', '--encrypted'], input: `${want.user}:${hash}\n` }],
+          tools: [{ argv: ['chpasswd', '--encrypted'], input: `${desired.user}:${hash}\n` }],
           edit: async (now) =>
             setPasswordHash(
               now,
               await readLoginDefs(target.tree),
-              want.user,
+              desired.user,
               hash,
               daysSinceEpoch(target.setting.clock),
             ),
@@ -41,8 +40,8 @@ export const passwordHandler: ResourceHandler<'password'> = {
   },
 }
 
-function isAsWanted(want: Password, present: string | undefined): boolean {
-  const { password } = want
+function isUpToDate(desired: Password, present: string | undefined): boolean {
+  const { password } = desired
   switch (password.form) {
     case 'plain':
       return present !== undefined && isHashOf(present, password.secret)
@@ -55,26 +54,26 @@ function isAsWanted(want: Password, present: string | undefined): boolean {
   }
 }
 
-function hashFor(want: Password, machine: Machine): string {
-  const { password } = want
+function hashFor(desired: Password, machine: Machine): string {
+  const { password } = desired
   if (password.form === 'locked') return '!'
-  if (password.form === 'hash') return checkedHash(password.secret.reveal(), want.user)
-  // The account files of a dry run are never read; hashing would only cost time.
+  if (password.form === 'hash') return checkedHash(password.secret.reveal(), desired.user)
+  // A dry run never reads the hash back, so skip the slow hashing.
   if (machine.isPreview) return '*'
   if (password.form === 'plain') return hashPassword(password.secret, machine.setting.random)
-  return hashOfDrawnPassword(machine.setting.random)
+  return hashOfRandomPassword(machine.setting.random)
 }
 
-/** A hash with a colon or a line end would write other fields and accounts. */
+/** A colon or line break in the hash could inject other fields or accounts. */
 function checkedHash(hash: string, user: string): string {
   if (/^[!-9;-~]+$/.test(hash)) return hash
-  throw new ApplyError('wrong-type', `the password hash of ${user} holds characters that no hash has`, {
-    hint: 'Give a hash as openssl passwd -6 prints it.',
+  throw new ApplyError('wrong-type', `the password hash of ${user} contains invalid characters`, {
+    hint: 'Use a hash in the format printed by openssl passwd -6.',
   })
 }
 
 function unknownUser(user: string): ApplyError {
-  return new ApplyError('unknown-account', `there is no account ${user} on this machine`, {
-    hint: `Let the context make the user ${user} before its password.`,
+  return new ApplyError('unknown-account', `user ${user} does not exist on this machine`, {
+    hint: `Define the user ${user} in the context before its password.`,
   })
 }

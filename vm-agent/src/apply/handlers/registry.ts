@@ -16,36 +16,36 @@ import { swapHandler } from './swap.ts'
 import { sysctlHandler } from './sysctl.ts'
 import { userHandler } from './user.ts'
 
-/** Returns the changes that a resource needs, by the handler of its kind. Reads only. */
-export function inspectResource(want: Resource, machine: Machine): Promise<Finding> {
-  switch (want.kind) {
+/** Dispatches to the handler for a resource's kind and returns the change it needs. Changes nothing. */
+export function inspectResource(desired: Resource, machine: Machine): Promise<Finding> {
+  switch (desired.kind) {
     case 'file':
-      return fileHandler.inspect(want, machine)
+      return fileHandler.inspect(desired, machine)
     case 'edit':
-      return editHandler.inspect(want, machine)
+      return editHandler.inspect(desired, machine)
     case 'directory':
-      return directoryHandler.inspect(want, machine)
+      return directoryHandler.inspect(desired, machine)
     case 'link':
-      return linkHandler.inspect(want, machine)
+      return linkHandler.inspect(desired, machine)
     case 'group':
-      return groupHandler.inspect(want, machine)
+      return groupHandler.inspect(desired, machine)
     case 'user':
-      return userHandler.inspect(want, machine)
+      return userHandler.inspect(desired, machine)
     case 'password':
-      return passwordHandler.inspect(want, machine)
+      return passwordHandler.inspect(desired, machine)
     case 'ssh-key':
-      return sshKeyHandler.inspect(want, machine)
+      return sshKeyHandler.inspect(desired, machine)
     case 'service':
-      return serviceHandler.inspect(want, machine)
+      return serviceHandler.inspect(desired, machine)
     case 'hostname':
-      return hostnameHandler.inspect(want, machine)
+      return hostnameHandler.inspect(desired, machine)
     case 'swap':
-      return swapHandler.inspect(want, machine)
+      return swapHandler.inspect(desired, machine)
     case 'sysctl':
-      return sysctlHandler.inspect(want, machine)
+      return sysctlHandler.inspect(desired, machine)
     case 'command':
-      return commandHandler.inspect(want, machine)
+      return commandHandler.inspect(desired, machine)
     case 'script':
-      return scriptHandler.inspect(want, machine)
+      return scriptHandler.inspect(desired, machine)
   }
 }

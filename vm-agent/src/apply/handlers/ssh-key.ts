@@ -1,20 +1,21 @@
 import { findAccount, readAccountFiles } from '../accounts/account-files.ts'
 import { ApplyError } from '../apply-error.ts'
-import { childOf, type Mutation } from '../entry.ts'
+import { childOf, type Mutation } from '../filesystem/entry.ts'
 import { givenOwner, type Machine, missingParents, resolveOn } from '../machine.ts'
 import { readPresent } from './file.ts'
-import { AS_WANTED, type ResourceHandler } from './handler.ts'
+import { type ResourceHandler, UP_TO_DATE } from './handler.ts'
 
-/** Largest authorized_keys that is read. */
+/** Maximum size of an authorized_keys file. */
 const MAX_KEYS_BYTES = 1024 * 1024
 
 /**
- * One public key of an account. Below the home of a user no link is followed: the user could let root write anywhere.
+ * Adds one public key to an account. Links inside a user's home are never followed, because the user could use them to
+ * make root write anywhere.
  */
 export const sshKeyHandler: ResourceHandler<'ssh-key'> = {
   kind: 'ssh-key',
-  async inspect(want, machine) {
-    const account = await accountOf(machine, want.user)
+  async inspect(desired, machine) {
+    const account = await accountOf(machine, desired.user)
     const home = await resolveOn(machine, account.home)
     const links = account.uid === 0 ? {} : { noLinksBelow: home }
     const directory = await resolveOn(machine, childOf(home, '.ssh'), links)
@@ -22,11 +23,11 @@ export const sshKeyHandler: ResourceHandler<'ssh-key'> = {
     const found = await readPresent(machine, path, MAX_KEYS_BYTES)
     const present = found?.entry
     const text = Buffer.from(found?.content ?? []).toString('latin1')
-    const key = Buffer.from(want.key, 'utf8').toString('latin1')
-    const mark = materialOf(key)
-    if (text.split('\n').some((line) => materialOf(line) === mark)) return AS_WANTED
+    const key = Buffer.from(desired.key, 'utf8').toString('latin1')
+    const material = materialOf(key)
+    if (text.split('\n').some((line) => materialOf(line) === material)) return UP_TO_DATE
     const isRoot = machine.setting.isRoot
-    const reason = `the keys of ${want.user} can be given to the account by root only`
+    const reason = `only root can make ${desired.user} the owner of its SSH keys`
     const separator = text === '' || text.endsWith('\n') ? '' : '\n'
     return {
       action: present === undefined ? 'create' : 'update',
@@ -46,7 +47,7 @@ export const sshKeyHandler: ResourceHandler<'ssh-key'> = {
   },
 }
 
-/** Type and key material, which identify a key whatever its options and comment. */
+/** Returns the key type and key material, which identify a key regardless of its options and comment. */
 function materialOf(line: string): string {
   const match = /(?:^|\s)((?:ssh-|ecdsa-|sk-)[\w@.-]+\s+[A-Za-z0-9+/=]+)/.exec(line)
   return match?.[1]?.replace(/\s+/, ' ') ?? line.trim()
@@ -56,7 +57,7 @@ async function accountOf(machine: Machine, user: string) {
   const account = findAccount(await readAccountFiles(machine.tree), user)
   if (account !== undefined) return account
   if (user === 'root') return { uid: 0, gid: 0, home: '/root' }
-  throw new ApplyError('unknown-account', `there is no account ${user} on this machine`, {
-    hint: `Let the context make the user ${user} before its keys.`,
+  throw new ApplyError('unknown-account', `user ${user} does not exist on this machine`, {
+    hint: `Define the user ${user} in the context before its keys.`,
   })
 }

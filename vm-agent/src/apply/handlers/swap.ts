@@ -3,30 +3,33 @@ import { runProgram } from '@muster/runtime/process/run-program.ts'
 import { ApplyError, throwIfStopped } from '../apply-error.ts'
 import { givenOwner, type Machine, missingParents, resolveOn } from '../machine.ts'
 import { requireFile } from './file.ts'
-import { AS_WANTED, type Performed, type ResourceHandler } from './handler.ts'
+import { type Performed, type ResourceHandler, UP_TO_DATE } from './handler.ts'
 
 const MIB = 1024 * 1024
 /** A swap file has no holes: every byte is written. */
 const ZEROS = new Uint8Array(4 * MIB)
 const MKSWAP_TIMEOUT_MS = 60_000
 
-/** A swap file, in use on the running system. One that is there is kept, whatever its size. */
+/** Creates a swap file and, on a live system, activates it. An existing file is kept regardless of its size. */
 export const swapHandler: ResourceHandler<'swap'> = {
   kind: 'swap',
-  async inspect(want, machine) {
-    const path = await resolveOn(machine, want.path)
+  async inspect(desired, machine) {
+    const path = await resolveOn(machine, desired.path)
     const present = requireFile(await machine.tree.entry(path), path)
     const isUsed = !machine.setting.isLive || (await swapPaths()).includes(path)
-    if (present !== undefined && isUsed) return AS_WANTED
+    if (present !== undefined && isUsed) return UP_TO_DATE
     return {
       action: present === undefined ? 'create' : 'update',
       undo: machine.setting.isLive ? 'best-effort' : 'exact',
       notes: present === undefined ? [] : ['is not in use'],
       async perform(target) {
         if (present === undefined) {
-          if (!target.isPreview) await requireSpace(target, want.sizeMiB, path)
+          if (!target.isPreview) await requireSpace(target, desired.sizeMiB, path)
           const owner = givenOwner(target, { uid: 0, gid: 0 })
-          const content = { size: want.sizeMiB * MIB, produce: (file: string) => makeSwap(target, file, want.sizeMiB) }
+          const content = {
+            size: desired.sizeMiB * MIB,
+            produce: (file: string) => makeSwap(target, file, desired.sizeMiB),
+          }
           await target.change([
             ...(await missingParents(target, path)),
             { do: 'write', path, content, mode: 0o600, owner },
@@ -43,7 +46,7 @@ async function useSwap(machine: Machine, path: string): Promise<Performed | unde
     machine.runTool({ argv: ['swapon', path] }),
   )
   if (result === undefined || result.exitCode === 0) return undefined
-  return { warnings: [{ code: 'swap-failed', message: `${path} was made but cannot be used as swap here` }] }
+  return { warnings: [{ code: 'swap-failed', message: `${path} was created but cannot be used as swap here` }] }
 }
 
 async function makeSwap(machine: Machine, hostPath: string, sizeMiB: number): Promise<void> {
@@ -53,7 +56,7 @@ async function makeSwap(machine: Machine, hostPath: string, sizeMiB: number): Pr
       throwIfStopped(machine.setting.signal)
       await file.write(ZEROS, 0, Math.min(left, ZEROS.byteLength))
     }
-    // Through /proc the tool gets this very file, whatever directory it lies in.
+    // Passing the descriptor through /proc guarantees that mkswap gets this exact file.
     const result = await runProgram({
       argv: ['mkswap', `/proc/${process.pid}/fd/${file.fd}`],
       env: { PATH: machine.setting.path },
@@ -70,13 +73,13 @@ async function makeSwap(machine: Machine, hostPath: string, sizeMiB: number): Pr
   }
 }
 
-/** Asks beforehand: filling a disk first and giving the space back later would disturb everything else on it. */
+/** Checks free space first, because even a briefly full disk would disrupt other programs. */
 async function requireSpace(machine: Machine, sizeMiB: number, path: string): Promise<void> {
   const { bavail, bsize } = await statfs(machine.setting.root)
   const freeMiB = Math.floor((bavail * bsize) / MIB)
   if (freeMiB > sizeMiB) return
-  throw new ApplyError('disk-full', `${path} needs ${sizeMiB} MiB, and ${freeMiB} MiB are free`, {
-    hint: 'Free some space, or ask for a smaller swap file.',
+  throw new ApplyError('disk-full', `${path} needs ${sizeMiB} MiB, but only ${freeMiB} MiB are free`, {
+    hint: 'Free up some space, or use a smaller swap file.',
   })
 }
 

@@ -1,11 +1,11 @@
 import { type Answer as DnsRecord, decode, encode, type OptAnswer, type Packet, type Question } from 'dns-packet'
 import { answerQuestion, type ServiceLookup, START_OF_AUTHORITY, type ZoneReply } from './dns-zone.ts'
 
-/** Longer queries are not looked at. */
+/** Maximum query size. Larger queries are ignored. */
 export const MAX_QUERY_BYTES = 4_096
-/** Longest datagram without EDNS (RFC 1035). */
+/** Maximum datagram size without EDNS (RFC 1035). */
 const PLAIN_DATAGRAM_BYTES = 512
-/** Longest datagram whatever the other side can take: the size that is never fragmented (DNS flag day 2020). */
+/** Maximum datagram size with EDNS, chosen to avoid fragmentation (DNS flag day 2020). */
 const MAX_DATAGRAM_BYTES = 1_232
 const MAX_STREAM_BYTES = 65_535
 const HEADER_BYTES = 12
@@ -14,19 +14,19 @@ const TYPE_AND_CLASS_BYTES = 4
 const RESPONSE_BIT = 0x80
 const AUTHORITATIVE = 1 << 10
 const TRUNCATED = 1 << 9
-/** Recursion desired and checking disabled: the bits of the question that the answer repeats. */
+/** Query flags that the response echoes: recursion desired and checking disabled. */
 const REPEATED_FLAGS = (1 << 8) | (1 << 4)
 
 const RCODE = { noError: 0, formatError: 1, serverFailure: 2, noName: 3, notImplemented: 4, refused: 5 } as const
-/** Extended code BADVERS is 16: its upper bits stand in the OPT record, the lower ones are 0. */
+/** Upper bits of the extended code BADVERS (16), which go in the OPT record. The lower bits are 0. */
 const BAD_VERSION_UPPER = 1
 
-/** How a query came. */
+/** Transport of a query. */
 export type DnsCarrier = 'udp' | 'tcp'
 
 /**
- * The answer to a DNS message; undefined for what gets none: rubble, and answers, which would go to and fro for ever.
- * Never throws, whatever the bytes are.
+ * Returns the response to a DNS message. Returns undefined for garbage, and for responses, which could cause a loop.
+ * Never throws.
  */
 export function answerDnsMessage(
   bytes: Uint8Array,
@@ -41,8 +41,8 @@ export function answerDnsMessage(
   const packet = decodeQuery(query)
   if (packet === undefined) return bareReply(query, RCODE.formatError)
   const reply = encodeReply(packet, lookup, carrier)
-  // The library knows no class but the common ones and would write another: the question goes back as it came.
-  reply.set(packet.asked, HEADER_BYTES)
+  // The library rewrites uncommon classes, so copy the question section from the query.
+  reply.set(packet.questionBytes, HEADER_BYTES)
   return reply
 }
 
@@ -52,7 +52,7 @@ interface Query {
   readonly question: Question
   readonly opt: OptAnswer | undefined
   /** The question's bytes. */
-  readonly asked: Uint8Array
+  readonly questionBytes: Uint8Array
 }
 
 /** A query with one question and at most one OPT record, or undefined. */
@@ -62,20 +62,20 @@ function decodeQuery(bytes: Buffer): Query | undefined {
     const [question, ...others] = questions
     const opts = additionals.filter((record) => record.type === 'OPT')
     if (question === undefined || others.length > 0 || opts.length > 1) return undefined
-    const asked = bytesOfQuestion(bytes, question)
-    return asked === undefined ? undefined : { id, flags, question, opt: opts[0], asked }
+    const questionBytes = bytesOfQuestion(bytes, question)
+    return questionBytes === undefined ? undefined : { id, flags, question, opt: opts[0], questionBytes }
   } catch {
-    // The decoder throws for whatever is no DNS message; there is nothing else to learn from it.
+    // The decoder throws on anything that is not a DNS message.
     return undefined
   }
 }
 
-/** Undefined when its name does not survive decoding: dots or odd bytes in its labels would make it another one. */
+/** Returns undefined if the name does not round-trip, as happens with dots or unusual bytes in a label. */
 function bytesOfQuestion(bytes: Buffer, { name }: Question): Uint8Array | undefined {
   const written = encode({ type: 'query', questions: [{ type: 'A', name }] }).subarray(HEADER_BYTES)
   const nameBytes = written.length - TYPE_AND_CLASS_BYTES
-  const asked = bytes.subarray(HEADER_BYTES, HEADER_BYTES + written.length)
-  return written.subarray(0, nameBytes).equals(asked.subarray(0, nameBytes)) ? asked : undefined
+  const questionBytes = bytes.subarray(HEADER_BYTES, HEADER_BYTES + written.length)
+  return written.subarray(0, nameBytes).equals(questionBytes.subarray(0, nameBytes)) ? questionBytes : undefined
 }
 
 function encodeReply({ id, flags, question, opt }: Query, lookup: ServiceLookup, carrier: DnsCarrier): Uint8Array {
@@ -142,7 +142,7 @@ function ownOpt(extendedRcode: number): OptAnswer {
   }
 }
 
-/** A header that says what is wrong, when nothing else of the query can be repeated. */
+/** Builds a header-only error response, for queries whose question cannot be echoed. */
 function bareReply(query: Buffer, rcode: number): Uint8Array {
   const reply = Buffer.alloc(HEADER_BYTES)
   query.copy(reply, 0, 0, 4)

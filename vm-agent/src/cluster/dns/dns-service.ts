@@ -7,36 +7,33 @@ import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
-import { type Endpoint, endpointText } from '../endpoint.ts'
+import { formatListenAddress, type ListenAddress } from '../listen-address.ts'
 import { openListener } from '../open-listener.ts'
 import { answerDnsMessage, MAX_QUERY_BYTES } from './dns-message.ts'
 import type { ServiceLookup } from './dns-zone.ts'
 
-/** Questions that are answered; those above are dropped, so that a program gone wild takes no whole core. */
-const QUESTIONS: Rate = { perSecond: 2_000, burst: 4_000 }
+/** Query rate limit. Excess queries are dropped, so that a runaway program cannot use a whole core. */
+const QUERY_RATE: Rate = { perSecond: 2_000, burst: 4_000 }
 const MAX_CONNECTIONS = 32
-/** A connection is closed after this time without a question. */
+/** Idle timeout of a TCP connection. */
 const IDLE_MS = 10_000
-/** Answers that a connection has not read; above, it is dropped. */
+/** Maximum unread response bytes per connection. Above it, the connection is dropped. */
 const MAX_UNREAD_BYTES = 256 * 1024
 const LENGTH_BYTES = 2
 
 /** Dependencies of `createDnsService`. */
-export interface DnsParts {
+export interface DnsDeps {
   readonly lookup: ServiceLookup
-  readonly listen: Endpoint
+  readonly listen: ListenAddress
   readonly clock: Clock
   readonly random: Random
   readonly log: Log
-  /** Told where it listens, by UDP and TCP alike, when it does. */
-  readonly onListening?: (endpoint: Endpoint) => void
+  /** Called with the bound address once both UDP and TCP are listening. */
+  readonly onListening?: (endpoint: ListenAddress) => void
 }
 
-/**
- * Answers DNS on a loopback address. A failure to listen is logged once, and retried: the agent
- * goes on without.
- */
-export function createDnsService(parts: DnsParts): Service {
+/** Serves DNS on a loopback address. A failure to listen is logged once and retried, and does not stop the agent. */
+export function createDnsService(parts: DnsDeps): Service {
   const { clock, random, log, listen } = parts
   return {
     name: 'directory-dns',
@@ -47,30 +44,30 @@ export function createDnsService(parts: DnsParts): Service {
           clock,
           random,
           signal,
-          onTrouble: (error) => log.warn({ code: systemCode(error) }, troubleOf(listen, error)),
+          onError: (error) => log.warn({ code: systemCode(error) }, problemOf(listen, error)),
         })
-        log.info({ address: endpointText(sockets.endpoint) }, 'answers DNS for service.muster')
+        log.info({ address: formatListenAddress(sockets.endpoint) }, 'serving DNS for service.muster')
         parts.onListening?.(sockets.endpoint)
-        const trouble = await sockets.ended(signal)
-        if (trouble !== undefined) log.warn({ error: trouble }, 'DNS socket failed; reopening')
+        const problem = await sockets.ended(signal)
+        if (problem !== undefined) log.warn({ error: problem }, 'DNS socket failed; reopening')
       }
     },
   }
 }
 
-function troubleOf(listen: Endpoint, error: unknown): string {
+function problemOf(listen: ListenAddress, error: unknown): string {
   const code = systemCode(error) ?? 'error'
   const next: Readonly<Record<string, string>> = {
     EACCES: 'ports below 1024 need root',
-    EADDRINUSE: 'another program listens there; choose another address by dns_listen',
+    EADDRINUSE: 'the address is in use; set dns_listen to another one',
   }
-  return `DNS cannot listen at ${endpointText(listen)} (${code}${next[code] === undefined ? '' : `: ${next[code]}`})`
+  return `DNS cannot listen on ${formatListenAddress(listen)} (${code}${next[code] === undefined ? '' : `: ${next[code]}`})`
 }
 
-/** Both sockets at one port; neither when one of them cannot be had. */
-async function openSockets(parts: DnsParts) {
+/** Binds TCP and UDP to the same port. If either fails, both are closed. */
+async function openSockets(parts: DnsDeps) {
   const { listen } = parts
-  const allow = createRateLimit(parts.clock, QUESTIONS)
+  const allow = createRateLimit(parts.clock, QUERY_RATE)
   const stream = createServer({ noDelay: true }, (socket) => answerStream(socket, parts.lookup, allow))
   stream.maxConnections = MAX_CONNECTIONS
   stream.listen({ ...listen })
@@ -89,7 +86,7 @@ async function openSockets(parts: DnsParts) {
   return { endpoint: { host: listen.host, port }, ended: (signal: AbortSignal) => ended(stream, datagrams, signal) }
 }
 
-/** Waits for the end, asked for or not, and closes both. @returns what broke */
+/** Waits for an abort or a socket error, then closes both sockets. @returns the error, if any */
 async function ended(stream: Server, datagrams: DatagramSocket, signal: AbortSignal): Promise<unknown> {
   const broken = Promise.withResolvers<unknown>()
   const onAbort = () => broken.resolve(undefined)
@@ -97,22 +94,22 @@ async function ended(stream: Server, datagrams: DatagramSocket, signal: AbortSig
   stream.on('error', broken.resolve)
   datagrams.on('error', broken.resolve)
   if (signal.aborted) onAbort()
-  const trouble = await broken.promise
+  const problem = await broken.promise
   signal.removeEventListener('abort', onAbort)
   datagrams.close()
   stream.close()
-  return trouble
+  return problem
 }
 
 function answerDatagrams(socket: DatagramSocket, lookup: ServiceLookup, allow: () => boolean): void {
   socket.on('message', (query, from) => {
     const reply = allow() ? answerDnsMessage(query, lookup, 'udp') : undefined
-    // The client has gone meanwhile.
+    // Ignore send errors: the client may be gone.
     if (reply !== undefined) socket.send(reply, from.port, from.address, () => undefined)
   })
 }
 
-/** Messages of a stream, each behind its length; several may come before the first answer. */
+/** Handles length-prefixed messages on a TCP stream. Clients may pipeline queries. */
 function answerStream(socket: Socket, lookup: ServiceLookup, allow: () => boolean): void {
   let pending: Buffer = Buffer.alloc(0)
   socket.setTimeout(IDLE_MS, () => socket.destroy())

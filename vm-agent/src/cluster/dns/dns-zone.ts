@@ -1,16 +1,16 @@
 import { isIP } from 'node:net'
-import type { Answer, Mesh } from '@muster/mesh/mesh.ts'
+import type { Endpoint, Mesh } from '@muster/mesh/mesh.ts'
 import type { Answer as DnsRecord, Question } from 'dns-packet'
 
-/** Names below this one are answered, and no others. */
+/** The only zone that this server is authoritative for. */
 export const ZONE = 'service.muster'
-/** How long a resolver may keep an answer: so late does a program learn that a service has moved. */
+/** TTL of positive answers. It bounds how long programs take to notice that a service has moved. */
 const ANSWER_TTL_SECONDS = 5
-/** How long it may keep that there is none; short, since whoever asks for a service waits for it to come. */
+/** TTL of negative answers. It is short because clients are usually waiting for the service to appear. */
 const NEGATIVE_TTL_SECONDS = 2
-/** Instances in one answer. */
+/** Maximum number of instances in one answer. */
 const MAX_ANSWERS = 8
-/** Below this one each machine with a service has a name, because the target of an SRV record must be a name. */
+/** Subdomain that gives each service machine a host name, because the target of an SRV record must be a name. */
 const MACHINES = ['ip', 'addr'] as const
 const HOST_NAME = /^(?=.{1,253}$)[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$/i
 
@@ -18,8 +18,12 @@ const HOST_NAME = /^(?=.{1,253}$)[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([
 export type ServiceLookup = Pick<Mesh, 'resolve' | 'services' | 'phase'>
 
 /**
- * `found` · `no-data` the name exists, with nothing of this type · `no-name` it does not exist · `not-ours` outside the
- * zone, or a type that is not given away · `not-yet` this machine is not a member yet and knows nothing of the cluster
+ * The result of a lookup.
+ * - `found`: records exist
+ * - `no-data`: the name exists, but has no records of this type
+ * - `no-name`: the name does not exist
+ * - `not-ours`: outside the zone, or a zone transfer
+ * - `not-yet`: this machine has not joined its cluster yet
  */
 export type ZoneReply =
   | { readonly outcome: 'found'; readonly answers: readonly DnsRecord[]; readonly additionals: readonly DnsRecord[] }
@@ -30,7 +34,7 @@ const NO_NAME: ZoneReply = { outcome: 'no-name' }
 const NOT_OURS: ZoneReply = { outcome: 'not-ours' }
 const NOT_YET: ZoneReply = { outcome: 'not-yet' }
 
-/** Start of authority: what a resolver reads from it is how long it may keep a negative answer. */
+/** The zone's SOA record. Resolvers read the negative caching TTL from it. */
 export const START_OF_AUTHORITY: DnsRecord = {
   type: 'SOA',
   name: ZONE,
@@ -47,19 +51,18 @@ export const START_OF_AUTHORITY: DnsRecord = {
 }
 
 /**
- * Answers a question about services.
+ * Answers a query for `NAME`, `NAME.CLOUD`, `_PORT._tcp.NAME` or `_PORT._tcp.NAME.CLOUD` in the zone.
  *
- * Names: `NAME`, `NAME.CLOUD`, `_PORT._tcp.NAME` and `_PORT._tcp.NAME.CLOUD` below the zone. Address records are those
- * of the best instances only: of the first and of those that are as good as it (same state, health and cloud), in the
- * order of the directory. Resolvers shuffle addresses, and among these every order is right. SRV records name all
- * instances, with the place in the ranking as priority. Records carry the name as it was asked, letter for letter.
+ * Address records list only the best instance and those that rank equally (same state, health and cloud), because
+ * resolvers shuffle addresses. SRV records list all instances, with their rank as priority. Records preserve the letter
+ * case of the query.
  */
 export function answerQuestion(lookup: ServiceLookup, question: Question): ZoneReply {
   const labels = labelsInZone(question.name)
   if (labels === undefined || question.type === 'AXFR' || question.type === 'IXFR') return NOT_OURS
-  // Programs try again later after this answer; that there is no such service would be their last word.
+  // SERVFAIL makes clients retry, whereas they would treat NXDOMAIN as final.
   if (lookup.phase().phase !== 'member' && lookup.services().length === 0) return NOT_YET
-  if (labels.length === 0) return wants(question, 'SOA') ? found([START_OF_AUTHORITY]) : NO_DATA
+  if (labels.length === 0) return matchesType(question, 'SOA') ? found([START_OF_AUTHORITY]) : NO_DATA
   if (labels.length === 3 && labels[1] === MACHINES[0] && labels[2] === MACHINES[1]) {
     return answerMachine(lookup, question, labels[0] ?? '')
   }
@@ -72,81 +75,81 @@ export function answerQuestion(lookup: ServiceLookup, question: Question): ZoneR
   return isPort ? answerPort(question, instances, first.slice(1)) : answerService(question, instances)
 }
 
-/** The labels of a name before the zone, in small letters; undefined for a name outside of it. */
+/** Returns the lowercase labels that precede the zone; undefined for a name outside it. */
 function labelsInZone(name: string): readonly string[] | undefined {
   const lower = name.toLowerCase().replace(/\.$/, '')
   if (lower === ZONE) return []
   return lower.endsWith(`.${ZONE}`) ? lower.slice(0, -ZONE.length - 1).split('.') : undefined
 }
 
-function instancesOf(lookup: ServiceLookup, [service = '', cloud, ...more]: readonly string[]): readonly Answer[] {
+function instancesOf(lookup: ServiceLookup, [service = '', cloud, ...more]: readonly string[]): readonly Endpoint[] {
   if (service === '' || more.length > 0) return []
   return lookup
     .resolve(service)
-    .filter((answer) => (cloud === undefined || answer.cloud === cloud) && targetOf(answer) !== undefined)
+    .filter((endpoint) => (cloud === undefined || endpoint.cloud === cloud) && targetOf(endpoint) !== undefined)
 }
 
-/** Whether there are names below this one, so that it exists although nothing stands at it (RFC 8020). */
+/** Whether the name is an empty non-terminal: it has no records, but names under it do (RFC 8020). */
 function isInnerName(lookup: ServiceLookup, labels: readonly string[]): boolean {
   const name = labels.join('.')
   if (name === MACHINES[1] || name === MACHINES.join('.')) return true
-  return labels.length === 1 && everyAnswer(lookup).some(({ cloud }) => cloud === name)
+  return labels.length === 1 && allEndpoints(lookup).some(({ cloud }) => cloud === name)
 }
 
-function everyAnswer(lookup: ServiceLookup): readonly Answer[] {
+function allEndpoints(lookup: ServiceLookup): readonly Endpoint[] {
   return lookup.services().flatMap((service) => lookup.resolve(service))
 }
 
-function answerService(question: Question, instances: readonly Answer[]): ZoneReply {
+function answerService(question: Question, instances: readonly Endpoint[]): ZoneReply {
   if (question.type === 'SRV') {
-    return answerPlaces(
+    return answerTargets(
       question,
-      instances.flatMap((answer) => answer.ports.map(({ port }) => ({ answer, port }))),
+      instances.flatMap((endpoint) => endpoint.ports.map(({ port }) => ({ endpoint, port }))),
     )
   }
   const best = bestClass(instances)
   const [first] = best
-  // A name with CNAME may have nothing else, so an instance with a host name stands alone.
+  // A CNAME cannot coexist with other records, so an instance with a host name is returned alone.
   if (first !== undefined && isIP(first.address) === 0) {
     const { name } = question
-    const isAsked = wants(question, 'A') || wants(question, 'AAAA') || wants(question, 'CNAME')
-    return isAsked ? found([{ type: 'CNAME', name, ttl: ANSWER_TTL_SECONDS, data: first.address }]) : NO_DATA
+    const isRequested = matchesType(question, 'A') || matchesType(question, 'AAAA') || matchesType(question, 'CNAME')
+    return isRequested ? found([{ type: 'CNAME', name, ttl: ANSWER_TTL_SECONDS, data: first.address }]) : NO_DATA
   }
   const addresses = [...new Set(best.map(({ address }) => address))]
   return foundOrNoData(addresses.flatMap((address) => addressRecord(question.name, address, question.type)))
 }
 
-function answerPort(question: Question, instances: readonly Answer[], name: string): ZoneReply {
-  const places = instances.flatMap((answer) =>
-    answer.ports.filter((one) => one.name === name).map(({ port }) => ({ answer, port })),
+function answerPort(question: Question, instances: readonly Endpoint[], name: string): ZoneReply {
+  const targetPorts = instances.flatMap((endpoint) =>
+    endpoint.ports.filter((one) => one.name === name).map(({ port }) => ({ endpoint, port })),
   )
-  if (places.length === 0) return NO_NAME
-  return wants(question, 'SRV') ? answerPlaces(question, places) : NO_DATA
+  if (targetPorts.length === 0) return NO_NAME
+  return matchesType(question, 'SRV') ? answerTargets(question, targetPorts) : NO_DATA
 }
 
-function answerPlaces(
+function answerTargets(
   { name }: Question,
-  places: readonly { readonly answer: Answer; readonly port: number }[],
+  targetPorts: readonly { readonly endpoint: Endpoint; readonly port: number }[],
 ): ZoneReply {
-  const shown = places.slice(0, MAX_ANSWERS)
-  const answers = shown.map(({ answer, port }, index): DnsRecord => {
-    const data = { priority: index + 1, weight: 1, port, target: targetOf(answer) ?? '' }
+  const shown = targetPorts.slice(0, MAX_ANSWERS)
+  const answers = shown.map(({ endpoint, port }, index): DnsRecord => {
+    const data = { priority: index + 1, weight: 1, port, target: targetOf(endpoint) ?? '' }
     return { type: 'SRV', name, ttl: ANSWER_TTL_SECONDS, data }
   })
-  const targets = new Map(shown.map(({ answer }) => [targetOf(answer) ?? '', answer.address]))
+  const targets = new Map(shown.map(({ endpoint }) => [targetOf(endpoint) ?? '', endpoint.address]))
   const additionals = [...targets].flatMap(([target, address]) => addressRecord(target, address, 'ANY'))
   return answers.length === 0 ? NO_DATA : found(answers, additionals)
 }
 
-/** Only addresses that the directory names: a name for each address there is would let web pages reach any of them. */
+/** Resolves only addresses in the directory. Resolving arbitrary addresses would enable DNS rebinding attacks. */
 function answerMachine(lookup: ServiceLookup, question: Question, label: string): ZoneReply {
-  const known = everyAnswer(lookup).find(({ address }) => isIP(address) !== 0 && machineLabel(address) === label)
+  const known = allEndpoints(lookup).find(({ address }) => isIP(address) !== 0 && machineLabel(address) === label)
   if (known === undefined) return NO_NAME
   return foundOrNoData(addressRecord(question.name, known.address, question.type))
 }
 
-/** The first and those that are as good as it. */
-function bestClass(instances: readonly Answer[]): readonly Answer[] {
+/** Returns the best instance and all that rank equally. */
+function bestClass(instances: readonly Endpoint[]): readonly Endpoint[] {
   const [first] = instances
   if (first === undefined) return []
   const isHost = isIP(first.address) === 0
@@ -161,15 +164,15 @@ function bestClass(instances: readonly Answer[]): readonly Answer[] {
   return asGood.slice(0, isHost ? 1 : MAX_ANSWERS)
 }
 
-function addressRecord(name: string, address: string, asked: string): readonly DnsRecord[] {
+function addressRecord(name: string, address: string, queryType: string): readonly DnsRecord[] {
   const type = { 0: undefined, 4: 'A', 6: 'AAAA' } as const
   const own = type[isIP(address) as 0 | 4 | 6]
-  if (own === undefined || (asked !== own && asked !== 'ANY')) return []
+  if (own === undefined || (queryType !== own && queryType !== 'ANY')) return []
   return [{ type: own, name, ttl: ANSWER_TTL_SECONDS, data: address }]
 }
 
-/** The host name of an instance: its own one, or one made of its address; undefined when it has none that can be used. */
-function targetOf({ address }: Answer): string | undefined {
+/** Returns an instance's own host name, or one derived from its address; undefined if neither is usable. */
+function targetOf({ address }: Endpoint): string | undefined {
   if (isIP(address) !== 0)
     return address.includes('%') ? undefined : `${machineLabel(address)}.${MACHINES.join('.')}.${ZONE}`
   return HOST_NAME.test(address) ? address : undefined
@@ -180,7 +183,7 @@ function machineLabel(address: string): string {
   return address.toLowerCase().replace(/[.:]/g, '-').replace(/^-/, '0-').replace(/-$/, '-0')
 }
 
-function wants({ type }: { readonly type: string }, own: string): boolean {
+function matchesType({ type }: { readonly type: string }, own: string): boolean {
   return type === own || type === 'ANY'
 }
 

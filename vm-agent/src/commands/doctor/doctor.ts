@@ -1,3 +1,4 @@
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { type CommandIo, print, printJson } from '@muster/runtime/commands/command-io.ts'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
 import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
@@ -6,16 +7,10 @@ import { loadAgentSettings } from '../../agent/agent-settings.ts'
 import { loadPairingRecord } from '../../machine/pairing-record.ts'
 import { runCommand } from '../command-error.ts'
 import { applyDepsFor, type MachineOptions, withMachineOptions } from '../machine-options.ts'
-import type { DoctorCheck, DoctorResult, DoctorSubject } from './doctor-check.ts'
-import { clockCheck } from './doctor-clock.ts'
-import { coordinatorCheck } from './doctor-coordinator.ts'
-import { diskCheck } from './doctor-disk.ts'
-import { namesCheck } from './doctor-names.ts'
-import { nodeCheck } from './doctor-node.ts'
-import { rightsCheck } from './doctor-rights.ts'
-import { stateCheck } from './doctor-state.ts'
-import { systemdCheck } from './doctor-systemd.ts'
-import { toolsCheck } from './doctor-tools.ts'
+import { coordinatorCheck } from './check-coordinator.ts'
+import { namesCheck } from './check-dns.ts'
+import type { DoctorCheck, DoctorResult, DoctorSubject } from './checks.ts'
+import { clockCheck, diskCheck, nodeCheck, rightsCheck, stateCheck, systemdCheck, toolsCheck } from './checks.ts'
 
 /** All checks, in the order in which they are shown. */
 const CHECKS: readonly DoctorCheck[] = [
@@ -35,12 +30,12 @@ interface DoctorFlags extends MachineOptions {
   readonly coordinator?: string
 }
 
-/** Adds `doctor`: what could keep the agent from working on this machine, and what to do about it. */
+/** Registers `doctor`, which checks the agent's prerequisites and suggests fixes. */
 export function registerDoctor(program: Command, io: CommandIo): void {
   withMachineOptions(program.command('doctor').description('check that the agent can work on this machine'))
     .addOption(new Option('--coordinator <url>', 'address of the coordinator').env('MUSTER_COORDINATOR'))
     .option('--json', 'print JSON')
-    .addHelpText('after', '\nExit codes: 0 all is well (or only warnings), 1 something fails.')
+    .addHelpText('after', '\nExit codes: 0 no failures (warnings are allowed), 1 a check failed.')
     .action((flags: DoctorFlags) => runCommand(io, flags.json === true, () => doctor(io, flags)))
 }
 
@@ -48,11 +43,11 @@ async function doctor(io: CommandIo, flags: DoctorFlags) {
   const { root, stateDirectory, clock } = await applyDepsFor(io, flags)
   const { coordinator, config } = flags
   const settings = await loadAgentSettings(
-    { ...(coordinator === undefined ? {} : { coordinator }), ...(config === undefined ? {} : { config }) },
+    { ...withoutUndefined({ coordinator, config }) },
     { needsCoordinator: false },
   )
   const coordinatorUrl = settings.coordinatorUrl || (await pairedWith(stateDirectory))
-  // A tree elsewhere is another machine: the names of this one are not its names.
+  // The host's DNS does not apply to a tree.
   const dnsListen = root === '/' ? settings.dnsListen : undefined
   const subject = { root, stateDirectory, coordinatorUrl, dnsListen, clock, path: SYSTEM_PATH, signal: io.signal }
   const results = await examine(subject)
@@ -61,13 +56,13 @@ async function doctor(io: CommandIo, flags: DoctorFlags) {
   return results.some(({ status }) => status === 'fail') ? EXIT.failed : EXIT.done
 }
 
-/** The coordinator of a paired machine; a record that cannot be read is for the check of the state directory. */
+/** Returns a paired machine's coordinator. An unreadable record is left to the state check. */
 async function pairedWith(stateDirectory: string): Promise<string | undefined> {
   const record = await loadPairingRecord(stateDirectory).catch(() => undefined)
   return record?.coordinatorUrl
 }
 
-/** Runs all checks, each whatever the others find. */
+/** Runs all checks independently. */
 export function examine(subject: DoctorSubject): Promise<readonly (DoctorResult & { readonly name: string })[]> {
   return Promise.all(CHECKS.map(async (check) => ({ name: check.name, ...(await check.run(subject)) })))
 }

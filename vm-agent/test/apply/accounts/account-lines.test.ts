@@ -25,8 +25,8 @@ describe('the text of an account file', () => {
   test.each(['/bin/sh:0:0', '/bin/sh\nroot::0:0::/:/bin/sh', 'a\rb', 'a\0b', '/bin/sh\u010aeve', '/bin/sh\u013a0'])(
     'takes no field that would end early: %j',
     (field) => {
-      for (const place of [0, 4, 5, 6]) {
-        const fields = ['eve', 'x', '1001', '1001', '', '/home/eve', '/bin/sh'].with(place, field)
+      for (const location of [0, 4, 5, 6]) {
+        const fields = ['eve', 'x', '1001', '1001', '', '/home/eve', '/bin/sh'].with(location, field)
         expect(() => withEntry(TEXT, fields)).toThrow(expect.objectContaining({ code: 'refused' }))
       }
     },

@@ -2,7 +2,7 @@ import { Secret } from '@muster/protocol/secret.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { describe, expect, test } from 'vitest'
 import {
-  hashOfDrawnPassword,
+  hashOfRandomPassword,
   hashPassword,
   hasPassword,
   isHashOf,
@@ -41,7 +41,7 @@ describe('a password hash', () => {
 
   test('of a drawn password is another each time', () => {
     const random = createSeededRandom(1)
-    expect(hashOfDrawnPassword(random)).not.toBe(hashOfDrawnPassword(random))
+    expect(hashOfRandomPassword(random)).not.toBe(hashOfRandomPassword(random))
   })
 
   test.each([

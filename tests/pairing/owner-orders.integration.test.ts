@@ -1,0 +1,174 @@
+import { createHash } from 'node:crypto'
+import { readFile, stat } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import type { OwnerClient } from '@muster/protocol/orders/client.ts'
+import { notifyFollowers } from '@muster/protocol/orders/followers.ts'
+import type { OwnedMachine } from '@muster/protocol/orders/owned-machine.ts'
+import { type ClaimedMachine, claimMachine } from '@muster/protocol/pairing/claimant.ts'
+import { parsePin } from '@muster/protocol/pairing/pin.ts'
+import { waitsForValues } from '@muster/protocol/wire/machines/apply-result.ts'
+import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
+import { systemRandom } from '@muster/runtime/time/random.ts'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { openClientOf, planAndApply } from '../running/own.ts'
+import { createPairingWorld, type PairingWorld, type WorldAgent } from './pairing-world.ts'
+
+const CONTEXT_ID = 'ctx_01hzzzzzzzzzzzzzzzzzzzzzzz'
+
+let world: PairingWorld
+
+beforeEach(async () => {
+  world = await createPairingWorld()
+})
+
+afterEach(() => world.close())
+
+function hostnameContext(name: string, version: number) {
+  const text = `[amiconfig]\nplugins=hostname\n[hostname]\nhostname=${name}.example.org\n`
+  return proposalOf('small', version, text)
+}
+
+/** Asks for the values of these parameters, and writes them down for the programs of the machine. */
+function poolContext(version: number, names: readonly string[]) {
+  const declared = names.map((name) => `${name} = text\n`).join('')
+  const variables = names.map((name) => `${name.toUpperCase()}={{parameter.${name}}}`).join(',')
+  return proposalOf('pool', version, `[parameters]\n${declared}\n[cernvm]\nenvironment=${variables}\n`)
+}
+
+function proposalOf(name: string, version: number, text: string) {
+  const digest = createHash('sha256').update(text).digest('hex')
+  return { context: { id: CONTEXT_ID, name, version, digest }, text, isStrict: false }
+}
+
+function claimWith(api: ApiClient, pin: string): Promise<ClaimedMachine> {
+  const { signal } = new AbortController()
+  return claimMachine({ api, pin: parsePin(pin), random: systemRandom, clock: world.clock, signal })
+}
+
+async function pairWith(client: OwnerClient, agent: WorldAgent, before: readonly string[] = []): Promise<OwnedMachine> {
+  const pin = await world.until('a PIN', () => agent.pins().find((one) => !before.includes(one)))
+  const claimed = await world.during('the claim', claimWith(client.api, pin))
+  await world.during('the handshake', claimed.connect())
+  return world.during('the introduction', claimed.introduce(client))
+}
+
+function hostname(): Promise<string> {
+  return readFile(join(world.root, 'etc/hostname'), 'utf8')
+}
+
+function environment(): Promise<string> {
+  return readFile(join(world.root, 'etc/cernvm/environment.conf'), 'utf8')
+}
+
+const quiet = () => undefined
+
+test('a paired machine plans, applies, follows, takes new versions and goes back, by the orders of its owner', async () => {
+  const agent = await world.startAgent()
+  const alice = await openClientOf(await world.signUp('alice'), 'laptop')
+  await world.during('the keyring', alice.synchronize())
+  const machine = await pairWith(alice, agent)
+
+  const planned = await world.during('the plan', machine.plan(hostnameContext('first', 1)))
+  if (planned.type !== 'planned') throw new Error(planned.message)
+  expect(planned.changes).toContainEqual(expect.objectContaining({ address: 'hostname' }))
+  const steps: string[] = []
+  const done = await world.during(
+    'the apply',
+    machine.apply(planned.ticket, ({ phase }) => steps.push(phase)),
+  )
+  expect(done.summary.outcome).toBe('applied')
+  expect(steps).toContain('done')
+  expect(await hostname()).toContain('first')
+
+  const again = machine.apply(planned.ticket, quiet)
+  await expect(world.during('the repeated apply', again)).rejects.toMatchObject({ details: { reason: 'ticket-stale' } })
+
+  const view = await world.during('the view', machine.inspect())
+  expect(view).toMatchObject({ context: { version: 1 }, isFollowing: false, isApplying: false })
+  expect(await world.during('following', machine.follow(view.ticket, true))).toMatchObject({ isFollowing: true })
+  const follower = await world.until('a follower', async () =>
+    (await alice.api.machines.list()).items.find(({ status }) => status.isFollowing),
+  )
+  await world.during('the update', notifyFollowers(alice, [follower], hostnameContext('second', 2)))
+  await world.until('the new version', async () => ((await hostname()).includes('second') ? true : undefined))
+
+  const now = await world.during('the view', machine.inspect())
+  expect(now).toMatchObject({ context: { version: 2 }, isFollowing: true })
+  const undone = await world.during('the undo', machine.undo(now.ticket, false, quiet))
+  expect(undone.summary.outcome).toBe('undone')
+  expect(await hostname()).toContain('first')
+  expect(await world.during('the view', machine.inspect())).toMatchObject({ isFollowing: false })
+  for (const name of ['orders.json', 'sealing.key'])
+    expect((await stat(join(agent.stateDir, name))).mode & 0o777).toBe(0o600)
+})
+
+test('a new version that asks for one value more waits for it, and page, command line and machine say so', async () => {
+  const agent = await world.startAgent()
+  const alice = await openClientOf(await world.signUp('alice'), 'laptop')
+  await world.during('the keyring', alice.synchronize())
+  const machine = await pairWith(alice, agent)
+  const first = { ...poolContext(1, ['key']), parameters: { key: 'k1' } }
+  await world.during('the first version', planAndApply(machine, first))
+  await world.during('following', machine.follow((await world.during('the view', machine.inspect())).ticket, true))
+  const seen = (find: (machine: Machine) => boolean) =>
+    world.until('the report', async () => (await alice.api.machines.list()).items.find(find))
+
+  const second = poolContext(2, ['key', 'site'])
+  await world.during(
+    'the update',
+    notifyFollowers(alice, [await seen(({ status }) => status.isFollowing === true)], second),
+  )
+  // One report may have the outcome while the apply is still ending.
+  const waiting = await seen(({ status }) => waitsForValues(status.lastApply) && status.state !== 'applying')
+  expect(waiting.status).toMatchObject({ state: 'configured', isFollowing: true, context: { version: 1 } })
+  expect(await environment()).toBe('KEY=k1\n')
+  const shown = await world.runMuster('alice', ['machine', 'show', waiting.name])
+  expect(shown.stdout).toContain(`muster machine apply ${waiting.name} pool`)
+  expect((await world.runMuster('alice', ['machine', 'list'])).stdout).toContain('to fill in')
+  expect(agent.serial().replaceAll(/\s+/g, ' ')).toContain('a value is missing')
+  await agent.stop()
+  const again = await world.startAgent()
+  await world.until('the same after a restart', () => again.serial().includes('a value is missing') || undefined)
+  const { history } = await world.during('the history', machine.inspect(['history']))
+  expect(history?.[0]).toMatchObject({ context: { version: 2 }, warnings: [expect.stringContaining('"site"')] })
+
+  const requested = await world.during('the plan', machine.plan(second))
+  expect(requested).toMatchObject({
+    type: 'refused',
+    parameters: [{ source: 'kept' }, { name: 'site', source: 'missing' }],
+  })
+  await world.during('the second version', planAndApply(machine, { ...second, parameters: { site: 'north' } }))
+  expect(await environment()).toBe('KEY=k1\nSITE=north\n')
+  const follower = await seen(({ status }) => status.context?.version === 2)
+  expect(follower.status.isFollowing).toBe(true)
+  await world.during('the next update', notifyFollowers(alice, [follower], poolContext(3, ['site'])))
+  await world.until('the third version', async () => ((await environment()) === 'SITE=north\n' ? true : undefined))
+})
+
+test('a PIN for another client makes it known to the machine, which keeps owner, name and context', async () => {
+  const agent = await world.startAgent()
+  const api = await world.signUp('alice')
+  const laptop = await openClientOf(api, 'laptop')
+  await world.during('the keyring', laptop.synchronize())
+  const before = await pairWith(laptop, agent)
+  await world.during('the apply', planAndApply(before, hostnameContext('first', 1)))
+
+  const seen = agent.pins()
+  await agent.requestPin('client')
+  const pin = await world.until('a PIN', () => agent.pins().find((one) => !seen.includes(one)))
+  const eve = await world.signUp('eve')
+  await expect(world.during('the claim of a stranger', claimWith(eve, pin))).rejects.toMatchObject({
+    code: 'pin-unknown',
+  })
+
+  // As after the loss of the laptop: nobody is left who could let this one in.
+  const after = await pairWith(await openClientOf(api, 'new laptop'), agent, seen)
+  expect(after.machineId).toBe(before.machineId)
+  expect(await world.during('the view', after.inspect())).toMatchObject({ context: { name: 'small', version: 1 } })
+  expect((await api.machines.list()).items).toHaveLength(1)
+  await world.until('the owner on the console', () =>
+    agent.serial().split('This machine belongs to alice.').length > 2 ? true : undefined,
+  )
+  await expect(world.during('the lost one', before.inspect())).rejects.toMatchObject({ code: 'forged' })
+})

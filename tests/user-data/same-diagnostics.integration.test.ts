@@ -1,0 +1,72 @@
+import { expect, test } from 'vitest'
+import { createCommandLine } from '../cli/harness/command-line.ts'
+import { makeSmallTree } from '../faults/small-tree.ts'
+import { runMuster } from '../program.ts'
+
+/** Has problems of its bytes, of its text and of single entries, and asks for what a small tree does not have. */
+const USER_DATA = Buffer.concat([
+  Buffer.from('\ufeff[amiconfig]\nplugins=cernvm squid\n'),
+  Buffer.from('# caf\xe9\n', 'latin1'),
+  Buffer.from('[cernvm]\nusers=ada:physics:,not a name::\nkeybord=us\n[squid]\nbackends=stratum.example.org\n'),
+])
+
+/** What `--json` says, as far as it is compared. */
+interface Seen {
+  readonly files?: readonly Seen[]
+  readonly diagnostics?: readonly Readonly<Record<string, string | number>>[]
+  readonly notDone?: readonly { readonly reason: string }[]
+  readonly warnings?: readonly { readonly message: string }[]
+}
+
+function problemsInJson({ files, diagnostics = files?.[0]?.diagnostics ?? [] }: Seen): readonly string[] {
+  return diagnostics.map(
+    ({ line, column, severity, code, message }) => `${line}:${column}: ${severity}[${code}]: ${message}`,
+  )
+}
+
+function problemsInText(text: string): readonly string[] {
+  return text.match(/\d+:\d+: \w+\[[\w-]+\]: .*/g) ?? []
+}
+
+function shortfalls({ notDone = [], warnings = [] }: Seen): readonly string[] {
+  return [...notDone.map(({ reason }) => reason), ...warnings.map(({ message }) => message)]
+}
+
+test('validate, plan, dry run and apply tell the same problems, as text and as JSON', async () => {
+  using cli = createCommandLine()
+  const file = cli.file('user-data', USER_DATA)
+  const agent = async (args: readonly string[]) => {
+    using tree = makeSmallTree()
+    return await runMuster('muster-agent', [...args, '--root', tree.root])
+  }
+  const both = async (
+    run: (args: readonly string[]) => Promise<{ stdout: string; stderr: string }>,
+    ...args: readonly string[]
+  ) => {
+    const [text, json] = await Promise.all([run([...args, file]), run([...args, file, '--json'])])
+    return { text: text.stdout + text.stderr, json: JSON.parse(json.stdout) as Seen }
+  }
+  const reported = {
+    validate: await both(cli.run, 'context', 'validate'),
+    plan: await both(cli.run, 'context', 'plan'),
+    'plan of the agent': await both(agent, 'plan'),
+    'dry run': await both(agent, 'apply', '--dry-run'),
+    apply: await both(agent, 'apply'),
+  }
+
+  const problems = problemsInJson(reported.validate.json)
+  expect(new Set(problems.map((problem) => Number.parseInt(problem, 10)))).toEqual(new Set([1, 3, 5, 6]))
+  for (const [command, { text, json }] of Object.entries(reported)) {
+    expect(problemsInText(text), command).toEqual(problems)
+    expect(problemsInJson(json), `${command} --json`).toEqual(problems)
+  }
+
+  // What a machine lacks is known only to those that look at one.
+  const lacking = shortfalls(reported.apply.json)
+  expect(lacking).toContainEqual(expect.stringContaining('squid.conf does not exist'))
+  expect(shortfalls(reported['dry run'].json)).toEqual(lacking)
+  for (const one of lacking) {
+    expect(reported['dry run'].text).toContain(one)
+    expect(reported.apply.text).toContain(one)
+  }
+})

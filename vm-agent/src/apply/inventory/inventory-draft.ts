@@ -1,0 +1,75 @@
+import { createHmac } from 'node:crypto'
+import type { LineHasher } from '@muster/contexts/resources/text-change.ts'
+import type { ContextReference } from '@muster/protocol/wire/machines/machines.ts'
+import type { Random } from '@muster/runtime/time/random.ts'
+import type { AccountTrace, Inventory, ManagedResource } from './inventory.ts'
+import type { OriginalsStore } from './originals-store.ts'
+
+/** Length of a line digest in base64 characters (72 bits). */
+const LINE_DIGEST_LENGTH = 12
+const SALT_BYTES = 16
+
+/** A mutable copy of the inventory, updated during an apply as resources are created and pruned. */
+export interface InventoryDraft {
+  /** The machine's context before this apply. */
+  readonly context: ContextReference | undefined
+  /** Keyed by address, in creation order. */
+  readonly resources: Map<string, ManagedResource>
+  /** See `Inventory`. */
+  readonly parents: Set<string>
+  /** Returns a short keyed digest that identifies a line. */
+  readonly hashLine: LineHasher
+  /** Returns a keyed digest of any content. */
+  digestBytes(content: Uint8Array | string): string
+  /**
+   * Saves original content.
+   * @returns its name in the store
+   * @throws {ApplyError}
+   */
+  keep(content: Uint8Array): Promise<string>
+  /** Reads saved content; undefined if it no longer exists. @throws {ApplyError} */
+  kept(name: string): Uint8Array | undefined
+  /** Returns the final inventory, with the machine's new context. */
+  finish(context: ContextReference | undefined): Inventory
+}
+
+/** Creates a draft from the stored inventory. */
+export function createInventoryDraft(
+  before: Inventory | undefined,
+  contents: OriginalsStore,
+  random: Random,
+): InventoryDraft {
+  const salt = before?.salt ?? Buffer.from(random.bytes(SALT_BYTES)).toString('hex')
+  const resources = new Map(before?.resources.map((one) => [one.address, one]))
+  const parents = new Set(before?.parents)
+  const digestBytes = (content: Uint8Array | string) => createHmac('sha256', salt).update(content).digest('hex')
+  return {
+    context: before?.context ?? undefined,
+    resources,
+    parents,
+    digestBytes,
+    hashLine: (line) => createHmac('sha256', salt).update(line).digest('base64').slice(0, LINE_DIGEST_LENGTH),
+    async keep(content) {
+      const name = digestBytes(content)
+      await contents.keep(name, content)
+      return name
+    },
+    kept: (name) => contents.read(name),
+    finish: (context) => ({
+      version: 1,
+      context: context ?? null,
+      salt,
+      resources: [...resources.values()],
+      parents: [...parents],
+    }),
+  }
+}
+
+/**
+ * Returns the trace of an account that an earlier context created and that is now locked because no context declares
+ * it.
+ */
+export function lockedAccount(inventory: InventoryDraft, name: string): AccountTrace | undefined {
+  const traces = inventory.resources.get(`user:${name}`)?.traces ?? []
+  return traces.find((trace): trace is AccountTrace => trace.of === 'account' && trace.isLocked)
+}

@@ -1,0 +1,123 @@
+import { type ResourceKind, UNDO_BY_KIND } from '@muster/contexts/resources/resource.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { ContextReference } from '@muster/protocol/wire/machines/machines.ts'
+import { type Static, Type } from 'typebox'
+
+/** Name of the inventory file in the state directory. */
+export const INVENTORY_FILE = 'memory.json'
+
+const Owned = { uid: Type.Integer(), gid: Type.Integer() }
+const Before = Type.Union([
+  Type.Object({
+    type: Type.Literal('file'),
+    mode: Type.Integer(),
+    size: Type.Integer(),
+    mtimeMs: Type.Number(),
+    ...Owned,
+  }),
+  Type.Object({ type: Type.Literal('directory'), mode: Type.Integer(), mtimeMs: Type.Number(), ...Owned }),
+  Type.Object({ type: Type.Literal('link'), target: Type.String(), ...Owned }),
+])
+const Commands = Type.Array(Type.Array(Type.String()))
+
+/** A path that a context created or replaced. */
+const EntryTrace = Type.Object({
+  of: Type.Literal('entry'),
+  /** Canonical. */
+  path: Type.String(),
+  /** The entry before the first context changed it. */
+  before: Type.Union([Before, Type.Null()]),
+  /** Name of the saved original content; null if it was unchanged or absent; `too-large` if it was not saved. */
+  content: Type.Union([Type.String(), Type.Null()]),
+  /** Fingerprint of the entry as the context left it; see `fingerprintEntry`. */
+  after: Type.String(),
+})
+export type EntryTrace = Static<typeof EntryTrace>
+
+/** Lines edited in a file that others may also manage; see `TextChange`. */
+const LinesTrace = Type.Object({
+  of: Type.Literal('lines'),
+  path: Type.String(),
+  change: Type.Object({
+    ranges: Type.Array(
+      Type.Object({
+        at: Type.Integer(),
+        above: Type.Union([Type.String(), Type.Null()]),
+        added: Type.Array(Type.String()),
+        removed: Type.Array(Type.String()),
+      }),
+    ),
+    openEndAfter: Type.Optional(Type.Integer()),
+  }),
+})
+export type LinesTrace = Static<typeof LinesTrace>
+
+/** A change to the running system: the commands that last made it, and those that restore the original state. */
+const EffectTrace = Type.Object({ of: Type.Literal('effect'), what: Type.String(), done: Commands, undo: Commands })
+export type EffectTrace = Static<typeof EffectTrace>
+
+const Login = Type.Object({ shell: Type.String(), gid: Type.Integer() })
+const AccountTrace = Type.Object({
+  of: Type.Literal('account'),
+  name: Type.String(),
+  /** Null if a context created the account. */
+  before: Type.Union([Login, Type.Null()]),
+  after: Login,
+  /** Groups that a context added it to. */
+  joined: Type.Array(Type.String()),
+  /** Whether it was locked because no context declares it any more. */
+  isLocked: Type.Boolean(),
+})
+export type AccountTrace = Static<typeof AccountTrace>
+
+const PasswordTrace = Type.Object({
+  of: Type.Literal('password'),
+  user: Type.String(),
+  /** Name of the saved content: the original password field and the day of its last change, separated by a colon. */
+  before: Type.String(),
+  /** Digest of the password field as the context left it. */
+  after: Type.String(),
+})
+export type PasswordTrace = Static<typeof PasswordTrace>
+
+const GroupTrace = Type.Object({ of: Type.Literal('group'), name: Type.String() })
+export type GroupTrace = Static<typeof GroupTrace>
+
+const Trace = Type.Union([EntryTrace, LinesTrace, EffectTrace, AccountTrace, PasswordTrace, GroupTrace])
+/** One change that a resource made to the machine, with the data needed to revert it. Never contains a plain secret. */
+export type Trace = Static<typeof Trace>
+
+const ManagedResource = Type.Object({
+  address: Type.String(),
+  kind: Type.Unsafe<ResourceKind>(Type.Union(Object.keys(UNDO_BY_KIND).map((kind) => Type.Literal(kind)))),
+  /** From `describeResource`, with secrets masked. */
+  summary: Type.String(),
+  /** Distinguishes different specs for the same address; see `specDigestOf`. */
+  specDigest: Type.String(),
+  traces: Type.Array(Trace),
+})
+/** A resource that a context created or changed on this machine. */
+export type ManagedResource = Static<typeof ManagedResource>
+
+const Inventory = Type.Object({
+  version: Type.Literal(1),
+  /** The machine's current context. */
+  context: Type.Union([ContextReference, Type.Null()]),
+  /** Salt for all digests, so that they cannot be looked up in precomputed tables. */
+  salt: Type.String(),
+  resources: Type.Array(ManagedResource),
+  /** Parent directories, and files for edited lines, that were created implicitly. They are removed once empty. */
+  parents: Type.Array(Type.String()),
+})
+/** The inventory of resources that contexts manage on this machine, comparable to Terraform state. */
+export type Inventory = Static<typeof Inventory>
+
+/** Decodes an inventory; undefined if it is missing or invalid. */
+export function decodeInventory(text: string | null): Inventory | undefined {
+  return decodeJson(Inventory, text)
+}
+
+/** Encodes an inventory deterministically. */
+export function encodeInventory(inventory: Inventory): string {
+  return `${JSON.stringify(inventory, null, 1)}\n`
+}

@@ -1,0 +1,65 @@
+import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { mkdir } from 'node:fs/promises'
+import { join } from 'node:path'
+import { systemCode } from '@muster/runtime/files/system-error.ts'
+import { toApplyError } from '../apply-error.ts'
+import { syncPath } from '../filesystem/fsync.ts'
+import { writeStateText } from '../state/state-text.ts'
+
+/** Content-addressed store for the original contents of files that a context replaced. */
+export interface OriginalsStore {
+  /**
+   * Stores content durably.
+   * @param name - 64 hex digits derived from the content
+   * @throws {ApplyError}
+   */
+  keep(name: string, bytes: Uint8Array): Promise<void>
+  /** Returns undefined if the content no longer exists. @throws {ApplyError} */
+  read(name: string): Uint8Array | undefined
+}
+
+const NAME = /^[0-9a-f]{64}$/
+
+function directoryIn(stateDirectory: string): string {
+  return join(stateDirectory, 'originals')
+}
+
+/** Opens the store in a state directory. Its files have mode 0600. */
+export function createOriginalsStore(stateDirectory: string): OriginalsStore {
+  const directory = directoryIn(stateDirectory)
+  return {
+    async keep(name, bytes) {
+      if (existsSync(join(directory, name))) return
+      try {
+        await mkdir(directory, { recursive: true, mode: 0o700 })
+        await syncPath(stateDirectory)
+      } catch (error) {
+        throw toApplyError(error, directory, 'made')
+      }
+      await writeStateText(join(directory, name), bytes)
+    },
+    read(name) {
+      if (!NAME.test(name)) return undefined
+      try {
+        return readFileSync(join(directory, name))
+      } catch (error) {
+        if (systemCode(error) === 'ENOENT') return undefined
+        throw toApplyError(error, join(directory, name), 'read')
+      }
+    },
+  }
+}
+
+/** Opens the store for a dry run: reads work, and writes are discarded. */
+export function createPreviewOriginals(stateDirectory: string): OriginalsStore {
+  return { ...createOriginalsStore(stateDirectory), keep: () => Promise.resolve() }
+}
+
+/** Deletes stored contents that none of these texts references. */
+export function removeUnnamedContents(stateDirectory: string, texts: readonly string[]): void {
+  const directory = directoryIn(stateDirectory)
+  if (!existsSync(directory)) return
+  for (const name of readdirSync(directory)) {
+    if (!texts.some((text) => text.includes(name))) rmSync(join(directory, name), { force: true })
+  }
+}

@@ -1,0 +1,166 @@
+import { JOIN_FILE } from '@muster/contexts/join/join-section.ts'
+import type { Plan } from '@muster/contexts/plan/plan.ts'
+import { addressOf } from '@muster/contexts/resources/resource.ts'
+import type { Finding, HandlerWarning } from '../handlers/handler.ts'
+import type { Machine } from '../machine.ts'
+import type { EffectTrace, ManagedResource, Trace } from './inventory.ts'
+import type { InventoryDraft } from './inventory-draft.ts'
+import { specDigestOf } from './record-change.ts'
+import type { Release } from './release.ts'
+import { releaseAccount, releaseGroup, releasePassword } from './release-account.ts'
+import { releaseEntry, releaseLines } from './release-path.ts'
+
+/** Timeout for undoing an effect. It exceeds systemd's default stop timeout of 90 s. */
+const EFFECT_TIMEOUT_MS = 120_000
+
+/**
+ * Removal order: services before their files, keys and passwords before their accounts, accounts before their groups.
+ */
+const ORDER: Readonly<Record<ManagedResource['kind'], number>> = {
+  service: 0,
+  swap: 1,
+  'ssh-key': 2,
+  password: 3,
+  user: 4,
+  group: 5,
+  file: 6,
+  edit: 6,
+  link: 6,
+  hostname: 6,
+  sysctl: 6,
+  directory: 7,
+  command: 9,
+  script: 9,
+}
+/** Rank of a service that was already running. It is restarted after its old configuration has been restored. */
+const AFTER_FILES = 8
+
+/** Returns the resources of earlier contexts that this plan no longer declares, in removal order. */
+export function resourcesToPrune(inventory: InventoryDraft, plan: Plan): readonly ManagedResource[] {
+  const desired = new Map(plan.resources.map((resource) => [addressOf(resource), resource]))
+  const unnamed = [...inventory.resources.values()].filter((managed) => {
+    const resource = desired.get(managed.address)
+    if (resource?.kind !== managed.kind)
+      return !managed.traces.some((trace) => trace.of === 'account' && trace.isLocked)
+    const isProgram = managed.kind === 'script' || managed.kind === 'command'
+    return (
+      isProgram &&
+      inventory.context?.digest !== plan.contextDigest &&
+      managed.specDigest !== specDigestOf(resource, inventory)
+    )
+  })
+  return unnamed.toReversed().toSorted((left, right) => rankOf(left) - rankOf(right) || depthOf(right) - depthOf(left))
+}
+
+function rankOf({ kind, traces }: ManagedResource): number {
+  const isOnlyRestarted = kind === 'service' && traces.every((trace) => trace.of === 'effect' && isRestart(trace))
+  return isOnlyRestarted ? AFTER_FILES : ORDER[kind]
+}
+
+function isRestart({ undo }: EffectTrace): boolean {
+  return undo.every((argv) => argv.includes('try-restart') || argv.includes('try-reload-or-restart'))
+}
+
+function depthOf({ kind, address }: ManagedResource): number {
+  return kind === 'directory' ? address.split('/').length : 0
+}
+
+/**
+ * Returns the changes that remove a resource from this machine, without making them. Always call `perform`, even if the
+ * action is `none`, because it also removes the resource from the inventory.
+ */
+export async function inspectPruned(managed: ManagedResource, machine: Machine): Promise<Finding> {
+  if (managed.kind === 'script' || managed.kind === 'command') return forgetRun(managed)
+  if (managed.address === `path:${JOIN_FILE}`) return staysMember(managed)
+  const releases: Release[] = []
+  for (const trace of managed.traces.toReversed())
+    if (trace.of !== 'effect') releases.push(await releaseOf(trace, managed, machine))
+  const stays = releases.flatMap((release) => release.stays ?? [])
+  // If someone else changed the files, leave the running system as it is too.
+  if (stays.length === 0) releases.unshift(...managed.traces.toReversed().flatMap(releaseEffect))
+  const notes = releases.flatMap((release) => release.note ?? [])
+  const performs = releases.flatMap((release) => release.perform ?? [])
+  const left = releases.flatMap((release) => release.after ?? [])
+  return {
+    action: performs.length === 0 ? 'none' : 'remove',
+    undo: managed.traces.some((trace) => trace.of === 'effect') ? 'best-effort' : 'exact',
+    notes,
+    warnings: stays.map((reason) => ({ code: 'kept', message: `kept: ${reason}` })),
+    async perform(target) {
+      const warnings: HandlerWarning[] = []
+      for (const perform of performs) warnings.push(...((await perform(target))?.warnings ?? []))
+      forget(managed, target, left)
+      return { warnings }
+    },
+  }
+}
+
+function forget(managed: ManagedResource, { inventory }: Machine, left: readonly Trace[]): void {
+  if (left.length === 0) inventory.resources.delete(managed.address)
+  else inventory.resources.set(managed.address, { ...managed, traces: [...left] })
+}
+
+function releaseOf(trace: Exclude<Trace, EffectTrace>, managed: ManagedResource, machine: Machine): Promise<Release> {
+  switch (trace.of) {
+    case 'entry':
+      return releaseEntry(trace, managed.kind, machine)
+    case 'lines':
+      return releaseLines(trace, machine)
+    case 'account':
+      return releaseAccount(trace, machine)
+    case 'password':
+      return releasePassword(trace, machine)
+    case 'group':
+      return releaseGroup(trace, machine)
+  }
+}
+
+function releaseEffect(trace: Trace): readonly Release[] {
+  if (trace.of !== 'effect') return []
+  const { what, done, undo } = trace
+  const release: Release = {
+    async perform(target) {
+      const isDone = await target.effect({ what: `${what}, removed`, undo: done }, async () => {
+        let isEach = true
+        for (const [program = '', ...rest] of undo) {
+          const call = { argv: [program, ...rest], timeoutMs: EFFECT_TIMEOUT_MS, isWaiting: true } as const
+          isEach = (await target.runTool(call)).exitCode === 0 && isEach
+        }
+        return isEach
+      })
+      if (isDone !== false) return undefined
+      return { warnings: [{ code: 'not-removed', message: `${what}: could not be reverted` }] }
+    },
+  }
+  return [release]
+}
+
+/**
+ * Membership usually comes from user-data, and the next context may need cluster values. So a context that omits the
+ * join file does not make the machine leave.
+ */
+function staysMember({ address }: ManagedResource): Finding {
+  const message = `kept, so the machine stays in its cluster; remove ${JOIN_FILE} to leave it`
+  return {
+    action: 'none',
+    warnings: [{ code: 'kept', message }],
+    async perform({ inventory }) {
+      inventory.resources.delete(address)
+      return undefined
+    },
+  }
+}
+
+/** The effects of a program are unknown; it runs again if its context comes back. */
+function forgetRun({ address }: ManagedResource): Finding {
+  return {
+    action: 'none',
+    undo: 'none',
+    warnings: [{ code: 'kept', message: 'was run by the previous context; its effects remain' }],
+    async perform({ inventory, forgetRun }) {
+      inventory.resources.delete(address)
+      forgetRun(address)
+      return undefined
+    },
+  }
+}

@@ -1,0 +1,211 @@
+import { describeResource } from '@muster/contexts/resources/describe.ts'
+import { addressOf, type Resource } from '@muster/contexts/resources/resource.ts'
+import { compareTexts, revertTextChange } from '@muster/contexts/resources/text-change.ts'
+import type { Mutation } from '../filesystem/entry.ts'
+import type { Performed } from '../handlers/handler.ts'
+import type { Machine } from '../machine.ts'
+import { fingerprintEntry } from './fingerprint-entry.ts'
+import type { EffectTrace, EntryTrace, LinesTrace, ManagedResource, Trace } from './inventory.ts'
+import type { InventoryDraft } from './inventory-draft.ts'
+import { recordAccountChange } from './record-account.ts'
+
+/** Maximum size of an original that is saved when a context replaces it. Larger ones could fill the disk. */
+const MAX_BACKUP_FILE_BYTES = 8 * 1024 * 1024
+/** Maximum size of a line-edited file, matching the limit of the handlers. */
+const MAX_LINES_BYTES = 4 * 1024 * 1024
+
+type Perform = (machine: Machine) => Promise<Performed | undefined>
+
+/** Performs a resource's change and records in the inventory what is needed to prune it later. */
+export async function performAndRecord(
+  resource: Resource,
+  machine: Machine,
+  perform: Perform,
+): Promise<Performed | undefined> {
+  const { inventory } = machine
+  const known = inventory.resources.get(addressOf(resource))
+  const traces: Trace[] = known?.kind === resource.kind ? [...known.traces] : []
+  const performed = await performWatched(resource, machine, { perform, traces })
+  inventory.resources.set(addressOf(resource), { ...titleOf(resource, inventory), traces })
+  return performed
+}
+
+function performWatched(
+  resource: Resource,
+  machine: Machine,
+  { perform, traces }: { perform: Perform; traces: Trace[] },
+) {
+  switch (resource.kind) {
+    case 'command':
+    case 'script':
+      return perform(machine)
+    case 'user':
+    case 'group':
+    case 'password':
+      return recordAccountChange(resource, machine, { perform, traces })
+    default:
+      return perform(watched(resource, machine, traces))
+  }
+}
+
+/** Updates the summary and spec digest of an inventory resource that needs no change. */
+export function recordUnchanged(resource: Resource, inventory: InventoryDraft): undefined {
+  const known = inventory.resources.get(addressOf(resource))
+  if (known?.kind === resource.kind)
+    inventory.resources.set(known.address, { ...titleOf(resource, inventory), traces: known.traces })
+}
+
+/** Records the final fingerprint of every resource in the plan, after all have been applied. */
+export async function recordResult(resources: readonly Resource[], machine: Machine): Promise<void> {
+  for (const resource of resources) {
+    const known = machine.inventory.resources.get(addressOf(resource))
+    if (known?.traces.some(({ of }) => of === 'entry') !== true) continue
+    const traces: Trace[] = []
+    for (const trace of known.traces)
+      traces.push(
+        trace.of === 'entry' ? { ...trace, after: await fingerprintEntry(machine, trace.path, known.kind) } : trace,
+      )
+    machine.inventory.resources.set(known.address, { ...known, traces })
+  }
+}
+
+/** Returns a digest of a resource's spec, for kinds where a changed spec requires cleaning up after the old one. */
+export function specDigestOf(resource: Resource, inventory: InventoryDraft): string {
+  switch (resource.kind) {
+    case 'edit':
+      return inventory.digestBytes(JSON.stringify(resource.edits))
+    case 'script':
+      return inventory.digestBytes(resource.digest)
+    case 'command':
+      return inventory.digestBytes(JSON.stringify(resource.argv))
+    default:
+      return ''
+  }
+}
+
+/** Returns a file's content without the lines that an earlier context added through different edits. */
+export function withoutEarlierLines(
+  resource: Extract<Resource, { kind: 'edit' }>,
+  { inventory }: Machine,
+  { path, content }: { readonly path: string; readonly content: Uint8Array },
+): Uint8Array {
+  const known = inventory.resources.get(addressOf(resource))
+  if (known?.kind !== 'edit' || known.specDigest === specDigestOf(resource, inventory)) return content
+  return bytesOf(withoutLines(textOf(content), known.traces, path, inventory))
+}
+
+function titleOf(resource: Resource, inventory: InventoryDraft): Omit<ManagedResource, 'traces'> {
+  const [address, summary] = [addressOf(resource), describeResource(resource)]
+  return { address, kind: resource.kind, summary, specDigest: specDigestOf(resource, inventory) }
+}
+
+/** Wraps the machine so that each change is recorded in `traces` before it is made. */
+function watched(resource: Resource, machine: Machine, traces: Trace[]): Machine {
+  let running: string[][] = []
+  return {
+    ...machine,
+    async change(mutations) {
+      for (const [index, mutation] of mutations.entries()) {
+        const isNamed = resource.kind === 'directory' && index === mutations.length - 1
+        if (mutation.do === 'directory' && !isNamed) machine.inventory.parents.add(mutation.path)
+        else if (isOfLines(resource)) await noteLines(machine, mutation, traces)
+        else await noteEntry(machine, mutation, traces)
+      }
+      await machine.change(mutations)
+    },
+    async effect(effect, work) {
+      running = []
+      const result = await machine.effect(effect, work)
+      noteEffect({ ...effect, done: running }, traces)
+      return result
+    },
+    runTool(call) {
+      running.push([...call.argv])
+      return machine.runTool(call)
+    },
+  }
+}
+
+function isOfLines({ kind }: Resource): boolean {
+  return kind === 'edit' || kind === 'ssh-key' || kind === 'hostname' || kind === 'sysctl'
+}
+
+async function noteEntry(machine: Machine, { path, do: what }: Mutation, traces: Trace[]): Promise<void> {
+  const index = traces.findIndex((trace) => trace.of === 'entry' && trace.path === path)
+  const known = traces[index]
+  const isKnown = known?.of === 'entry'
+  const { present, bytes } = await readEntryAndContent(machine, path, what !== 'attributes')
+  const mustKeep = present?.type === 'file' && what !== 'attributes'
+  if (isKnown && (known.content !== null || known.before?.type !== 'file' || !mustKeep)) return
+  const content = !mustKeep ? null : bytes === undefined ? 'too-large' : await machine.inventory.keep(bytes)
+  if (isKnown) {
+    traces[index] = { ...known, content }
+    return
+  }
+  const before: EntryTrace['before'] = present === undefined || present.type === 'other' ? null : present
+  traces.push({ of: 'entry', path, before, content, after: '' })
+}
+
+/**
+ * Reads the entry at a path and, unless it is too large, its content, both from the same handle. An untrusted hard link
+ * is treated as absent, so that it is never restored as an original.
+ */
+async function readEntryAndContent(machine: Machine, path: string, withContent: boolean) {
+  const seen = await machine.tree.entry(path)
+  if (seen?.type !== 'file') return { present: seen }
+  if (seen.isForeign) return {}
+  if (!withContent || seen.size > MAX_BACKUP_FILE_BYTES) return { present: seen }
+  const { entry, content } = await machine.tree.file(path, MAX_BACKUP_FILE_BYTES)
+  return entry.isForeign ? {} : { present: entry, bytes: content }
+}
+
+async function noteLines(machine: Machine, mutation: Mutation, traces: Trace[]): Promise<void> {
+  if (mutation.do !== 'write' || !(mutation.content instanceof Uint8Array)) return
+  const { path } = mutation
+  const { inventory, tree } = machine
+  const isThere = (await tree.entry(path)) !== undefined
+  if (!isThere) inventory.parents.add(path)
+  const present = isThere ? textOf(await tree.content(path, MAX_LINES_BYTES)) : ''
+  const change = compareTexts(
+    withoutLines(present, traces, path, inventory),
+    textOf(mutation.content),
+    inventory.hashLine,
+  )
+  const trace: LinesTrace = { of: 'lines', path, change: { ...change, ranges: [...change.ranges.map(copyRange)] } }
+  const index = traces.findIndex((known) => known.of === 'lines' && known.path === path)
+  if (index === -1) traces.push(trace)
+  else traces[index] = trace
+}
+
+function copyRange({ added, removed, ...rest }: ReturnType<typeof compareTexts>['ranges'][number]) {
+  return { ...rest, added: [...added], removed: [...removed] }
+}
+
+function withoutLines(text: string, traces: readonly Trace[], path: string, inventory: InventoryDraft): string {
+  const known = traces.find((trace): trace is LinesTrace => trace.of === 'lines' && trace.path === path)
+  return known === undefined ? text : revertTextChange(text, known.change, inventory.hashLine).text
+}
+
+/** Keeps the first `undo` commands, which restore the original state, and the latest `done` commands. */
+function noteEffect(
+  effect: { readonly what: string; readonly undo: readonly (readonly string[])[]; readonly done: string[][] },
+  traces: Trace[],
+): void {
+  const { what, done } = effect
+  const index = traces.findIndex((trace) => trace.of === 'effect' && trace.what === what)
+  const known = traces[index]
+  const undo = known?.of === 'effect' ? known.undo : effect.undo.map((argv) => [...argv])
+  const trace: EffectTrace = { of: 'effect', what, done, undo }
+  if (index === -1) traces.push(trace)
+  else traces[index] = trace
+}
+
+/** Decodes bytes as Latin-1, which preserves content that is not UTF-8. */
+export function textOf(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString('latin1')
+}
+
+/** The inverse of `textOf`. */
+export function bytesOf(text: string): Uint8Array {
+  return new Uint8Array(Buffer.from(text, 'latin1'))
+}

@@ -1,0 +1,100 @@
+import { passwordHashOf, setShellAndGroup } from '../accounts/account-edits.ts'
+import {
+  type Account,
+  type AccountFiles,
+  findAccount,
+  findGroupId,
+  readAccountFiles,
+} from '../accounts/account-files.ts'
+import { LONG_EXPIRED, lockAccount, restorePassword } from '../accounts/account-locks.ts'
+import { changeAccounts } from '../accounts/change-accounts.ts'
+import { groupsOf, hasMembers, leaveGroup, removeGroup } from '../accounts/group-members.ts'
+import { regroupMutations } from '../accounts/home-directory.ts'
+import type { Machine, ToolCall } from '../machine.ts'
+import type { AccountTrace, GroupTrace, PasswordTrace } from './inventory.ts'
+import type { Release } from './release.ts'
+
+/** Locks an account that a context created, keeping its home. Restores a pre-existing account to its original state. */
+export async function releaseAccount(trace: AccountTrace, machine: Machine): Promise<Release> {
+  const files = await readAccountFiles(machine.tree)
+  const account = findAccount(files, trace.name)
+  if (account === undefined) return {}
+  const groups = trace.joined.filter((group) => groupsOf(files, trace.name).includes(group))
+  const leaving: readonly ToolCall[] = groups.map((group) => ({ argv: ['gpasswd', '--delete', trace.name, group] }))
+  const left = (now: AccountFiles) => groups.reduce((result, group) => leaveGroup(result, trace.name, group), now)
+  if (trace.before !== null) return restoreLogin(trace, account, { leaving, left })
+  return {
+    note: `is locked; its home ${account.home} is kept`,
+    after: { ...trace, joined: [], isLocked: true },
+    async perform(target) {
+      const lock: ToolCall = { argv: ['usermod', '--lock', '--expiredate', LONG_EXPIRED, trace.name] }
+      await changeAccounts(target, {
+        tools: [...leaving, lock],
+        edit: async (now) => lockAccount(left(now), trace.name),
+      })
+      return undefined
+    },
+  }
+}
+
+interface Leaving {
+  readonly leaving: readonly ToolCall[]
+  readonly left: (files: AccountFiles) => AccountFiles
+}
+
+function restoreLogin(trace: AccountTrace, account: Account, { leaving, left }: Leaving): Release {
+  const { name, before, after } = trace
+  // Later changes by others stay.
+  const shell = before !== null && account.shell === after.shell ? before.shell : account.shell
+  const gid = before !== null && account.gid === after.gid ? before.gid : account.gid
+  const isSame = shell === account.shell && gid === account.gid
+  if (isSame && leaving.length === 0) return {}
+  const login: readonly ToolCall[] = isSame ? [] : [{ argv: ['usermod', '--shell', shell, '--gid', `${gid}`, name] }]
+  return {
+    note: 'is restored to its original settings',
+    async perform(target) {
+      await changeAccounts(target, {
+        tools: [...login, ...leaving],
+        edit: async (now) => setShellAndGroup(left(now), name, shell, gid),
+        further: () => regroupMutations(target, account, gid),
+      })
+      return undefined
+    },
+  }
+}
+
+/** Restores the password that a context replaced. An account that a context created ends up without one. */
+export async function releasePassword({ user, before, after }: PasswordTrace, machine: Machine): Promise<Release> {
+  const files = await readAccountFiles(machine.tree)
+  if (findAccount(files, user) === undefined) return {}
+  if (machine.inventory.digestBytes(passwordHashOf(files, user) ?? '') !== after)
+    return { stays: `the password of ${user} was changed after the apply` }
+  const kept = machine.inventory.kept(before)
+  const [hash = '!', lastChange = ''] = kept === undefined ? [] : Buffer.from(kept).toString('utf8').split(':')
+  const day: readonly ToolCall[] = lastChange === '' ? [] : [{ argv: ['chage', '--lastday', lastChange, user] }]
+  return {
+    async perform(target) {
+      await changeAccounts(target, {
+        tools: [{ argv: ['chpasswd', '--encrypted'], input: `${user}:${hash}\n` }, ...day],
+        edit: async (now) => restorePassword(now, user, hash, lastChange),
+      })
+      return undefined
+    },
+  }
+}
+
+/** Removes a group if it has no members. Otherwise the next apply checks again. */
+export async function releaseGroup(trace: GroupTrace, machine: Machine): Promise<Release> {
+  const files = await readAccountFiles(machine.tree)
+  if (findGroupId(files, trace.name) === undefined) return {}
+  if (hasMembers(files, trace.name)) return { note: 'is kept because it still has members', after: trace }
+  return {
+    async perform(target) {
+      await changeAccounts(target, {
+        tools: [{ argv: ['groupdel', trace.name] }],
+        edit: async (now) => removeGroup(now, trace.name),
+      })
+      return undefined
+    },
+  }
+}

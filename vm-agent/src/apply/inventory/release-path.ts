@@ -1,0 +1,76 @@
+import { revertTextChange } from '@muster/contexts/resources/text-change.ts'
+import type { Entry, Mutation } from '../filesystem/entry.ts'
+import { givenOwner, type Machine } from '../machine.ts'
+import { fingerprintEntry, NOTHING_THERE } from './fingerprint-entry.ts'
+import type { EntryTrace, LinesTrace, ManagedResource } from './inventory.ts'
+import { bytesOf, textOf } from './record-change.ts'
+import type { Release } from './release.ts'
+
+const MAX_LINES_BYTES = 4 * 1024 * 1024
+
+/** Removes an entry that a context created and restores the previous one. An entry that was modified since is kept. */
+export async function releaseEntry(
+  trace: EntryTrace,
+  kind: ManagedResource['kind'],
+  machine: Machine,
+): Promise<Release> {
+  const { path } = trace
+  const now = await fingerprintEntry(machine, path, kind)
+  if (now === NOTHING_THERE) return {}
+  if (now !== trace.after) return { stays: `${path} was modified after the apply` }
+  const isFull = (await machine.tree.entry(path))?.type === 'directory' && (await machine.tree.names(path)).length > 0
+  if (trace.before === null && isFull) return { stays: `${path} contains other files` }
+  const mutation = restoreMutation(trace, trace.before, machine)
+  if (mutation === undefined) return { stays: `the original ${path} was too large to save` }
+  return { perform: (target) => change(target, mutation) }
+}
+
+function restoreMutation({ path, content }: EntryTrace, before: Entry | null, machine: Machine): Mutation | undefined {
+  if (before === null || before.type === 'other') return { do: 'remove', path }
+  const owner = givenOwner(machine, before)
+  if (before.type === 'link') return { do: 'link', path, target: before.target, owner }
+  const { mode, mtimeMs } = before
+  if (before.type === 'directory' || content === null) return { do: 'attributes', path, mode, owner }
+  const bytes = machine.inventory.kept(content)
+  return bytes === undefined ? undefined : { do: 'write', path, content: bytes, mode, owner, mtimeMs }
+}
+
+/** Removes a context's lines from a file and restores the lines they replaced. All other lines are kept. */
+export async function releaseLines({ path, change: made }: LinesTrace, machine: Machine): Promise<Release> {
+  const { tree, inventory } = machine
+  const entry = await tree.entry(path)
+  if (entry === undefined) return {}
+  if (entry.type !== 'file' || entry.size > MAX_LINES_BYTES)
+    return { stays: `${path} has been replaced by something else` }
+  const { entry: present, content } = await tree.file(path, MAX_LINES_BYTES)
+  if (present.isForeign) return { stays: `${path} has multiple hard links and may be someone else's file` }
+  const before = textOf(content)
+  const { text, isWhole } = revertTextChange(before, made, inventory.hashLine)
+  const stays = isWhole ? {} : { stays: `lines of ${path} were modified after the apply` }
+  if (text === before) return stays
+  const owner = givenOwner(machine, present)
+  const mutation: Mutation =
+    text === '' && inventory.parents.has(path)
+      ? { do: 'remove', path }
+      : { do: 'write', path, content: bytesOf(text), mode: present.mode, owner }
+  return { ...stays, perform: (target) => change(target, mutation) }
+}
+
+async function change(machine: Machine, mutation: Mutation): Promise<undefined> {
+  await machine.change([mutation])
+}
+
+/** Removes implicitly created parent directories that are empty and no longer needed. */
+export async function removeEmptyParents(machine: Machine): Promise<void> {
+  const { parents, resources } = machine.inventory
+  const named = [...resources.values()].flatMap(({ traces }) =>
+    traces.flatMap((one) => ('path' in one ? one.path : [])),
+  )
+  for (const path of [...parents].toSorted((left, right) => right.length - left.length)) {
+    const entry = await machine.tree.entry(path)
+    const isEmpty = entry?.type === 'directory' && (await machine.tree.names(path)).length === 0
+    if (isEmpty) await machine.change([{ do: 'remove', path }])
+    const isNeeded = named.includes(path) || [...named, ...parents].some((other) => other.startsWith(`${path}/`))
+    if (entry === undefined || isEmpty || !isNeeded) parents.delete(path)
+  }
+}

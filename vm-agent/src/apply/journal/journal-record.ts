@@ -1,0 +1,87 @@
+import { decodeLines, encodeLine } from '@muster/runtime/files/checked-lines.ts'
+import type { Entry } from '../filesystem/entry.ts'
+
+/**
+ * One line of the journal. A transaction consists of `begin`, an `intent` (synced before the change) and a `done` for
+ * each change, and `commit`. A `rollback` record marks a committed transaction that is being rolled back.
+ */
+export type JournalRecord =
+  | { readonly type: 'begin'; readonly contextDigest: string; readonly contextName: string; readonly startedAt: number }
+  | IntentRecord
+  | EffectRecord
+  | ScratchRecord
+  | StateRecord
+  | { readonly type: 'done'; readonly index: number; readonly after: string }
+  | { readonly type: 'commit'; readonly finishedAt: number }
+  | { readonly type: 'rollback'; readonly startedAt: number }
+
+/** The state of a path before its change, with enough information to restore it. */
+export interface IntentRecord {
+  readonly type: 'intent'
+  /** Number of the intent in its transaction, from 0. */
+  readonly index: number
+  readonly path: string
+  readonly before: Entry | null
+  /** File in the transaction's directory that holds the previous content (a hard link where possible). */
+  readonly blob: string | null
+  /** Temporary name of the new file, to be removed after a crash. */
+  readonly temporary: string
+  /** Previous modification time of the parent directory, restored on undo. */
+  readonly parentMtimeMs: number | null
+  /**
+   * Whether everything under the path is new too (such as a home created by a tool), so that undo removes it
+   * recursively.
+   */
+  readonly isRecursive: boolean
+}
+
+/** A change to the running system, with the commands that undo it on a best-effort basis. */
+export interface EffectRecord {
+  readonly type: 'effect'
+  readonly index: number
+  /** Human-readable description. Must not contain secrets. */
+  readonly what: string
+  /**
+   * Commands to run in order; empty if the effect cannot be undone. Must not contain secrets, as they appear in the
+   * process list.
+   */
+  readonly undo: readonly (readonly string[])[]
+}
+
+/** A host directory outside the tree that must be removed when the transaction ends. */
+export interface ScratchRecord {
+  readonly type: 'scratch'
+  readonly path: string
+}
+
+/** A state file that describes the machine and is therefore replaced as part of the transaction. */
+export interface StateRecord {
+  readonly type: 'state'
+  /** File of the state directory. */
+  readonly name: string
+  /** Previous content; null if the file did not exist. */
+  readonly before: string | null
+  /** Content that an explicit rollback restores, if it differs from `before`. */
+  readonly rolledBack?: string | null
+}
+
+/** Encodes a record as one line. */
+export function encodeRecord(record: JournalRecord): string {
+  return encodeLine(record)
+}
+
+/** The records of a journal file, and whether it is torn or damaged. */
+export interface DecodedLog {
+  readonly records: readonly JournalRecord[]
+  /** The last line is incomplete, so its change never started. */
+  readonly isTorn: boolean
+  /** An earlier line fails its checksum, due to disk corruption or tampering. */
+  readonly isDamaged: boolean
+}
+
+/** Decodes a journal file. Damaged lines are skipped and flagged. */
+export function decodeLog(text: string): DecodedLog {
+  const { values, ...rest } = decodeLines(text)
+  // The checksums guarantee that `encodeRecord` wrote these lines.
+  return { records: values as JournalRecord[], ...rest }
+}

@@ -1,0 +1,50 @@
+import type { Recovery } from '../apply-report.ts'
+import type { StoredTransaction } from './journal.ts'
+import type { JournalRecord } from './journal-record.ts'
+import { removeTransaction, type TransactionDeps, undoTransaction } from './transaction.ts'
+
+/**
+ * Rolls back whatever an interrupted apply or rollback left behind. Call it first, with the lock held.
+ * @returns the result, or undefined if the journal was closed cleanly
+ */
+export async function recoverJournal(deps: TransactionDeps): Promise<Recovery | undefined> {
+  await deps.journal.clearTrash()
+  const transactions = await deps.journal.list()
+  let recovery: Recovery | undefined
+  for (const transaction of [...transactions].reverse()) {
+    if (transaction.state === 'open') recovery = (await rollBack(deps, transaction)) ?? recovery
+  }
+  // The process died after a commit but before removing the previous transaction, which can no longer be undone.
+  const committed = transactions.filter((transaction) => transaction.state === 'committed')
+  for (const { directory } of committed.slice(0, -1)) await removeTransaction(deps, directory)
+  return recovery
+}
+
+async function rollBack(deps: TransactionDeps, transaction: StoredTransaction): Promise<Recovery | undefined> {
+  const { directory, records, isDamaged } = transaction
+  const result = await undoTransaction(deps, directory, records)
+  const begin = records.find((record) => record.type === 'begin')
+  if (begin === undefined && !isDamaged) return undefined
+  const damage = isDamaged ? ['the journal is damaged; changes missing from it were not rolled back'] : []
+  return {
+    of: records.some((record) => record.type === 'rollback') ? 'rollback' : 'apply',
+    contextDigest: begin?.contextDigest ?? 'unknown',
+    contextName: begin?.contextName ?? 'unknown',
+    startedAt: begin?.startedAt ?? 0,
+    changesMade: changesMade(records),
+    isComplete: result.problems.length === 0 && !isDamaged,
+    problems: [...result.problems, ...result.irreversible, ...damage],
+  }
+}
+
+/**
+ * Counts each file once. It counts intents, which are synced before the change, because a power cut can lose `done`
+ * records. The last change may therefore be partial or missing.
+ */
+function changesMade(records: readonly JournalRecord[]): number {
+  const made = records.flatMap((record) => {
+    if (record.type === 'intent') return [record.path]
+    return record.type === 'effect' ? [`effect ${record.index}`] : []
+  })
+  return new Set(made).size
+}

@@ -1,0 +1,181 @@
+import { linkSync, lstatSync, renameSync, unlinkSync, utimesSync } from 'node:fs'
+import { copyFile, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { messageOf } from '@muster/protocol/errors/message-of.ts'
+import { systemCode } from '@muster/runtime/files/system-error.ts'
+import { withEntry, withHostPath } from '@muster/runtime/files/tree/host-path.ts'
+import {
+  makeDirectory,
+  removeAll,
+  removeLeftover,
+  removeOne,
+  replaceFile,
+  replaceLink,
+  setAttributes,
+  syncDirectory,
+} from '../filesystem/disk-change.ts'
+import { type Entry, type FileEntry, parentOf } from '../filesystem/entry.ts'
+import { entryOf } from './before-state.ts'
+import type { OnJournalStep } from './journal.ts'
+import type { IntentRecord, JournalRecord } from './journal-record.ts'
+
+/** Dependencies of an undo. */
+export interface UndoDeps {
+  readonly root: string
+  /** The transaction's directory, which holds the saved contents. */
+  readonly directory: string
+  /** Runs a program on the running system; returns false if it failed. */
+  readonly runProgram: (argv: readonly string[]) => Promise<boolean>
+  /** Restores a state file; `null` deletes it. */
+  readonly restoreState: (name: string, text: string | null) => Promise<void>
+  readonly onStep?: OnJournalStep | undefined
+}
+
+/** The result of an undo. */
+export interface UndoResult {
+  /** Human-readable descriptions of changes that failed to be undone. */
+  readonly problems: readonly string[]
+  /** Human-readable descriptions of effects that cannot be undone, such as a script that ran on the live system. */
+  readonly irreversible: readonly string[]
+}
+
+/**
+ * Reverts changes in reverse order, including unfinished ones. Every step is idempotent, so an interrupted undo can
+ * simply be run again. A failed step does not stop the others.
+ */
+export async function undoRecords(deps: UndoDeps, records: readonly JournalRecord[]): Promise<UndoResult> {
+  const problems: string[] = []
+  const irreversible: string[] = []
+  const isRollback = records.some(({ type }) => type === 'rollback')
+  for (const record of [...records].reverse()) {
+    deps.onStep?.({ when: 'before', what: 'undo' })
+    if (record.type === 'effect' && record.undo.length === 0) irreversible.push(`not rolled back: ${record.what}`)
+    try {
+      const problem = await undoRecord(deps, record, isRollback)
+      if (problem !== undefined) problems.push(problem)
+    } catch (error) {
+      problems.push(messageOf(error))
+    }
+    deps.onStep?.({ when: 'after', what: 'undo' })
+  }
+  const parents = records.flatMap((record) => (record.type === 'intent' ? [parentOf(record.path)] : []))
+  for (const parent of new Set(parents)) await syncDirectory(deps.root, parent)
+  return { problems, irreversible }
+}
+
+async function undoRecord(deps: UndoDeps, record: JournalRecord, isRollback: boolean): Promise<string | undefined> {
+  switch (record.type) {
+    case 'intent':
+      return undoIntent(deps, record)
+    case 'effect': {
+      let isUndone = true
+      for (const argv of record.undo) isUndone = (await deps.runProgram(argv)) && isUndone
+      return isUndone ? undefined : `not rolled back: ${record.what}`
+    }
+    case 'state':
+      await deps.restoreState(
+        record.name,
+        isRollback && record.rolledBack !== undefined ? record.rolledBack : record.before,
+      )
+      return undefined
+    case 'scratch':
+      await rm(record.path, { recursive: true, force: true })
+      return undefined
+    default:
+      return undefined
+  }
+}
+
+async function undoIntent(deps: UndoDeps, intent: IntentRecord): Promise<string | undefined> {
+  await removeLeftover(deps.root, intent.temporary)
+  const present = await entryOf(deps.root, intent.path)
+  const problem = await restoreEntry(deps, intent, present)
+  await restoreParentTime(deps.root, intent)
+  return problem
+}
+
+async function restoreEntry(deps: UndoDeps, intent: IntentRecord, present: Entry | undefined) {
+  const { before, path } = intent
+  if (present !== undefined && present.type !== before?.type) {
+    const problem = await removeCurrent(deps.root, intent)
+    if (problem !== undefined) return problem
+  }
+  if (before === null || before.type === 'other') return undefined
+  try {
+    await withHostPath(deps.root, path, async (hostPath) => {
+      const temporary = hostPath.replace(/[^/]*$/, intent.temporary.slice(intent.temporary.lastIndexOf('/') + 1))
+      if (before.type === 'link') return replaceLink(before.target, before, hostPath, temporary)
+      if (before.type === 'file' && intent.blob !== null) {
+        return restoreFile(join(deps.directory, intent.blob), { path, ...before }, hostPath, temporary)
+      }
+      const isGone = before.type === 'directory' && present?.type !== 'directory'
+      return (isGone ? makeDirectory : setAttributes)(hostPath, before.mode, before)
+    })
+    return undefined
+  } catch (error) {
+    return `${path} could not be restored (${systemCode(error) ?? 'unknown error'})`
+  }
+}
+
+/** Removes the current entry, where there was previously nothing or an entry of another type. */
+async function removeCurrent(root: string, intent: IntentRecord): Promise<string | undefined> {
+  try {
+    await withHostPath(root, intent.path, (hostPath) => {
+      if (intent.isRecursive) removeAll(hostPath)
+      else removeOne(hostPath)
+    })
+    return undefined
+  } catch (error) {
+    const code = systemCode(error)
+    if (code === 'ENOENT' || code === 'ENOTDIR') return undefined
+    if (code === 'ENOTEMPTY') return `${intent.path} was kept because it contains other files`
+    return `${intent.path} could not be removed (${code ?? 'unknown error'})`
+  }
+}
+
+async function restoreFile(
+  blob: string,
+  before: FileEntry & { readonly path: string },
+  hostPath: string,
+  temporary: string,
+): Promise<void> {
+  // Prepare the saved file while it is still in the private directory. Set its time only if it changed, since that
+  // rounds it.
+  setAttributes(blob, before.mode, before)
+  if (lstatSync(blob).mtimeMs !== before.mtimeMs) utimesSync(blob, before.mtimeMs / 1000, before.mtimeMs / 1000)
+  if (!tryLink(blob, temporary)) {
+    const produce = (location: string) => copyFile(blob, location)
+    const { path, size, mode, mtimeMs } = before
+    return replaceFile({ path, content: { size, produce }, mode, owner: before, mtimeMs }, hostPath, temporary)
+  }
+  renameSync(temporary, hostPath)
+  // rename(2) does nothing if both names are hard links to the same file.
+  try {
+    unlinkSync(temporary)
+  } catch (error) {
+    if (systemCode(error) !== 'ENOENT') throw error
+  }
+}
+
+function tryLink(from: string, to: string): boolean {
+  try {
+    linkSync(from, to)
+    return true
+  } catch (error) {
+    if (['EXDEV', 'EPERM', 'EMLINK', 'EOPNOTSUPP', 'EACCES'].includes(systemCode(error) ?? '')) return false
+    throw error
+  }
+}
+
+async function restoreParentTime(root: string, intent: IntentRecord): Promise<void> {
+  const time = intent.parentMtimeMs
+  if (time === null) return
+  try {
+    await withHostPath(root, parentOf(intent.path), (hostPath) =>
+      withEntry(hostPath, ({ path }) => utimesSync(path, time / 1000, time / 1000)),
+    )
+  } catch (error) {
+    // Restoring the directory's time is best-effort: it may belong to another user.
+    if (!['EPERM', 'EACCES', 'ENOENT', 'ENOTDIR', 'EROFS'].includes(systemCode(error) ?? '')) throw error
+  }
+}

@@ -1,0 +1,56 @@
+import { mkdir, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { formatCount } from '@muster/protocol/format/count.ts'
+import type { ProgramResult } from '@muster/runtime/process/run-program.ts'
+import { toApplyError } from '../apply-error.ts'
+import type { ProgramRun } from '../apply-report.ts'
+import type { Machine } from '../machine.ts'
+
+/** Maximum saved output of one script or command, in bytes. */
+export const OUTPUT_LIMIT = 1024 * 1024
+
+/**
+ * Saves a program's output to a private file (0600) in the state directory and summarizes the run. The output is not
+ * logged, because scripts often print tokens.
+ */
+export async function keepOutput(machine: Machine, address: string, result: ProgramResult): Promise<ProgramRun> {
+  const directory = join(machine.setting.stateDirectory, 'output')
+  const name = `${address.replace(/[^\w.-]+/g, '-').slice(0, 80)}.log`
+  const outputPath = result.outputBytes === 0 ? undefined : join(directory, name)
+  if (outputPath !== undefined) {
+    try {
+      await mkdir(directory, { recursive: true, mode: 0o700 })
+      await writeFile(outputPath, result.output, { mode: 0o600 })
+    } catch (error) {
+      throw toApplyError(error, outputPath, 'written')
+    }
+  }
+  return {
+    address,
+    exitCode: result.exitCode,
+    isTimedOut: result.isTimedOut,
+    durationMs: result.durationMs,
+    outputLines: countLines(result.output),
+    outputPath,
+  }
+}
+
+/** Formats a run's result, without its output. */
+export function describeRun(run: ProgramRun): string {
+  const end = run.isTimedOut
+    ? 'timed out'
+    : run.exitCode === undefined
+      ? 'was killed by a signal'
+      : `exited with code ${run.exitCode}`
+  const output =
+    run.outputPath === undefined
+      ? 'no output'
+      : `${formatCount(run.outputLines, 'line')} of output in ${run.outputPath}`
+  return `${end} after ${(run.durationMs / 1000).toFixed(1)} s, ${output}`
+}
+
+function countLines(bytes: Uint8Array): number {
+  let lines = 0
+  for (const byte of bytes) if (byte === 0x0a) lines += 1
+  return bytes.length > 0 && bytes.at(-1) !== 0x0a ? lines + 1 : lines
+}

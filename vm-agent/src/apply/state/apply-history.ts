@@ -1,0 +1,141 @@
+import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
+import { join } from 'node:path'
+import { renderChange } from '@muster/contexts/resources/render-change.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
+import { INTERRUPTED } from '@muster/protocol/wire/machines/apply-result.ts'
+import type { ApplySummary, ContextReference } from '@muster/protocol/wire/machines/machines.ts'
+import { HistoryEntry, type ProgramEnd } from '@muster/protocol/wire/machines/order-messages.ts'
+import { isoTime } from '@muster/runtime/time/iso-time.ts'
+import { Type } from 'typebox'
+import type { ApplyReport, ProgramRun, Recovery } from '../apply-report.ts'
+import { readStateText, writeStateText } from './state-text.ts'
+
+const FILE = 'history.json'
+const MAX_ENTRIES = 20
+/** Maximum number of changes or warnings stored per entry. The summary has the full counts. */
+const MAX_TEXTS = 100
+const MAX_PROGRAMS = 30
+const MAX_TEXT_CHARS = 400
+const MAX_OUTPUT_LINES = 20
+const MAX_LINE_CHARS = 200
+/** How many bytes to read from the end of a program's output: enough for the last lines in UTF-8. */
+const TAIL_BYTES = MAX_OUTPUT_LINES * MAX_LINE_CHARS * 4
+
+const Stored = Type.Object({ version: Type.Literal(1), entries: Type.Array(HistoryEntry) })
+
+/**
+ * Reads the most recent applies and undos, newest first. Secrets are masked, but script output may contain some, so
+ * show it only to users who may read the machine's context.
+ * @throws {ApplyError} not-permitted
+ */
+export async function readApplyHistory(stateDirectory: string): Promise<readonly HistoryEntry[]> {
+  return decodeJson(Stored, await readStateText(join(stateDirectory, FILE)))?.entries ?? []
+}
+
+/** Adds a finished apply to the history. @throws {ApplyError} */
+export async function recordApply(stateDirectory: string, report: ApplyReport): Promise<void> {
+  const { context, by, summary, notDone, warnings, runs, error } = report
+  await remember(stateDirectory, {
+    ...{ kind: 'apply', context, summary, ...(by === undefined ? {} : { by }) },
+    changes: report.changes.filter(({ action }) => action !== 'none').map(renderChange),
+    warnings: [
+      ...(error === undefined ? [] : [`${error.message} [${error.code}]`]),
+      ...warnings.map((one) => `${one.address}: ${one.message} [${one.code}]`),
+      ...notDone.map((one) => `not done: ${one.address}: ${one.reason}`),
+    ],
+    programs: runs.slice(0, MAX_PROGRAMS).map(programEnd),
+  })
+}
+
+function programEnd({ address, exitCode, isTimedOut, durationMs, outputPath }: ProgramRun): ProgramEnd {
+  const ending = { address, isTimedOut, durationMs, lastLines: lastLines(outputPath) }
+  return exitCode === undefined ? ending : { ...ending, exitCode }
+}
+
+/** A finished undo. */
+export interface EndedUndo {
+  readonly context: ContextReference
+  /** As in `ApplyRequest`. */
+  readonly by: string | undefined
+  readonly paths: readonly string[]
+  readonly problems: readonly string[]
+  /** Epoch milliseconds. */
+  readonly finishedAt: number
+  readonly durationMs: number
+}
+
+/** Adds an undo to the history. @throws {ApplyError} */
+export async function recordUndo(stateDirectory: string, undo: EndedUndo): Promise<void> {
+  const { context, by, paths, problems, finishedAt, durationMs } = undo
+  const summary: ApplySummary = {
+    finishedAt: isoTime(finishedAt),
+    outcome: problems.length === 0 ? 'undone' : 'rollback-failed',
+    changes: paths.length,
+    ...{ warnings: 0, failures: problems.length, notDone: 0, durationMs },
+  }
+  const title = { kind: 'undo', context, summary, ...(by === undefined ? {} : { by }) } as const
+  await remember(stateDirectory, { ...title, changes: paths, warnings: problems, programs: [] })
+}
+
+const DIGEST = /^[0-9a-f]{64}$/
+
+/**
+ * Adds the recovery of an interrupted apply or undo to the history.
+ * @param now - epoch milliseconds
+ * @throws {ApplyError}
+ */
+export async function recordRecovery(stateDirectory: string, recovery: Recovery, now: number): Promise<void> {
+  const { contextName, contextDigest, startedAt, changesMade, isComplete, problems } = recovery
+  // The journal was damaged, so the context is unknown.
+  if (!DIGEST.test(contextDigest)) return
+  const context = { name: contextName, digest: contextDigest }
+  if (recovery.of === 'rollback')
+    return recordUndo(stateDirectory, { context, by: undefined, paths: [], problems, finishedAt: now, durationMs: 0 })
+  const summary: ApplySummary = {
+    finishedAt: isoTime(now),
+    outcome: isComplete ? 'rolled-back' : 'rollback-failed',
+    changes: changesMade,
+    // These counts and the time of the interruption were lost with the process.
+    ...{ warnings: 0, failures: 0, notDone: 0, durationMs: 0 },
+    errorCode: INTERRUPTED,
+    startedAt: isoTime(startedAt),
+  }
+  await remember(stateDirectory, { kind: 'apply', context, summary, changes: [], warnings: problems, programs: [] })
+}
+
+interface NewEntry extends Omit<HistoryEntry, 'changes' | 'warnings'> {
+  readonly changes: readonly string[]
+  readonly warnings: readonly string[]
+}
+
+async function remember(stateDirectory: string, entry: NewEntry): Promise<void> {
+  const bounded = { ...entry, changes: cut(entry.changes), warnings: cut(entry.warnings) }
+  const entries = [bounded, ...(await readApplyHistory(stateDirectory))].slice(0, MAX_ENTRIES)
+  await writeStateText(join(stateDirectory, FILE), `${JSON.stringify({ version: 1, entries }, null, 1)}\n`)
+}
+
+function cut(texts: readonly string[]): string[] {
+  return texts.slice(0, MAX_TEXTS).map((text) => shorten(text, MAX_TEXT_CHARS))
+}
+
+/** Reads the last lines of a saved output file. */
+function lastLines(path: string | undefined): string[] {
+  if (path === undefined) return []
+  let file: number
+  try {
+    file = openSync(path, 'r')
+  } catch {
+    // The file was deleted. The exit status is still known.
+    return []
+  }
+  try {
+    const { size } = fstatSync(file)
+    const bytes = Buffer.alloc(Math.min(size, TAIL_BYTES))
+    readSync(file, bytes, 0, bytes.length, size - bytes.length)
+    const lines = bytes.toString('utf8').trimEnd().split('\n')
+    return lines.slice(-MAX_OUTPUT_LINES).map((line) => shorten(printable(line.replaceAll('\t', '  ')), MAX_LINE_CHARS))
+  } finally {
+    closeSync(file)
+  }
+}

@@ -1,0 +1,26 @@
+import { join } from 'node:path'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { Type } from 'typebox'
+import { readStateText } from './state-text.ts'
+
+/** Scripts and run-once commands that have run. Maps each address to the context or script digest it ran for. */
+export type RunState = ReadonlyMap<string, string>
+
+const Stored = Type.Record(Type.String(), Type.String())
+
+/** Name of the run state file in the state directory. */
+export const RUN_STATE_FILE = 'runs.json'
+
+/** Reads the run state. An invalid file counts as empty, so scripts run again rather than never. */
+export async function readRunState(stateDirectory: string): Promise<RunState> {
+  return decodeRunState(await readStateText(join(stateDirectory, RUN_STATE_FILE)))
+}
+
+function decodeRunState(text: string | null): RunState {
+  return new Map(Object.entries(decodeJson(Stored, text) ?? {}))
+}
+
+/** Encodes the run state for saving. */
+export function encodeRunState(runState: RunState): string {
+  return `${JSON.stringify(Object.fromEntries(runState), null, 2)}\n`
+}

@@ -1,0 +1,95 @@
+import { createNotifier } from '@muster/runtime/async/notifier.ts'
+import type { Service } from '@muster/runtime/lifecycle/service.ts'
+import { timeoutSignal } from '@muster/runtime/time/clock.ts'
+import type { RemainingWork } from '../assignment/remaining-work.ts'
+import type { Membership } from '../cluster/membership.ts'
+import type { BackUpFolders, BackupDeps, BackupSpec } from './upload-backup.ts'
+
+/** Backs up and restores the folders that a service lists under `keep`. */
+export interface BackupService extends RemainingWork {
+  readonly service: Service
+  /** Restores the predecessor's backup. Call it before anything uses the folders. */
+  restore(backupSpec: BackupSpec, signal: AbortSignal): Promise<void>
+}
+
+/** Dependencies of `createBackupService`. */
+export interface BackupServiceDeps extends BackupDeps {
+  readonly membership: Pick<Membership, 'session'>
+  /** Returns undefined if there are no folders to back up, or they have not been restored yet. */
+  backupSpec(): BackupSpec | undefined
+  isDraining(): boolean
+  /** Calls the listener when the folders or `isDraining` may have changed. @returns a function that unsubscribes */
+  onAssignment(listener: () => void): () => void
+}
+
+const BACKUP_INTERVAL_MS = 60_000
+/** Backup interval while draining. It is short because anything written after the last backup is lost. */
+const DRAINING_BACKUP_INTERVAL_MS = 5_000
+const NO_FINAL_BACKUP = 'could not upload its final backup to its cloud agent; the latest changes may be lost'
+
+/** Backs up the folders periodically. A machine without such folders never loads the backup code. */
+export function createBackupService(deps: BackupServiceDeps): BackupService {
+  const { clock, membership, backupSpec, isDraining } = deps
+  const listeners = new Set<() => void>()
+  /**
+   * Whether a backup was attempted since draining began. A backup that keeps failing must not block deletion forever.
+   */
+  let isTriedAtEnd = false
+
+  const turn = async (copy: BackUpFolders, signal: AbortSignal) => {
+    const session = membership.session()
+    const folders = backupSpec()
+    const isAtEnd = isDraining()
+    if (session === undefined || folders === undefined) return
+    const isTaken = await copy(session, folders, signal)
+    if (isTriedAtEnd === isAtEnd) return
+    if (isAtEnd && !isTaken) {
+      // Wait only for a cloud agent that is down, not for one that rejects the backup. Sending the event distinguishes
+      // the two.
+      const { emitClusterEvent } = await import('./upload-backup.ts')
+      if (!(await emitClusterEvent(session, { clock, text: NO_FINAL_BACKUP, isProblem: true }, signal))) return
+    }
+    isTriedAtEnd = isAtEnd
+    for (const listener of listeners) listener()
+  }
+
+  const follow = async (signal: AbortSignal, changed: (signal: AbortSignal) => Promise<void>) => {
+    let copy: BackUpFolders | undefined
+    while (!signal.aborted) {
+      const intervalMs = isDraining() ? DRAINING_BACKUP_INTERVAL_MS : BACKUP_INTERVAL_MS
+      const pause = timeoutSignal(clock, intervalMs, signal)
+      const rung = changed(backupSpec() === undefined ? signal : pause.signal).catch(() => undefined)
+      if (backupSpec() !== undefined) copy ??= (await import('./upload-backup.ts')).createFolderBackup(deps)
+      if (copy !== undefined) await turn(copy, signal)
+      await rung
+      pause.cancel()
+    }
+  }
+
+  return {
+    isLeft: () => isDraining() && backupSpec() !== undefined && !isTriedAtEnd,
+    onChange(listener) {
+      listeners.add(listener)
+      return () => void listeners.delete(listener)
+    },
+    async restore(folders, signal) {
+      const { restoreBackup } = await import('./restore-backup.ts')
+      await restoreBackup(deps, folders, membership.session, signal)
+    },
+    service: {
+      name: 'backup',
+      async run({ signal, ready }) {
+        const notifier = createNotifier()
+        const stop = deps.onAssignment(notifier.notify)
+        ready()
+        try {
+          await follow(signal, notifier.next)
+        } catch (error) {
+          if (!signal.aborted) throw error
+        } finally {
+          stop()
+        }
+      },
+    },
+  }
+}

@@ -1,0 +1,70 @@
+import type { QueueReport } from '@muster/clusters/autoscaler/queue-report.ts'
+import type { WorkerShape } from '@muster/clusters/autoscaler/worker-shapes.ts'
+import type { Demand } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { Notifier } from '@muster/runtime/async/notifier.ts'
+import type { Log } from '@muster/runtime/logging/log.ts'
+import type { Clock } from '@muster/runtime/time/clock.ts'
+import type { BatchJobs } from './drain-service.ts'
+import type { RunQueueProgram } from './queue-program.ts'
+
+/**
+ * Everything that the agent needs to know about one batch system. Each implementation has its own folder and one line
+ * in `registry.ts`; see docs/recipes/batch-system.md.
+ */
+export interface BatchSystem {
+  /** On the head: opens the queue. Import its code dynamically here, so that workers never load it. */
+  openQueue(deps: QueueDeps): Promise<BatchQueue>
+  /**
+   * On a worker: creates the service that drains and resumes this machine. Workers do not know the cluster's `demand`,
+   * so this runs on every machine and must do nothing where the batch system is not installed.
+   */
+  createDrain(deps: DrainDeps): BatchJobs
+  /** Name of a process that exists on a worker only while a job runs. It keeps a busy worker from powering off. */
+  readonly jobProcess?: string
+}
+
+/** Dependencies of `BatchSystem.openQueue`. */
+export interface QueueDeps {
+  readonly clock: Clock
+  readonly log: Log
+  readonly run: RunQueueProgram
+}
+
+/** The head's access to a batch system. It may keep state between calls. */
+export interface BatchQueue {
+  /** Lists the pending jobs and the machines. Called every few seconds. @throws {QueueError} */
+  read(demand: Demand, signal: AbortSignal): Promise<QueueSnapshot>
+  /**
+   * Removes deleted machines, so that their jobs are requeued immediately. Omit it if the batch system notices lost
+   * machines quickly enough by itself.
+   * @param addresses - cluster addresses of the machines
+   * @throws {QueueError} no-queue - the caller retries
+   */
+  removeMachines?(addresses: ReadonlySet<string>, signal: AbortSignal): Promise<void>
+  /**
+   * Declares the workers that could be launched. Needed only if the batch system rejects jobs that no existing machine
+   * can run. Rejects only with the signal's reason.
+   */
+  reconcilePlaceholders?(shapes: readonly WorkerShape[], signal: AbortSignal): Promise<void>
+}
+
+/** The result of one poll of the queue. */
+export interface QueueSnapshot extends QueueReport {
+  /** Addresses of all machines that the batch system tracks, responsive or not. Required for `removeMachines`. */
+  readonly awaited?: readonly string[]
+}
+
+/** Dependencies of `BatchSystem.createDrain`. */
+export interface DrainDeps {
+  readonly clock: Clock
+  readonly log: Log
+  /** The machine's root. Unless it is `/`, the machine is simulated and must not use the host's batch system. */
+  readonly root: string
+  /** Whether a cloud agent manages this machine. */
+  isAssigned(): boolean
+  isDraining(): boolean
+  /** Notifies when `isDraining` may have changed. */
+  readonly changed: Notifier
+  /** Runs a program. @returns its output; undefined if it failed */
+  run(argv: readonly [string, ...string[]], signal: AbortSignal): Promise<string | undefined>
+}

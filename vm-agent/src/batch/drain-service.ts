@@ -1,0 +1,81 @@
+import type { Notifier } from '@muster/runtime/async/notifier.ts'
+import type { Service } from '@muster/runtime/lifecycle/service.ts'
+import { runProgram } from '@muster/runtime/process/run-program.ts'
+import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
+import type { Clock } from '@muster/runtime/time/clock.ts'
+import type { RemainingWork } from '../assignment/remaining-work.ts'
+import type { DrainDeps } from './batch-system.ts'
+
+/** The batch jobs running on this machine, as work that must finish before it is deleted. */
+export interface BatchJobs extends RemainingWork {
+  /** Stops the batch system from scheduling jobs here while the machine drains, and resumes scheduling afterwards. */
+  readonly service: Service
+}
+
+/** Dependencies of `createBatchJobs`. */
+export interface BatchJobsDeps {
+  readonly name: string
+  readonly clock: Clock
+  isDraining(): boolean
+  /** Notifies when `isDraining` may have changed. */
+  readonly changed: Notifier
+  /**
+   * Takes one step toward draining or resuming this machine.
+   * @returns whether that is complete. A drain is complete when no job is running and none can start.
+   */
+  step(isDraining: boolean, signal: AbortSignal): Promise<boolean>
+}
+
+/** Delay between steps while a drain or resume is incomplete. */
+const POLL_INTERVAL_MS = 3_000
+/** Timeout of a drain command. It exceeds the time that the tools wait for an unreachable head. */
+const TOOL_TIMEOUT_MS = 30_000
+
+/** Repeats `step` until the batch system has drained or resumed this machine, as `isDraining` requires. */
+export function createBatchJobs({ name, clock, isDraining, changed, step }: BatchJobsDeps): BatchJobs {
+  const listeners = new Set<() => void>()
+  /** The last value of `isDraining` that was fully reconciled; undefined before the first. */
+  let settled: boolean | undefined
+
+  const poll = async (signal: AbortSignal) => {
+    const desired = isDraining()
+    if (!(await step(desired, signal))) return
+    settled = desired
+    for (const listener of listeners) listener()
+  }
+
+  return {
+    isLeft: () => isDraining() && settled !== true,
+    onChange(listener) {
+      listeners.add(listener)
+      return () => void listeners.delete(listener)
+    },
+    service: {
+      name,
+      async run({ signal, ready }) {
+        ready()
+        try {
+          while (!signal.aborted) {
+            if (settled === isDraining()) await changed.next(signal)
+            else {
+              await poll(signal)
+              if (settled !== isDraining()) await clock.sleep(POLL_INTERVAL_MS, signal)
+            }
+          }
+        } catch (error) {
+          if (!signal.aborted) throw error
+        }
+      },
+    },
+  }
+}
+
+/** Creates the `run` function of `DrainDeps` for this machine. */
+export function createDrainRunner(clock: Clock): DrainDeps['run'] {
+  return async (argv, signal) => {
+    const env = { PATH: SYSTEM_PATH, LC_ALL: 'C' }
+    const { exitCode, output } = await runProgram({ argv, env, clock, timeoutMs: TOOL_TIMEOUT_MS, signal })
+    signal.throwIfAborted()
+    return exitCode === 0 ? new TextDecoder().decode(output) : undefined
+  }
+}

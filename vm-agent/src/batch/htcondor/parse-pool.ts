@@ -1,0 +1,138 @@
+/** Command that lists idle and running jobs, one per line. Each expression evaluates to a number or a single token. */
+export const CONDOR_JOBS = [
+  ...['condor_q', '-allusers', '-constraint', 'JobStatus == 1 || JobStatus == 2', '-autoformat'],
+  ...['AutoClusterId ?: 0', 'ClusterId', 'JobStatus', 'JobUniverse', 'RequestCpus', 'MaxHosts', 'DeferralTime ?: 0'],
+  // For job factories: the number of jobs not yet materialized, and the limit on materialized jobs.
+  'JobMaterializeMaxIdle is undefined ? 0 : TotalSubmitProcs - JobMaterializeNextProcId',
+  'JobMaterializeMaxIdle is undefined ? 0 : JobMaterializeLimit',
+  'RequestMemory ?: 0',
+  ...[
+    'RemoteHosts ?: (RemoteHost ?: "-")',
+    'StartdIpAddr ?: "-"',
+    'LastRejMatchTime ?: 0',
+    'LastRejMatchReason ?: "-"',
+  ],
+] as const
+/**
+ * Command that lists the machines. Dynamic slots are excluded, because their partitionable parent reports what is free.
+ */
+export const CONDOR_MACHINES = [
+  ...['condor_status', '-constraint', 'DynamicSlot isnt true', '-autoformat'],
+  ...['Machine', 'MyAddress', 'State', 'Draining ?: false', 'Cpus', 'TotalSlotCpus', 'PartitionableSlot ?: false'],
+  ...['Memory', 'TotalSlotMemory'],
+] as const
+
+/** A job of the queue. */
+export interface CondorJob {
+  /** Autocluster ID, shared by jobs with the same requirements; 0 until HTCondor assigns one. */
+  readonly kind: number
+  /** Cluster ID, shared by jobs that were submitted together. */
+  readonly cluster: number
+  readonly isRunning: boolean
+  readonly universe: number
+  /** CPUs per machine. */
+  readonly slots: number
+  /** Memory per machine; 0 if it depends on the machine. */
+  readonly memoryMiB: number
+  readonly machines: number
+  /** Deferral time in epoch milliseconds; 0 if the job can start immediately. */
+  readonly beginsAt: number
+  /**
+   * Number of jobs that its factory has not yet materialized, and (`limit`) how many may exist at once. Both are 0
+   * without `max_idle`.
+   */
+  readonly toCome: number
+  readonly limit: number
+  /** The machines that run it. */
+  readonly hosts: readonly string[]
+  /** Address of the first host; empty if unknown. */
+  readonly address: string
+  /** Time of the last failed match in epoch milliseconds (0 if none), and (`refusal`) its reason. */
+  readonly refusedAt: number
+  readonly refusal: string
+}
+
+/** A machine that accepts jobs, summed over its slots. */
+export interface CondorMachine {
+  readonly name: string
+  /** Empty if unknown. */
+  readonly address: string
+  readonly slots: number
+  readonly usedSlots: number
+  readonly memoryMiB: number
+  readonly usedMemoryMiB: number
+}
+
+/**
+ * Slot states that accept jobs, mapped to whether the slot is in use. `Owner` is excluded: such a slot runs no jobs.
+ */
+const TAKING: ReadonlyMap<string, boolean> = new Map([
+  ['Unclaimed', false],
+  ['Backfill', false],
+  ['Matched', true],
+  ['Claimed', true],
+  ['Preempting', true],
+])
+
+/** Parses the output of `CONDOR_JOBS`. Malformed lines are skipped. */
+export function decodeCondorJobs(text: string): readonly CondorJob[] {
+  return text.split('\n').flatMap((line): readonly CondorJob[] => {
+    const tokens = line.trim().split(' ')
+    const [kind = 0, cluster = 0, status, universe = 0, slots = 0, machines = 1, ...times] = tokens
+      .slice(0, 10)
+      .map(Number)
+    const [beginsAt = 0, toCome = 0, limit = 0, memory = 0] = times
+    const [hosts = '', contact = '', refusedAt = '0', ...refusal] = tokens.slice(10)
+    if (!(cluster >= 1) || !(slots >= 1)) return []
+    return [
+      {
+        ...{ kind, cluster, isRunning: status === 2, universe, slots: Math.ceil(slots), machines: machines || 1 },
+        ...{ beginsAt: beginsAt * 1000, toCome, limit, hosts: hosts.split(',').map(hostOf) },
+        ...{ memoryMiB: memory > 0 ? Math.ceil(memory) : 0, address: addressOf(contact) },
+        ...{ refusedAt: Number(refusedAt) * 1000, refusal: refusal.join(' ') },
+      },
+    ]
+  })
+}
+
+function hostOf(slot: string): string {
+  return slot.slice(slot.lastIndexOf('@') + 1)
+}
+
+/** Parses the output of `CONDOR_MACHINES`, keyed by full host name. This data lags behind the job list. */
+export function decodeCondorMachines(text: string): ReadonlyMap<string, CondorMachine> {
+  const machines = new Map<string, CondorMachine>()
+  for (const line of text.split('\n')) {
+    const [host = '', contact = '', state = '', isDraining, cpus, total, isPartitionable, ...memory] = line
+      .trim()
+      .split(' ')
+    const isTaken = TAKING.get(state)
+    const slots = Math.floor(Number(total))
+    if (isTaken === undefined || isDraining === 'true' || !(slots >= 1)) continue
+    const usedSlots = isPartitionable === 'true' ? slots - Math.floor(Number(cpus)) : isTaken ? slots : 0
+    const [freeMiB = 0, memoryMiB = 0] = memory.map((token) => Number(token) || 0)
+    const usedMemoryMiB = isPartitionable === 'true' ? memoryMiB - freeMiB : isTaken ? memoryMiB : 0
+    const known = machines.get(host) ?? { slots: 0, usedSlots: 0, memoryMiB: 0, usedMemoryMiB: 0 }
+    machines.set(host, {
+      name: host.split('.')[0] ?? host,
+      address: addressOf(contact),
+      slots: known.slots + slots,
+      usedSlots: known.usedSlots + usedSlots,
+      memoryMiB: known.memoryMiB + memoryMiB,
+      usedMemoryMiB: known.usedMemoryMiB + usedMemoryMiB,
+    })
+  }
+  return machines
+}
+
+/** Returns the addresses of all machines that HTCondor still tracks, including unavailable and unresponsive ones. */
+export function condorAddresses(machines: string, jobs: string): readonly string[] {
+  const listed = machines.split('\n').map((line) => addressOf(line.split(' ')[1] ?? ''))
+  const working = decodeCondorJobs(jobs).map(({ isRunning, address }) => (isRunning ? address : ''))
+  return [...new Set([...listed, ...working])].filter((address) => address !== '')
+}
+
+/** Extracts the IP address from an HTCondor contact string such as `<10.0.0.1:9618?alias=w1>`. */
+function addressOf(contact: string): string {
+  return /^<\[?([\da-f.:]+?)\]?:\d+[?>]/.exec(contact)?.[1] ?? ''
+}

@@ -1,0 +1,30 @@
+import type { WorkerShape } from '@muster/clusters/autoscaler/worker-shapes.ts'
+import type { Demand } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { BatchQueue, QueueDeps, QueueSnapshot } from './batch-system.ts'
+import { batchSystemFor } from './registry.ts'
+
+/** Forwards each call to the `BatchQueue` of the batch system that `demand` names. Unsupported calls do nothing. */
+export interface QueueClient {
+  /** See `BatchQueue.read`. */
+  readQueue(demand: Demand, signal: AbortSignal): Promise<QueueSnapshot>
+  /** See `BatchQueue.removeMachines`. */
+  removeMachines(demand: Demand, addresses: ReadonlySet<string>, signal: AbortSignal): Promise<void>
+  /** See `BatchQueue.reconcilePlaceholders`. */
+  reconcilePlaceholders(demand: Demand, shapes: readonly WorkerShape[], signal: AbortSignal): Promise<void>
+}
+
+/** Creates a client that opens each batch system's queue on first use, and keeps it open. */
+export function createQueueClient(deps: QueueDeps): QueueClient {
+  const queues = new Map<string, Promise<BatchQueue>>()
+  const queueFor = ({ source }: Demand) => {
+    const queue = queues.get(source) ?? batchSystemFor(source).openQueue(deps)
+    queues.set(source, queue)
+    return queue
+  }
+  return {
+    readQueue: async (demand, signal) => (await queueFor(demand)).read(demand, signal),
+    removeMachines: async (demand, addresses, signal) => (await queueFor(demand)).removeMachines?.(addresses, signal),
+    reconcilePlaceholders: async (demand, shapes, signal) =>
+      (await queueFor(demand)).reconcilePlaceholders?.(shapes, signal),
+  }
+}

@@ -1,0 +1,18 @@
+import { countJobs, type EndedByMachine, IMMEDIATE_FAILURE_SECONDS } from '../ended-jobs.ts'
+
+/** Command that lists finished jobs. Slurm keeps them for five minutes. */
+export const SLURM_ENDED = [
+  ...['squeue', '--noheader', '--all', '--states=COMPLETED,FAILED,TIMEOUT,OUT_OF_MEMORY,NODE_FAIL'],
+  '--format=%t|%M|%N',
+] as const
+
+/**
+ * Parses the output of `SLURM_ENDED`. Multi-node jobs are skipped, since a failure cannot be attributed to one node.
+ */
+export function decodeSlurmEnded(text: string): EndedByMachine {
+  return countJobs(text, (line) => {
+    const [state, time = '', machine = ''] = line.split('|')
+    const isShort = /^0:\d\d$/.test(time) && Number(time.slice(2)) < IMMEDIATE_FAILURE_SECONDS
+    return { machine: /[[,]/.test(machine) ? '' : machine, hasFailed: state !== 'CD' && isShort }
+  })
+}

@@ -1,0 +1,147 @@
+import type { QueueReport, WaitingJobs } from '@muster/clusters/autoscaler/queue-report.ts'
+import { sumUse, type Unexplained, type Use, type UseByMachine, withUseOfJobs } from '../used-slots.ts'
+import { sumWaiting } from '../waiting-jobs.ts'
+import { decodeSlurmConstraint } from './constraint.ts'
+import { decodeHostlist } from './hostlist.ts'
+
+/**
+ * Command that lists all unfinished jobs, with one line per pending array. This text format is stable across Slurm
+ * releases.
+ */
+export const SLURM_JOBS = [
+  ...['squeue', '--noheader', '--all'],
+  // The constraint comes last because it may itself contain `|`.
+  '--Format=StateCompact:|,NodeList:|,JobArrayID:|,NumCPUs:|,NumNodes:|,Reason:|,MinMemory:|,tres-alloc:|,Feature:',
+] as const
+/** Command that lists the nodes. A node appears once per partition. */
+export const SLURM_NODES = [
+  ...['sinfo', '--noheader', '--Node'],
+  '--Format=NodeList:|,StateCompact:|,CPUsState:|,NodeAddr:|,Memory:|,AllocMem:|,Features:',
+] as const
+/** Stops Slurm from truncating long job array expressions. */
+export const SLURM_ENVIRONMENT = { SLURM_BITSTR_LEN: '0' } as const
+
+/**
+ * Pending reasons that more machines would not resolve. `PartitionConfig` is not one: an empty cluster reports it for
+ * every job.
+ */
+const OTHER_REASONS =
+  /^(Dependency|BeginTime|JobHeld|JobArrayTaskLimit|Assoc|QOS|Licenses|Reservation|Invalid|PartitionDown|PartitionInactive)/
+/** Pending reason of a job that no node could run, not even a placeholder. */
+const NO_NODE_FITS = 'BadConstraints'
+const NONE = '(null)'
+/** Node states that accept jobs. States with a trailing `*` (not responding) do not match. */
+const TAKING = /^(idle|mix|alloc|comp)[a-z]*$/
+
+/**
+ * Parses the output of `SLURM_JOBS` and `SLURM_NODES`, run in that order. Malformed lines are skipped.
+ * @param before - `unexplained` from the previous poll; see `withUseOfJobs`
+ */
+export function decodeSlurmQueue(
+  jobs: string,
+  nodes: string,
+  before: Unexplained = new Map(),
+): { readonly report: QueueReport; readonly unexplained: Unexplained } {
+  const rows = linesOf(jobs).map((line) => line.split('|'))
+  const listed = new Map(linesOf(nodes).flatMap(machineOf))
+  const { machines, unexplained } = withUseOfJobs(listed, runningOf(rows, listed), before)
+  return { report: { ...pendingOf(rows), machines: [...machines.values()] }, unexplained }
+}
+
+/** The columns of one job. */
+type Row = readonly string[]
+
+function pendingOf(rows: readonly Row[]): Pick<QueueReport, 'waiting' | 'unfit'> {
+  const waiting: WaitingJobs[] = []
+  let unfit = 0
+  for (const [state, , id = '', cpus = '', count = '', reason = '', memory = '', total = '', ...rest] of rows) {
+    const machines = Number(count)
+    const slots = Math.ceil(Number(cpus) / machines)
+    if (state !== 'PD' || !(slots >= 1) || OTHER_REASONS.test(reason)) continue
+    const constraint = rest.join('|')
+    const needs = constraint === NONE || constraint === '' ? {} : { needs: decodeSlurmConstraint(constraint, machines) }
+    const size = { slots, ...(machines > 1 ? { machines } : {}), ...memoryOf(memory, total, slots) }
+    if (reason === NO_NODE_FITS) unfit += tasksOf(id)
+    else waiting.push({ ...size, jobs: tasksOf(id), ...needs })
+  }
+  return { waiting: sumWaiting(waiting), unfit }
+}
+
+/**
+ * Jobs report only their totals, which may be spread unevenly. So each node's share is capped at the usage it reports
+ * itself.
+ */
+function runningOf(rows: readonly Row[], listed: ReadonlyMap<string, Use>): UseByMachine {
+  const shares = rows.flatMap(([state, nodes = '', , cpus, , , , total = '']) => {
+    // A suspended job has released its CPUs.
+    const names = state === 'PD' || state === 'S' ? [] : decodeHostlist(nodes)
+    const shareOf = (sum: number) => Math.ceil(sum / names.length) || 0
+    const share = { usedSlots: shareOf(Number(cpus)), usedMemoryMiB: shareOf(totalMebibytesOf(total)) }
+    return names.map((name) => [name, share] as const)
+  })
+  return new Map(
+    Array.from(sumUse(shares), ([name, sum]) => {
+      const least = (key: keyof Use) => Math.min(sum[key], listed.get(name)?.[key] ?? 0)
+      return [name, { usedSlots: least('usedSlots'), usedMemoryMiB: least('usedMemoryMiB') }]
+    }),
+  )
+}
+
+function machineOf(line: string) {
+  const [name = '', state = '', cpus = '', address = '', memory = '', usedMemory = '', features = ''] = line.split('|')
+  const [used, , , slots] = cpus.split('/').map(Number)
+  if (!TAKING.test(state) || used === undefined || !(slots !== undefined && slots >= 1)) return []
+  const machine = {
+    ...{ name, address, slots },
+    // A node that is completing a job counts as busy.
+    usedSlots: state.startsWith('comp') ? Math.max(1, used) : used,
+    ...(Number(memory) > 0 ? { memoryMiB: Number(memory), usedMemoryMiB: Number(usedMemory) || 0 } : {}),
+    features: features === NONE || features === '' ? [] : features.split(','),
+  }
+  return [[name, machine] as const]
+}
+
+/**
+ * Returns the memory that a job needs per node. Slurm prints `--mem` and `--mem-per-cpu` the same way, so the total is
+ * used to distinguish them.
+ * @param total - the job's TRES, such as `cpu=2,mem=2G,node=1`
+ */
+function memoryOf(requested: string, total: string, slots: number): Pick<WaitingJobs, 'memoryMiB'> {
+  const each = mebibytesOf(requested)
+  if (Number.isNaN(each)) return {}
+  const nodes = Number(/\bnode=(\d+)/.exec(total)?.[1] ?? 1)
+  const isPerCpu = totalMebibytesOf(total) > each * nodes
+  // `--mem=0` requests all of a node's memory. Count it as 1 MiB, which fits any worker whose memory is not fully
+  // allocated.
+  return { memoryMiB: Math.max(1, Math.ceil(isPerCpu ? each * slots : each)) }
+}
+
+function totalMebibytesOf(total: string): number {
+  return mebibytesOf(/\bmem=([^,]+)/.exec(total)?.[1] ?? '')
+}
+
+/** @returns NaN if the text is not a size */
+function mebibytesOf(text: string): number {
+  const [, number, unit] = /^([\d.]+)([MGTP]?)$/.exec(text) ?? []
+  return Number(number) * 1024 ** 'MGTP'.indexOf(unit || 'M')
+}
+
+/** Returns the addresses of all nodes in the output of `SLURM_NODES`, including unresponsive ones. */
+export function slurmAddresses(nodes: string): readonly string[] {
+  return [...new Set(linesOf(nodes).flatMap((line) => line.split('|')[3] ?? []))]
+}
+
+/** Tasks of `7_[1-50%5]` that may run at a time; 1 for a job that is no array. */
+function tasksOf(id: string): number {
+  const [, ranges, limit = 'Infinity'] = /_\[([\d,:-]+)(?:%(\d+))?\]$/.exec(id) ?? []
+  if (ranges === undefined) return 1
+  const tasks = ranges.split(',').reduce((sum, range) => {
+    const [, first = '0', last = first, step = '1'] = /^(\d+)(?:-(\d+))?(?::(\d+))?$/.exec(range) ?? []
+    return sum + Math.floor((Number(last) - Number(first)) / Math.max(1, Number(step))) + 1
+  }, 0)
+  return Math.min(tasks, Number(limit))
+}
+
+function linesOf(text: string): readonly string[] {
+  return text.split('\n').filter((line) => line !== '')
+}

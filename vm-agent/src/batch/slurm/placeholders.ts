@@ -1,0 +1,111 @@
+import type { WorkerShape } from '@muster/clusters/autoscaler/worker-shapes.ts'
+import { digestText } from '@muster/contexts/context/digest.ts'
+import type { QueueDeps } from '../batch-system.ts'
+import { QueueError, type RunQueueProgram } from '../queue-program.ts'
+
+/**
+ * Reconciles Slurm's placeholder nodes with the workers that could be launched. Failures are logged and retried.
+ * Rejects only with the signal's reason.
+ */
+export type ReconcilePlaceholders = (shapes: readonly WorkerShape[], signal: AbortSignal) => Promise<void>
+
+/** A group of identical placeholder nodes for `scontrol create`. */
+interface Placeholders {
+  /** Prefix of the node names. It includes a hash of the other fields, so outdated nodes can be recognized by name. */
+  readonly prefix: string
+  readonly count: number
+  readonly options: readonly string[]
+}
+
+/** Command that lists all nodes, including FUTURE nodes, which `sinfo` hides. */
+const ALL_NODES = ['scontrol', '--future', '--oneliner', 'show', 'nodes'] as const
+const PLACEHOLDER = /^NodeName=((placeholder-\S+-)\d+) .* State=FUTURE/gm
+const PENDING_JOBS = ['squeue', '--noheader', '--all', '--states=PENDING', '--format=%F|%r'] as const
+/** Maximum number of placeholders per group. Slurm accepts a multi-node job only if enough nodes could run it. */
+const MAX_PER_GROUP = 64
+/**
+ * Maximum number of placeholders in total. They count against `MaxNodeCount`, which the ready-made context sets to
+ * 10,000.
+ */
+const MAX_PLACEHOLDERS = 512
+/** Memory assumed for a flavor of unknown size, large enough that Slurm rejects no job. */
+const ANY_MEMORY_MIB = 16 * 1024 * 1024
+/** Interval for rechecking the placeholders, in case someone deleted them or Slurm's state. */
+const RECHECK_INTERVAL_MS = 600_000
+const RETRY_MS = 60_000
+/** Maximum number of jobs per `scontrol release`, since one argument is limited to 128 KiB. */
+const RELEASE_BATCH_SIZE = 5_000
+
+/**
+ * Slurm rejects a job that none of its nodes could run, so no worker would ever be launched for it. To prevent that,
+ * this creates `FUTURE` nodes for each service in each cloud. Jobs that fit them are accepted and stay pending.
+ */
+export function createPlaceholderReconciler({ clock, log, run }: QueueDeps): ReconcilePlaceholders {
+  let last = { text: '', nextAt: 0, problem: '' }
+  return async (shapes, signal) => {
+    const desired = placeholdersFor(shapes)
+    const text = desired.map(({ prefix }) => prefix).join()
+    if (text === last.text && clock.monotonic() < last.nextAt) return
+    try {
+      const areNew = await replacePlaceholders(run, desired, signal)
+      // A failed attempt may also have created nodes.
+      if (areNew || last.problem !== '') await releaseJobs(run, signal)
+      last = { text, nextAt: clock.monotonic() + RECHECK_INTERVAL_MS, problem: '' }
+    } catch (error) {
+      if (!(error instanceof QueueError)) throw error
+      if (error.message !== last.problem) {
+        log.warn(
+          { error },
+          'cannot create placeholder nodes; Slurm may reject jobs for workers that are not running yet',
+        )
+      }
+      last = { text, nextAt: clock.monotonic() + RETRY_MS, problem: error.message }
+    }
+  }
+}
+
+function placeholdersFor(shapes: readonly WorkerShape[]): readonly Placeholders[] {
+  const share = Math.max(1, Math.floor(MAX_PLACEHOLDERS / shapes.length))
+  return shapes
+    .slice(0, MAX_PLACEHOLDERS)
+    .map(({ service, cloud, maxCount: most, memoryMiB = ANY_MEMORY_MIB, features }) => {
+      const count = Math.min(most, MAX_PER_GROUP, share)
+      const tokens = features.filter((token) => /^[\w.-]{1,64}$/.test(token))
+      const options = [
+        ...[`CPUs=${service.slots}`, `RealMemory=${Math.max(1, memoryMiB)}`],
+        ...(tokens.length === 0 ? [] : [`Feature=${tokens.join(',')}`]),
+      ]
+      const digest = digestText(JSON.stringify([service.name, cloud, count, options])).slice(0, 8)
+      return { prefix: `placeholder-${service.name.slice(0, 16)}-${cloud.slice(0, 16)}-${digest}-`, count, options }
+    })
+}
+
+/** @returns whether any nodes were created */
+async function replacePlaceholders(run: RunQueueProgram, desired: readonly Placeholders[], signal: AbortSignal) {
+  const present = Array.from((await run(ALL_NODES, signal)).matchAll(PLACEHOLDER), ([, name, prefix]) => ({
+    name,
+    prefix,
+  }))
+  const missing = desired.filter(({ prefix }) => !present.some((node) => node.prefix === prefix))
+  // Create before deleting, because Slurm holds a job as soon as no node fits it.
+  for (const { prefix, count, options } of missing) {
+    await run(['scontrol', 'create', `NodeName=${prefix}[1-${count}]`, ...options, 'State=FUTURE'], signal)
+  }
+  const old = present.filter((node) => !desired.some(({ prefix }) => node.prefix === prefix))
+  if (old.length > 0) await run(['scontrol', 'delete', `NodeName=${old.map(({ name }) => name).join(',')}`], signal)
+  return missing.length > 0
+}
+
+/**
+ * Releases jobs that Slurm held because no node fit them. If the new nodes do not fit either, Slurm holds them again.
+ */
+async function releaseJobs(run: RunQueueProgram, signal: AbortSignal): Promise<void> {
+  const blockedJobs = Array.from(
+    (await run(PENDING_JOBS, signal)).matchAll(/^(\d+)\|BadConstraints$/gm),
+    ([, id]) => id,
+  )
+  const ids = [...new Set(blockedJobs)]
+  for (let first = 0; first < ids.length; first += RELEASE_BATCH_SIZE) {
+    await run(['scontrol', 'release', ids.slice(first, first + RELEASE_BATCH_SIZE).join(',')], signal)
+  }
+}

@@ -1,0 +1,41 @@
+import type { BatchQueue, QueueDeps } from '../batch-system.ts'
+import { withEndedJobs } from '../ended-jobs.ts'
+import type { RunQueueProgram } from '../queue-program.ts'
+import type { Unexplained } from '../used-slots.ts'
+import { decodeSlurmEnded, SLURM_ENDED } from './parse-history.ts'
+import { decodeSlurmQueue, SLURM_ENVIRONMENT, SLURM_JOBS, SLURM_NODES, slurmAddresses } from './parse-queue.ts'
+import { createPlaceholderReconciler } from './placeholders.ts'
+
+/** Creates the head's access to Slurm. */
+export function createSlurmQueue(deps: QueueDeps): BatchQueue {
+  const { run } = deps
+  let unexplained: Unexplained = new Map()
+  return {
+    async read(_demand, signal) {
+      // List jobs first, so that the node list includes every node that they run on.
+      const jobs = await run(SLURM_JOBS, signal, { environment: SLURM_ENVIRONMENT })
+      const nodes = await run(SLURM_NODES, signal)
+      const snapshot = decodeSlurmQueue(jobs, nodes, unexplained)
+      unexplained = snapshot.unexplained
+      const ended = decodeSlurmEnded(await run(SLURM_ENDED, signal))
+      return { ...withEndedJobs(snapshot.report, ended), awaited: slurmAddresses(nodes) }
+    },
+    removeMachines: (addresses, signal) => removeNodes(run, addresses, signal),
+    reconcilePlaceholders: createPlaceholderReconciler(deps),
+  }
+}
+
+async function removeNodes(run: RunQueueProgram, addresses: ReadonlySet<string>, signal: AbortSignal) {
+  const names = (await run(SLURM_NODES, signal)).split('\n').flatMap((line) => {
+    const [name = '', , , address = ''] = line.split('|')
+    return addresses.has(address) ? [name] : []
+  })
+  if (names.length === 0) return
+  const list = [...new Set(names)].join(',')
+  const nodes = `NodeName=${list}`
+  // Slurm does not delete a node that has jobs. Marking it down requeues them.
+  await run(['scontrol', 'update', nodes, 'State=DOWN', 'Reason=deleted by Muster'], signal)
+  // Deleting a node while a job is still being removed would leave that job stuck. The next poll deletes these nodes.
+  const leaving = await run(['squeue', '--noheader', '--all', `--nodelist=${list}`, '--format=%i'], signal)
+  if (leaving.trim() === '') await run(['scontrol', 'delete', nodes], signal)
+}

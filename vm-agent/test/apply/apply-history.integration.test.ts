@@ -1,0 +1,46 @@
+import { lstatSync } from 'node:fs'
+import { join } from 'node:path'
+import { hasSucceeded } from '@muster/protocol/wire/machines/apply-result.ts'
+import { describe, expect, test } from 'vitest'
+import { readApplyHistory, recordUndo } from '../../src/apply/state/apply-history.ts'
+import { prepareStateDirectory } from '../../src/apply/state/state-directory.ts'
+import { applyText, depsFor } from './apply-fixture.ts'
+import { shellTreeSource } from './shell-tree.ts'
+import { isRoot, makeTree } from './tree-fixture.ts'
+
+const makeShellTree = shellTreeSource()
+const named = (hostname: string) =>
+  `[amiconfig]\nplugins=hostname\ndisabled_plugins=cernvm\n[hostname]\nhostname=${hostname}\n`
+
+describe('the history of a machine', () => {
+  test('has the last 20 applies and undos, newest first, for root alone', async () => {
+    const deps = depsFor(makeTree())
+    expect(await readApplyHistory(deps.stateDirectory)).toEqual([])
+    await prepareStateDirectory(deps.stateDirectory)
+    const context = { name: 'test', digest: 'a'.repeat(64) }
+    for (let number = 1; number <= 20; number += 1) {
+      const undo = { context, by: undefined, paths: [`/${number}`], problems: [], finishedAt: number, durationMs: 1 }
+      await recordUndo(deps.stateDirectory, undo)
+    }
+    await applyText(deps, named('h1'))
+    const history = await readApplyHistory(deps.stateDirectory)
+    expect(history).toHaveLength(20)
+    expect(history[0]).toMatchObject({ kind: 'apply', changes: [expect.stringContaining('host name h1')] })
+    expect(history[1]).toMatchObject({ kind: 'undo', summary: { outcome: 'undone' }, changes: ['/20'] })
+    expect(history.at(-1)?.changes).toEqual(['/2'])
+    expect(lstatSync(join(deps.stateDirectory, 'history.json')).mode & 0o777).toBe(0o600)
+  })
+
+  test.runIf(isRoot)('has the last lines of a script, and says that the apply has not succeeded', async () => {
+    const deps = depsFor(makeShellTree())
+    const script = '#!/bin/sh\nfor i in 1 2 3; do for j in 1 2 3 4 5 6 7 8 9; do echo $i-$j; done; done\nexit 3\n'
+    const report = await applyText(deps, `${script}${named('h1')}`)
+    expect(report.summary).toMatchObject({ outcome: 'applied', failures: 1 })
+    expect(hasSucceeded(report.summary)).toBe(false)
+    const [entry] = await readApplyHistory(deps.stateDirectory)
+    expect(entry?.warnings).toEqual([expect.stringContaining('[script-failed]')])
+    expect(entry?.programs).toMatchObject([{ address: 'script:after', exitCode: 3, isTimedOut: false }])
+    expect(entry?.programs[0]?.lastLines).toHaveLength(20)
+    expect(entry?.programs[0]?.lastLines.at(-1)).toBe('3-9')
+  })
+})

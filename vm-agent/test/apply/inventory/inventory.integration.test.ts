@@ -1,0 +1,206 @@
+import { appendFileSync, existsSync, lstatSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { digestText } from '@muster/contexts/context/digest.ts'
+import type { Resource } from '@muster/contexts/resources/resource.ts'
+import { Secret } from '@muster/protocol/secret.ts'
+import { describe, expect, test } from 'vitest'
+import { previewContext } from '../../../src/apply/apply-context.ts'
+import { previewRollback, rollbackApply } from '../../../src/apply/rollback.ts'
+import { readApplyHistory } from '../../../src/apply/state/apply-history.ts'
+import { readApplyStatus } from '../../../src/apply/state/apply-status.ts'
+import { planProposal } from '../../../src/orders/plan-proposal.ts'
+import { applyAs, applyText, depsFor, ORIGIN, requestFor } from '../apply-fixture.ts'
+import { fillTree, isRoot, MINIMAL, makeTree, readTree, snapshot } from '../tree-fixture.ts'
+
+const HASH = '$6$saltsalt$qFmFH.bQmmtXzyBY0s9v7Oicd2z4XSIecDlB5KiA2/jctKu9YterLp8wwnSq.qc.eoxqOmSuNp2xS0ktL3nh/'
+const FIRST = `[amiconfig]
+plugins=cernvm hostname
+[cernvm]
+users=ann:physics:${HASH}
+environment=TOKEN=of-the-first
+[hostname]
+hostname=first
+`
+const SECOND = '[amiconfig]\nplugins=cernvm\n[cernvm]\nenvironment=B=2\n'
+
+const common = { origin: ORIGIN, owner: {} } as const
+const file = (path: string, text: string | Secret): Resource => {
+  const content = typeof text === 'string' ? new TextEncoder().encode(text) : text
+  return { kind: 'file', path, content, mode: 0o600, ...common }
+}
+const settings = (path: string, values: Readonly<Record<string, string>>): Resource => ({
+  kind: 'edit',
+  path,
+  edits: Object.entries(values).map(([key, value]) => ({ edit: 'set', key, separator: '=', value })),
+  whenMissing: 'create',
+  mode: 0o644,
+  ...common,
+})
+const user = (name: string): Resource => ({
+  ...{ kind: 'user', name, group: name, shell: '/bin/bash', groupsWhenCreated: ['sudo'], groups: ['users'] },
+  origin: ORIGIN,
+})
+const group = (name: string): Resource => ({ kind: 'group', name, isSystem: false, origin: ORIGIN })
+const password = (name: string, hash: string): Resource => ({
+  ...{ kind: 'password', user: name, password: { form: 'hash', secret: new Secret(hash) } },
+  origin: ORIGIN,
+})
+const KEY = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIBnkVqJ5mVgmOCWTOTdmh8nNRt6bAvVSkEGR9AmC2sEx ann@home'
+const key = (name: string): Resource => ({ kind: 'ssh-key', user: name, key: KEY, origin: ORIGIN })
+
+describe('another context', () => {
+  test('leaves nothing of the one before it, and a dry run says so first', async () => {
+    const deps = depsFor(makeTree())
+    await applyText(deps, FIRST)
+    const before = snapshot(deps.root, { withTimes: true })
+    const preview = await previewContext(deps, requestFor(SECOND))
+    const removed = preview.changes?.filter(({ action }) => action === 'remove').map(({ address }) => address)
+    expect(removed).toEqual(expect.arrayContaining(['password:ann', 'user:ann', 'hostname']))
+    expect(snapshot(deps.root, { withTimes: true })).toEqual(before)
+    const report = await applyText(deps, SECOND)
+    expect(report.changes).toEqual(preview.changes)
+    expect(report.lines.join('\n')).toContain('is locked; its home /home/ann stays')
+    expect(JSON.stringify(report)).not.toMatch(/of-the-first|saltsalt/)
+    expect(readTree(deps.root, 'etc/hostname')).toBe('before\n')
+    expect(readTree(deps.root, 'etc/cernvm/environment.conf')).toBe('B=2\n')
+    expect((await applyText(deps, SECOND)).summary.outcome).toBe('unchanged')
+  })
+
+  test('with errors removes nothing of the one before, and says so in plan, report and history', async () => {
+    const deps = depsFor(makeTree())
+    await applyText(deps, FIRST)
+    const broken = SECOND.replace('[cernvm]\n', '[cernvm]\nusers=broken\n')
+    const warning = expect.objectContaining({
+      code: 'nothing-removed',
+      message: expect.stringMatching(
+        /^nothing from the previous context is removed while this one has errors: .*user:ann/,
+      ),
+    })
+    expect((await previewContext(deps, requestFor(broken))).warnings).toContainEqual(warning)
+    const context = { name: 'test', digest: digestText(broken) }
+    const response = await planProposal(deps, { text: broken, context, isStrict: false }, new AbortController().signal)
+    expect(response.diagnostics[0]).toMatchObject({ severity: 'warning', code: 'nothing-removed', line: 0 })
+    const report = await applyText(deps, broken)
+    expect(report.warnings).toContainEqual(warning)
+    expect(report.lines.join('\n')).toContain('[nothing-removed]')
+    expect((await readApplyHistory(deps.stateDirectory))[0]?.warnings.join()).toContain('[nothing-removed]')
+    expect(readTree(deps.root, 'etc/passwd')).toContain('ann:')
+    expect((await applyText(deps, SECOND)).warnings).not.toContainEqual(warning)
+  })
+
+  test('can be taken back: the machine has the one before it again, by name and version', async () => {
+    const deps = depsFor(makeTree())
+    const named = (name: string, version: number, text: string) =>
+      applyText(deps, text, { context: { ...requestFor(text).context, name, version } })
+    await named('one', 3, FIRST)
+    const before = snapshot(deps.root, { withTimes: true })
+    await named('two', 5, SECOND)
+    expect(await previewRollback(deps)).toMatchObject({
+      context: { name: 'two', version: 5 },
+      comesBack: { name: 'one', version: 3 },
+      irreversible: [],
+      changedSince: [],
+    })
+    expect(await rollbackApply(deps)).toMatchObject({ present: { name: 'one', version: 3 } })
+    expect(snapshot(deps.root, { withTimes: true })).toEqual(before)
+    const status = await readApplyStatus(deps.stateDirectory)
+    expect(status).toMatchObject({
+      context: { name: 'one', version: 3 },
+      lastApply: { kind: 'undo', context: { name: 'two', version: 5 }, summary: { outcome: 'undone' } },
+    })
+    expect(await previewRollback(deps)).toBeUndefined()
+    const again = await named('two', 5, SECOND)
+    expect(again.changes.some(({ action }) => action === 'remove')).toBe(true)
+  })
+
+  test('brings back what the system had before the first of them, with its time', async () => {
+    const deps = depsFor(makeTree({ ...MINIMAL, 'etc/motd': 'of the system\n' }))
+    const before = snapshot(deps.root, { withTimes: true })
+    await applyAs(deps, 'a', [file('/etc/motd', 'a')])
+    await applyAs(deps, 'b', [])
+    expect(snapshot(deps.root, { withTimes: true })).toEqual(before)
+    await applyAs(deps, 'a', [file('/etc/motd', 'a'), settings('/etc/hostname', { A: '1' })])
+    await applyAs(deps, 'b', [file('/etc/motd', 'b')])
+    await applyAs(deps, 'c', [settings('/etc/motd', { C: '1' })])
+    expect(readTree(deps.root, 'etc/motd')).toBe('of the system\nC=1\n')
+    await applyAs(deps, 'd', [])
+    expect(snapshot(deps.root)).toEqual(snapshot(makeTree({ ...MINIMAL, 'etc/motd': 'of the system\n' })))
+  })
+
+  test('leaves what somebody else has changed since, and names it once', async () => {
+    const deps = depsFor(makeTree())
+    const directory: Resource = { kind: 'directory', path: '/srv/data', mode: 0o755, ...common }
+    await applyAs(deps, 'a', [file('/etc/ours', 'a'), directory, settings('/etc/both', { A: '1', B: '1' })])
+    appendFileSync(join(deps.root, 'etc/ours'), 'mine')
+    fillTree(deps.root, { 'srv/data/results': 'x' })
+    writeFileSync(join(deps.root, 'etc/both'), '# mine\nA=1\nB=mine\n')
+    const { warnings } = await applyAs(deps, 'b', [])
+    expect(warnings.map(({ address, code }) => `${code} ${address}`).sort()).toEqual([
+      'kept path:/etc/both',
+      'kept path:/etc/ours',
+      'kept path:/srv/data',
+    ])
+    expect(readTree(deps.root, 'etc/ours')).toBe('amine')
+    expect(readTree(deps.root, 'etc/both')).toBe('# mine\nB=mine\n')
+    expect(readTree(deps.root, 'srv/data/results')).toBe('x')
+    expect((await applyAs(deps, 'c', [])).warnings).toEqual([])
+  })
+
+  test('does not take the machine out of the cluster that it joined by its user-data', async () => {
+    const deps = depsFor(makeTree())
+    await applyAs(deps, 'user-data', [file('/etc/muster/join.conf', new Secret('token'))])
+    const { warnings, changed } = await applyAs(deps, 'of the owner', [])
+    expect(changed).toEqual([])
+    expect(warnings).toMatchObject([{ code: 'kept', message: expect.stringContaining('in its cluster') }])
+    expect(readTree(deps.root, 'etc/muster/join.conf')).toBe('token')
+    expect((await applyAs(deps, 'another', [])).warnings).toEqual([])
+  })
+
+  test('keeps neither secrets nor what it needs no more in the state directory', async () => {
+    const deps = depsFor(makeTree({ ...MINIMAL, 'etc/motd': 'of the system\n' }))
+    await applyAs(deps, 'a', [file('/etc/motd', new Secret('hunter2')), settings('/etc/x', { PASSWORD: 'hunter2' })])
+    const originals = join(deps.stateDirectory, 'originals')
+    const text = readFileSync(join(deps.stateDirectory, 'memory.json'), 'utf8')
+    expect(text.replace(/"summary": .*/g, '')).not.toContain('hunter2')
+    expect(readdirSync(originals).map((name) => lstatSync(join(originals, name)).mode & 0o777)).toEqual([0o600])
+    await applyText(deps, SECOND)
+    await applyText(deps, SECOND.replace('B=2', 'B=3'))
+    expect(readdirSync(originals)).toEqual([])
+  })
+})
+
+describe.runIf(isRoot)('an account that the next context does not name', () => {
+  const ann = [group('ann'), user('ann'), password('ann', HASH), key('ann')]
+
+  test('is locked for passwords and keys, leaves its groups, and keeps its home', async () => {
+    const deps = depsFor(makeTree())
+    await applyAs(deps, 'a', ann)
+    fillTree(deps.root, { 'home/ann/thesis': 'x' })
+    await applyAs(deps, 'b', [])
+    expect(readTree(deps.root, 'etc/shadow')).toMatch(/^ann:!:\d+:0:99999:7::1:$/m)
+    expect(readTree(deps.root, 'etc/group')).toMatch(/^sudo:x:27:\nusers:x:100:$/m)
+    expect(readTree(deps.root, 'home/ann/thesis')).toBe('x')
+    expect(existsSync(join(deps.root, 'home/ann/.ssh'))).toBe(false)
+  })
+
+  test('is open again when a later one names it, as if it were new', async () => {
+    const [old, fresh] = [depsFor(makeTree()), depsFor(makeTree())]
+    await applyAs(old, 'a', ann)
+    await applyAs(old, 'b', [])
+    await applyAs(old, 'c', ann)
+    await applyAs(fresh, 'c', ann)
+    expect(snapshot(old.root)).toEqual(snapshot(fresh.root))
+  })
+
+  test('gets back what it had when it is older than the contexts', async () => {
+    const passwd = `${MINIMAL['etc/passwd']}bob:x:1000:100::/home/bob:/bin/sh\n`
+    const shadow = { text: 'root:*:19000:0:99999:7:::\nbob:$6$own$hash:18000:0:99999:7:::\n', mode: 0o640 }
+    const deps = depsFor(makeTree({ ...MINIMAL, 'etc/passwd': passwd, 'etc/shadow': shadow, 'home/bob/.x': '' }))
+    const before = snapshot(deps.root)
+    const bob = [group('bob'), user('bob'), password('bob', HASH), password('root', HASH), key('bob')]
+    await applyAs(deps, 'a', bob)
+    expect(snapshot(deps.root)).not.toEqual(before)
+    await applyAs(deps, 'b', [])
+    expect(snapshot(deps.root)).toEqual(before)
+  })
+})

@@ -1,0 +1,64 @@
+import type { Resource } from '@muster/contexts/resources/resource.ts'
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { ApplyError } from '../../../src/apply/apply-error.ts'
+import { rollbackApply } from '../../../src/apply/rollback.ts'
+import { readApplyStatus } from '../../../src/apply/state/apply-status.ts'
+import { addressLike, resource, tree, withoutContradictions } from '../any-plan.ts'
+import { applyAs, depsFor } from '../apply-fixture.ts'
+import { fillTree, makeTree, type Node, snapshot } from '../tree-fixture.ts'
+
+const specs = fc
+  .uniqueArray(resource, { maxLength: 6, selector: addressLike })
+  .map((resources) => withoutContradictions(resources))
+
+function machineWith(nodes: Readonly<Record<string, Node>>) {
+  const root = makeTree()
+  for (const [path, value] of Object.entries(nodes)) {
+    const isPlain = !(typeof value === 'object' && 'link' in value)
+    if (isPlain && snapshot(root)[`/${path}`] === undefined) fillTree(root, { [path]: value })
+  }
+  return depsFor(root)
+}
+
+async function applied(deps: ReturnType<typeof depsFor>, name: string, resources: readonly Resource[]) {
+  try {
+    await applyAs(deps, name, resources)
+    return 'applied'
+  } catch (error) {
+    if (error instanceof ApplyError) return error.code
+    throw error
+  }
+}
+
+test('a machine that had any context is as one that had none, once it has another', { timeout: 120_000 }, async () => {
+  let compared = 0
+  const ofPaths = specs.map((all) => all.filter(({ kind }) => kind !== 'user' && kind !== 'group'))
+  await fc.assert(
+    fc.asyncProperty(tree, ofPaths, ofPaths, async (nodes, first, second) => {
+      const [old, fresh] = [machineWith(nodes), machineWith(nodes)]
+      if ((await applied(old, 'first', first)) !== 'applied') return
+      const outcome = await applied(old, 'second', second)
+      expect(outcome).toBe(await applied(fresh, 'second', second))
+      if (outcome !== 'applied') return
+      expect(snapshot(old.root)).toEqual(snapshot(fresh.root))
+      compared += 1
+    }),
+    { numRuns: 80, seed: 20_263 },
+  )
+  expect(compared).toBeGreaterThan(20)
+})
+
+test('taking any context back leaves the machine as the one before had left it', { timeout: 120_000 }, async () => {
+  await fc.assert(
+    fc.asyncProperty(tree, specs, specs, async (nodes, first, second) => {
+      const deps = machineWith(nodes)
+      if ((await applied(deps, 'first', first)) !== 'applied') return
+      const before = snapshot(deps.root, { withTimes: true })
+      if ((await applied(deps, 'second', second)) === 'applied') await rollbackApply(deps)
+      expect(snapshot(deps.root, { withTimes: true })).toEqual(before)
+      expect((await readApplyStatus(deps.stateDirectory)).context).toMatchObject({ name: 'first', version: 1 })
+    }),
+    { numRuns: 40, seed: 20_264 },
+  )
+})

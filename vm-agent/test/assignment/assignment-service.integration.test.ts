@@ -1,0 +1,243 @@
+import { readFile, stat } from 'node:fs/promises'
+import { join } from 'node:path'
+import { BACKUP_PROTOCOL } from '@muster/mesh/rpc/program-requests.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { BackupRequest } from '@muster/protocol/wire/clusters/backups.ts'
+import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
+import { afterEach, describe, expect, test } from 'vitest'
+import { readApplyHistory } from '../../src/apply/state/apply-history.ts'
+import { takeApplyLock } from '../../src/apply/state/apply-lock.ts'
+import type { EvictionNotice } from '../../src/eviction/eviction-source.ts'
+import { BASE, type RigMachine } from '../cluster/cluster-rig.ts'
+import { type Cloud, createCloud } from './cloud-agents.ts'
+
+const patient = { timeout: 30_000, interval: 20 }
+const TIMEOUT_MS = 120_000
+
+let cloud: Cloud
+
+afterEach(async () => {
+  await cloud.close()
+}, 60_000)
+
+/** A context whose one file tells which version it is, and the secret. */
+const squid = (version: number, more = '') => ({
+  context: {
+    name: 'cache',
+    version,
+    text: `[amiconfig]\nplugins=squid\ndisabled_plugins=cernvm rootsshkeys\n[squid]\ncache_dir=/srv/${version}/{{cluster.secret.pool}}\n${more}`,
+  },
+  secrets: { pool: 'Zk3-pool_Password' },
+})
+
+const stateOf = ({ root }: RigMachine) => join(root, 'var/lib/muster')
+const fileOf = ({ root }: RigMachine, path: string) => readFile(join(root, path), 'utf8').catch(() => '')
+const cacheOf = async (machine: RigMachine) =>
+  /cache_dir ufs (\S+)/.exec(await fileOf(machine, 'etc/squid/cernvm.conf'))?.[1]
+const appliesOf = async (machine: RigMachine) => (await readApplyHistory(stateOf(machine))).length
+const reportsOf = () => cloud.agents[0]?.last()
+
+/** Keeps every apply of the machine waiting until it is released. */
+function blockApplies(machine: RigMachine) {
+  return takeApplyLock(stateOf(machine), { waitSeconds: 0, command: 'test', now: BASE.clock.now(), path: SYSTEM_PATH })
+}
+
+describe('a machine that a cloud agent has made', () => {
+  test(
+    'becomes what its agent says, is changed in place by a new version, and does nothing twice over a restart',
+    async () => {
+      cloud = await createCloud(1)
+      cloud.assign(squid(1))
+      const machine = await cloud.machine('worker')
+      await expect.poll(() => reportsOf()?.context, patient).toBe('configured')
+      expect(reportsOf()).toMatchObject({ summary: { outcome: 'applied' }, isDrained: false })
+      expect(await cacheOf(machine)).toBe('/srv/1/Zk3-pool_Password')
+      expect((await stat(join(stateOf(machine), 'assignment.json'))).mode & 0o777).toBe(0o600)
+      const history = await fileOf(machine, 'var/lib/muster/history.json')
+      expect(history).toContain('cache')
+      expect(history).not.toContain('Zk3-')
+
+      cloud.assign({
+        context: {
+          name: 'hosts',
+          version: 1,
+          text: '[amiconfig]\nplugins=hostname\ndisabled_plugins=cernvm rootsshkeys\n[hostname]\nhostname=node7\n',
+        },
+      })
+      await expect.poll(() => fileOf(machine, 'etc/hostname'), patient).toBe('node7\n')
+      await expect.poll(() => reportsOf()?.context, patient).toBe('configured')
+      expect(await cacheOf(machine)).toBeUndefined()
+
+      const applies = await appliesOf(machine)
+      const requested = cloud.agents[0]?.requests.length ?? 0
+      await machine.stop()
+      const again = await cloud.machine('worker')
+      await expect
+        .poll(() => cloud.agents[0]?.requests.slice(requested), patient)
+        .toContainEqual(expect.objectContaining({ context: 'configured', received: expect.any(String) }))
+      cloud.assign(squid(2))
+      await expect.poll(() => cacheOf(again), patient).toBe('/srv/2/Zk3-pool_Password')
+      await expect.poll(() => appliesOf(again), patient).toBe(applies + 1)
+    },
+    TIMEOUT_MS,
+  )
+
+  test(
+    'ends the apply in progress before it begins a newer version, and tells of the newer one alone',
+    async () => {
+      cloud = await createCloud(1)
+      const machine = await cloud.machine('worker')
+      const lock = await blockApplies(machine)
+      cloud.assign(squid(1))
+      await expect.poll(() => reportsOf()?.context, patient).toBe('applying')
+      cloud.assign(squid(2))
+      await expect.poll(() => reportsOf()?.context, patient).toBe('none')
+      await lock.release()
+      await expect.poll(() => reportsOf()?.context, patient).toBe('configured')
+      expect(await cacheOf(machine)).toBe('/srv/2/Zk3-pool_Password')
+      expect(await appliesOf(machine)).toBe(2)
+    },
+    TIMEOUT_MS,
+  )
+
+  test(
+    'that is stopped in the middle begins again at its next start, and asks for its kept folders only until it has them',
+    async () => {
+      cloud = await createCloud(1)
+      const requested: (string | undefined)[] = []
+      let isWaiting = true
+      cloud.agents[0]?.node.programs.serve(BACKUP_PROTOCOL, async (request) => {
+        requested.push(decodeJson(BackupRequest, request)?.type)
+        return new TextEncoder().encode(JSON.stringify({ type: 'newest', isWaiting }))
+      })
+      cloud.assign({ ...squid(1), keep: { folders: ['/etc/muster'], key: 'ab'.repeat(32) } })
+      const first = await cloud.machine('worker')
+      await expect.poll(() => requested, patient).toContain('newest')
+      await first.stop()
+      // A copy of its own would hide that of the machine before it.
+      expect(requested.splice(0)).not.toContain('store')
+
+      const lock = await blockApplies(first)
+      isWaiting = false
+      const second = await cloud.machine('worker')
+      await expect.poll(() => requested, patient).toContain('store')
+      await second.stop()
+      await lock.release()
+      expect(requested.splice(0)[0]).toBe('newest')
+      expect(await appliesOf(second)).toBe(0)
+
+      const third = await cloud.machine('worker')
+      await expect.poll(() => reportsOf()?.context, patient).toBe('configured')
+      expect(await cacheOf(third)).toBe('/srv/1/Zk3-pool_Password')
+      expect(requested).not.toContain('newest')
+    },
+    TIMEOUT_MS,
+  )
+
+  test(
+    'tells of a context that cannot be applied, and does not repeat it at once; the next one is taken',
+    async () => {
+      cloud = await createCloud(1)
+      cloud.assign({ context: { name: 'broken', version: 1, text: 'nothing of use' } })
+      const machine = await cloud.machine('worker')
+      await expect.poll(() => reportsOf()?.context, patient).toBe('failed')
+      expect(reportsOf()).toMatchObject({ summary: { outcome: 'refused' } })
+      const reported = cloud.agents[0]?.requests.length ?? 0
+      await expect.poll(() => cloud.agents[0]?.requests.length, patient).toBeGreaterThan(reported + 1)
+      expect(cloud.agents[0]?.requests.filter(({ context }) => context === 'applying').length).toBeLessThan(2)
+      cloud.assign(squid(3))
+      await expect.poll(() => cacheOf(machine), patient).toBe('/srv/3/Zk3-pool_Password')
+    },
+    TIMEOUT_MS,
+  )
+
+  test(
+    'waits for values of the cluster, and is configured when they come',
+    async () => {
+      cloud = await createCloud(1)
+      const { context } = squid(1)
+      cloud.assign({ context })
+      const machine = await cloud.machine('worker')
+      await expect.poll(() => reportsOf()?.summary?.outcome, patient).toBe('waiting')
+      expect(reportsOf()?.context).toBe('applying')
+      const waitingFor = () => machine.cluster.replanning.standing()?.waitingFor
+      await expect.poll(waitingFor, patient).toEqual(['secret pool of the cluster'])
+      cloud.assign({ secrets: { pool: 'another' } })
+      await expect.poll(() => reportsOf()?.context, patient).toBe('configured')
+      expect(await cacheOf(machine)).toBe('/srv/1/another')
+    },
+    TIMEOUT_MS,
+  )
+
+  test(
+    'drains when it is told to, says when it has no more work, and goes on when that is taken back',
+    async () => {
+      cloud = await createCloud(1)
+      const machine = await cloud.machine('worker')
+      const lock = await blockApplies(machine)
+      cloud.assign(squid(1))
+      await expect.poll(() => reportsOf()?.context, patient).toBe('applying')
+      cloud.assign({ isDraining: true })
+      const isSeenDraining = () =>
+        cloud.agents[0]?.node.mesh.members().find(({ slot }) => slot.service === 'worker')?.isDraining
+      await expect.poll(isSeenDraining, patient).toBe(true)
+      expect(reportsOf()?.isDrained).toBe(false)
+      await lock.release()
+      await expect.poll(() => reportsOf(), patient).toMatchObject({ isDrained: true, context: 'configured' })
+      cloud.assign(squid(2))
+      await expect.poll(() => reportsOf(), patient).toMatchObject({ isDrained: true, context: 'none' })
+      expect(await cacheOf(machine)).toBe('/srv/1/Zk3-pool_Password')
+      cloud.assign({ isDraining: false })
+      await expect.poll(() => reportsOf(), patient).toMatchObject({ isDrained: false, context: 'configured' })
+      await expect.poll(isSeenDraining, patient).toBe(false)
+      expect(await cacheOf(machine)).toBe('/srv/2/Zk3-pool_Password')
+    },
+    TIMEOUT_MS,
+  )
+})
+
+describe('a cloud agent that does not answer as it should', () => {
+  test.each(['never', 'malformed'] as const)(
+    '(%s) is replaced by another one of its cloud',
+    async (mood) => {
+      cloud = await createCloud(2)
+      cloud.agents[0]?.behave(mood)
+      cloud.assign(squid(1))
+      const machine = await cloud.machine('worker')
+      await expect.poll(() => cacheOf(machine), patient).toBe('/srv/1/Zk3-pool_Password')
+      await expect.poll(() => cloud.agents[1]?.last()?.context, patient).toBe('configured')
+      expect(cloud.agents[0]?.requests.length).toBeGreaterThan(0)
+    },
+    TIMEOUT_MS,
+  )
+
+  test(
+    'is asked again when it is the only one',
+    async () => {
+      cloud = await createCloud(1)
+      cloud.agents[0]?.behave('malformed')
+      cloud.assign(squid(1))
+      const machine = await cloud.machine('worker')
+      await expect.poll(() => cloud.agents[0]?.requests.length, patient).toBeGreaterThan(2)
+      expect(await appliesOf(machine)).toBe(0)
+      cloud.agents[0]?.behave('well')
+      await expect.poll(() => reportsOf()?.context, patient).toBe('configured')
+    },
+    TIMEOUT_MS,
+  )
+
+  test(
+    'tells its agent and all members at once that the cloud is evicting it, and leaves before its end',
+    async () => {
+      cloud = await createCloud(1)
+      const token: { now: EvictionNotice | undefined } = { now: { from: 'EC2', endsAt: undefined } }
+      await cloud.machine('worker', { evictions: { isSpot: async () => true, read: async () => token.now } })
+      await expect.poll(() => reportsOf()?.eviction, patient).toEqual({ from: 'EC2' })
+      const seen = () => cloud.agents[0]?.node.mesh.members().find(({ role }) => role === 'worker')
+      await expect.poll(() => seen()?.isDraining, patient).toBe(true)
+      token.now = { from: 'EC2', endsAt: BASE.clock.now() }
+      await expect.poll(() => seen()?.status, patient).toBe('left')
+    },
+    TIMEOUT_MS,
+  )
+})

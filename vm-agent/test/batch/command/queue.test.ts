@@ -1,0 +1,43 @@
+import { silentLog } from '@muster/runtime/logging/log.ts'
+import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
+import { systemClock } from '@muster/runtime/time/clock.ts'
+import { expect, test } from 'vitest'
+import { createQueueClient } from '../../../src/batch/queue-client.ts'
+import { createQueueProgramRunner } from '../../../src/batch/queue-program.ts'
+
+const readQueue = createQueueClient({
+  clock: systemClock,
+  log: silentLog,
+  run: createQueueProgramRunner(systemClock),
+}).readQueue
+const { signal } = new AbortController()
+const print = (text: string) => readQueue({ source: 'command', command: ['/bin/echo', text] }, signal)
+
+test('a command prints the queue as JSON', async () => {
+  const report = { waiting: [{ slots: 1, jobs: 2 }], machines: [] }
+  expect(await print(JSON.stringify(report))).toEqual(report)
+})
+
+test.each([
+  ['no JSON', 'waiting: 3', 'it is not JSON'],
+  ['a key that is misspelled', '{"waitng": [], "machines": []}', 'waiting'],
+  ['a number that is none', '{"waiting": [{"slots": 1, "jobs": "2"}], "machines": []}', '/waiting/0/jobs'],
+])('%s is refused with its place', async (_, text, location) => {
+  await expect(print(text)).rejects.toMatchObject({ code: 'bad-report', message: expect.stringContaining(location) })
+  await expect(print(text)).rejects.toThrow('What /bin/echo prints')
+})
+
+test('a program that fails, and a queue that nobody can read, are named', async () => {
+  const command = ['/bin/sh', '-c', 'echo the queue is away >&2; exit 3']
+  await expect(readQueue({ source: 'command', command }, signal)).rejects.toThrow('the queue is away')
+  await expect(readQueue({ source: 'pigeons' }, signal)).rejects.toThrow('cannot read the queue of "pigeons"')
+})
+
+test('a program that hangs is ended after 20 seconds, and named', async () => {
+  const clock = createVirtualClock()
+  const read = createQueueClient({ clock, log: silentLog, run: createQueueProgramRunner(clock) }).readQueue
+  const ended = read({ source: 'command', command: ['/bin/sleep', '3600'] }, signal).catch((error: unknown) => error)
+  await clock.advance(20_000)
+  const message = '/bin/sleep cannot read the queue: it timed out'
+  expect(await ended).toMatchObject({ code: 'no-queue', message })
+})

@@ -1,0 +1,34 @@
+import { withEndedJobs } from '@muster/vm-agent/batch/ended-jobs.ts'
+import { decodeCondorEnded } from '@muster/vm-agent/batch/htcondor/parse-history.ts'
+import { decodeSlurmEnded } from '@muster/vm-agent/batch/slurm/parse-history.ts'
+import { expect, test } from 'vitest'
+
+test('Slurm says which jobs failed at once, and where; jobs on several machines say nothing about one', () => {
+  const lines = [
+    'F|0:04|w1',
+    'F|0:31|w1',
+    'CD|0:01|w1',
+    'TO|1:00:00|w2',
+    'F|0:02|w[1-2]',
+    'F|0:02|w1,x3',
+    'F|0:00|',
+    '',
+  ]
+  expect(decodeSlurmEnded(lines.join('\n'))).toEqual(
+    new Map([
+      ['w1', { ended: 3, failed: 1 }],
+      ['w2', { ended: 1, failed: 0 }],
+    ]),
+  )
+})
+
+test('so does HTCondor', () => {
+  const lines = ['slot1_1@w1.example.org 0 4.0', 'slot1_2@w1.example.org 1 2.0', 'slot1@w2 1 3600.0', '- -1 0.0', '']
+  const jobs = decodeCondorEnded(lines.join('\n'))
+  const machine = (name: string) => ({ name, slots: 1, usedSlots: 0 })
+  expect(withEndedJobs({ waiting: [], machines: [machine('w1'), machine('w3')] }, jobs).machines).toEqual([
+    { ...machine('w1'), ended: 2, failed: 1 },
+    machine('w3'),
+  ])
+  expect(jobs.get('w2')).toEqual({ ended: 1, failed: 0 })
+})

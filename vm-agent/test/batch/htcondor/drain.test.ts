@@ -1,0 +1,63 @@
+import { createNotifier } from '@muster/runtime/async/notifier.ts'
+import { runServices } from '@muster/runtime/lifecycle/service.ts'
+import { silentLog } from '@muster/runtime/logging/log.ts'
+import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
+import { expect, onTestFinished, test } from 'vitest'
+import { createCondorJobs } from '../../../src/batch/htcondor/drain.ts'
+
+/** A machine that drains, with these daemons. */
+function start(running: Set<string>) {
+  const clock = createVirtualClock()
+  const shared = { clock, log: silentLog, changed: createNotifier() }
+  const reported: string[] = []
+  const state = { isDraining: true, isResponsive: true }
+  const jobs = createCondorJobs({
+    ...shared,
+    isRunning: async (program) => running.has(program),
+    run: async (argv) => {
+      reported.push(argv.join(' '))
+      return state.isResponsive ? '' : undefined
+    },
+    isDraining: () => state.isDraining,
+  })
+  const stop = new AbortController()
+  const ended = runServices([jobs.service], { ...shared, signal: stop.signal, stopTimeoutMs: 1000 })
+  onTestFinished(async () => {
+    stop.abort()
+    await ended
+  })
+  return { jobs, clock, reported, state, changed: shared.changed }
+}
+
+test('a machine without HTCondor has no jobs to end', async () => {
+  const { jobs, clock, reported } = start(new Set())
+  await clock.advance(1)
+  expect(jobs.isLeft()).toBe(false)
+  expect(reported).toEqual([])
+})
+
+test('HTCondor is told once, its last job is waited for, and it is switched on again', async () => {
+  const running = new Set(['condor_master', 'condor_startd'])
+  const { jobs, clock, reported, state, changed } = start(running)
+  await clock.advance(60_000)
+  expect(jobs.isLeft()).toBe(true)
+  expect(reported).toEqual(['condor_off -peaceful -daemon startd'])
+  running.delete('condor_startd')
+  await clock.advance(5_000)
+  expect(jobs.isLeft()).toBe(false)
+  state.isDraining = false
+  changed.notify()
+  await clock.advance(1)
+  expect(reported.slice(1)).toEqual(['condor_on -daemon startd'])
+})
+
+test('a machine whose HTCondor does not obey is not given up, not even between two starts of its daemon', async () => {
+  const { jobs, clock, reported, state } = start(new Set(['condor_master']))
+  state.isResponsive = false
+  await clock.advance(10_000)
+  expect(jobs.isLeft()).toBe(true)
+  expect(reported.length).toBeGreaterThan(2)
+  state.isResponsive = true
+  await clock.advance(5_000)
+  expect(jobs.isLeft()).toBe(false)
+})

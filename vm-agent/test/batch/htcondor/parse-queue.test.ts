@@ -1,0 +1,149 @@
+import { expect, test } from 'vitest'
+import { condorAddresses } from '../../../src/batch/htcondor/parse-pool.ts'
+import { decodeCondorQueue, INITIAL_CONDOR_STATE } from '../../../src/batch/htcondor/parse-queue.ts'
+
+/** When HTCondor 23.9.6 printed these lines, but for their memory. */
+const NOW = 1_798_044_340_000
+
+/** Jobs with one license, for two machines, from two factories, and one for four processors. */
+const JOBS = `6 9 2 5 1 1 0 0 0 128 slot1_1@w1@w1 <10.99.0.2:17927?alias=w1> 1798044281 concurrency limit licence reached\u0020
+6 9 1 5 1 1 0 0 0 128 - - 1798044321 concurrency limit licence reached\u0020
+6 9 1 5 1 1 0 0 0 128 - - 0 -
+2 10 1 11 1 2 0 0 0 128 - - 0 -
+2 11 2 5 1 1 0 92 50 128 slot1_1@w2@w2 <10.99.0.3:5955?alias=w2> 1798044281 no match found\u0020
+2 11 2 5 1 1 0 92 50 128 slot1_2@w1@w1 <10.99.0.2:17927?alias=w1> 0 -
+2 11 2 5 1 1 0 92 50 128 slot1_2@w2@w2 <10.99.0.3:5955?alias=w2> 0 -
+2 11 2 5 1 1 0 92 50 128 slot1_3@w2@w2 <10.99.0.3:5955?alias=w2> 0 -
+2 11 2 5 1 1 0 92 50 128 slot1_4@w2@w2 <10.99.0.3:5955?alias=w2> 0 -
+2 11 1 5 1 1 0 92 50 128 - - 1798044321 no match found\u0020
+2 11 1 5 1 1 0 92 50 128 - - 0 -
+2 11 1 5 1 1 0 92 50 128 - - 0 -
+7 12 1 5 1 1 0 0 0 128 - - 1798044321 no match found\u0020
+7 12 1 5 1 1 0 0 0 128 - - 0 -
+8 13 1 5 4 1 0 0 0 128 - - 1798044321 no match found\u0020
+`
+const MACHINES = `w1 <10.99.0.2:17927?addrs=10.99.0.2-17927&alias=w1> Unclaimed false 0 2 true 0 2000
+w2 <10.99.0.3:5955?addrs=10.99.0.3-5955&alias=w2> Unclaimed false 0 4 true 0 4000
+`
+
+const poll = (jobs: string, machines = '', memory = INITIAL_CONDOR_STATE, now = NOW) =>
+  decodeCondorQueue({ jobs, machines }, memory, now)
+const pollTwice = (jobs: string, machines: string) => poll(jobs, machines, poll(jobs, machines).memory)
+const waitingOf = (jobs: string) => poll(jobs).report.waiting
+
+test('jobs are counted by their processors, factories with all that follows, licenses not at all', () => {
+  expect(pollTwice(JOBS, MACHINES).report).toEqual({
+    // Two of the parallel job, three of a factory that may have 42 more, two of the other.
+    waiting: [
+      { slots: 1, jobs: 2 + 3 + 42 + 2, memoryMiB: 128 },
+      { slots: 4, jobs: 1, memoryMiB: 128 },
+    ],
+    machines: [
+      { name: 'w1', address: '10.99.0.2', slots: 2, usedSlots: 2, memoryMiB: 2000, usedMemoryMiB: 2000 },
+      { name: 'w2', address: '10.99.0.3', slots: 4, usedSlots: 4, memoryMiB: 4000, usedMemoryMiB: 4000 },
+    ],
+    unfit: 0,
+  })
+})
+
+test('an empty pool sees its first job; an empty queue prints nothing', () => {
+  expect(poll('1 1 1 5 1 1 0 0 0 128 - - 0 -\n').report).toEqual({
+    waiting: [{ slots: 1, jobs: 1, memoryMiB: 128 }],
+    machines: [],
+    unfit: 0,
+  })
+  expect(poll('').report).toEqual({ waiting: [], machines: [], unfit: 0 })
+})
+
+test('jobs that begin later, run on the head or belong to other queues bring no machines', () => {
+  expect(waitingOf('1 1 1 5 1 1 2000000000 0 0 128 - - 0 -\n')).toEqual([])
+  expect(waitingOf('1 1 1 5 1 1 1798044339 0 0 128 - - 0 -\n')).toEqual([{ slots: 1, jobs: 1, memoryMiB: 128 }])
+  for (const universe of [7, 9, 12]) expect(waitingOf(`1 1 1 ${universe} 1 1 0 0 0 128 - - 0 -\n`)).toEqual([])
+})
+
+test('a limit of which nothing was heard for long keeps no job from its machine', () => {
+  const job = (refusedAt: number) => `1 1 1 5 1 1 0 0 0 128 - - ${refusedAt} concurrency limit licence reached\n`
+  expect(waitingOf(job(NOW / 1000 - 60))).toEqual([])
+  expect(waitingOf(job(NOW / 1000 - 600))).toEqual([{ slots: 1, jobs: 1, memoryMiB: 128 }])
+})
+
+test('machines are those that take jobs, whole ones and those in parts, and busy as soon as the queue says so', () => {
+  const lines = [
+    'a.example.org <10.0.0.2:9618?addrs=10.0.0.2-9618+[fd00--2]-9618> Unclaimed false 8 8 true 8000 8000',
+    ...[
+      'b <[fd00::3]:9618?x=y> Claimed false 2 2 false 2000 2000',
+      'b <[fd00::3]:9618?x=y> Unclaimed false 2 2 false 2000 2000',
+    ],
+    ...[
+      'c <10.0.0.4:9618> Drained true 4 4 true 4000 4000',
+      'd <10.0.0.5:9618> Owner false 4 4 false 4000 4000',
+      'error of some kind',
+    ],
+  ]
+  const running = '1 1 2 5 3 1 0 0 0 128 slot1_1@a.example.org - 0 -\n'
+  expect(pollTwice(running, lines.join('\n')).report.machines).toEqual([
+    { name: 'a', address: '10.0.0.2', slots: 8, usedSlots: 3, memoryMiB: 8000, usedMemoryMiB: 128 },
+    { name: 'b', address: 'fd00::3', slots: 4, usedSlots: 2, memoryMiB: 4000, usedMemoryMiB: 2000 },
+  ])
+})
+
+test('a job that begins or ends between the two lists counts once', () => {
+  const machine = (free: number) => `w1 <10.0.0.2:9618> Unclaimed false ${free} 4 true ${free * 1000} 4000\n`
+  const waiting = '1 1 1 5 1 1 0 0 0 1000 - - 0 -\n'
+  const running = '1 1 2 5 1 1 0 0 0 1000 slot1_1@w1 - 0 -\n'
+  const begun = poll(waiting, machine(3))
+  expect(begun.report).toMatchObject({ waiting: [{ jobs: 1 }], machines: [{ usedSlots: 0, usedMemoryMiB: 0 }] })
+  const ended = poll(running, machine(4), begun.memory)
+  expect(ended.report).toMatchObject({ waiting: [], machines: [{ usedSlots: 1, usedMemoryMiB: 1000 }] })
+  expect(poll('', machine(3), ended.memory).report.machines).toMatchObject([{ usedSlots: 0 }])
+})
+
+test('a parallel job takes slots of all its machines as soon as it runs', () => {
+  const machines = ['w1', 'w2'].map((name) => `${name} <10.0.0.2:9618> Unclaimed false 4 4 true 4000 4000\n`).join('')
+  const { report } = poll('1 1 2 11 2 3 0 0 0 128 slot1_1@w1,slot1_1@w2,slot1_2@w2 - 0 -\n', machines)
+  expect(report.machines.map(({ usedSlots }) => usedSlots)).toEqual([2, 4])
+})
+
+test('the queue reckons with all machines that it lists, and with those of running jobs', () => {
+  const lost = '1 1 2 5 1 1 0 0 0 128 slot1_1@w9 <10.99.0.9:5955?alias=w9> 0 -\n'
+  const former = '1 2 1 5 1 1 0 0 0 128 - <10.99.0.8:5955?alias=w8> 0 -\n'
+  const drained = 'w3 <10.99.0.4:5955?alias=w3> Drained true 4 4 true 4000 4000\n'
+  const addresses = ['10.99.0.2', '10.99.0.3', '10.99.0.4', '10.99.0.9']
+  expect(condorAddresses(MACHINES + drained, JOBS + lost + former)).toEqual(addresses)
+})
+
+test('a job that an empty machine does not get is told, and brings no more; after an hour another one is tried', () => {
+  const machines = 'w1 <10.0.0.2:9618> Unclaimed false 4 4 true 4000 4000\n'
+  const jobs = (refusedAt: number) =>
+    `3 7 1 5 1 1 0 0 0 128 - - ${refusedAt} no match found \n3 7 1 5 1 1 0 0 0 128 - - 0 -\n4 8 1 5 8 1 0 0 0 128 - - ${refusedAt} no match found \n`
+  const all = [
+    { slots: 1, jobs: 2, memoryMiB: 128 },
+    { slots: 8, jobs: 1, memoryMiB: 128 },
+  ]
+  const at = (seconds: number) => NOW + seconds * 1000
+  const before = poll(jobs(NOW / 1000 - 5), machines)
+  expect(before.report.waiting).toEqual(all)
+  // The machine may have been given to another job at that moment.
+  const suspected = poll(jobs(NOW / 1000 + 10), machines, before.memory, at(15))
+  expect(suspected.report.waiting).toEqual(all)
+  const taken = poll(jobs(NOW / 1000 + 10), machines.replace('4 4', '3 4'), suspected.memory, at(30))
+  expect(taken.report.waiting).toEqual(all)
+  const sure = poll(jobs(NOW / 1000 + 10), machines, suspected.memory, at(30))
+  // The larger job may fit a larger machine.
+  expect(sure.report).toMatchObject({ waiting: [{ slots: 8, jobs: 1, memoryMiB: 128 }], unfit: 2 })
+  const alone = poll(jobs(NOW / 1000 + 10), '', sure.memory, at(600))
+  expect(alone.report).toMatchObject({ waiting: [{ slots: 8, jobs: 1, memoryMiB: 128 }], unfit: 2 })
+  expect(poll(jobs(NOW / 1000 + 10), '', alone.memory, at(3700)).report).toMatchObject({ waiting: all, unfit: 0 })
+})
+
+test('jobs are counted by their memory too, and a machine with too little of it proves nothing against them', () => {
+  const machines = 'w1 <10.0.0.2:9618> Unclaimed false 4 4 true 4000 4000\n'
+  const jobs = `3 7 1 5 1 1 0 0 0 16000 - - ${NOW / 1000 + 10} no match found \n4 7 1 5 1 1 0 0 0 error - - 0 -\n`
+  let last = poll(jobs, machines)
+  for (const ms of [15_000, 30_000]) last = poll(jobs, machines, last.memory, NOW + ms)
+  expect(last.report.unfit).toBe(0)
+  expect(last.report.waiting).toEqual([
+    { slots: 1, jobs: 1, memoryMiB: 16_000 },
+    { slots: 1, jobs: 1, memoryMiB: 0 },
+  ])
+})

@@ -1,0 +1,24 @@
+import { expect, test } from 'vitest'
+import { moveLines } from '../../src/commands/cluster/format-move.ts'
+import type { MoveMessage } from '../../src/control/messages.ts'
+
+const since = '2026-01-02T03:04:05.000Z'
+const linesOf = (change: Partial<MoveMessage>) =>
+  moveLines({ type: 'move', move: null, wasRequested: false, cluster: 'farm', isDraining: false, ...change })
+
+test('a request is shown with its answer, and with the name of the cluster', () => {
+  expect(linesOf({ move: { since, status: { state: 'deferred', why: 'too many ask' } } })).toEqual([
+    'This worker requested a move.',
+    'Deferred: too many ask. The request stands.',
+    'Run "muster-agent status" to follow its progress; the owner can use "muster cluster events farm" for the owner.',
+  ])
+  expect(linesOf({ move: { since } })[1]).toBe('Its cloud agent has not responded yet.')
+  expect(linesOf({ move: { since, status: { state: 'refused', why: 'no\u001b' } } }).slice(1)).toEqual([
+    'Refused: no\ufffd.',
+  ])
+})
+
+test('withdrawing says whether there was a request', () => {
+  expect(linesOf({ wasRequested: true })).toEqual(['This worker withdrew its move request.'])
+  expect(linesOf({})).toEqual(['There is no request to withdraw.'])
+})

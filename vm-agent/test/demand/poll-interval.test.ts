@@ -1,0 +1,22 @@
+import type { QueueSnapshot } from '@muster/clusters/autoscaler/autoscaler.ts'
+import { expect, test } from 'vitest'
+import { isSameReading, pauseAfterPoll } from '../../src/demand/queue-follower.ts'
+
+const READING: QueueSnapshot = {
+  readAt: 1_000,
+  waiting: [{ slots: 1, jobs: 5 }],
+  workers: [{ service: 'worker', cloud: 'cern', slot: 0, slots: 4, usedSlots: 4 }],
+  unlisted: [],
+}
+
+test('a queue that answers at once is looked at every 5 seconds, a slow one less often, and never less than before', () => {
+  expect([1_000, 2_000, 60_000].map(pauseAfterPoll)).toEqual([5_000, 10_000, 15_000])
+})
+
+test('jobs and machines make a new look different, its time does not', () => {
+  expect(isSameReading(READING, structuredClone({ ...READING, readAt: 6_000 }))).toBe(true)
+  expect(isSameReading(READING, { ...READING, waiting: [{ slots: 1, jobs: 6 }] })).toBe(false)
+  expect(isSameReading(READING, { ...READING, workers: [] })).toBe(false)
+  expect(isSameReading(READING, undefined)).toBe(false)
+  expect(isSameReading(undefined, undefined)).toBe(true)
+})
