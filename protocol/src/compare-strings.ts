@@ -1,4 +1,4 @@
-/** Orders texts by their code units, for `sort`: on every machine the same, unlike `localeCompare`. */
+/** Compares strings by code unit, for `sort`. Unlike `localeCompare`, the result is the same on every machine. */
 export function compareStrings(left: string, right: string): number {
   return left < right ? -1 : Number(left > right)
 }

@@ -1,11 +1,11 @@
-/** Source of unpredictable bytes, passed in: the runtime's `Random`, or `crypto.getRandomValues` in a page. */
+/** An injected source of secure random bytes: the runtime's `Random`, or `crypto.getRandomValues` in a browser. */
 export interface RandomBytes {
   bytes(length: number): Uint8Array
 }
 
-/** Time as the polling code needs it, passed in: the runtime's `Clock`, or a page's own. */
+/** An injected clock for polling: the runtime's `Clock`, or a browser equivalent. */
 export interface PollClock {
-  /** Milliseconds that never go back. */
+  /** Monotonic time in milliseconds. */
   monotonic(): number
   /** Rejects with `signal.reason` when aborted. */
   sleep(ms: number, signal?: AbortSignal): Promise<void>

@@ -1,8 +1,6 @@
 const MASK = '••••••'
 
-/**
- * Text that must not be shown: printing, JSON and inspection give a mask, only `reveal` gives the text.
- */
+/** A string that must not leak. Printing, JSON and inspection all show a mask; only `reveal` returns the text. */
 export class Secret {
   readonly #text: string
 
@@ -10,12 +8,12 @@ export class Secret {
     this.#text = text
   }
 
-  /** The text itself; call it where it is used, never to build a message. */
+  /** Returns the text. Call it only at the point of use, never to build a message. */
   reveal(): string {
     return this.#text
   }
 
-  /** Length in UTF-16 units, which is all that may be told. */
+  /** Length in UTF-16 code units, the only property that is safe to expose. */
   get length(): number {
     return this.#text.length
   }

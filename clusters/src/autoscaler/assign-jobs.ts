@@ -1,33 +1,33 @@
+import type { ScalableService } from '../definition/scalable-services.ts'
+import { bySize, serviceForJob } from '../definition/scalable-services.ts'
 import type { WaitingJobs } from './queue-report.ts'
-import { bySize, serviceForJob } from './scalable-services.ts'
-import type { ScalableService } from './sight.ts'
 import type { WorkerShape } from './worker-shapes.ts'
 
-/** Waiting jobs that are alike, and the service whose machines come for them. */
+/** A group of identical pending jobs, and the service that is scaled up for them. */
 export interface AssignedJobs {
   readonly service: ScalableService
-  /** Undefined when those of every cloud can run them. */
+  /** Clouds whose workers can run these jobs. Undefined if all clouds can. */
   readonly clouds?: readonly string[] | undefined
-  /** Of all these jobs together; with those that their memory keeps from other jobs, so it may be a fraction. */
+  /** Total job slots required. Includes slots that the jobs' memory use makes unusable, so it may be fractional. */
   readonly slots: number
-  /** Of each job. */
+  /** Memory required per job. */
   readonly memoryMiB: number
-  /** Each needs several machines at once. */
+  /** True if each job needs several machines at the same time. */
   readonly isParallel?: boolean
 }
 
-/** All waiting jobs. */
+/** The result of assigning all pending jobs to services. */
 export interface JobAssignment {
   readonly assigned: readonly AssignedJobs[]
-  /** Those that no worker can run. */
-  readonly unfit: readonly WaitingJobs[]
+  /** Jobs that no worker can run. */
+  readonly unschedulable: readonly WaitingJobs[]
 }
 
 /**
- * Gives each job to the service with the smallest machines that can run it. One that can do so in fewer clouds than a larger one
- * is passed over: the job would wait while those clouds are full.
+ * Assigns each job to the service with the smallest machines that can run it. A service that can run the job in more
+ * clouds wins over a smaller one; otherwise the job would wait whenever those few clouds are full.
  *
- * @param shapes - may be empty unless a job `asksForMore`
+ * @param shapes - may be empty unless a job `hasConstraints`
  */
 export function assignJobs(
   waiting: readonly WaitingJobs[],
@@ -35,29 +35,29 @@ export function assignJobs(
   shapes: readonly WorkerShape[],
 ): JobAssignment {
   const assigned: AssignedJobs[] = []
-  const unfit: WaitingJobs[] = []
+  const unschedulable: WaitingJobs[] = []
   for (const jobs of waiting) {
     if (jobs.jobs === 0) continue
-    const found = asksForMore(jobs) ? assignByShape(jobs, shapes) : assignBySlots(jobs, services)
-    if (found === undefined) unfit.push(jobs)
+    const found = hasConstraints(jobs) ? assignByShape(jobs, shapes) : assignBySlots(jobs, services)
+    if (found === undefined) unschedulable.push(jobs)
     else assigned.push(found)
   }
-  return { assigned, unfit }
+  return { assigned, unschedulable }
 }
 
-/** Whether jobs need more than slots. */
-export function asksForMore({ machines, memoryMiB, needs }: WaitingJobs): boolean {
+/** Whether the jobs require anything besides job slots: memory, features or several machines. */
+export function hasConstraints({ machines, memoryMiB, needs }: WaitingJobs): boolean {
   return machines !== undefined || memoryMiB !== undefined || needs !== undefined
 }
 
-/** Whether an empty worker has the slots and the memory for a job. One of unknown size has to be tried. */
+/** Whether an empty worker has enough job slots and memory for a job. Unknown memory is assumed to be enough. */
 export function isLargeEnough(shape: WorkerShape, { slots, memoryMiB = 0 }: WaitingJobs): boolean {
   return shape.service.slots >= slots && (shape.memoryMiB ?? memoryMiB) >= memoryMiB
 }
 
-/** Slots that jobs wait for, as a whole number. */
+/** Total job slots that these jobs require, rounded up. */
 export function slotsOf(jobs: readonly AssignedJobs[]): number {
-  // Three thirds may add up to a little more than one.
+  // Round off floating-point error first: three thirds can add up to slightly more than one.
   return Math.ceil(Math.round(jobs.reduce((sum, { slots }) => sum + slots, 0) * 1000) / 1000)
 }
 
@@ -66,20 +66,23 @@ function assignBySlots({ slots, jobs }: WaitingJobs, services: readonly Scalable
   return service && { service, slots: slots * jobs, memoryMiB: 0 }
 }
 
-/** Whether a worker could run a job, or its part of one for several machines. */
+/** Whether a worker of this shape can run the job, or its share of a multi-machine job. */
 export function canRun(shape: WorkerShape, jobs: WaitingJobs): boolean {
   const { needs = [[]] } = jobs
   return isLargeEnough(shape, jobs) && needs.some((all) => all.every((one) => shape.features.includes(one)))
 }
 
-/** The most workers of these shapes that one service can have at once: by the definition, or now. */
-export function mostAtOnce(shapes: readonly WorkerShape[], limit: 'most' | 'mostNow'): number {
+/**
+ * The largest number of workers that any one service can have with these shapes: as defined (`maxCount`), or given
+ * current capacity (`maxCountNow`).
+ */
+export function maxConcurrentWorkers(shapes: readonly WorkerShape[], limit: 'maxCount' | 'maxCountNow'): number {
   const sums = Array.from(
     Map.groupBy(shapes, ({ service }) => service),
-    ([{ max }, places]) =>
+    ([{ max }, group]) =>
       Math.min(
         max,
-        places.reduce((sum, shape) => sum + (shape[limit] ?? shape.most), 0),
+        group.reduce((sum, shape) => sum + (shape[limit] ?? shape.maxCount), 0),
       ),
   )
   return Math.max(0, ...sums)
@@ -91,19 +94,20 @@ function assignByShape(waiting: WaitingJobs, shapes: readonly WorkerShape[]): As
     shapes.filter((shape) => canRun(shape, waiting)),
     ({ service }) => service,
   )
-  // A job for one machine starts none in vain: it waits for room.
+  // A multi-machine job needs capacity for all its machines up front. A single-machine job can simply wait for
+  // capacity.
   const [best] = [...fitting]
-    .filter(([, places]) => machines === 1 || mostAtOnce(places, 'mostNow') >= machines)
+    .filter(([, group]) => machines === 1 || maxConcurrentWorkers(group, 'maxCountNow') >= machines)
     .toSorted(([one, here], [other, there]) => there.length - here.length || bySize(one, other))
   if (best === undefined) return undefined
-  const [service, places] = best
-  // Where the workers are smaller, more follow as soon as those are full.
-  const largest = Math.max(...places.map((shape) => shape.memoryMiB ?? Number.POSITIVE_INFINITY))
+  const [service, group] = best
+  // Plan with the largest shape. In clouds with smaller workers, more are launched once those fill up.
+  const largest = Math.max(...group.map((shape) => shape.memoryMiB ?? Number.POSITIVE_INFINITY))
   const share = memoryMiB === 0 ? 0 : service.slots / Math.floor(largest / memoryMiB)
-  const isEverywhere = places.length === shapes.filter((shape) => shape.service === service).length
-  const clouds = isEverywhere ? undefined : places.map(({ cloud }) => cloud)
-  // Several such jobs may share their workers, but each needs that many different ones.
-  const least = machines > 1 ? machines * service.slots : 0
-  const needed = Math.max(least, Math.max(slots, share) * machines * jobs)
+  const isEverywhere = group.length === shapes.filter((shape) => shape.service === service).length
+  const clouds = isEverywhere ? undefined : group.map(({ cloud }) => cloud)
+  // Parallel jobs can share workers with each other, but each one needs `machines` distinct workers.
+  const minSlots = machines > 1 ? machines * service.slots : 0
+  const needed = Math.max(minSlots, Math.max(slots, share) * machines * jobs)
   return { service, clouds, slots: needed, memoryMiB, isParallel: machines > 1 }
 }

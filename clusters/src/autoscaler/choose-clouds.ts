@@ -1,86 +1,95 @@
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
+import { type ScalableService } from '../definition/scalable-services.ts'
 import { spreadMachines, sumOf } from '../planning/spread-machines.ts'
-import type { GrowthOrder } from './decide-growth.ts'
-import { type CloudSight, hereOf, isAwaited, isUsable, type ScalableService } from './sight.ts'
+import type { ScalingRequest } from './scale-up.ts'
+import { type CloudView, isAwaited, isUsable, serviceIn } from './scaling-view.ts'
 
-/** Takes draining machines back, the cheapest first. Those that move or are evicted cannot stay. */
-export function resume(service: ScalableService, clouds: readonly CloudSight[], count: number): readonly GrowthOrder[] {
-  const orders: GrowthOrder[] = []
+/**
+ * Cancels the drain of up to `count` machines, cheapest cloud first. Machines that are migrating or being evicted keep
+ * draining.
+ */
+export function resume(
+  service: ScalableService,
+  clouds: readonly CloudView[],
+  count: number,
+): readonly ScalingRequest[] {
+  const requests: ScalingRequest[] = []
   for (const cloud of clouds.filter(isUsable).toSorted(cheapestFirst(service))) {
-    const { draining, moving = 0, isEvicting } = hereOf(service, cloud)
-    const taken = isEvicting === true ? 0 : Math.min(draining - moving, count - sumOf(orders))
-    if (taken > 0) orders.push({ service: service.name, cloud: cloud.name, count: taken })
+    const { draining, moving = 0, isEvicting } = serviceIn(service, cloud)
+    const taken = isEvicting === true ? 0 : Math.min(draining - moving, count - sumOf(requests))
+    if (taken > 0) requests.push({ service: service.name, cloud: cloud.name, count: taken })
   }
-  return orders
+  return requests
 }
 
 /**
- * Chooses the clouds for new machines: by weight, as a plan does, or by price first if the service asks for that. A cloud that is
- * taking spot machines back gets only those for which no other one has room. One that workers were moved to comes first, and is waited for.
+ * Distributes new machines over the clouds: by weight, as the planner does, or by price first if the service has
+ * `moveForPrice`. A cloud that is reclaiming spot instances is the last resort. The destination of a migration comes
+ * first, and nothing is launched elsewhere while it is opening.
  *
- * @param rooms - by name of the cloud; what is ordered is taken from them
+ * @param capacities - free machine count by cloud name; reduced by the machines that are requested
  */
 export function start(
   service: ScalableService,
-  clouds: readonly CloudSight[],
-  rooms: Map<string, number>,
+  clouds: readonly CloudView[],
+  capacities: Map<string, number>,
   count: number,
-): readonly GrowthOrder[] {
+): readonly ScalingRequest[] {
   if (count <= 0 || clouds.some((cloud) => isAwaited(service.name, cloud))) return []
   const usable = clouds
-    .filter((cloud) => isUsable(cloud) && hereOf(service, cloud).refusal === undefined)
+    .filter((cloud) => isUsable(cloud) && serviceIn(service, cloud).refusal === undefined)
     .toSorted(cheapestFirst(service))
   const isByPrice = service.movesForPrice === true && currenciesOf(service, clouds).length === 1
-  const rankOf = (cloud: CloudSight) => {
-    const { isEvicting, price = Number.MAX_VALUE } = hereOf(service, cloud)
+  const rankOf = (cloud: CloudView) => {
+    const { isEvicting, price = Number.MAX_VALUE } = serviceIn(service, cloud)
     if (isEvicting === true) return Number.POSITIVE_INFINITY
     if (cloud.isDestination === true) return -1
     if (!isByPrice) return 0
     return cloud.weight === 0 ? Number.MAX_VALUE : price
   }
-  const orders: GrowthOrder[] = []
+  const requests: ScalingRequest[] = []
   for (const [, equals] of [...Map.groupBy(usable, rankOf)].toSorted(([one], [other]) => one - other)) {
-    orders.push(...spread(service, equals, rooms, count - sumOf(orders)))
+    requests.push(...spread(service, equals, capacities, count - sumOf(requests)))
   }
-  return orders
+  return requests
 }
 
-/** Those in which clouds state the price of a service. Prices can be compared only if there is one. */
-export function currenciesOf(service: ScalableService, clouds: readonly CloudSight[]): readonly string[] {
-  return [...new Set(clouds.flatMap((cloud) => hereOf(service, cloud).currency ?? []))].toSorted(compareStrings)
+/** The distinct currencies in which the clouds price a service. Prices are comparable only if there is exactly one. */
+export function currenciesOf(service: ScalableService, clouds: readonly CloudView[]): readonly string[] {
+  return [...new Set(clouds.flatMap((cloud) => serviceIn(service, cloud).currency ?? []))].toSorted(compareStrings)
 }
 
-/** Clouds without a price come last; equal ones are ordered by name, so that everybody decides the same. */
-export function cheapestFirst(service: ScalableService): (one: CloudSight, other: CloudSight) => number {
-  const priceOf = (cloud: CloudSight) => hereOf(service, cloud).price ?? Number.MAX_VALUE
+/** Sorts clouds by price, unpriced ones last. Ties are broken by name to keep decisions deterministic. */
+export function cheapestFirst(service: ScalableService): (one: CloudView, other: CloudView) => number {
+  const priceOf = (cloud: CloudView) => serviceIn(service, cloud).price ?? Number.MAX_VALUE
   return (one, other) => priceOf(one) - priceOf(other) || compareStrings(one.name, other.name)
 }
 
 function spread(
   service: ScalableService,
-  clouds: readonly CloudSight[],
-  rooms: Map<string, number>,
+  clouds: readonly CloudView[],
+  capacities: Map<string, number>,
   count: number,
-): readonly GrowthOrder[] {
-  const places = clouds.map((cloud) => {
-    const { live, coming } = hereOf(service, cloud)
-    return { cloud: cloud.name, count: live + coming, before: live + coming }
+): readonly ScalingRequest[] {
+  const allocations = clouds.map((cloud) => {
+    const { live, provisioning } = serviceIn(service, cloud)
+    return { cloud: cloud.name, count: live + provisioning, before: live + provisioning }
   })
-  const roomIn = (cloud: string) => rooms.get(cloud) ?? 0
+  const quotaIn = (cloud: string) => capacities.get(cloud) ?? 0
   const target = {
     service: service.name,
     kind: 'scalable',
-    total: sumOf(places) + count,
-    mostIn: () => Infinity,
+    total: sumOf(allocations) + count,
+    maxIn: () => Infinity,
   } as const
   spreadMachines(
     target,
-    places,
+    allocations,
     clouds,
-    ({ cloud }) => roomIn(cloud) >= 1,
-    ({ cloud }) => rooms.set(cloud, roomIn(cloud) - 1),
+    ({ cloud }) => quotaIn(cloud) >= 1,
+    ({ cloud }) => capacities.set(cloud, quotaIn(cloud) - 1),
   )
-  return places.flatMap(({ cloud, count: after, before }) =>
+  return allocations.flatMap(({ cloud, count: after, before }) =>
     after === before ? [] : [{ service: service.name, cloud, count: after - before }],
   )
 }

@@ -1,8 +1,8 @@
 import { type Static, Type } from 'typebox'
 
-/** Most kinds of waiting jobs in one report. */
+/** Maximum number of groups of pending jobs in one report. */
 export const MAX_WAITING = 10_000
-/** Most sets of features among which a job leaves the choice. */
+/** Maximum number of alternative feature sets per job. */
 export const MAX_CHOICES = 64
 
 const slots = (description: string) => Type.Integer({ minimum: 1, maximum: 100_000, description })
@@ -11,54 +11,58 @@ const memory = (description: string) => Type.Optional(Type.Integer({ minimum: 0,
 const features = (description: string) =>
   Type.Array(Type.String({ minLength: 1, maxLength: 100 }), { maxItems: 64, description })
 
-/** Jobs that need the same of a machine. */
+/** A group of pending jobs with identical requirements. */
 export const WaitingJobs = Type.Object({
-  slots: slots('Slots that each job needs in one machine.'),
-  jobs: jobs('How many such jobs wait.'),
+  slots: slots('Job slots that each job needs on one machine.'),
+  jobs: jobs('Number of such jobs that are pending.'),
   machines: Type.Optional(
     Type.Integer({
       minimum: 1,
       maximum: 100_000,
-      description: 'Machines that each job needs at once; 1 when left out.',
+      description: 'Machines that each job needs at the same time. Defaults to 1.',
     }),
   ),
-  memoryMiB: memory('Memory that each job needs in one machine.'),
+  memoryMiB: memory('Memory that each job needs on one machine.'),
   needs: Type.Optional(
     Type.Array(features('A worker that has all of these features can run the jobs.'), {
       maxItems: MAX_CHOICES,
-      description: 'Sets of features, of which one is enough. Left out for jobs that run on any worker.',
+      description: 'Alternative sets of features; any one set is enough. Omit for jobs that can run on any worker.',
     }),
   ),
 })
 export type WaitingJobs = Static<typeof WaitingJobs>
 
 const QueueMachine = Type.Object({
-  address: Type.Optional(Type.String({ maxLength: 100, description: 'Its IP address inside the cluster.' })),
+  address: Type.Optional(Type.String({ maxLength: 100, description: 'IP address of the machine inside the cluster.' })),
   name: Type.Optional(
     Type.String({
       maxLength: 200,
-      description: 'In place of the address: worker-3, or worker-3@CLOUD where two clouds have one.',
+      description: 'Alternative to the address: worker-3, or worker-3@CLOUD if several clouds have that name.',
     }),
   ),
-  slots: slots('All its slots.'),
-  usedSlots: Type.Integer({ minimum: 0, maximum: 100_000, description: 'Those that jobs have taken.' }),
-  memoryMiB: memory('All the memory that it has for jobs.'),
-  usedMemoryMiB: memory('What jobs have taken of it.'),
-  features: Type.Optional(features('All that jobs can ask of it, also the name of its cloud.')),
-  ended: Type.Optional(Type.Integer({ minimum: 0, description: 'Jobs that ended there within the last minutes.' })),
-  failed: Type.Optional(Type.Integer({ minimum: 0, description: 'Those of them that failed within seconds.' })),
+  slots: slots('Total job slots.'),
+  usedSlots: Type.Integer({ minimum: 0, maximum: 100_000, description: 'Job slots in use.' }),
+  memoryMiB: memory('Total memory available to jobs.'),
+  usedMemoryMiB: memory('Memory in use by jobs.'),
+  features: Type.Optional(features('Features that jobs can require, including the name of the cloud.')),
+  ended: Type.Optional(
+    Type.Integer({ minimum: 0, description: 'Jobs that finished on this machine in the last few minutes.' }),
+  ),
+  failed: Type.Optional(Type.Integer({ minimum: 0, description: 'How many of those jobs failed within seconds.' })),
 })
 
 /**
- * What a queue tells, all of it from one look; the command of `demand: { source: command }` prints it as JSON. It is published
- * as `docs/reference/queue-report.schema.json`.
+ * One consistent snapshot of a batch queue. The command of `demand: { source: command }` prints this as JSON. The
+ * schema is published as `docs/reference/queue-report.schema.json`.
  */
 export const QueueReport = Type.Object({
   waiting: Type.Array(WaitingJobs, {
     maxItems: MAX_WAITING,
-    description: 'Jobs that wait for machines; not those that wait for something else.',
+    description: 'Jobs that are pending for lack of machines. Omit jobs that are pending for other reasons.',
   }),
-  machines: Type.Array(QueueMachine, { maxItems: 20_000, description: 'Machines that take jobs.' }),
-  unfit: Type.Optional(jobs('Jobs that none of the machines can run, however empty. Their owner is told.')),
+  machines: Type.Array(QueueMachine, { maxItems: 20_000, description: 'Machines that accept jobs.' }),
+  unfit: Type.Optional(
+    jobs('Jobs that no machine could run even if it were empty. They are reported to the cluster owner.'),
+  ),
 })
 export type QueueReport = Static<typeof QueueReport>

@@ -1,15 +1,15 @@
-import type { ServiceLoad } from '@muster/protocol/wire/scaling.ts'
-import type { QueueReading, ScalingDecision } from './decide-machines.ts'
+import type { ServiceLoad } from '@muster/protocol/wire/clusters/scaling.ts'
+import type { QueueSnapshot, ScalingDecision } from './autoscaler.ts'
 
-/** How busy the workers of one cloud are, and what waits in the whole cluster. */
+/** The load of each service: idle workers in one cloud, and pending job slots cluster-wide. */
 export function serviceLoads(
   { queues }: Pick<ScalingDecision, 'queues'>,
-  { workers }: QueueReading,
+  { workers }: QueueSnapshot,
   cloud: string,
 ): ServiceLoad[] {
-  return Array.from(queues, ([service, { waiting, bound = [] }]) => ({
+  return Array.from(queues, ([service, { waiting, restricted = [] }]) => ({
     service,
-    waiting: bound.reduce((sum, jobs) => sum + jobs.waiting, waiting),
+    waiting: restricted.reduce((sum, jobs) => sum + jobs.waiting, waiting),
     unused: workers.filter((one) => one.service === service && one.cloud === cloud && one.usedSlots === 0).length,
   }))
 }

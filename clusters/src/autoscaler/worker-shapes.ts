@@ -1,76 +1,85 @@
-import type { ClusterService } from '@muster/protocol/wire/clusters.ts'
-import type { HeadSight, QueueWorker } from './decide-machines.ts'
-import { scalableServices } from './scalable-services.ts'
-import type { ScalableService } from './sight.ts'
+import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { ScalableService } from '../definition/scalable-services.ts'
+import { scalableServices } from '../definition/scalable-services.ts'
+import type { AutoscalerInput, QueueWorker } from './autoscaler.ts'
 
-/** What a new worker of a service in one cloud will have for jobs. */
+/** The resources that a new worker of a service will provide to jobs in one cloud. */
 export interface WorkerShape {
   readonly service: ScalableService
   readonly cloud: string
-  /** How many of them the definition allows. */
-  readonly most: number
-  /** How many the cloud has room for now; left out while nobody knows. */
-  readonly mostNow?: number
-  /** Undefined while nobody knows. */
+  /** Maximum number of such workers that the definition allows. */
+  readonly maxCount: number
+  /** Maximum number that the cloud currently has capacity for; absent if unknown. */
+  readonly maxCountNow?: number
+  /** Memory available to jobs; undefined if unknown. */
   readonly memoryMiB: number | undefined
   readonly features: readonly string[]
 }
 
-type Equipment = Pick<WorkerShape, 'memoryMiB' | 'features'>
+type WorkerResources = Pick<WorkerShape, 'memoryMiB' | 'features'>
 
-/** What the queue has told of the workers of a service in one cloud. */
+/** The resources that the queue has reported for the workers of one service in one cloud. */
 interface SeenShape {
-  /** What was expected of them, as a text. When that changes, the next workers will be different. */
+  /** The expected resources, serialized. When this changes, future workers will differ from the observed ones. */
   readonly expected: string
-  /** Places of workers that were there before that change. */
+  /** Slots of the workers that predate that change. */
   readonly older: readonly number[]
-  /** Undefined until a newer one has come. */
-  readonly seen: Equipment | undefined
-  /** Since when none of the newer ones is there; epoch milliseconds. */
+  /** The observed resources; undefined until a worker has registered since that change. */
+  readonly seen: WorkerResources | undefined
+  /** When the last of the newer workers disappeared, in epoch milliseconds. */
   readonly emptySince?: number
 }
 
-/** By `SERVICE CLOUD`. It outlasts the workers: else each job that they cannot run would start them again. */
+/**
+ * Observed shapes keyed by `SERVICE CLOUD`. They outlive the workers; otherwise a job that those workers cannot run
+ * would relaunch them over and over.
+ */
 export type SeenShapes = ReadonlyMap<string, SeenShape>
 
-type ShapeSight = Pick<HeadSight, 'definition' | 'clouds'>
+type ShapeInput = Pick<AutoscalerInput, 'definition' | 'clouds'>
 
-/** Part of a flavor's memory that is left for jobs: the kernel takes some, and Slurm gets nine tenths of the rest. */
+/** Fraction of a flavor's memory that is available to jobs. The kernel uses some, and Slurm gets 90% of the rest. */
 const MEMORY_FOR_JOBS = 0.85
-/** Workers that had less than was promised may have been broken: after this time without any, another one is tried. */
-const TRY_AGAIN_MS = 3_600_000
+/**
+ * After this long without workers, an observed shape is raised to the expected one again. The workers that fell short
+ * may simply have been broken.
+ */
+const RETRY_AFTER_MS = 3_600_000
 
-/** The workers that a cluster can get: as the queue has seen them, else as their flavors and parameters promise. */
-export function workerShapes(sight: ShapeSight, shapes: SeenShapes): readonly WorkerShape[] {
-  const { services, clouds } = sight.definition
+/**
+ * The shapes of the workers that a cluster can launch: as observed in the queue, or else as expected from their flavors
+ * and parameters.
+ */
+export function workerShapes(input: ShapeInput, shapes: SeenShapes): readonly WorkerShape[] {
+  const { services, clouds } = input.definition
   return scalableServices(services)
     .filter(({ max }) => max > 0)
     .flatMap((service) =>
       clouds
         .filter(({ max }) => max !== 0)
         .map(({ name: cloud, max = service.max }) => {
-          const expected = expectedOf(service.name, cloud, sight)
+          const expected = expectedOf(service.name, cloud, input)
           const known = shapes.get(`${service.name} ${cloud}`)
           const seen = known?.expected === JSON.stringify(expected) ? known.seen : undefined
-          return { service, cloud, most: Math.min(max, service.max), ...(seen ?? expected) }
+          return { service, cloud, maxCount: Math.min(max, service.max), ...(seen ?? expected) }
         }),
     )
 }
 
-/** Takes note of the memory and the features of the workers in a queue. */
+/** Updates the observed shapes with the memory and features of the workers in a queue snapshot. */
 export function nextSeenShapes(
   before: SeenShapes,
   workers: readonly QueueWorker[],
-  sight: ShapeSight & Pick<HeadSight, 'now'>,
+  input: ShapeInput & Pick<AutoscalerInput, 'now'>,
 ): SeenShapes {
-  const telling = workers.filter(({ memoryMiB, features }) => memoryMiB !== undefined || features !== undefined)
-  if (telling.length === 0 && before.size === 0) return before
-  const present = Map.groupBy(telling, ({ service, cloud }) => `${service} ${cloud}`)
+  const reporting = workers.filter(({ memoryMiB, features }) => memoryMiB !== undefined || features !== undefined)
+  if (reporting.length === 0 && before.size === 0) return before
+  const present = Map.groupBy(reporting, ({ service, cloud }) => `${service} ${cloud}`)
   const keys = new Set([...before.keys(), ...present.keys()])
   return new Map(
     Array.from(keys, (key) => {
       const [service = '', cloud = ''] = key.split(' ')
-      return [key, nextSeenShape(before.get(key), present.get(key) ?? [], expectedOf(service, cloud, sight), sight.now)]
+      return [key, nextSeenShape(before.get(key), present.get(key) ?? [], expectedOf(service, cloud, input), input.now)]
     }),
   )
 }
@@ -78,50 +87,57 @@ export function nextSeenShapes(
 function nextSeenShape(
   before: SeenShape | undefined,
   workers: readonly QueueWorker[],
-  promised: Equipment,
+  declared: WorkerResources,
   now: number,
 ): SeenShape {
-  const expected = JSON.stringify(promised)
-  const places = workers.map(({ slot }) => slot)
-  if (before !== undefined && before.expected !== expected) return { expected, older: places, seen: undefined }
-  const older = before?.older.filter((slot) => places.includes(slot)) ?? []
+  const expected = JSON.stringify(declared)
+  const slots = workers.map(({ slot }) => slot)
+  if (before !== undefined && before.expected !== expected) return { expected, older: slots, seen: undefined }
+  const older = before?.older.filter((slot) => slots.includes(slot)) ?? []
   const newer = workers.filter(({ slot }) => !older.includes(slot))
   if (newer.length > 0) {
     const former = before?.emptySince === undefined ? before?.seen : undefined
-    return { expected, older, seen: equipmentOf(newer, promised, former) }
+    return { expected, older, seen: predictResources(newer, declared, former) }
   }
   const { seen, emptySince = now } = before ?? {}
-  const isOld = seen !== undefined && now - emptySince >= TRY_AGAIN_MS
-  return { expected, older, emptySince, seen: isOld ? atLeast(promised, seen) : seen }
+  const isOld = seen !== undefined && now - emptySince >= RETRY_AFTER_MS
+  return { expected, older, emptySince, seen: isOld ? atLeast(declared, seen) : seen }
 }
 
 /**
- * What the next worker will have. A feature that nobody has promised counts only as long as all have had it: else workers would
- * be started without end for one that a single host has.
+ * Predicts the resources of the next worker. An undeclared feature counts only if every worker has had it; otherwise
+ * workers would be launched endlessly for a feature that only one host has.
  *
- * @param former - by the last look, if there were workers then
+ * @param former - the resources from the previous snapshot, if it had workers
  */
-function equipmentOf(workers: readonly QueueWorker[], promised: Equipment, former: Equipment | undefined): Equipment {
+function predictResources(
+  workers: readonly QueueWorker[],
+  declared: WorkerResources,
+  former: WorkerResources | undefined,
+): WorkerResources {
   const sizes = workers.flatMap(({ memoryMiB }) => memoryMiB ?? [])
-  const shown = workers.map(({ features = promised.features }) => features)
+  const shown = workers.map(({ features = declared.features }) => features)
   const haveAll = (feature: string) => [...shown, former?.features ?? [feature]].every((all) => all.includes(feature))
   return {
-    memoryMiB: sizes.length === 0 ? promised.memoryMiB : Math.max(...sizes),
-    features: [...new Set(shown.flat())].filter((one) => promised.features.includes(one) || haveAll(one)).sort(),
+    memoryMiB: sizes.length === 0 ? declared.memoryMiB : Math.max(...sizes),
+    features: [...new Set(shown.flat())].filter((one) => declared.features.includes(one) || haveAll(one)).sort(),
   }
 }
 
-function atLeast(promised: Equipment, seen: Equipment): Equipment {
+function atLeast(declared: WorkerResources, seen: WorkerResources): WorkerResources {
   return {
-    memoryMiB: promised.memoryMiB === undefined ? undefined : Math.max(promised.memoryMiB, seen.memoryMiB ?? 0),
-    features: [...new Set([...promised.features, ...seen.features])].sort(),
+    memoryMiB: declared.memoryMiB === undefined ? undefined : Math.max(declared.memoryMiB, seen.memoryMiB ?? 0),
+    features: [...new Set([...declared.features, ...seen.features])].sort(),
   }
 }
 
-/** A definition names the least size only: the agent of the cloud knows which flavor was chosen. */
-function expectedOf(name: string, cloud: string, { definition, clouds }: ShapeSight): Equipment {
+/**
+ * The expected resources of a worker. The definition gives only a minimum size, so the memory of the flavor reported by
+ * the cloud agent is preferred.
+ */
+function expectedOf(name: string, cloud: string, { definition, clouds }: ShapeInput): WorkerResources {
   const service = definition.services.find((one) => one.name === name)
-  const chosen = clouds.get(cloud)?.answer.services.find((one) => one.service === name)
+  const chosen = clouds.get(cloud)?.response.services.find((one) => one.service === name)
   const memoryMiB = chosen?.memoryMiB ?? service?.flavor?.memoryMiB
   return {
     memoryMiB: memoryMiB === undefined ? undefined : Math.floor(memoryMiB * MEMORY_FOR_JOBS),
@@ -129,7 +145,7 @@ function expectedOf(name: string, cloud: string, { definition, clouds }: ShapeSi
   }
 }
 
-/** As the ready contexts for workers take them. */
+/** Parses the `features` parameter the same way as the built-in worker contexts. */
 function featuresOf(service: ClusterService | undefined): readonly string[] {
   const { features = '' } = service?.parameters ?? {}
   return String(features).match(/[^\s,]+/g) ?? []

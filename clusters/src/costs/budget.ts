@@ -1,26 +1,29 @@
-import type { Price } from '@muster/protocol/wire/clouds.ts'
-import type { Budget } from '@muster/protocol/wire/clusters.ts'
-import type { DayCosts } from '@muster/protocol/wire/costs.ts'
-import { describePrice } from '../planning/offer-words.ts'
+import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
+import type { Budget } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { DayCosts } from '@muster/protocol/wire/clusters/costs.ts'
 import { sumCosts } from './cost-sums.ts'
-import { hoursWords } from './cost-words.ts'
+import { formatHours, formatPrice } from './format-costs.ts'
 
-/** Part of a budget from which on people are warned. */
-const WARNED_FROM = 0.8
+/** Fraction of a budget at which users are warned. */
+const WARNING_THRESHOLD = 0.8
 const HOUR_S = 3600
-/** The longest month counts. */
+/** Hours per budget period, assuming the longest month. */
 const HOURS_IN = { day: 24, month: 31 * 24 } as const
 
-/** `open` most of it is left · `near` its end is near · `spent` no workers are started */
+/** `open`: most of the budget is left. `near`: it is almost spent. `spent`: no more workers are launched. */
 export type BudgetLevel = 'open' | 'near' | 'spent'
 
-/** First day of the present day or month, in UTC. @param now - epoch milliseconds */
+/** The first day (UTC) of the current budget period. @param now - epoch milliseconds */
 export function firstDayOf({ per }: Pick<Budget, 'per'>, now: number): string {
   const today = new Date(now).toISOString().slice(0, 10)
   return per === 'day' ? today : `${today.slice(0, 7)}-01`
 }
 
-/** How much of a budget is used, in its own unit. @param days - of all clouds, at least those since `firstDayOf` */
+/**
+ * How much of a budget has been used, in the budget's own unit.
+ *
+ * @param days - costs in all clouds, going back at least to `firstDayOf`
+ */
 export function budgetUsed(budget: Budget, days: readonly DayCosts[], now: number): number {
   const first = firstDayOf(budget, now)
   const { seconds, money } = sumCosts(days.flatMap(({ day, services }) => (day >= first ? services : [])))
@@ -28,56 +31,63 @@ export function budgetUsed(budget: Budget, days: readonly DayCosts[], now: numbe
   return money.find(({ currency }) => currency === budget.currency)?.amount ?? 0
 }
 
-/** How far a budget is. */
+/** Classifies how much of a budget has been used. */
 export function budgetLevel(budget: Budget, used: number): BudgetLevel {
   const limit = budget.machineHours ?? budget.amount ?? 0
   if (used >= limit) return 'spent'
-  return used >= limit * WARNED_FROM ? 'near' : 'open'
+  return used >= limit * WARNING_THRESHOLD ? 'near' : 'open'
 }
 
-/** `50.00 EUR a day`, `500 machine hours a month` */
-export function describeBudget(budget: Budget): string {
-  return `${amountWords(budget, budget.machineHours ?? budget.amount ?? 0)} a ${budget.per}`
+/** Formats a budget: `50.00 EUR a day`, `500 machine hours a month`. */
+export function formatBudget(budget: Budget): string {
+  return `${formatAmount(budget, budget.machineHours ?? budget.amount ?? 0)} a ${budget.per}`
 }
 
-/** What a budget means for a cluster now, for people. */
-export function budgetWords(budget: Budget, used: number, now: number): string {
-  const whole = describeBudget(budget)
+/** Formats the current status of a budget and its effect on the cluster. */
+export function formatBudgetStatus(budget: Budget, used: number, now: number): string {
+  const whole = formatBudget(budget)
   switch (budgetLevel(budget, used)) {
     case 'open':
-      return `${amountWords(budget, used)} of ${whole} are used`
+      return `${formatAmount(budget, used)} of ${whole} used`
     case 'near':
-      return `${amountWords(budget, used)} of ${whole} are used; once all is spent, no workers are started`
+      return `${formatAmount(budget, used)} of ${whole} used; no workers are launched once it is spent`
     case 'spent':
-      return `the cluster's budget of ${whole} is spent; workers are started again from ${nextPeriod(budget, now)} on`
+      return `the cluster's budget of ${whole} is spent; worker launches resume at ${nextPeriod(budget, now)}`
   }
 }
 
-/** The same, always with the amount that is used: machines that run go on taking from a budget that is spent. */
-export function budgetUseWords(budget: Budget, used: number, now: number): string {
-  if (budgetLevel(budget, used) !== 'spent') return budgetWords(budget, used, now)
-  return `${amountWords(budget, used)} of ${describeBudget(budget)} are used; workers are started again from ${nextPeriod(budget, now)} on`
+/**
+ * Like `formatBudgetStatus`, but always includes the amount used, which keeps growing while machines run on a spent
+ * budget.
+ */
+export function formatBudgetUsage(budget: Budget, used: number, now: number): string {
+  if (budgetLevel(budget, used) !== 'spent') return formatBudgetStatus(budget, used, now)
+  return `${formatAmount(budget, used)} of ${formatBudget(budget)} used; worker launches resume at ${nextPeriod(budget, now)}`
 }
 
-/** What planned machines take of a budget. @param prices - of all of them for one hour */
+/**
+ * Formats how long a budget will last for the planned machines.
+ *
+ * @param prices - total hourly price of all machines, per currency
+ */
 export function budgetForecast(budget: Budget, prices: readonly Price[], machines: number): string {
   const hourly =
     budget.machineHours === undefined ? prices.find(({ currency }) => currency === budget.currency)?.amount : machines
-  const whole = describeBudget(budget)
+  const whole = formatBudget(budget)
   const hours = (budget.machineHours ?? budget.amount ?? 0) / (hourly ?? 0)
   if (hours >= HOURS_IN[budget.per]) return `${whole}, which is enough for these machines`
-  return `${whole}, which these machines use up in ${hoursWords(hours * HOUR_S)}; then no workers are started`
+  return `${whole}, which these machines use up in ${formatHours(hours * HOUR_S)}; after that, no workers are launched`
 }
 
-/** Why machines of a price do not fit a budget at all; undefined when they can be counted. */
-export function unfitForBudget(budget: Budget | undefined, price: Price | undefined): string | undefined {
+/** Explains why machines with this price cannot be counted against the budget; undefined if they can. */
+export function budgetMismatch(budget: Budget | undefined, price: Price | undefined): string | undefined {
   if (budget?.currency === undefined || price?.currency === budget.currency) return undefined
   const known = price === undefined ? 'no price is known here' : `prices here are in ${price.currency}`
-  return `the cluster's budget is in ${budget.currency}, and ${known}; a budget of machineHours counts all clouds`
+  return `the cluster's budget is in ${budget.currency}, but ${known}; a machineHours budget works in all clouds`
 }
 
-function amountWords({ machineHours, currency = '' }: Budget, amount: number): string {
-  if (machineHours === undefined) return describePrice({ amount, currency })
+function formatAmount({ machineHours, currency = '' }: Budget, amount: number): string {
+  if (machineHours === undefined) return formatPrice({ amount, currency })
   return `${amount.toLocaleString('en', { maximumFractionDigits: 1 })} machine hours`
 }
 

@@ -1,11 +1,11 @@
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
-import type { Price } from '@muster/protocol/wire/clouds.ts'
-import type { DayCosts, ServiceCosts } from '@muster/protocol/wire/costs.ts'
+import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
+import type { DayCosts, ServiceCosts } from '@muster/protocol/wire/clusters/costs.ts'
 
-/** Machine time and money of anything. */
+/** Machine time and cost, summed over any set of machines. */
 export type CostSum = Omit<ServiceCosts, 'service'>
 
-/** Adds times and money, each currency by itself. */
+/** Sums machine time and cost, keeping currencies separate. */
 export function sumCosts(parts: readonly CostSum[]): CostSum {
   const total = (key: 'seconds' | 'idleSeconds' | 'unpricedSeconds') => parts.reduce((sum, part) => sum + part[key], 0)
   return {
@@ -16,7 +16,7 @@ export function sumCosts(parts: readonly CostSum[]): CostSum {
   }
 }
 
-/** Adds the same days and services; the oldest day comes first. */
+/** Merges entries for the same day and service, oldest day first. */
 export function sumDays(parts: readonly DayCosts[]): readonly DayCosts[] {
   const days = Map.groupBy(parts, ({ day }) => day)
   return Array.from(days, ([day, same]) => {

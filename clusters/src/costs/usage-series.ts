@@ -1,33 +1,37 @@
-import type { CloudHistory, ClusterUse, UsagePoint } from '@muster/protocol/wire/usage.ts'
+import type { CloudHistory, ClusterUse, UsagePoint } from '@muster/protocol/wire/clusters/usage.ts'
 import { sumCosts } from './cost-sums.ts'
 
-/** What a whole cluster has and wants, until the next moment. */
+/** Cluster-wide machine counts, valid until the next point in the series. */
 export interface UsageMoment {
   /** Epoch milliseconds. */
   readonly at: number
-  /** Undefined while an agent with machines was silent: then nobody knows. */
+  /** Undefined (unknown) while an agent with machines was unreachable. */
   readonly use: ClusterUse | undefined
 }
 
-/** Another number of machines was wanted. */
+/** A change of the desired count, with its reason. */
 export interface Decision {
   readonly at: number
   readonly why: string
 }
 
-/** The clouds of a cluster together, oldest first. */
+/** A cluster's usage over time, summed over its clouds, oldest first. */
 export interface UsageSeries {
   readonly moments: readonly UsageMoment[]
   readonly decisions: readonly Decision[]
 }
 
-/** What is known of one cloud: what it has told last, and whether it still speaks. */
+/** The last reported usage of one cloud, and whether its agent is unreachable. */
 interface CloudState {
   readonly use: ClusterUse | undefined
   readonly isSilent: boolean
 }
 
-/** Adds the clouds of a cluster. @param from - epoch milliseconds; what was before is shown as it was then */
+/**
+ * Merges the histories of a cluster's clouds into one series.
+ *
+ * @param from - start of the series in epoch milliseconds; earlier points are clamped to it
+ */
 export function usageSeries(history: readonly CloudHistory[], from: number): UsageSeries {
   const points = history
     .flatMap(({ cloud, points: own }) =>
@@ -55,20 +59,20 @@ function nextState(before: CloudState | undefined, { use }: UsagePoint): CloudSt
 function totalOf(clouds: readonly CloudState[]): ClusterUse | undefined {
   if (clouds.some(({ use, isSilent }) => isSilent && !isEmpty(use))) return undefined
   const uses = clouds.flatMap(({ use }) => use ?? [])
-  const sum = (key: 'wanted' | 'running' | 'draining') => uses.reduce((total, use) => total + use[key], 0)
-  // Each cloud is told what waits in the whole cluster.
+  const sum = (key: 'desired' | 'running' | 'draining') => uses.reduce((total, use) => total + use[key], 0)
+  // Every cloud reports the cluster-wide demand, so take the maximum instead of the sum.
   const demands = uses.flatMap(({ demand }) => demand ?? [])
   const times = { seconds: 0, idleSeconds: 0, unpricedSeconds: 0 }
   return {
     ...(demands.length === 0 ? {} : { demand: Math.max(...demands) }),
-    wanted: sum('wanted'),
+    desired: sum('desired'),
     running: sum('running'),
     draining: sum('draining'),
     hourly: sumCosts(uses.map(({ hourly }) => ({ ...times, money: hourly }))).money,
   }
 }
 
-/** A cloud without machines may be silent for ever. */
+/** Whether a cloud has no machines. If so, an unreachable agent does not make the total unknown. */
 function isEmpty(use: ClusterUse | undefined): boolean {
-  return use === undefined || use.wanted + use.running + use.draining === 0
+  return use === undefined || use.desired + use.running + use.draining === 0
 }

@@ -1,21 +1,24 @@
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
-import { cloudFacts, clusterFacts, type DefinitionFact, serviceFacts } from './definition-facts.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import { cloudFacts, clusterFacts, type DefinitionFact, serviceFacts } from './format-definition.ts'
 
-/** A service or cloud that another version of a definition has not, or has otherwise. */
+/** A service, cloud or cluster-level setting that differs between two definitions. */
 export interface DefinitionDifference {
   readonly change: 'added' | 'changed' | 'removed'
-  /** `service worker`, `cloud north`, or `cluster` */
+  /** For example `service worker`, `cloud north` or `cluster`. */
   readonly subject: string
-  /** What it says; of a changed one, what differs: `Machines: 1 → 3`. */
+  /** The subject's settings, or for a changed subject only those that differ: `Machines: 1 → 3`. */
   readonly details: readonly string[]
 }
 
-/** Something in a definition that has a name, and what is said of it. */
+/** The settings of each subject in a definition. */
 type Parts = ReadonlyMap<string, readonly DefinitionFact[]>
 
 const NOTHING = 'none'
 
-/** Compares what clusters of two definitions would be: first what is new or different, in the order of the second, then what is gone. */
+/**
+ * Diffs two definitions. Added and changed subjects come first, in the order of the second definition, followed by
+ * removed ones.
+ */
 export function compareDefinitions(
   first: ClusterDefinition,
   second: ClusterDefinition,
@@ -23,12 +26,12 @@ export function compareDefinitions(
   const [before, after] = [partsOf(first), partsOf(second)]
   const present = [...after].flatMap(([subject, facts]): readonly DefinitionDifference[] => {
     const former = before.get(subject)
-    if (former === undefined) return [{ change: 'added', subject, details: facts.map(factWords) }]
+    if (former === undefined) return [{ change: 'added', subject, details: facts.map(formatFact) }]
     const details = changesOf(former, facts)
     return details.length === 0 ? [] : [{ change: 'changed', subject, details }]
   })
   const gone = [...before].flatMap(([subject, facts]): readonly DefinitionDifference[] =>
-    after.has(subject) ? [] : [{ change: 'removed', subject, details: facts.map(factWords) }],
+    after.has(subject) ? [] : [{ change: 'removed', subject, details: facts.map(formatFact) }],
   )
   return [...present, ...gone]
 }
@@ -41,7 +44,7 @@ function partsOf(definition: ClusterDefinition): Parts {
   ])
 }
 
-function factWords({ label, value }: DefinitionFact): string {
+function formatFact({ label, value }: DefinitionFact): string {
   return `${label}: ${value}`
 }
 

@@ -1,21 +1,21 @@
-import type { Cloud } from '@muster/protocol/wire/cloud-agents.ts'
-import type { ClusterCloud, ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters.ts'
-import type { DeployedMachines } from '@muster/protocol/wire/deployments.ts'
-import { referenceOf } from '@muster/protocol/wire/sharing.ts'
+import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
+import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import type { ClusterCloud, ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 
-/** The cloud that a definition means, among those that the account may use. */
+/** Resolves a cloud of a definition among the clouds that the account may use. */
 export function knownCloud({ name, cloud = name }: ClusterCloud, known: readonly Cloud[]): Cloud | undefined {
   return known.find((one) => referenceOf(one) === cloud)
 }
 
 /**
- * The definition for these clouds instead of its own; those that it has keep their weight and bounds.
+ * Replaces a definition's clouds. Clouds that it already has keep their weight and limits.
  *
- * @param wanted - as `referenceOf` has them
+ * @param references - `NAME` or `OWNER/NAME` of each cloud
  */
-export function onClouds(definition: ClusterDefinition, wanted: readonly string[]): ClusterDefinition {
+export function onClouds(definition: ClusterDefinition, references: readonly string[]): ClusterDefinition {
   const taken = new Set<string>()
-  const clouds = [...new Set(wanted)].map((reference) => {
+  const clouds = [...new Set(references)].map((reference) => {
     const named = definition.clouds.find(({ name, cloud = name }) => cloud === reference)
     const cloud = named ?? newCloud(reference, taken)
     taken.add(cloud.name)
@@ -24,7 +24,7 @@ export function onClouds(definition: ClusterDefinition, wanted: readonly string[
   return withClouds(definition, clouds)
 }
 
-/** Two people may have given their clouds the same name. */
+/** Creates the entry for a new cloud. Its name gets the owner as a prefix if two owners use the same cloud name. */
 function newCloud(reference: string, taken: ReadonlySet<string>): ClusterCloud {
   const [owner = '', name] = reference.split('/')
   if (name === undefined) return { name: reference }
@@ -33,10 +33,10 @@ function newCloud(reference: string, taken: ReadonlySet<string>): ClusterCloud {
 }
 
 /**
- * The definition with all clouds that still have machines of the cluster: those that it no longer names stay in it with
- * `max` 0, so that their agents hear of it and remove the machines.
+ * Adds back, with `max: 0`, the clouds that were removed from the definition but still have machines. That way their
+ * agents receive the change and delete the machines.
  *
- * @param former - clouds of the definition before it
+ * @param former - the clouds of the previous definition
  */
 export function withLeavingClouds(
   definition: ClusterDefinition,
@@ -54,7 +54,7 @@ export function withLeavingClouds(
   return leaving.length === 0 ? definition : withClouds(definition, [...definition.clouds, ...leaving])
 }
 
-/** The definition with the agents that serve its clouds now, which admit their machines. */
+/** Fills in each cloud's current agent, which admits that cloud's machines to the cluster. */
 export function withAgents(definition: ClusterDefinition, known: readonly Cloud[]): ClusterDefinition {
   const clouds = definition.clouds.map((cloud): ClusterCloud => {
     const { peer, report } = knownCloud(cloud, known) ?? {}
@@ -69,7 +69,7 @@ function withClouds(definition: ClusterDefinition, clouds: readonly ClusterCloud
   return { ...definition, clouds: [...clouds], services }
 }
 
-/** Names of flavors and images in other clouds are refused, so they go. */
+/** Drops flavor and image names for clouds that are no longer in the definition; validation would reject them. */
 function withNamesIn(service: ClusterService, clouds: readonly string[]): ClusterService {
   const { flavor, image, ...rest } = service
   return {
@@ -79,10 +79,10 @@ function withNamesIn(service: ClusterService, clouds: readonly string[]): Cluste
   }
 }
 
-function keepNames<Wish extends { readonly names?: Readonly<Record<string, string>> }>(
-  wish: Wish,
+function keepNames<Spec extends { readonly names?: Readonly<Record<string, string>> }>(
+  spec: Spec,
   clouds: readonly string[],
-): Wish {
-  if (wish.names === undefined) return wish
-  return { ...wish, names: Object.fromEntries(Object.entries(wish.names).filter(([cloud]) => clouds.includes(cloud))) }
+): Spec {
+  if (spec.names === undefined) return spec
+  return { ...spec, names: Object.fromEntries(Object.entries(spec.names).filter(([cloud]) => clouds.includes(cloud))) }
 }

@@ -1,25 +1,25 @@
-import { decodeClusterFile } from './definition-file.ts'
+import { decodeClusterFile } from './parse-definition.ts'
 
-/** A definition of a cluster that comes with Muster, to start from. */
+/** A built-in cluster definition that users can start from. */
 export interface ReadyCluster {
-  /** Name of its file in `clusters/library`, without the ending. */
+  /** File name in `clusters/library`, without the extension. */
   readonly name: string
-  /** One sentence that says what it is for. */
+  /** A one-sentence description. */
   readonly summary: string
-  /** Names of the ready contexts that its machines get. */
+  /** Names of the built-in contexts that its services use. */
   readonly contexts: readonly string[]
   readonly text: string
 }
 
-/** Stands for the clouds of whoever starts from the definition. */
+/** The placeholder line that is replaced with the user's clouds. */
 const ANY_CLOUD = '  - agent: my-cloud\n'
 
-/** Its text, in these clouds; as it is without any. */
+/** Returns the definition's text with these clouds filled in; unchanged if the list is empty. */
 export function definitionIn({ text }: ReadyCluster, clouds: readonly string[]): string {
   return clouds.length === 0 ? text : text.replace(ANY_CLOUD, clouds.map((name) => `  - agent: ${name}\n`).join(''))
 }
 
-/** Describes a ready definition by what it says of itself. */
+/** Reads a built-in definition's summary and contexts from its text. */
 export function readReadyCluster(name: string, text: string): ReadyCluster {
   const { cluster } = decodeClusterFile(text)
   const contexts = (cluster?.services ?? []).flatMap(({ context }) => context ?? [])

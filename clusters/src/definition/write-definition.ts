@@ -1,15 +1,16 @@
-import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters.ts'
+import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import { stringify } from 'yaml'
-import { CLUSTER_API_VERSION } from './definition-file.ts'
+import { settingsOf } from './cluster-settings.ts'
+import { CLUSTER_API_VERSION } from './file-schema.ts'
 
 /**
- * A definition as the file that `decodeClusterFile` reads; comments of the file it came from are lost. The agents that a deployment
- * has noted are left out: a file has no key for them.
+ * Serializes a definition to the file format that `decodeClusterFile` reads. Comments from the original file are lost.
+ * The agents recorded by a deployment are omitted, because the file format has no key for them.
  *
- * @param origin - of a copy, see `FileOrigin`
+ * @param origin - set for a copy; see `FileOrigin`
  */
 export function writeClusterFile(name: string, definition: ClusterDefinition, origin?: string): string {
-  const { description, services, clouds, endsAt, budget } = definition
+  const { description, services, clouds } = definition
   return stringify({
     apiVersion: CLUSTER_API_VERSION,
     kind: 'Cluster',
@@ -20,8 +21,7 @@ export function writeClusterFile(name: string, definition: ClusterDefinition, or
     },
     services: services.map(serviceToFile),
     clouds: clouds.map(({ name: agent, agents: _agents, ...rest }) => ({ agent, ...rest })),
-    ...(endsAt === undefined ? {} : { endsAt }),
-    ...(budget === undefined ? {} : { budget }),
+    ...settingsOf(definition),
   })
 }
 

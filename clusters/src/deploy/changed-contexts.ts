@@ -1,8 +1,8 @@
 import { readContextName } from '@muster/contexts/context/find-context.ts'
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
-import { referenceOf } from '@muster/protocol/wire/sharing.ts'
+import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 
-/** Contexts of which two definitions name different versions for the same service, each pair once. */
+/** The distinct pairs of context references where a service keeps its context but changes the version. */
 export function changedContexts(
   before: ClusterDefinition,
   after: ClusterDefinition,

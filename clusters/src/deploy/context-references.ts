@@ -1,25 +1,25 @@
 import { findPlaceholders } from '@muster/contexts/parameters/placeholder-forms.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
-import { didYouMean } from '@muster/contexts/userdata/suggest.ts'
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
-import type { Parcel } from '@muster/protocol/wire/deployments.ts'
+import { didYouMean } from '@muster/contexts/userdata/diagnostics/suggest.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { ContextBundle } from '@muster/protocol/wire/clusters/deployments.ts'
 import { DeployError } from '../planning/deploy-error.ts'
 
 /**
- * Checks that a cluster has each service and port that its contexts name: a machine would wait for it for ever.
+ * Checks that every service and port that the contexts refer to exists. Otherwise a machine would wait for it forever.
  *
  * @throws {DeployError} unknown-service
  */
 export function requireKnownReferences(
   { services }: Pick<ClusterDefinition, 'services'>,
-  contexts: Parcel['contexts'],
+  contexts: ContextBundle['contexts'],
 ): void {
   for (const { reference, text } of contexts) {
     for (const [service, port] of referencesIn(text)) {
       const found = services.find(({ name }) => name === service)
       const ports = (found?.provides ?? []).map(({ name }) => name)
       if (found !== undefined && (port === 'address' || ports.includes(port))) continue
-      const missing = found === undefined ? `no service "${service}"` : `no port "${port}" of "${service}"`
+      const missing = found === undefined ? `no service "${service}"` : `no port "${port}" on "${service}"`
       const names = found === undefined ? services.map(({ name }) => name) : ['address', ...ports]
       const suggestion = didYouMean(found === undefined ? service : port, names)
       throw new DeployError(
@@ -33,7 +33,7 @@ export function requireKnownReferences(
   }
 }
 
-/** Service and port of each placeholder that a machine would replace; comments have none. */
+/** The service and port of each `{{service.…}}` placeholder, ignoring those in comments. */
 function referencesIn(text: string): readonly (readonly [service: string, port: string])[] {
   const { ini, scripts } = decodeContext(text)
   const values = [...ini.sections.values()].flatMap(({ options }) => [...options.values()].map(({ value }) => value))

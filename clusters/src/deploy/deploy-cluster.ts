@@ -4,84 +4,84 @@ import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
 import type { CallOptions } from '@muster/protocol/api/requester.ts'
 import { Secret } from '@muster/protocol/secret.ts'
-import type { Cloud } from '@muster/protocol/wire/cloud-agents.ts'
-import type { Cluster, ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
-import type { DeployedMachines, Deployment } from '@muster/protocol/wire/deployments.ts'
-import { referenceOf } from '@muster/protocol/wire/sharing.ts'
+import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
+import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import type { Cluster, ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { DeployedMachines, Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { Value } from 'typebox/value'
 import { knownCloud, onClouds, withAgents, withLeavingClouds } from '../definition/definition-clouds.ts'
 import { DeployError } from '../planning/deploy-error.ts'
 import { type DeploymentStep, deploymentSteps } from '../planning/deployment-steps.ts'
+import { fetchCatalogs } from '../planning/fetch-catalogs.ts'
 import { type CountOverride, withCounts } from '../planning/machine-targets.ts'
 import { type DeploymentPlan, planDeployment, type RunningCluster } from '../planning/plan-deployment.ts'
-import { fetchCatalogs } from '../planning/read-offers.ts'
+import { type BundleContents, pinContexts, sealBundle } from './context-bundle.ts'
 import { isPastEndTime } from './end-time.ts'
-import { type BundleContents, pinContexts, sealBundle } from './parcel.ts'
 
-/** Reasons that an error names; the plan has all. */
+/** Maximum number of reasons in an error message. The plan lists all of them. */
 const MAX_REASONS = 5
 
-/** A cluster to deploy, or to change. */
+/** A cluster to deploy or update. */
 export interface DeploymentInput {
   readonly name: string
   readonly definition: ClusterDefinition
-  /** Clouds to use instead of those of the definition: `NAME`, or `OWNER/NAME`. */
+  /** Overrides the definition's clouds. Each is `NAME` or `OWNER/NAME`. */
   readonly on?: readonly string[] | undefined
   readonly counts?: readonly CountOverride[]
 }
 
-/** All that a deployment would do; nothing has changed yet. */
+/** A planned deployment that has not been applied yet. */
 export interface DeploymentDraft {
   readonly name: string
-  /** With its agents, and its contexts at a version. */
+  /** The definition with its agents filled in and its contexts pinned to versions. */
   readonly definition: ClusterDefinition
   readonly plan: DeploymentPlan
   readonly machines: readonly DeployedMachines[]
   readonly steps: readonly DeploymentStep[]
-  /** The definition that is deployed; undefined also when a newer one was published since. */
+  /** The currently deployed definition. Undefined if none is deployed, or if a newer version has been saved since. */
   readonly running: ClusterDefinition | undefined
-  /** The cluster of this name and its last deployment, if there are any. */
+  /** The existing cluster with this name, and its latest deployment, if any. */
   readonly present: Cluster | undefined
   readonly deployment: Deployment | undefined
-  /** Of the agents, to which contexts are sealed. */
+  /** The agents' public keys, to which the contexts are sealed. */
   readonly sealingKeys: readonly string[]
 }
 
-/** How a deployment is planned. */
+/** Options for `draftDeployment`. */
 export interface DraftOptions extends CallOptions {
   /** Epoch milliseconds. */
   readonly now: number
 }
 
 /**
- * Plans a deployment: matches the clouds of the definition with those of the account, asks what they offer, and compares
- * with what runs.
+ * Plans a deployment: resolves the definition's clouds, fetches their catalogs, and diffs the result against what is
+ * running.
  *
  * @throws {DeployError} unknown-cloud, unknown-service, count-refused, unknown-context, cluster-ending, time-over
  */
 export async function draftDeployment(
   api: ApiClient,
-  { name, definition: wished, on, counts = [] }: DeploymentInput,
+  { name, definition: desired, on, counts = [] }: DeploymentInput,
   { now, ...options }: DraftOptions,
 ): Promise<DeploymentDraft> {
-  requireTime(wished, now)
+  requireFutureEnd(desired, now)
   const clouds = await allItems((page) => api.clouds.list(page), options)
   requireClouds(on ?? [], clouds)
   const [present] = (await api.clusters.list({ ...options, name })).items
   const deployment = present === undefined ? undefined : await findDeployment(api, present.id, options)
   if (deployment?.state === 'ending') {
     throw new DeployError('cluster-ending', `The machines of ${name} are being deleted`, {
-      hint: 'Wait until none is left, or give the new cluster another name.',
+      hint: 'Wait until they are gone, or give the new cluster another name.',
     })
   }
   const running = runningCluster(present, deployment)
-  const placed = on === undefined ? wished : onClouds(wished, on)
+  const placed = on === undefined ? desired : onClouds(desired, on)
   const former = present?.definition.clouds ?? []
   const chosen = withLeavingClouds(withCounts(placed, counts), running?.machines ?? [], former)
   const definition = await pinContexts(api, withAgents(chosen, clouds), { ...options, running: running?.definition })
   const userDataBytes = joinBytes(definition)
-  const answers = await fetchCatalogs(api.clouds, definition.clouds, clouds, { ...options, userDataBytes })
-  const plan = planDeployment(definition, answers, { running, counts })
+  const catalogs = await fetchCatalogs(api.clouds, definition.clouds, clouds, { ...options, userDataBytes })
+  const plan = planDeployment(definition, catalogs, { running, counts })
   const machines = deployedMachines(plan)
   const steps = deploymentSteps(running, { definition, machines })
   const sealingKeys = definition.clouds.flatMap((cloud) => knownCloud(cloud, clouds)?.sealing ?? [])
@@ -89,11 +89,11 @@ export async function draftDeployment(
   return { name, definition, plan, machines, steps, ...state, sealingKeys }
 }
 
-/** @throws {DeployError} machines-missing, no-agent - the draft cannot be deployed */
+/** Checks that a draft can be deployed. @throws {DeployError} machines-missing, no-agent */
 export function requireDeployable({ plan, sealingKeys }: DeploymentDraft): void {
   if (plan.missing.length > 0) {
     const missing = plan.missing.map(({ service, count }) => `${count} of ${service}`).join(', ')
-    throw new DeployError('machines-missing', `The clouds cannot provide all machines; missing: ${missing}`, {
+    throw new DeployError('machines-missing', `Not enough capacity; missing machines: ${missing}`, {
       hint: `${reasonsOf(plan)}Choose other clouds with --on, or change the definition.`,
     })
   }
@@ -103,27 +103,27 @@ export function requireDeployable({ plan, sealingKeys }: DeploymentDraft): void 
   })
 }
 
-/** Why clouds do not give the machines that are missing, as sentences. */
+/** Formats each cloud's reason for not providing the missing machines. */
 function reasonsOf({ machines, missing }: DeploymentPlan): string {
   const lacking = machines.filter(({ service }) => missing.some((one) => one.service === service))
   const reasons = lacking.flatMap(({ cloud, reason }) => (reason === undefined ? [] : [`${cloud}: ${reason}. `]))
   return [...new Set(reasons)].slice(0, MAX_REASONS).join('')
 }
 
-/** What goes to the agents with a deployment. */
+/** The contexts and secrets that are sent to the agents with a deployment. */
 export interface SealedContents {
-  /** Left out: contexts and secrets stay as they were sealed last. */
+  /** If undefined, the previously sealed contexts and secrets are kept. */
   readonly contents: BundleContents | undefined
-  /** Sealing keys of the owner's clients, which can change the cluster later. */
+  /** Sealing keys of the owner's clients, so that they can update the cluster later. */
   readonly clients: readonly string[]
 }
 
 /**
- * Starts a deployment: publishes the definition if it is another one, then hands the machines to the agents. From then on
- * they do the rest by themselves.
+ * Applies a draft: saves the definition if it changed, then submits the desired machines. The cloud agents reconcile
+ * them from there.
  *
- * @throws {ApiError} deployment-changed, precondition-failed - somebody else was faster
- * @throws {OrderError} too-large - before anything has changed
+ * @throws {ApiError} deployment-changed, precondition-failed - a concurrent change won
+ * @throws {OrderError} too-large - thrown before anything is changed
  */
 export async function startDeployment(
   api: ApiClient,
@@ -135,9 +135,9 @@ export async function startDeployment(
   const recipients = [...draft.sealingKeys, ...clients]
   const seal = async (cluster: string) =>
     contents === undefined ? {} : { bundle: await sealBundle({ cluster, ...contents }, recipients) }
-  // An id of the same length tells whether it fits.
+  // Seal once up front to check the size. A new cluster has no id yet, so use a dummy of the same length.
   await seal(draft.present?.id ?? `clu_${'0'.repeat(26)}`)
-  const cluster = await publish(api, draft, options)
+  const cluster = await saveDefinition(api, draft, options)
   const deployment = await api.clusters.deploy(
     cluster.id,
     {
@@ -151,7 +151,7 @@ export async function startDeployment(
   return { cluster, deployment }
 }
 
-/** Whether the contexts that were sealed last are still the right ones, for the right agents. */
+/** Whether the previously sealed bundle can be reused: contexts, parameters and agents are all unchanged. */
 export function keepsContents({ present, definition, deployment }: DeploymentDraft): boolean {
   const contentsOf = ({ services, clouds }: ClusterDefinition) => [
     services.map(({ context, parameters }) => [context ?? '', parameters ?? {}]),
@@ -161,7 +161,7 @@ export function keepsContents({ present, definition, deployment }: DeploymentDra
   return isSame && deployment?.state === 'running' && deployment.definitionVersion === present.version
 }
 
-async function publish(api: ApiClient, draft: DeploymentDraft, options: CallOptions): Promise<Cluster> {
+async function saveDefinition(api: ApiClient, draft: DeploymentDraft, options: CallOptions): Promise<Cluster> {
   const { name, definition, present } = draft
   if (present === undefined) return (await api.clusters.create({ name, ...definition }, options)).value
   if (Value.Equal(present.definition, definition)) return present
@@ -169,7 +169,7 @@ async function publish(api: ApiClient, draft: DeploymentDraft, options: CallOpti
   return (await api.clusters.define(present.id, definition, etag, options)).value
 }
 
-/** The last deployment of a cluster; undefined before the first. */
+/** The latest deployment of a cluster; undefined if it was never deployed. */
 export async function findDeployment(
   api: ApiClient,
   clusterId: string,
@@ -178,7 +178,7 @@ export async function findDeployment(
   try {
     return await api.clusters.deployment(clusterId, options)
   } catch (error) {
-    // A coordinator without deployments has no such page.
+    // Check the status rather than the code: a coordinator without deployment support has no such route.
     if (error instanceof ApiError && error.status === 404) return undefined
     throw error
   }
@@ -191,10 +191,10 @@ function runningCluster(present: Cluster | undefined, deployment: Deployment | u
   return { definition: isDeployed ? present.definition : undefined, machines, drained }
 }
 
-function requireTime(definition: ClusterDefinition, now: number): void {
+function requireFutureEnd(definition: ClusterDefinition, now: number): void {
   if (!isPastEndTime(definition, now)) return
-  throw new DeployError('time-over', `The definition ends the cluster at ${definition.endsAt}, which is in the past`, {
-    hint: 'Change endsAt, or leave it out.',
+  throw new DeployError('time-over', `endsAt (${definition.endsAt}) is in the past`, {
+    hint: 'Change or remove endsAt.',
   })
 }
 
@@ -207,14 +207,14 @@ function requireClouds(names: readonly string[], known: readonly Cloud[]): void 
   })
 }
 
-/** Services without a machine are named too: their agents know then what to make when more are needed. */
+/** Includes entries with a count of 0, so that agents know which flavor and image to use when they scale up. */
 function deployedMachines({ machines }: DeploymentPlan): readonly DeployedMachines[] {
   return machines.flatMap(({ service, cloud, count, flavor, image }) =>
     flavor === undefined || image === undefined ? [] : [{ service, cloud, count, flavor: flavor.id, image: image.id }],
   )
 }
 
-/** Bytes of the section with which a machine joins, the longest of all agents. */
+/** Size in bytes of the largest `[muster]` join section among the cluster's agents. */
 function joinBytes({ clouds }: ClusterDefinition): number {
   const sections = clouds.flatMap(({ agents = [] }) =>
     agents.map(({ peer, addresses }) => {

@@ -1,11 +1,11 @@
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import type { CallOptions } from '@muster/protocol/api/requester.ts'
-import type { Cluster, ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
-import type { Deployment } from '@muster/protocol/wire/deployments.ts'
+import type { Cluster, ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { compareDefinitions, type DefinitionDifference } from '../definition/compare-definitions.ts'
 import type { DeploymentDraft } from './deploy-cluster.ts'
 
-/** The definition that the agents of a cluster follow, which need not be the newest; undefined when it does not run. */
+/** The definition that the agents are running, which may not be the newest. Undefined if the cluster is not running. */
 export async function deployedDefinition(
   api: ApiClient,
   cluster: Cluster | undefined,
@@ -16,7 +16,10 @@ export async function deployedDefinition(
   return await definitionToRevise(api, cluster, deployment, options)
 }
 
-/** The version that was deployed last. Scaling and moving start from it, so they never deploy a version that was only saved. */
+/**
+ * The most recently deployed version. Scaling and migration start from it, so they never deploy a version that was only
+ * saved.
+ */
 export async function definitionToRevise(
   api: ApiClient,
   cluster: Cluster,
@@ -27,7 +30,10 @@ export async function definitionToRevise(
   return (await api.clusters.version(cluster.id, deployment.definitionVersion, options)).definition
 }
 
-/** What a draft changes in the definition of a cluster that runs: bounds, weights, budget and end touch no machine now. */
+/**
+ * Diffs a draft against the running definition. This shows changes that affect no machine immediately, such as limits,
+ * weights, budget and end time.
+ */
 export async function definitionChanges(
   api: ApiClient,
   { present, deployment, definition }: DeploymentDraft,
@@ -35,7 +41,8 @@ export async function definitionChanges(
 ): Promise<readonly DefinitionDifference[]> {
   const before = await deployedDefinition(api, present, deployment, options)
   if (before === undefined) return []
-  // A cloud that was left stays with max 0 until the next deployment, although no file has it.
+  // A removed cloud stays in the deployed definition with `max: 0` until the next deployment. Do not report it as
+  // removed again.
   const clouds = before.clouds.filter(
     ({ name, max }) => max !== 0 || definition.clouds.some((one) => one.name === name),
   )

@@ -1,6 +1,6 @@
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 
-/** Whether the machines of a cluster are to end, as its definition says. @param now - epoch milliseconds */
-export function isOver({ endsAt }: Pick<ClusterDefinition, 'endsAt'>, now: number): boolean {
+/** Whether the definition's `endsAt` has passed. @param now - epoch milliseconds */
+export function isPastEndTime({ endsAt }: Pick<ClusterDefinition, 'endsAt'>, now: number): boolean {
   return endsAt !== undefined && Date.parse(endsAt) <= now
 }

@@ -1,12 +1,16 @@
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import type { CallOptions } from '@muster/protocol/api/requester.ts'
-import type { Deployment, DeploymentChange } from '@muster/protocol/wire/deployments.ts'
+import type { Deployment, DeploymentChange } from '@muster/protocol/wire/clusters/deployments.ts'
 
-/** Changes of others that are waited out, one after the other. */
-const MAX_TRIES = 5
+/** Maximum number of attempts when concurrent changes conflict. */
+const MAX_ATTEMPTS = 5
 
-/** Changes what a cluster has now, whoever else changes it at the same time. @param change - may be asked several times */
+/**
+ * Updates a deployment with a read-modify-write loop that retries on conflict.
+ *
+ * @param change - called once per attempt
+ */
 export async function reviseDeployment(
   api: ApiClient,
   clusterId: string,
@@ -15,12 +19,12 @@ export async function reviseDeployment(
 ): Promise<Deployment> {
   for (let tries = 1; ; tries += 1) {
     const seen = await api.clusters.deployment(clusterId, options)
-    const wish = change(seen)
+    const request = change(seen)
     try {
-      return await api.clusters.revise(clusterId, { after: seen.revision, ...wish }, options)
+      return await api.clusters.revise(clusterId, { after: seen.revision, ...request }, options)
     } catch (error) {
-      const isOutrun = error instanceof ApiError && error.code === 'deployment-changed'
-      if (!isOutrun || tries >= MAX_TRIES) throw error
+      const isConflict = error instanceof ApiError && error.code === 'deployment-changed'
+      if (!isConflict || tries >= MAX_ATTEMPTS) throw error
     }
   }
 }

@@ -5,104 +5,118 @@ import { type Signer, signStatement } from '@muster/protocol/orders/statement.ts
 import {
   type Amendment,
   type ClusterOrder,
-  ClusterOrderAnswer,
+  ClusterOrderResponse,
   type ClusterRequest,
   type ClusterView,
-} from '@muster/protocol/wire/cluster-orders.ts'
-import type { ConsoleRequest } from '@muster/protocol/wire/consoles.ts'
-import type { CloudDayCosts } from '@muster/protocol/wire/costs.ts'
-import type { ClusterLogEntry } from '@muster/protocol/wire/deployments.ts'
+} from '@muster/protocol/wire/clusters/cluster-orders.ts'
+import type { ConsoleRequest } from '@muster/protocol/wire/clusters/consoles.ts'
+import type { CloudDayCosts } from '@muster/protocol/wire/clusters/costs.ts'
+import type { ClusterLogEntry } from '@muster/protocol/wire/clusters/deployments.ts'
 
-/** A cluster as its owner speaks with it through one of its cloud agents. Every call may fail with an `OrderError`. */
+/**
+ * Lets the owner manage a cluster directly through one of its cloud agents (`--via`). Any call may throw an
+ * `OrderError`.
+ */
 export interface AgentClient {
   show(): Promise<ClusterView>
-  /** Events of all clouds, in the order in which they happened. @param after - numbers of the last known ones, by cloud */
+  /**
+   * Returns the events of all clouds in chronological order.
+   *
+   * @param after - the last known event number of each cloud
+   */
   events(after: Readonly<Record<string, number>>): Promise<readonly ClusterLogEntry[]>
-  /** Machine time and money by cloud and day, oldest first. @param since - a day in UTC */
+  /** Returns machine time and cost by cloud and day, oldest first. @param since - a day in UTC */
   costs(since: string): Promise<readonly CloudDayCosts[]>
-  /** Asks for the console of a machine, see `askForConsole`. @returns the sealed answer */
+  /** Requests a machine's console output; see `requestConsole`. @returns the sealed response */
   console(request: ConsoleRequest): Promise<string>
-  /** Changes what was seen. @throws {OrderError} refused - also when it is no longer what was seen */
+  /**
+   * Amends the deployment that `seen` shows.
+   *
+   * @throws {OrderError} refused - also if the cluster has changed since then
+   */
   amend(seen: ClusterView, change: Amendment['change']): Promise<ClusterView>
 }
 
 /** Dependencies of `createAgentClient`. */
 export interface AgentClientDeps {
-  /** Of a client of the owner. */
+  /** Signs with the key of one of the owner's clients. */
   readonly signer: Signer
-  /** Account that the client and the cluster belong to. */
+  /** The account that owns the client and the cluster. */
   readonly account: string
   /** PeerId of the agent. */
   readonly agent: string
-  /** Name or id. */
+  /** Name or id of the cluster. */
   readonly cluster: string
-  /** Asks the agent, whose key the connection has proven. */
+  /** Sends an order to the agent over a connection that has authenticated the agent's key. */
   send(order: Uint8Array): Promise<Uint8Array>
   /** Epoch milliseconds. */
   now(): number
 }
 
-/** An order is obeyed for so long: clocks differ by a little, and the way takes seconds. */
-const LIFE_MS = 5 * 60_000
+/** How long an order is valid. It allows for clock skew and transit time. */
+const ORDER_TTL_MS = 5 * 60_000
 
-/** Speaks with an agent. Nothing is sent before the first call. */
+/** Creates a client for one cloud agent. Nothing is sent before the first call. */
 export function createAgentClient({ signer, account, agent, cluster, send, now }: AgentClientDeps): AgentClient {
   let last = 0
 
-  const ask = async (request: ClusterRequest): Promise<ClusterOrderAnswer> => {
+  const sendRequest = async (request: ClusterRequest): Promise<ClusterOrderResponse> => {
     last = Math.max(last + 1, now())
-    const expiresAt = new Date(now() + LIFE_MS).toISOString()
+    const expiresAt = new Date(now() + ORDER_TTL_MS).toISOString()
     const order: ClusterOrder = { agent, account, cluster, number: last, expiresAt, request }
-    const answer = decodeJson(ClusterOrderAnswer, await send(signStatement('cluster-order', order, signer)))
-    if (answer !== undefined) return answer
-    throw new OrderError('protocol', 'The cloud agent sent an answer that this version does not know', {
-      hint: 'Update the older of agent and command line.',
+    const response = decodeJson(ClusterOrderResponse, await send(signStatement('cluster-order', order, signer)))
+    if (response !== undefined) return response
+    throw new OrderError('protocol', 'The cloud agent sent a response that this version does not understand', {
+      hint: 'Update the agent or the CLI, whichever is older.',
     })
   }
 
-  /** Another command of this client may have been faster; what was refused was not done. */
-  const askTwice = async (request: ClusterRequest) => {
-    const answer = await ask(request)
-    return answer.type === 'refused' && answer.code === 'repeated' ? await ask(request) : answer
+  /**
+   * Retries once if a concurrent command of this client used the sequence number first. A rejected order has no effect,
+   * so this is safe.
+   */
+  const sendWithRetry = async (request: ClusterRequest) => {
+    const response = await sendRequest(request)
+    return response.type === 'refused' && response.code === 'repeated' ? await sendRequest(request) : response
   }
 
   return {
     async show() {
-      const answer = await askTwice({ type: 'show' })
-      if (answer.type === 'view') return answer.view
-      throw unfit(answer)
+      const response = await sendWithRetry({ type: 'show' })
+      if (response.type === 'view') return response.view
+      throw unexpectedResponse(response)
     },
     async events(after) {
-      const answer = await askTwice({ type: 'events', after })
-      if (answer.type === 'events') return answer.events
-      throw unfit(answer)
+      const response = await sendWithRetry({ type: 'events', after })
+      if (response.type === 'events') return response.events
+      throw unexpectedResponse(response)
     },
     async costs(since) {
-      const answer = await askTwice({ type: 'costs', since })
-      if (answer.type === 'costs') return answer.days
-      throw unfit(answer)
+      const response = await sendWithRetry({ type: 'costs', since })
+      if (response.type === 'costs') return response.days
+      throw unexpectedResponse(response)
     },
     async console(request) {
-      const answer = await askTwice({ type: 'console', ...request })
-      if (answer.type === 'console') return answer.answer
-      throw unfit(answer)
+      const response = await sendWithRetry({ type: 'console', ...request })
+      if (response.type === 'console') return response.response
+      throw unexpectedResponse(response)
     },
-    async amend({ id, deployment, amendment: seen, replacements }, wish) {
+    async amend({ id, deployment, amendment: seen, replacements }, request) {
       const { revision } = deployment
       const change =
-        wish.type === 'end' || replacements === undefined ? wish : { ...wish, replacedBefore: replacements }
+        request.type === 'end' || replacements === undefined ? request : { ...request, replacedBefore: replacements }
       const amendment: Amendment = { cluster: id, revision, number: Math.max(seen + 1, now()), change }
       const signed = encodeBase64url(signStatement('amendment', amendment, signer))
-      const answer = await askTwice({ type: 'amend', after: seen, amendment: signed })
-      if (answer.type === 'view') return answer.view
-      throw unfit(answer)
+      const response = await sendWithRetry({ type: 'amend', after: seen, amendment: signed })
+      if (response.type === 'view') return response.view
+      throw unexpectedResponse(response)
     },
   }
 }
 
-function unfit(answer: ClusterOrderAnswer): OrderError {
-  if (answer.type !== 'refused') return new OrderError('protocol', 'The cloud agent sent an unexpected answer')
-  const { code, message, hint } = answer
+function unexpectedResponse(response: ClusterOrderResponse): OrderError {
+  if (response.type !== 'refused') return new OrderError('protocol', 'The cloud agent sent an unexpected response')
+  const { code, message, hint } = response
   const options = { ...(hint === undefined ? {} : { hint }), details: { reason: code } }
   return new OrderError(code === 'unknown-client' ? 'unknown-client' : 'refused', message, options)
 }

@@ -1,90 +1,94 @@
-import type { WantedMachines } from '@muster/protocol/wire/cluster-orders.ts'
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
-import type { DeployedMachines } from '@muster/protocol/wire/deployments.ts'
+import type { DesiredMachines } from '@muster/protocol/wire/clusters/cluster-orders.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import { DeployError } from '../planning/deploy-error.ts'
-import { type CountWish, targetOf, withCounts } from '../planning/machine-targets.ts'
+import { type CountOverride, targetOf, withCounts } from '../planning/machine-targets.ts'
 import { spreadMachines, sumOf } from '../planning/spread-machines.ts'
 
-/** The machines of a cluster and what decides about their numbers. */
+/** A cluster's machines, and the definition that limits their counts. */
 export interface AmendableCluster {
   readonly definition: ClusterDefinition
   readonly machines: readonly DeployedMachines[]
 }
 
 /**
- * Counts out the machines of a cluster anew, without asking its clouds: machines that run stay, as far as the new numbers
- * allow, and new ones have the flavor and image of those before them.
+ * Recomputes the machine counts without contacting the clouds. Running machines stay as far as the new counts allow,
+ * and new ones use the same flavor and image.
  *
  * @throws {DeployError} unknown-service, unknown-cloud, count-refused, machines-missing
  */
 export function countMachines(
   { definition, machines }: AmendableCluster,
-  wishes: readonly CountWish[],
-): readonly WantedMachines[] {
+  overrides: readonly CountOverride[],
+): readonly DesiredMachines[] {
   const { clouds, services } = definition
-  withCounts(definition, wishes)
-  const wished = services.filter(({ name }) => wishes.some(({ service }) => service === name))
-  const fixed = wished.find(({ kind }) => kind !== 'scalable')
+  withCounts(definition, overrides)
+  const overridden = services.filter(({ name }) => overrides.some(({ service }) => service === name))
+  const fixed = overridden.find(({ kind }) => kind !== 'scalable')
   if (fixed !== undefined) throw fixedService(fixed.name)
-  const places = machines.map(({ service, cloud, count }) => {
-    const isCounted = wished.some(({ name }) => name === service)
+  const allocations = machines.map(({ service, cloud, count }) => {
+    const isCounted = overridden.some(({ name }) => name === service)
     return { service, cloud, count: isCounted ? 0 : count, before: count }
   })
-  const hasRoom = (name: string) =>
-    sumOf(places.filter(({ cloud }) => cloud === name)) <
+  const hasCapacity = (name: string) =>
+    sumOf(allocations.filter(({ cloud }) => cloud === name)) <
     (clouds.find((cloud) => cloud.name === name)?.max ?? Number.POSITIVE_INFINITY)
-  const targets = wished.map((service) => ({
-    target: targetOf(service, clouds, machines, wishes),
-    own: places.filter((place) => place.service === service.name),
+  const targets = overridden.map((service) => ({
+    target: targetOf(service, clouds, machines, overrides),
+    own: allocations.filter((allocation) => allocation.service === service.name),
   }))
   for (const { target, own } of targets) spreadMachines(target, own, clouds, ({ count, before }) => count < before)
   for (const { target, own } of targets) {
-    spreadMachines(target, own, clouds, ({ cloud }) => hasRoom(cloud))
+    spreadMachines(target, own, clouds, ({ cloud }) => hasCapacity(cloud))
     const missing = target.total - sumOf(own)
     if (missing === 0) continue
-    throw new DeployError('machines-missing', `The clouds of the cluster may not have ${missing} more machines`, {
-      hint: 'Change max of a cloud in the definition, once the coordinator answers.',
-    })
+    throw new DeployError(
+      'machines-missing',
+      `The limits of the cluster's clouds do not allow ${missing} more machines`,
+      {
+        hint: "Raise a cloud's max in the definition once the coordinator is reachable.",
+      },
+    )
   }
-  return places.map(({ service, cloud, count }) => ({ service, cloud, count }))
+  return allocations.map(({ service, cloud, count }) => ({ service, cloud, count }))
 }
 
 /**
- * The machines of a deployment with the numbers of an amendment.
+ * Applies an amendment's counts to a deployment's machines.
  *
- * @param wanted - places that are left out have none
- * @throws {DeployError} count-refused - the definition does not allow them, or nobody knows of which kind they were
+ * @param desired - a service and cloud that is not listed gets 0 machines
+ * @throws {DeployError} count-refused - the definition does not allow the counts, or no flavor and image are known
  */
 export function amendMachines(
   { definition, machines }: AmendableCluster,
-  wanted: readonly WantedMachines[],
+  desired: readonly DesiredMachines[],
 ): readonly DeployedMachines[] {
-  const countOf = new Map(wanted.map(({ service, cloud, count }) => [`${service}/${cloud}`, count]))
+  const countOf = new Map(desired.map(({ service, cloud, count }) => [`${service}/${cloud}`, count]))
   const counted = machines.map((one) => ({ ...one, count: countOf.get(`${one.service}/${one.cloud}`) ?? 0 }))
   const known = new Set(machines.map(({ service, cloud }) => `${service}/${cloud}`))
-  const unknown = wanted.find(({ service, cloud, count }) => count > 0 && !known.has(`${service}/${cloud}`))
-  if (unknown !== undefined || countOf.size < wanted.length) {
+  const unknown = desired.find(({ service, cloud, count }) => count > 0 && !known.has(`${service}/${cloud}`))
+  if (unknown !== undefined || countOf.size < desired.length) {
     const where = unknown === undefined ? 'a service' : `${unknown.service} in ${unknown.cloud}`
-    throw refused(`It is not known which machines ${where} shall have`)
+    throw refused(`No flavor and image are known for ${where}`)
   }
   for (const { name, kind, min = 0, max = Number.POSITIVE_INFINITY } of definition.services) {
     const isOwn = ({ service }: DeployedMachines) => service === name
     const [before, after] = [sumOf(machines.filter(isOwn)), sumOf(counted.filter(isOwn))]
     if (kind === 'singleton' && after !== before) throw fixedService(name)
     if (kind === 'scalable' && after !== before && (after < min || after > max)) {
-      throw refused(`"${name}" would have ${after} machines, and the definition does not allow that`)
+      throw refused(`"${name}" would have ${after} machines, which the definition does not allow`)
     }
   }
-  // Agents may hand fixed services over to another cloud at any time: where they are, no amendment says.
+  // Amendments never move fixed services, because agents may fail them over to another cloud at any time.
   const scalable = new Set(definition.services.filter(({ kind }) => kind === 'scalable').map(({ name }) => name))
   return counted.map((one, index) => (scalable.has(one.service) ? one : (machines[index] ?? one)))
 }
 
 function fixedService(name: string): DeployError {
-  return refused(`"${name}" is a fixed service: the definition says how many machines it has`)
+  return refused(`"${name}" is a fixed service: its count is set in the definition`)
 }
 
 function refused(message: string): DeployError {
-  const hint = 'Change it with "muster cluster deploy" once the coordinator answers.'
+  const hint = 'Change it with "muster cluster deploy" once the coordinator is reachable.'
   return new DeployError('count-refused', message, { hint })
 }

@@ -1,41 +1,41 @@
-import { didYouMean } from '@muster/contexts/userdata/suggest.ts'
+import { didYouMean } from '@muster/contexts/userdata/diagnostics/suggest.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import type { CallOptions } from '@muster/protocol/api/requester.ts'
-import type { ClusterSlot } from '@muster/protocol/wire/clusters.ts'
-import type { DeployedCloud, Deployment, MachineReport } from '@muster/protocol/wire/deployments.ts'
+import type { ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { DeployedCloud, Deployment, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
 import { machineName } from '../definition/slots.ts'
 import { reviseDeployment } from '../deploy/revise-deployment.ts'
 import { DeployError } from '../planning/deploy-error.ts'
 
-/** A machine, and the cloud in which it is. */
+/** A machine and its cloud. */
 export interface FoundMachine {
   readonly cloud: DeployedCloud
   readonly machine: MachineReport
 }
 
-/** Which machines are to be drained, or to work again. */
-export interface DrainWish {
+/** The machines to drain or resume. */
+export interface DrainRequest {
   /** `SERVICE-SLOT` or `SERVICE-SLOT@CLOUD`. */
   readonly machines: readonly string[]
   readonly isDrained: boolean
 }
 
 /**
- * Finds the machine that has a place, not one that leaves it.
+ * Finds a machine by name. If a slot has several generations, returns the newest.
  *
- * @param wanted - `SERVICE-SLOT`, with `@CLOUD` where several clouds have such a machine
+ * @param reference - `SERVICE-SLOT`, with `@CLOUD` if several clouds have a machine of that name
  * @throws {DeployError} no-such-machine, ambiguous-machine
  */
-export function findMachine({ clouds }: Pick<Deployment, 'clouds'>, wanted: string): FoundMachine {
-  const [name = '', cloudName] = wanted.split('@')
+export function findMachine({ clouds }: Pick<Deployment, 'clouds'>, reference: string): FoundMachine {
+  const [name = '', cloudName] = reference.split('@')
   const all = clouds.flatMap((cloud) => cloud.machines.map((machine) => ({ cloud, machine })))
   const found = all.filter(
     ({ cloud, machine }) => machineName(machine) === name && (cloudName === undefined || cloud.name === cloudName),
   )
-  const places = [...new Set(found.map(({ cloud }) => cloud.name))]
-  if (places.length > 1) {
-    throw new DeployError('ambiguous-machine', `Several clouds have a machine "${name}"`, {
-      hint: `Write ${places.map((place) => `${name}@${place}`).join(' or ')}.`,
+  const cloudNames = [...new Set(found.map(({ cloud }) => cloud.name))]
+  if (cloudNames.length > 1) {
+    throw new DeployError('ambiguous-machine', `Several clouds have a machine named "${name}"`, {
+      hint: `Use ${cloudNames.map((cloud) => `${name}@${cloud}`).join(' or ')}.`,
     })
   }
   const [newest] = found.toSorted((left, right) => right.machine.generation - left.machine.generation)
@@ -43,32 +43,32 @@ export function findMachine({ clouds }: Pick<Deployment, 'clouds'>, wanted: stri
   const names = all.map(
     ({ cloud, machine }) => machineName(machine) + (cloudName === undefined ? '' : `@${cloud.name}`),
   )
-  throw new DeployError('no-such-machine', `The cluster has no machine "${wanted}"`, {
-    hint: didYouMean(wanted, names) ?? 'See them with "muster cluster show".',
+  throw new DeployError('no-such-machine', `The cluster has no machine "${reference}"`, {
+    hint: didYouMean(reference, names) ?? 'List the machines with "muster cluster show".',
   })
 }
 
 /**
- * Has machines drained, or resumed; all others stay as they are. Somebody who changes the cluster at the same time is no
- * obstacle.
+ * Drains or resumes machines and leaves all others unchanged. Retries if the cluster is changed concurrently.
  *
- * @throws {DeployError} no-such-machine, ambiguous-machine, cluster-ending, machine-leaving - before anything has changed
+ * @throws {DeployError} no-such-machine, ambiguous-machine, cluster-ending, machine-leaving - thrown before anything is
+ * changed
  */
 export async function drainMachines(
   api: ApiClient,
   clusterId: string,
-  wish: DrainWish,
+  request: DrainRequest,
   options: CallOptions,
 ): Promise<Deployment> {
-  return await reviseDeployment(api, clusterId, (seen) => ({ drained: drainedAfter(seen, wish) }), options)
+  return await reviseDeployment(api, clusterId, (seen) => ({ drained: drainedAfter(seen, request) }), options)
 }
 
 /**
- * All machines that are drained once a wish is fulfilled.
+ * The full list of drained machines after applying a request.
  *
  * @throws {DeployError} no-such-machine, ambiguous-machine, cluster-ending, machine-leaving
  */
-export function drainedAfter(deployment: Deployment, { machines, isDrained }: DrainWish): ClusterSlot[] {
+export function drainedAfter(deployment: Deployment, { machines, isDrained }: DrainRequest): ClusterSlot[] {
   const slots = machines.map((name) => slotOf(deployment, name))
   const others = (deployment.drained ?? []).filter((one) => !slots.some((slot) => isSame(one, slot)))
   return isDrained ? [...others, ...slots] : others
@@ -83,7 +83,7 @@ function slotOf(deployment: Deployment, name: string): ClusterSlot {
   if (phase === 'draining' || phase === 'deleting') {
     throw new DeployError(
       'machine-leaving',
-      `${name} is to be deleted: ${machine.reason ?? 'it is no longer needed'}`,
+      `${name} is about to be deleted: ${machine.reason ?? 'it is no longer needed'}`,
       {
         hint: 'To keep it, raise the number of machines: muster cluster scale.',
       },

@@ -1,55 +1,58 @@
-import { didYouMean } from '@muster/contexts/userdata/suggest.ts'
-import type { ClusterCloud, ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
-import type { DeployedMachines, LeavingClouds } from '@muster/protocol/wire/deployments.ts'
-import { queueOwner } from '../autoscaler/scalable-services.ts'
+import { didYouMean } from '@muster/contexts/userdata/diagnostics/suggest.ts'
+import type { ClusterCloud, ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { DeployedMachines, LeavingClouds } from '@muster/protocol/wire/clusters/deployments.ts'
+import { queueOwner } from '../definition/scalable-services.ts'
 import { DeployError } from '../planning/deploy-error.ts'
-import { type CountWish, isUsed } from '../planning/machine-targets.ts'
+import { type CountOverride, isUsed } from '../planning/machine-targets.ts'
 
-/** Which cloud workers leave, and where others come instead. */
-export interface MoveWish {
-  /** Name in the definition. */
+/** A request to migrate all workers out of one cloud. */
+export interface MoveWorkersRequest {
+  /** The cloud to evacuate, by its name in the definition. */
   readonly from: string
-  /** `NAME` or `OWNER/NAME` of a cloud; undefined: wherever there is room. */
+  /** The destination as `NAME` or `OWNER/NAME`; undefined for any cloud with capacity. */
   readonly to: string | undefined
 }
 
-/** A cluster whose workers move. */
+/** The cluster whose workers are migrated. */
 interface MovingCluster {
   readonly definition: ClusterDefinition
   readonly machines: readonly DeployedMachines[]
 }
 
-/** What a new deployment has to say so that workers move. */
+/** The overrides for a new deployment that migrates manually scaled workers. */
 export interface Move {
-  /** Clouds of the cluster afterwards, as `onClouds` takes them. */
+  /** The cluster's clouds after the migration, in the form that `onClouds` accepts. */
   readonly on: readonly string[]
-  readonly counts: readonly CountWish[]
+  readonly counts: readonly CountOverride[]
 }
 
-/** Where workers go that come and go by themselves. */
-export interface Course {
+/** The deployment fields that migrate autoscaled workers. */
+export interface MigrationPlan {
   readonly leaving: LeavingClouds
-  /** Where new ones start first. */
+  /** The cloud in which new workers launch first. */
   readonly destination?: string
 }
 
-/** Services of which the cluster has one place only, in this cloud: they hold what cannot be had twice, and stay. */
+/**
+ * The singleton services in this cloud. They hold state that cannot be duplicated, so they do not migrate with the
+ * workers.
+ */
 export function stayingServices({ definition, machines }: MovingCluster, cloud: string): readonly string[] {
   const isHere = (name: string) => machines.some((one) => one.service === name && one.cloud === cloud && one.count > 0)
   return definition.services.filter(({ name, kind }) => kind === 'singleton' && isHere(name)).map(({ name }) => name)
 }
 
 /**
- * Clouds that workers leave after a move, and where they go. Without a queue, each cloud fills its own share: none comes first.
+ * Plans the migration of autoscaled workers. In vacuum mode each cloud fills its own share, so no destination is set.
  *
- * @param before - those that they leave already
+ * @param before - the clouds that are already being evacuated
  * @throws {DeployError} unknown-cloud, last-cloud
  */
-export function courseAfter(
+export function planMigration(
   { clouds, services }: ClusterDefinition,
   before: Readonly<LeavingClouds>,
-  { from, to }: MoveWish,
-): Course {
+  { from, to }: MoveWorkersRequest,
+): MigrationPlan {
   const destination = nameOf(clouds, to)
   if (destination !== undefined) requireCloud(clouds, destination)
   requireLeft(clouds, from, to)
@@ -58,12 +61,12 @@ export function courseAfter(
   return destination === undefined || queueOwner(services) === undefined ? { leaving } : { leaving, destination }
 }
 
-/** Whether workers have anywhere to go when they leave these clouds. */
+/** Whether any usable cloud remains if these clouds are evacuated. */
 export function hasCloudLeft(clouds: readonly ClusterCloud[], leaving: Readonly<LeavingClouds>): boolean {
   return clouds.some((cloud) => isUsed(cloud) && !leaving.includes(cloud.name))
 }
 
-/** Clouds that workers of a queue leave once one is used again. @throws {DeployError} unknown-cloud */
+/** Removes a cloud from the list of those being evacuated. @throws {DeployError} unknown-cloud */
 export function leavingWithout(
   { clouds }: ClusterDefinition,
   before: Readonly<LeavingClouds>,
@@ -75,12 +78,12 @@ export function leavingWithout(
 }
 
 /**
- * The numbers with which workers move that people count.
+ * Plans the migration of manually scaled workers.
  *
- * @param keepsFixed - the fixed services of the cloud stay as well, so it remains in the definition
+ * @param keepsFixed - keep the cloud's fixed services running, so the cloud stays in the definition
  * @throws {DeployError} unknown-cloud, last-cloud
  */
-export function planMove(cluster: MovingCluster, { from, to }: MoveWish, keepsFixed = false): Move {
+export function planMove(cluster: MovingCluster, { from, to }: MoveWorkersRequest, keepsFixed = false): Move {
   const { definition, machines } = cluster
   const { clouds, services } = definition
   requireLeft(clouds, from, to)
@@ -108,7 +111,7 @@ function referenceOf({ name, cloud = name }: ClusterCloud): string {
   return cloud
 }
 
-/** In the definition; a cloud that it does not have gets its own name there. */
+/** Resolves a cloud reference to its name in the definition. A cloud that is not in it yet keeps its own name. */
 function nameOf(clouds: readonly ClusterCloud[], reference: string | undefined): string | undefined {
   const known = clouds.find((cloud) => referenceOf(cloud) === reference || cloud.name === reference)
   return known?.name ?? reference?.split('/').at(-1)
@@ -128,6 +131,6 @@ function requireCloud(clouds: readonly ClusterCloud[], name: string): void {
 
 function noCloudLeft(from: string): DeployError {
   return new DeployError('last-cloud', `Without ${from}, the cluster has no cloud for its workers`, {
-    hint: 'Name another one with --to.',
+    hint: 'Specify another cloud with --to.',
   })
 }

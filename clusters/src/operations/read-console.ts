@@ -1,17 +1,22 @@
 import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import { OrderError } from '@muster/protocol/orders/order-error.ts'
 import type { Party } from '@muster/protocol/orders/party.ts'
 import { openSealed } from '@muster/protocol/orders/sealed.ts'
 import { signStatement } from '@muster/protocol/orders/statement.ts'
-import { ConsoleAnswer, type ConsoleQuestion, type ConsoleRequest } from '@muster/protocol/wire/consoles.ts'
-import type { Deployment } from '@muster/protocol/wire/deployments.ts'
-import { ConsoleError } from './console-error.ts'
+import {
+  type ConsoleQuery,
+  type ConsoleRefusal,
+  type ConsoleRequest,
+  ConsoleResponse,
+} from '@muster/protocol/wire/clusters/consoles.ts'
+import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { findMachine } from './drain-machines.ts'
 
-/** A machine whose console is to be read. */
-export interface ConsoleWish {
+/** Selects the machine whose console output to read. */
+export interface ConsoleOptions {
   readonly clusterId: string
   /** `SERVICE-SLOT` or `SERVICE-SLOT@CLOUD`. */
   readonly machine: string
@@ -20,66 +25,70 @@ export interface ConsoleWish {
   readonly signal?: AbortSignal | undefined
 }
 
-/** Below the most that agents take. They allow for clocks that differ. */
-const VALID_MS = 45_000
+/** How long a console query is valid. It is below the agents' maximum, to allow for clock skew. */
+const QUERY_TTL_MS = 45_000
 
 /**
- * The last lines of a machine's console, as its cloud gives them. The coordinator passes them on and cannot read them.
+ * Fetches the last lines of a machine's console output from its cloud. The coordinator relays them but cannot read
+ * them.
  *
- * @throws {DeployError} no-such-machine, ambiguous-machine; {ConsoleError}; {ApiError} agent-silent, slow-down; {OrderError}
+ * @throws {DeployError} no-such-machine, ambiguous-machine; {ConsoleError}; {ApiError} agent-silent, slow-down;
+ * {OrderError}
  */
 export async function readConsole(
   { api, party }: Pick<OwnerClient, 'api' | 'party'>,
-  wish: ConsoleWish,
+  options: ConsoleOptions,
 ): Promise<string> {
-  const { clusterId, signal } = wish
+  const { clusterId, signal } = options
   const deployment = await api.clusters.deployment(clusterId, { signal })
-  const ask = async (request: ConsoleRequest) => (await api.clusters.console(clusterId, request, { signal })).answer
-  return await askForConsole(party, deployment, ask, wish)
+  const send = async (request: ConsoleRequest) => (await api.clusters.console(clusterId, request, { signal })).response
+  return await requestConsole(party, deployment, send, options)
 }
 
 /**
- * The same on any way to the agent of the machine's cloud.
+ * Like `readConsole`, over any transport to the agent of the machine's cloud.
  *
- * @param ask - passes the question on, and gives the sealed answer
- * @throws {DeployError} no-such-machine, ambiguous-machine; {ConsoleError}; {OrderError}; what `ask` throws
+ * @param send - delivers the request and returns the sealed response
+ * @throws {DeployError} no-such-machine, ambiguous-machine; {ConsoleError}; {OrderError}; or whatever `send` throws
  */
-export async function askForConsole(
+export async function requestConsole(
   party: Party,
   deployment: Pick<Deployment, 'clouds'>,
-  ask: (request: ConsoleRequest) => Promise<string>,
-  { clusterId, machine: wanted, now }: Omit<ConsoleWish, 'signal'>,
+  send: (request: ConsoleRequest) => Promise<string>,
+  { clusterId, machine: reference, now }: Omit<ConsoleOptions, 'signal'>,
 ): Promise<string> {
-  const { cloud, machine } = findMachine(deployment, wanted)
+  const { cloud, machine } = findMachine(deployment, reference)
   const { service, slot, generation } = machine
-  const question: ConsoleQuestion = {
+  const query: ConsoleQuery = {
     cluster: clusterId,
     machine: { service, cloud: cloud.name, slot, generation },
     sealing: party.keys.sealing,
-    expiresAt: new Date(now + VALID_MS).toISOString(),
+    expiresAt: new Date(now + QUERY_TTL_MS).toISOString(),
   }
-  const signed = encodeBase64url(signStatement('console', question, party.signer))
-  const sealed = await ask({ cloud: cloud.name, question: signed })
-  const answer = decodeJson(ConsoleAnswer, await openSealed(party.identity, sealed))
-  if (answer === undefined) {
-    throw new OrderError(
-      'protocol',
-      'The agent of this cloud has answered in a format that this version does not know',
-      {
-        hint: 'Update the older of agent and command line or page.',
-      },
-    )
+  const signed = encodeBase64url(signStatement('console', query, party.signer))
+  const sealed = await send({ cloud: cloud.name, request: signed })
+  const response = decodeJson(ConsoleResponse, await openSealed(party.identity, sealed))
+  if (response === undefined) {
+    throw new OrderError('protocol', 'The cloud agent sent a response that this version does not understand', {
+      hint: 'Update the agent or this client, whichever is older.',
+    })
   }
-  if (answer.type === 'console') return plainLines(answer.text)
-  const { code, message, hint } = answer
+  if (response.type === 'console') return plainLines(response.text)
+  const { code, message, hint } = response
   throw new ConsoleError(code, message, hint === undefined ? {} : { hint })
 }
 
 const ESCAPE = String.fromCharCode(27)
-/** Sequences that color text, move the cursor or name a window (ECMA-48), the longest kind first. */
+/** Matches ECMA-48 escape sequences that set colors, move the cursor or set the window title, longest form first. */
 const SEQUENCES = new RegExp(`${ESCAPE}(?:\\[[0-?]*[ -/]*[@-~]|\\][^\\p{Cc}]*(?:\\p{Cc}\\\\?)?|[ -/]*[0-~])`, 'gu')
 
-/** The text without whatever would steer the terminal that shows it: machines write to their consoles what they like. */
+/**
+ * Strips escape sequences and control characters. Console output is untrusted and could otherwise control the user's
+ * terminal.
+ */
 export function plainLines(text: string): string {
   return text.replaceAll(SEQUENCES, '').replaceAll(/[^\P{Cc}\n\t]|[\p{Zl}\p{Zp}\p{Bidi_Control}]/gu, '')
 }
+
+/** A cloud agent declined to return console output. Exit code 1 (`unknown-client`: 77; 75 if a retry may help). */
+export class ConsoleError extends CodedError<ConsoleRefusal> {}

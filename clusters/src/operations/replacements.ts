@@ -1,25 +1,25 @@
-import type { Amendment, OrderedReplacement } from '@muster/protocol/wire/cluster-orders.ts'
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
-import type { DeployedMachines } from '@muster/protocol/wire/deployments.ts'
-import { replaceLostMachine } from '../failover/one-machine.ts'
+import type { Amendment, RequestedReplacement } from '@muster/protocol/wire/clusters/cluster-orders.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
+import { replaceLostMachine } from '../failover/single-instance.ts'
 import { amendMachines } from './amend-machines.ts'
 
 /*
- * An amendment takes the place of the one before it. So it repeats the replacements of that one, or the head would go back to
- * the cloud that its owner has given up.
+ * Each amendment supersedes the previous one, so it must repeat that one's replacements. Otherwise the head would
+ * return to a cloud that its owner has declared lost.
  */
 
-/** All that were ordered for a revision, up to this amendment; oldest first. */
-export function replacementsOf({ number, change }: Pick<Amendment, 'number' | 'change'>): OrderedReplacement[] {
+/** All replacements requested for a revision, up to and including this amendment, oldest first. */
+export function replacementsOf({ number, change }: Pick<Amendment, 'number' | 'change'>): RequestedReplacement[] {
   if (change.type === 'end') return []
   const { replacedBefore = [], replaced } = change
   return replaced === undefined ? replacedBefore : [...replacedBefore, { ...replaced, number }]
 }
 
 /**
- * The machines of a deployment with the numbers and replacements of an amendment.
+ * Applies an amendment's counts and replacements to a deployment's machines.
  *
- * @param taken - number of an earlier amendment that the deployment has already
+ * @param applied - number of an earlier amendment that the deployment already includes
  * @throws {DeployError} unknown-service, count-refused, machines-missing
  */
 export function machinesAfter(
@@ -29,12 +29,12 @@ export function machinesAfter(
     readonly machines: readonly DeployedMachines[]
   },
   amendment: Pick<Amendment, 'number' | 'change'>,
-  taken = 0,
+  applied = 0,
 ): readonly DeployedMachines[] {
   const { change } = amendment
   if (change.type === 'end') return deployed.machines
   return replacementsOf(amendment)
-    .filter(({ number }) => number > taken)
+    .filter(({ number }) => number > applied)
     .reduce(
       (machines, one) => replaceLostMachine({ ...deployed, machines }, one),
       amendMachines(deployed, change.machines),

@@ -1,16 +1,22 @@
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 
 /**
- * Why a cluster cannot be deployed.
+ * Reasons why a cluster cannot be deployed or changed.
  *
- * `unknown-cloud` the account has no cloud of this name · `unknown-service` the definition has no such service, or a
- * context names one · `count-refused` a number of machines that the definition does not allow · `machines-missing` the
- * clouds cannot give all that it needs · `unknown-context` a service names a context or version that the account does
- * not have · `no-agent` no cloud of the cluster has an agent to seal contexts to · `secrets-sealed` its secrets open
- * for other browsers or command lines only · `cluster-ending` its machines are being deleted · `time-over` its
- * definition has it end before now · `parameters-missing` a context needs a value that its service does not give · `no-such-machine` it has no machine of this name · `ambiguous-machine` several
- * clouds have one · `machine-leaving` the machine is to be deleted · `last-cloud` its workers cannot leave the only
- * cloud that they have
+ * - `unknown-cloud`: the account has no cloud with this name
+ * - `unknown-service`: a request or a context refers to a service that is not in the definition
+ * - `count-refused`: the definition does not allow this machine count
+ * - `machines-missing`: the clouds lack capacity
+ * - `unknown-context`: a service refers to a context or version that the account cannot use
+ * - `no-agent`: no cloud has an agent to seal the contexts to
+ * - `secrets-sealed`: the cluster's secrets are sealed to other clients
+ * - `cluster-ending`: the cluster's machines are being deleted
+ * - `time-over`: `endsAt` is in the past
+ * - `parameters-missing`: a service does not set a value that its context requires
+ * - `no-such-machine`: no machine has this name
+ * - `ambiguous-machine`: several clouds have a machine with this name
+ * - `machine-leaving`: the machine is about to be deleted
+ * - `last-cloud`: the workers have no other cloud to move to
  */
 export type DeployErrorCode =
   | 'unknown-cloud'
@@ -28,5 +34,5 @@ export type DeployErrorCode =
   | 'machine-leaving'
   | 'last-cloud'
 
-/** A deployment that was refused before anything has changed; exit code 1 (`count-refused`: 65, `secrets-sealed`: 77). */
+/** A deployment was rejected before anything changed. Exit code 1 (`count-refused`: 65, `secrets-sealed`: 77). */
 export class DeployError extends CodedError<DeployErrorCode> {}

@@ -1,38 +1,42 @@
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
-import type { DeployedMachines } from '@muster/protocol/wire/deployments.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { RunningCluster } from './plan-deployment.ts'
 
 /**
- * What happens to machines of one service in one cloud: `add` new ones are made · `keep` they stay as they are ·
- * `replace` others take their place, since flavor or image changes · `context` they stay, and get another context ·
- * `remove` they finish their work and are deleted
+ * The action for some machines of one service in one cloud.
+ *
+ * - `add`: create them
+ * - `keep`: leave them unchanged
+ * - `replace`: recreate them, because the flavor or image changes
+ * - `context`: apply a different context in place
+ * - `remove`: drain and delete them
  */
 export type StepKind = 'add' | 'keep' | 'replace' | 'context' | 'remove'
 
-/** One line of what a deployment changes. */
+/** One line of a deployment's diff. */
 export interface DeploymentStep {
   readonly kind: StepKind
   readonly service: string
   readonly cloud: string
   readonly count: number
-  /** What changes, such as `small → large`. */
+  /** The changed value, such as `small → large`. */
   readonly change: string | undefined
 }
 
-/** A deployment that is to be made. */
+/** The deployment being planned. */
 interface NextCluster {
   readonly definition: ClusterDefinition
   readonly machines: readonly DeployedMachines[]
 }
 
-/** Difference between the machines of a cluster and those of its next deployment, in the order of the next definition. */
+/** Diffs the running machines against the next deployment, in the order of the next definition. */
 export function deploymentSteps(before: RunningCluster | undefined, after: NextCluster): readonly DeploymentStep[] {
   const old = before?.machines ?? []
-  const gone = old.filter((one) => !after.machines.some((other) => isSamePlace(one, other)))
+  const gone = old.filter((one) => !after.machines.some((other) => isSameServiceAndCloud(one, other)))
   return [
     ...after.machines.flatMap((next) =>
       stepsAt(
-        old.find((one) => isSamePlace(one, next)),
+        old.find((one) => isSameServiceAndCloud(one, next)),
         next,
         contextChange(before?.definition, after.definition, next.service),
       ),
@@ -41,7 +45,7 @@ export function deploymentSteps(before: RunningCluster | undefined, after: NextC
   ]
 }
 
-/** Whether a deployment leaves every machine as it is. */
+/** Whether a deployment leaves every machine unchanged. */
 export function changesNothing(steps: readonly DeploymentStep[]): boolean {
   return steps.every(({ kind }) => kind === 'keep')
 }
@@ -76,6 +80,6 @@ function contextChange(before: ClusterDefinition | undefined, after: ClusterDefi
   return old === next ? undefined : `${old ?? 'none'} → ${next ?? 'none'}`
 }
 
-function isSamePlace(one: DeployedMachines, other: DeployedMachines): boolean {
+function isSameServiceAndCloud(one: DeployedMachines, other: DeployedMachines): boolean {
   return one.service === other.service && one.cloud === other.cloud
 }

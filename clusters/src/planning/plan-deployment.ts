@@ -1,276 +1,298 @@
-import type { CloudOffer, OfferedFlavor, OfferedImage, OfferedRoom, Price } from '@muster/protocol/wire/clouds.ts'
+import type {
+  CatalogFlavor,
+  CatalogImage,
+  CloudCatalog,
+  CloudQuota,
+  Price,
+} from '@muster/protocol/wire/clusters/clouds.ts'
 import type {
   Budget,
   ClusterCloud,
   ClusterDefinition,
   ClusterService,
   ServiceKind,
-} from '@muster/protocol/wire/clusters.ts'
-import type { DeployedMachines, DrainedMachines } from '@muster/protocol/wire/deployments.ts'
-import { isSpareCloud } from '../autoscaler/cloud-phase.ts'
-import { isSelfScaling } from '../autoscaler/scalable-services.ts'
-import { unfitForBudget } from '../costs/budget.ts'
-import { chooseMachine } from './choose-machine.ts'
-import { type CountWish, isUsed, type MachineTarget, targetOf } from './machine-targets.ts'
-import { planBudget } from './plan-budget.ts'
-import { pricesOf } from './plan-prices.ts'
+} from '@muster/protocol/wire/clusters/clusters.ts'
+import type { DeployedMachines, DrainedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
+import { budgetMismatch } from '../costs/budget.ts'
+import { isOverflowCloud } from '../definition/cloud-phase.ts'
+import { isSelfScaling } from '../definition/scalable-services.ts'
+import { chooseMachine } from './choose-flavor-and-image.ts'
+import { type CountOverride, isUsed, type MachineTarget, targetOf } from './machine-targets.ts'
+import { planBudget, pricesOf } from './plan-costs.ts'
 import { type PlannedSpot, plannedSpot } from './spot-share.ts'
 import { spreadMachines, sumOf } from './spread-machines.ts'
 
-/** What the agent of a cloud has answered, or why it has not. `limit`: what the owner of a cloud lets this account use. */
-export type OfferAnswer = { readonly offer: CloudOffer; readonly limit?: string } | { readonly silence: string }
+/**
+ * A cloud's catalog, or the reason why it is unavailable. `limit` describes this account's allowance in a shared cloud.
+ */
+export type CatalogResult =
+  | { readonly catalog: CloudCatalog; readonly limit?: string }
+  | { readonly unavailable: string }
 
-/** Machines of one service in one cloud. */
+/** The planned machines of one service in one cloud. */
 export interface PlannedMachines {
   readonly service: string
   readonly cloud: string
-  /** 0 where others are enough, or where it cannot be. */
+  /** 0 if other clouds suffice or this cloud cannot host the service. */
   readonly count: number
-  readonly flavor: OfferedFlavor | undefined
-  readonly image: OfferedImage | undefined
-  /** Why there are none here, or no more. */
+  readonly flavor: CatalogFlavor | undefined
+  readonly image: CatalogImage | undefined
+  /** Why this cloud gets no machines, or no more than `count`. */
   readonly reason: string | undefined
-  /** Undefined for services that want none. */
+  /** Undefined for services that do not use spot instances. */
   readonly spot?: PlannedSpot
 }
 
-/** Where the machines of a cluster would be, before anything is paid for. */
+/** The planned placement and cost of a cluster's machines. */
 export interface DeploymentPlan {
-  /** Each service in each cloud, in the order of the definition. */
+  /** One entry per service and cloud, in definition order. */
   readonly machines: readonly PlannedMachines[]
-  /** For one hour, by currency; machines without a price are counted in `unpriced`. */
+  /** Total hourly price per currency. Machines without a price are counted in `unpriced`. */
   readonly prices: readonly Price[]
   readonly unpriced: number
-  /** What is left in each cloud that is used and answers, after this. */
-  readonly rooms: readonly { readonly cloud: string; readonly room: OfferedRoom }[]
-  /** Services that lack machines: nothing can be deployed while there is one. */
+  /** The quota that would remain in each used, reachable cloud. */
+  readonly quotas: readonly { readonly cloud: string; readonly quota: CloudQuota }[]
+  /** Services that could not be fully placed. The plan can be deployed only if this is empty. */
   readonly missing: readonly { readonly service: string; readonly count: number }[]
-  /** How the machines fit the budget, in words. */
+  /** A user-facing forecast of how long the budget lasts. */
   readonly budget?: string
-  /** When the machines end by themselves. */
+  /** When the machines are deleted automatically. */
   readonly endsAt?: string
 }
 
-/** A cluster that has machines already. */
+/** The current state of a cluster that is already deployed. */
 export interface RunningCluster {
-  /** By which they were chosen; undefined when another one was published since. */
+  /** The deployed definition; undefined if a newer version has been saved since. */
   readonly definition: ClusterDefinition | undefined
   readonly machines: readonly DeployedMachines[]
-  /** Those of them that take no work: they are given up first. */
+  /** Drained machines. They are the first to be removed on a scale-down. */
   readonly drained?: Readonly<DrainedMachines> | undefined
 }
 
-/** What a plan takes into account besides definition and offers. */
+/** Optional inputs of `planDeployment`. */
 export interface PlanOptions {
-  /** Its machines stay where and what they are, as far as the definition allows. */
+  /** Running machines keep their cloud, flavor and image as far as the definition allows. */
   readonly running?: RunningCluster | undefined
-  /** Other numbers of machines than those of the definition. */
-  readonly counts?: readonly CountWish[]
+  /** Overrides for the definition's machine counts. */
+  readonly counts?: readonly CountOverride[]
 }
 
-/** A service in one cloud, while machines are given to it. */
-interface Place {
+/** The working state of one service in one cloud while machines are being allocated. */
+interface Allocation {
   readonly service: string
   readonly cloud: string
-  readonly flavor: OfferedFlavor | undefined
-  readonly image: OfferedImage | undefined
-  /** Why there can be no new machines. */
+  readonly flavor: CatalogFlavor | undefined
+  readonly image: CatalogImage | undefined
+  /** Why no new machines can be launched here. */
   readonly reason: string | undefined
-  /** Machines of this flavor and image that are there already. */
+  /** Running machines that already have this flavor and image. */
   readonly present: number
-  /** Those of them that take work. */
+  /** How many of the `present` machines are not drained. */
   readonly working: number
-  /** Machines of any kind that run there already: others that replace them come here first. */
+  /** Running machines of any flavor and image. Their replacements are placed in the same cloud first. */
   readonly before: number
   count: number
 }
 
-/** A service and all its places. */
-interface ServicePlaces {
+/** A service's desired count and its allocation in each cloud. */
+interface ServiceAllocations {
   readonly target: MachineTarget
-  readonly places: readonly Place[]
+  readonly allocations: readonly Allocation[]
 }
 
 /**
- * Plans a deployment. Machines that run stay; then come fixed services, since workers are of no use without them, then
- * workers. What belongs to the whole cluster goes where the most weight is and room is left.
+ * Plans a deployment. Running machines are kept first. Fixed services are placed next, because workers are useless
+ * without them, and workers last. Singletons go to the cloud with the highest weight that has capacity.
  *
- * @param answers - by the name of the cloud
+ * @param catalogs - keyed by cloud name
  * @throws {DeployError} count-refused
  */
 export function planDeployment(
   definition: ClusterDefinition,
-  answers: ReadonlyMap<string, OfferAnswer>,
+  catalogs: ReadonlyMap<string, CatalogResult>,
   { running, counts = [] }: PlanOptions = {},
 ): DeploymentPlan {
   const { services, clouds, budget, endsAt } = definition
-  const work: readonly ServicePlaces[] = services.map((service) => ({
+  const work: readonly ServiceAllocations[] = services.map((service) => ({
     target: targetOf(service, clouds, running?.machines ?? [], counts),
-    places: clouds.map((cloud) =>
-      withinBudget(placeIn(service, cloud, answers.get(cloud.name), running), service, budget),
+    allocations: clouds.map((cloud) =>
+      withinBudget(allocationIn(service, cloud, catalogs.get(cloud.name), running), service, budget),
     ),
   }))
-  const staying = work.flatMap(({ places }) => places)
+  const staying = work.flatMap(({ allocations }) => allocations)
   const isAllowed = (name: string) =>
     sumOf(staying.filter(({ cloud }) => cloud === name)) <
     (clouds.find((cloud) => cloud.name === name)?.max ?? Number.POSITIVE_INFINITY)
-  for (const { target, places } of work) {
-    spreadMachines(target, places, clouds, ({ cloud, count, working }) => count < working && isAllowed(cloud))
-    spreadMachines(target, places, clouds, ({ cloud, count, present }) => count < present && isAllowed(cloud))
+  for (const { target, allocations } of work) {
+    spreadMachines(target, allocations, clouds, ({ cloud, count, working }) => count < working && isAllowed(cloud))
+    spreadMachines(target, allocations, clouds, ({ cloud, count, present }) => count < present && isAllowed(cloud))
   }
-  const rooms = new Map(clouds.map((cloud) => [cloud.name, roomOf(cloud, answers.get(cloud.name), staying, running)]))
-  const hasRoomFor = ({ cloud, flavor }: Pick<Place, 'cloud' | 'flavor'>) =>
-    flavor !== undefined && hasRoom(rooms.get(cloud) ?? {}, flavor)
-  const takeRoom = ({ cloud, flavor }: Place, count = 1) => {
-    if (flavor !== undefined) rooms.set(cloud, take(rooms.get(cloud) ?? {}, flavor, count))
+  const quotas = new Map(
+    clouds.map((cloud) => [cloud.name, availableQuota(cloud, catalogs.get(cloud.name), staying, running)]),
+  )
+  const hasQuotaFor = ({ cloud, flavor }: Pick<Allocation, 'cloud' | 'flavor'>) =>
+    flavor !== undefined && hasCapacity(quotas.get(cloud) ?? {}, flavor)
+  const reserveQuota = ({ cloud, flavor }: Allocation, count = 1) => {
+    if (flavor !== undefined) quotas.set(cloud, subtract(quotas.get(cloud) ?? {}, flavor, count))
   }
   const fill = (kind: ServiceKind) => {
-    for (const { target, places } of work.filter((one) => one.target.kind === kind)) {
-      const isFree = (place: Place) => place.reason === undefined && hasRoomFor(place)
-      const takeOne = (place: Place) => takeRoom(place)
-      spreadMachines(target, places, clouds, (place) => place.count < place.before && isFree(place), takeOne)
-      spreadMachines(target, places, clouds, isFree, takeOne)
+    for (const { target, allocations } of work.filter((one) => one.target.kind === kind)) {
+      const isFree = (allocation: Allocation) => allocation.reason === undefined && hasQuotaFor(allocation)
+      const takeOne = (allocation: Allocation) => reserveQuota(allocation)
+      spreadMachines(
+        target,
+        allocations,
+        clouds,
+        (allocation) => allocation.count < allocation.before && isFree(allocation),
+        takeOne,
+      )
+      spreadMachines(target, allocations, clouds, isFree, takeOne)
     }
   }
   fill('per-cloud')
   fill('singleton')
-  const spares = clouds.map(({ name }) => name).filter((name) => isSpareCloud({ definition, machines: staying }, name))
-  const needed = work.map((one) => withoutSpares(one, spares, takeRoom))
+  const overflowClouds = clouds
+    .map(({ name }) => name)
+    .filter((name) => isOverflowCloud({ definition, machines: staying }, name))
+  const needed = work.map((one) => withoutOverflowClouds(one, overflowClouds, reserveQuota))
   fill('scalable')
   const areWorkersLater = isSelfScaling(services)
-  const machines = needed.flatMap(({ target, places }) => {
-    const isMissing = sumOf(places) < target.total
+  const machines = needed.flatMap(({ target, allocations }) => {
+    const isMissing = sumOf(allocations) < target.total
     const isLaterService = areWorkersLater && target.kind === 'scalable'
-    const wish = services.find(({ name }) => name === target.service)
-    return places.map(({ present: _present, working: _working, before: _before, ...place }): PlannedMachines => {
-      const isShort = place.count < target.mostIn(place.cloud) && (isMissing || place.count === 0)
-      const isFull = place.flavor !== undefined && !hasRoomFor(place)
-      const isLater = isLaterService && place.count === 0 && target.mostIn(place.cloud) > 0
-      const isSpare = target.kind === 'per-cloud' && spares.includes(place.cloud)
-      const whyNone = isSpare ? WHY_SPARE : isLater ? whyLater(wish) : undefined
-      const spot = plannedSpot(wish?.spot, place.count, answers.get(place.cloud))
-      return {
-        ...place,
-        reason: place.reason ?? (isFull && isShort ? reasonFull(answers.get(place.cloud)) : whyNone),
-        ...(spot === undefined ? {} : { spot }),
-      }
-    })
+    const spec = services.find(({ name }) => name === target.service)
+    return allocations.map(
+      ({ present: _present, working: _working, before: _before, ...allocation }): PlannedMachines => {
+        const isShort = allocation.count < target.maxIn(allocation.cloud) && (isMissing || allocation.count === 0)
+        const isFull = allocation.flavor !== undefined && !hasQuotaFor(allocation)
+        const isLater = isLaterService && allocation.count === 0 && target.maxIn(allocation.cloud) > 0
+        const isOverflow = target.kind === 'per-cloud' && overflowClouds.includes(allocation.cloud)
+        const whyNone = isOverflow ? WHY_OVERFLOW : isLater ? whyLater(spec) : undefined
+        const spot = plannedSpot(spec?.spot, allocation.count, catalogs.get(allocation.cloud))
+        return {
+          ...allocation,
+          reason: allocation.reason ?? (isFull && isShort ? reasonFull(catalogs.get(allocation.cloud)) : whyNone),
+          ...(spot === undefined ? {} : { spot }),
+        }
+      },
+    )
   })
   const missing = needed
-    .map(({ target, places }) => ({ service: target.service, count: target.total - sumOf(places) }))
+    .map(({ target, allocations }) => ({ service: target.service, count: target.total - sumOf(allocations) }))
     .filter(({ count }) => count > 0)
-  const shown = clouds.filter((cloud) => isUsed(cloud) && 'offer' in (answers.get(cloud.name) ?? {}))
-  const left = shown.map(({ name }) => ({ cloud: name, room: rooms.get(name) ?? {} }))
-  const plan = { machines, rooms: left, missing, ...pricesOf(machines), ...(endsAt === undefined ? {} : { endsAt }) }
+  const shown = clouds.filter((cloud) => isUsed(cloud) && 'catalog' in (catalogs.get(cloud.name) ?? {}))
+  const left = shown.map(({ name }) => ({ cloud: name, quota: quotas.get(name) ?? {} }))
+  const plan = { machines, quotas: left, missing, ...pricesOf(machines), ...(endsAt === undefined ? {} : { endsAt }) }
   return budget === undefined ? plan : { ...plan, budget: planBudget(budget, services, plan) }
 }
 
-/** Workers whose costs cannot be counted would never be started. */
-function withinBudget(place: Place, { kind }: ClusterService, budget: Budget | undefined): Place {
-  const isWorker = kind === 'scalable' && place.flavor !== undefined && place.reason === undefined
-  return isWorker ? { ...place, reason: unfitForBudget(budget, place.flavor.price) } : place
+/** Blocks workers whose cost cannot be counted against the budget; the agent would never launch them. */
+function withinBudget(allocation: Allocation, { kind }: ClusterService, budget: Budget | undefined): Allocation {
+  const isWorker = kind === 'scalable' && allocation.flavor !== undefined && allocation.reason === undefined
+  return isWorker ? { ...allocation, reason: budgetMismatch(budget, allocation.flavor.price) } : allocation
 }
 
-const WHY_SPARE = 'starts when jobs find no room in other clouds'
+const WHY_OVERFLOW = 'starts when the other clouds run out of capacity'
 
 function whyLater(service: ClusterService | undefined): string {
-  return service?.vacuum === true ? 'machines come as long as they find work' : 'machines come when jobs wait'
+  return service?.vacuum === true ? 'scales up while machines find work' : 'scales up when jobs are pending'
 }
 
-/** A service and its places, with none in clouds that are not used yet. */
-function withoutSpares(
-  { target, places }: ServicePlaces,
-  spares: readonly string[],
-  takeRoom: (place: Place, count: number) => void,
-): ServicePlaces {
-  if (target.kind !== 'per-cloud') return { target, places }
-  for (const place of places.filter(({ cloud }) => spares.includes(cloud))) {
-    takeRoom(place, -place.count)
-    place.count = 0
+/** Removes a per-cloud service's machines from overflow clouds, which start out closed. */
+function withoutOverflowClouds(
+  { target, allocations }: ServiceAllocations,
+  overflowClouds: readonly string[],
+  reserveQuota: (allocation: Allocation, count: number) => void,
+): ServiceAllocations {
+  if (target.kind !== 'per-cloud') return { target, allocations }
+  for (const allocation of allocations.filter(({ cloud }) => overflowClouds.includes(cloud))) {
+    reserveQuota(allocation, -allocation.count)
+    allocation.count = 0
   }
-  const total = target.total - spares.reduce((sum, cloud) => sum + target.mostIn(cloud), 0)
+  const total = target.total - overflowClouds.reduce((sum, cloud) => sum + target.maxIn(cloud), 0)
   return {
-    target: { ...target, total, mostIn: (cloud) => (spares.includes(cloud) ? 0 : target.mostIn(cloud)) },
-    places,
+    target: { ...target, total, maxIn: (cloud) => (overflowClouds.includes(cloud) ? 0 : target.maxIn(cloud)) },
+    allocations,
   }
 }
 
-function reasonFull(answer: OfferAnswer | undefined): string {
-  const limit = answer !== undefined && 'limit' in answer ? `: ${answer.limit}` : ''
-  return `there is no room left${limit}`
+function reasonFull(result: CatalogResult | undefined): string {
+  const limit = result !== undefined && 'limit' in result ? `: ${result.limit}` : ''
+  return `no capacity left${limit}`
 }
 
-function placeIn(
+function allocationIn(
   service: ClusterService,
   { name: cloud }: ClusterCloud,
-  answer: OfferAnswer | undefined,
+  result: CatalogResult | undefined,
   running: RunningCluster | undefined,
-): Place {
+): Allocation {
   const old = running?.machines.find((one) => one.service === service.name && one.cloud === cloud && one.count > 0)
   const here = { service: service.name, cloud, count: 0, before: old?.count ?? 0 }
   const drained = running?.drained?.filter((one) => one.service === service.name && one.cloud === cloud).length ?? 0
   const stay = (present: number) => ({ present, working: Math.max(0, present - drained) })
   const before = running?.definition?.services.find(({ name }) => name === service.name)
-  const reason = answer === undefined ? 'it has no agent' : 'silence' in answer ? answer.silence : undefined
-  const offer = answer !== undefined && 'offer' in answer ? answer.offer : undefined
-  // A cheaper flavor or a newer image is no reason to replace machines that work.
-  const isAsBefore = before !== undefined && wishAt(before, cloud) === wishAt(service, cloud)
-  if (old !== undefined && (offer === undefined || isAsBefore)) {
-    return { ...here, ...knownMachine(old, offer), ...stay(old.count), reason }
+  const reason = result === undefined ? 'it has no agent' : 'unavailable' in result ? result.unavailable : undefined
+  const catalog = result !== undefined && 'catalog' in result ? result.catalog : undefined
+  // If the spec is unchanged, do not replace running machines just because a cheaper flavor or newer image has
+  // appeared.
+  const isAsBefore = before !== undefined && serializeSpec(before, cloud) === serializeSpec(service, cloud)
+  if (old !== undefined && (catalog === undefined || isAsBefore)) {
+    return { ...here, ...knownMachine(old, catalog), ...stay(old.count), reason }
   }
-  if (offer === undefined) return { ...here, flavor: undefined, image: undefined, ...stay(0), reason }
-  const choice = chooseMachine(service, cloud, offer)
+  if (catalog === undefined) return { ...here, flavor: undefined, image: undefined, ...stay(0), reason }
+  const choice = chooseMachine(service, cloud, catalog)
   if ('refusal' in choice) return { ...here, flavor: undefined, image: undefined, ...stay(0), reason: choice.refusal }
   const isSame = old?.flavor === choice.flavor.id && old.image === choice.image.id
   return { ...here, ...choice, ...stay(isSame ? old.count : 0), reason: undefined }
 }
 
-/** Flavor and image of machines that run; what is no longer offered is known by its id only. */
-function knownMachine({ flavor, image }: DeployedMachines, offer: CloudOffer | undefined) {
+/** Looks up the flavor and image of running machines. Those no longer in the catalog get a stub with only the id. */
+function knownMachine({ flavor, image }: DeployedMachines, catalog: CloudCatalog | undefined) {
   return {
-    flavor: offer?.flavors.find(({ id }) => id === flavor) ?? {
+    flavor: catalog?.flavors.find(({ id }) => id === flavor) ?? {
       ...{ id: flavor, name: flavor, tags: [] },
       ...{ cpus: 0, memoryMiB: 0 },
     },
-    image: offer?.images.find(({ id }) => id === image) ?? { id: image, name: image, tags: [] },
+    image: catalog?.images.find(({ id }) => id === image) ?? { id: image, name: image, tags: [] },
   }
 }
 
-/** All that decides which machine a service gets in a cloud. */
-function wishAt({ flavor = {}, image = {} }: ClusterService, cloud: string): string {
+/** Serializes all settings that determine a service's flavor and image in a cloud, for comparison. */
+function serializeSpec({ flavor = {}, image = {} }: ClusterService, cloud: string): string {
   const { names: flavors, cpus, memoryMiB, diskGiB, tags = [] } = flavor
   const { names: images, cernvm } = image
   return JSON.stringify([flavors?.[cloud], cpus, memoryMiB, diskGiB, tags, images?.[cloud], cernvm, image.tags ?? []])
 }
 
-/** Room for further machines: what is free, and what those leave that do not stay. */
-function roomOf(
+/** The quota available for new machines: what is free now, plus what the machines being removed will release. */
+function availableQuota(
   { name, max }: ClusterCloud,
-  answer: OfferAnswer | undefined,
-  places: readonly Place[],
+  result: CatalogResult | undefined,
+  allocations: readonly Allocation[],
   running: RunningCluster | undefined,
-): OfferedRoom {
-  if (answer === undefined || 'silence' in answer) return {}
-  const { room, flavors } = answer.offer
-  const here = places.filter(({ cloud }) => cloud === name)
-  let free = room
+): CloudQuota {
+  if (result === undefined || 'unavailable' in result) return {}
+  const { quota, flavors } = result.catalog
+  const here = allocations.filter(({ cloud }) => cloud === name)
+  let free = quota
   for (const old of running?.machines.filter(({ cloud }) => cloud === name) ?? []) {
-    const isSame = (place: Place) =>
-      place.service === old.service && place.flavor?.id === old.flavor && place.image?.id === old.image
+    const isSame = (allocation: Allocation) =>
+      allocation.service === old.service && allocation.flavor?.id === old.flavor && allocation.image?.id === old.image
     const flavor = flavors.find(({ id }) => id === old.flavor)
     const leaving = old.count - (here.find(isSame)?.count ?? 0)
-    if (flavor !== undefined) free = take(free, flavor, -leaving)
+    if (flavor !== undefined) free = subtract(free, flavor, -leaving)
   }
   const allowed = (max ?? Number.POSITIVE_INFINITY) - sumOf(here)
   const instances = Math.min(allowed, free.instances ?? Number.POSITIVE_INFINITY)
   return Number.isFinite(instances) ? { ...free, instances } : free
 }
 
-function hasRoom({ instances = 1, cpus, memoryMiB }: OfferedRoom, flavor: OfferedFlavor): boolean {
+function hasCapacity({ instances = 1, cpus, memoryMiB }: CloudQuota, flavor: CatalogFlavor): boolean {
   return instances >= 1 && (cpus ?? flavor.cpus) >= flavor.cpus && (memoryMiB ?? flavor.memoryMiB) >= flavor.memoryMiB
 }
 
-function take({ instances, cpus, memoryMiB }: OfferedRoom, flavor: OfferedFlavor, count = 1): OfferedRoom {
+function subtract({ instances, cpus, memoryMiB }: CloudQuota, flavor: CatalogFlavor, count = 1): CloudQuota {
   return {
     ...(instances === undefined ? {} : { instances: instances - count }),
     ...(cpus === undefined ? {} : { cpus: cpus - count * flavor.cpus }),

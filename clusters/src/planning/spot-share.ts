@@ -1,29 +1,31 @@
-import type { SpotWish } from '@muster/protocol/wire/clusters.ts'
-import type { OfferAnswer } from './plan-deployment.ts'
+import type { SpotSpec } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { CatalogResult } from './plan-deployment.ts'
 
-/** Products of fractions fall a little short of whole numbers. */
+/** Tolerance for floating-point products that fall just short of an integer. */
 const ROUNDING = 1e-9
 
-/** How many of the machines in one cloud shall be spot machines. */
-export function spotCount({ share }: SpotWish, machines: number): number {
+/** How many of the machines in one cloud should be spot instances. */
+export function spotCount({ share }: SpotSpec, machines: number): number {
   return Math.floor(share * machines + ROUNDING)
 }
 
-/** Planned machines that their cloud may take back. */
+/** The spot instances among some planned machines. */
 export interface PlannedSpot {
-  /** Of the machines here. */
+  /** Number of spot instances in this cloud. */
   readonly count: number
-  /** Whether the cloud has any at all. */
-  readonly isOffered: boolean
+  /** Whether the cloud supports spot instances at all. */
+  readonly isAvailable: boolean
 }
 
-/** The spot machines among those of a service in one cloud; undefined where none are wanted, or the cloud is silent. */
+/**
+ * Plans the spot instances of a service in one cloud; undefined if the service uses none or the catalog is unavailable.
+ */
 export function plannedSpot(
-  wish: SpotWish | undefined,
+  spec: SpotSpec | undefined,
   machines: number,
-  answer: OfferAnswer | undefined,
+  result: CatalogResult | undefined,
 ): PlannedSpot | undefined {
-  if (wish === undefined || answer === undefined || 'silence' in answer) return undefined
-  const isOffered = answer.offer.hasSpot === true
-  return { isOffered, count: isOffered ? spotCount(wish, machines) : 0 }
+  if (spec === undefined || result === undefined || 'unavailable' in result) return undefined
+  const isAvailable = result.catalog.hasSpot === true
+  return { isAvailable, count: isAvailable ? spotCount(spec, machines) : 0 }
 }

@@ -1,22 +1,24 @@
-import type { ClusterCloud } from '@muster/protocol/wire/clusters.ts'
+import type { ClusterCloud } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { MachineTarget } from './machine-targets.ts'
 
-/** Machines of one service in one cloud, while they are counted out. */
-export interface SpreadPlace {
+/** The machine count of one service in one cloud during allocation. */
+export interface CloudCount {
   readonly cloud: string
   count: number
 }
 
-/** Gives machines to the places of a service, one by one, until it has all or no place may have more. */
-export function spreadMachines<Place extends SpreadPlace>(
+/** Allocates machines to clouds one at a time, until the service reaches its target or no cloud can grow. */
+export function spreadMachines<Allocation extends CloudCount>(
   target: MachineTarget,
-  places: readonly Place[],
+  allocations: readonly Allocation[],
   clouds: readonly ClusterCloud[],
-  mayGrow: (place: Place) => boolean,
-  onGiven: (place: Place) => void = () => undefined,
+  mayGrow: (allocation: Allocation) => boolean,
+  onGiven: (allocation: Allocation) => void = () => undefined,
 ): void {
-  for (let left = target.total - sumOf(places); left > 0; left -= 1) {
-    const usable = places.filter((place) => place.count < target.mostIn(place.cloud) && mayGrow(place))
+  for (let left = target.total - sumOf(allocations); left > 0; left -= 1) {
+    const usable = allocations.filter(
+      (allocation) => allocation.count < target.maxIn(allocation.cloud) && mayGrow(allocation),
+    )
     const next = leastLoaded(target, usable, clouds)
     if (next === undefined) return
     next.count += 1
@@ -24,18 +26,22 @@ export function spreadMachines<Place extends SpreadPlace>(
   }
 }
 
-/** Machines in all places together. */
-export function sumOf(places: readonly { readonly count: number }[]): number {
-  return places.reduce((total, { count }) => total + count, 0)
+/** Sums the `count` of all entries. */
+export function sumOf(allocations: readonly { readonly count: number }[]): number {
+  return allocations.reduce((total, { count }) => total + count, 0)
 }
 
-/** Workers are spread by weight; the machines of a singleton stay together, where the weight is. */
-function leastLoaded<Place extends SpreadPlace>(
+/**
+ * Picks the cloud for the next machine. Workers are spread in proportion to weight; a singleton's machines all go to
+ * the cloud with the highest weight.
+ */
+function leastLoaded<Allocation extends CloudCount>(
   { kind }: MachineTarget,
-  places: readonly Place[],
+  allocations: readonly Allocation[],
   clouds: readonly ClusterCloud[],
-): Place | undefined {
+): Allocation | undefined {
   const weightOf = (name: string) => clouds.find((cloud) => cloud.name === name)?.weight ?? 1
-  const loadOf = ({ cloud, count }: Place) => (kind === 'singleton' ? -weightOf(cloud) : (count + 1) / weightOf(cloud))
-  return places.toSorted((left, right) => loadOf(left) - loadOf(right))[0]
+  const loadOf = ({ cloud, count }: Allocation) =>
+    kind === 'singleton' ? -weightOf(cloud) : (count + 1) / weightOf(cloud)
+  return allocations.toSorted((left, right) => loadOf(left) - loadOf(right))[0]
 }

@@ -1,33 +1,43 @@
-import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters.ts'
-import type { DeployedCloud, Deployment, MachineReport } from '@muster/protocol/wire/deployments.ts'
-import { machinesInPhase } from '../autoscaler/cloud-phase.ts'
+import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { DeployedCloud, Deployment, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import { machinesInPhase } from '../definition/cloud-phase.ts'
 
 /**
- * `ready` it has joined and is configured · `waiting` something keeps it from being asked for · `starting` · `updating` it works,
- * and gets another context · `failed` its context could not be applied · `drained` it takes no work, and stays · `leaving`
+ * The user-facing state of a machine.
+ *
+ * - `ready`: joined and configured
+ * - `waiting`: its launch is blocked
+ * - `starting`: being created, booting or applying its first context
+ * - `updating`: running, and receiving a different context
+ * - `failed`: its context could not be applied
+ * - `drained`: kept running, but accepts no work
+ * - `leaving`: draining or being deleted
  */
 export type MachineState = 'ready' | 'waiting' | 'starting' | 'updating' | 'failed' | 'drained' | 'leaving'
 
-/** Machines of one service in one cloud. */
+/** Machine counts by state, for one service in one cloud. */
 export interface ServiceProgress extends Readonly<Record<MachineState, number>> {
   readonly service: string
   readonly cloud: string
-  readonly wanted: number
+  readonly desired: number
 }
 
-/** How far a deployment is. */
+/** The rollout status of a deployment. */
 export interface DeploymentProgress {
-  /** Where machines are wanted or still there, in the order of the definition. */
+  /** One entry per service and cloud with desired or existing machines, in definition order. */
   readonly services: readonly ServiceProgress[]
-  /** Every agent with machines has heard of it, and all machines are as they shall be. */
+  /** True if every agent with machines is on this revision and all machines are in their desired state. */
   readonly isDone: boolean
-  /** The same, but contexts have failed: nothing more happens by itself. */
+  /** True if the rollout has finished but some contexts failed, so it needs the owner's attention. */
   readonly isStuck: boolean
 }
 
-/** Counts the machines of a deployment. What an agent told before it heard of this deployment counts as it is. */
+/**
+ * Counts a deployment's machines by state. Reports from agents that are still on an older revision are included as they
+ * are.
+ */
 export function deploymentProgress(deployment: Deployment, { services }: ClusterDefinition): DeploymentProgress {
-  const wantedIn = (service: string, { name, phase, needed = [] }: DeployedCloud) => {
+  const desiredIn = (service: string, { name, phase, needed = [] }: DeployedCloud) => {
     if (deployment.state !== 'running') return 0
     const own = deployment.machines.filter((one) => one.service === service && one.cloud === name)
     const [planned] = phase === undefined ? own : machinesInPhase(own, services, name, phase)
@@ -39,38 +49,43 @@ export function deploymentProgress(deployment: Deployment, { services }: Cluster
     const defined = deployment.state === 'running' ? services.find(({ name }) => name === service) : undefined
     return deployment.clouds.map((cloud): ServiceProgress => {
       const own = cloud.machines.filter((machine) => machine.service === service)
-      return { service, cloud: cloud.name, wanted: wantedIn(service, cloud), ...countStates(own, defined, deployment) }
+      return {
+        service,
+        cloud: cloud.name,
+        desired: desiredIn(service, cloud),
+        ...countStates(own, defined, deployment),
+      }
     })
   })
-  const shown = counts.filter(({ wanted, ready, waiting, starting, updating, failed, drained, leaving }) => {
-    return wanted + ready + waiting + starting + updating + failed + drained + leaving > 0
+  const shown = counts.filter(({ desired, ready, waiting, starting, updating, failed, drained, leaving }) => {
+    return desired + ready + waiting + starting + updating + failed + drained + leaving > 0
   })
   const isFollowed = deployment.clouds
     .filter(({ name }) => shown.some(({ cloud }) => cloud === name))
     .every(({ revision }) => revision === deployment.revision)
-  const isComplete = (one: ServiceProgress) => one.ready + one.failed + one.drained === one.wanted
+  const isComplete = (one: ServiceProgress) => one.ready + one.failed + one.drained === one.desired
   const isSettled =
     isFollowed && shown.every((one) => isComplete(one) && one.waiting + one.starting + one.updating + one.leaving === 0)
   const hasFailed = shown.some(({ failed }) => failed > 0)
   return { services: shown, isDone: isSettled && !hasFailed, isStuck: isSettled && hasFailed }
 }
 
-/** State of a machine, by what its agent tells. @param service - undefined when it is no longer wanted */
+/** Derives a machine's state from its agent's report. @param service - undefined if the service has been removed */
 export function stateOfMachine(
   { phase, since, maintenance, context, reason }: MachineReport,
   service: ClusterService | undefined,
   { changedAt }: Pick<Deployment, 'changedAt'>,
 ): MachineState {
   if (phase === 'draining' || phase === 'deleting' || service === undefined) return 'leaving'
-  // It gets no context until it works again.
+  // A drained machine receives no context until it is resumed.
   if (maintenance !== undefined) return 'drained'
-  if (phase === 'wanted' && reason !== undefined) return 'waiting'
+  if (phase === 'pending' && reason !== undefined) return 'waiting'
   if (phase !== 'joined') return 'starting'
   if (service.context === undefined) return 'ready'
-  const wanted = service.context.replace(/^.*\//, '')
-  const isWanted = context !== undefined && [context.name, `${context.name}@${context.version}`].includes(wanted)
-  if (!isWanted || context.state === 'applying') {
-    const hasWorked = context !== undefined && (!isWanted || Date.parse(since) < Date.parse(changedAt))
+  const desired = service.context.replace(/^.*\//, '')
+  const isCurrent = context !== undefined && [context.name, `${context.name}@${context.version}`].includes(desired)
+  if (!isCurrent || context.state === 'applying') {
+    const hasWorked = context !== undefined && (!isCurrent || Date.parse(since) < Date.parse(changedAt))
     return hasWorked ? 'updating' : 'starting'
   }
   return context.state === 'failed' ? 'failed' : 'ready'

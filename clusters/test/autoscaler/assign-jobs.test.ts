@@ -1,14 +1,14 @@
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
-import type { ScaleAnswer, ScaleState } from '@muster/protocol/wire/scaling.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { ScaleResponse, ScaleState } from '@muster/protocol/wire/clusters/scaling.ts'
 import { describe, expect, test } from 'vitest'
 import {
+  type AutoscalerState,
   decideMachines,
-  NO_SCALING_MEMORY,
+  INITIAL_AUTOSCALER_STATE,
   type QueueWorker,
-  type ScalingMemory,
-} from '../../src/autoscaler/decide-machines.ts'
+} from '../../src/autoscaler/autoscaler.ts'
 import type { WaitingJobs } from '../../src/autoscaler/queue-report.ts'
-import { NO_MACHINES } from '../../src/autoscaler/sight.ts'
+import { NO_MACHINES } from '../../src/autoscaler/scaling-view.ts'
 
 /** Its workers have 6800 and 54,400 MiB for jobs. */
 const DEFINITION: ClusterDefinition = {
@@ -29,25 +29,28 @@ interface Scene {
   readonly workers?: readonly QueueWorker[]
   /** By `SERVICE CLOUD`, besides the workers. */
   readonly states?: Readonly<Record<string, Partial<ScaleState>>>
-  readonly answers?: Readonly<Record<string, Partial<ScaleAnswer>>>
-  readonly memory?: ScalingMemory
+  readonly responses?: Readonly<Record<string, Partial<ScaleResponse>>>
+  readonly memory?: AutoscalerState
   readonly now?: number
 }
 
 function decide(waiting: readonly WaitingJobs[], scene: Scene = {}) {
-  const { workers = [], states = {}, answers = {}, memory = NO_SCALING_MEMORY, now = 0 } = scene
+  const { workers = [], states = {}, responses = {}, memory = INITIAL_AUTOSCALER_STATE, now = 0 } = scene
   const stateOf = (service: string, cloud: string) => {
     const live = workers.filter((one) => one.service === service && one.cloud === cloud).length
     const state = { service, ...NO_MACHINES, live, ...states[`${service} ${cloud}`] }
-    return { ...state, allowed: state.live + state.coming }
+    return { ...state, allowed: state.live + state.provisioning }
   }
-  const heard = DEFINITION.clouds.map(({ name }) => {
+  const snapshot = DEFINITION.clouds.map(({ name }) => {
     const services = DEFINITION.services.map((service) => stateOf(service.name, name))
-    return [name, { at: now, answer: { number: 0, isReady: true, machines: 0, services, ...answers[name] } }] as const
+    return [
+      name,
+      { at: now, response: { number: 0, isReady: true, machines: 0, services, ...responses[name] } },
+    ] as const
   })
   const reading = { readAt: now, waiting, workers, unlisted: [] }
-  const sight = { now, startedAt: 0, definition: DEFINITION, reading, clouds: new Map(heard) }
-  const decision = decideMachines(sight, memory)
+  const view = { now, startedAt: 0, definition: DEFINITION, reading, clouds: new Map(snapshot) }
+  const decision = decideMachines(view, memory)
   const counts = [...decision.targets].flatMap(([cloud, targets]) =>
     targets.flatMap(({ service, count }) => (count === 0 ? [] : [[`${service} ${cloud}`, count]])),
   )
@@ -127,30 +130,33 @@ describe('jobs for several machines', () => {
 
   /** Only the cloud `a` has room. */
   const only = (a: Partial<ScaleState>) => {
-    const none = { most: 0 }
+    const none = { maxCount: 0 }
     return { 'small a': a, 'large a': none, 'small b': none, 'large b': none, 'small c': none, 'large c': none }
   }
   const five = [jobs(1, { machines: 5 })]
 
   test('start none while the quota is too small, unlike other jobs, and their owner is told', () => {
-    const { counts, why } = decide([...five, jobs(1, { memoryMiB: 1 })], { states: only({ most: 4 }) })
+    const { counts, why } = decide([...five, jobs(1, { memoryMiB: 1 })], { states: only({ maxCount: 4 }) })
     expect(counts).toEqual({ 'small a': 1 })
     expect(why?.[1]).toMatch(/^more machines at once than the clouds have room for now: 1 job \(up to 5; .* for 4\)/)
-    expect(decide(five, { states: only({ most: 5 }) }).counts).toEqual({ 'small a': 5 })
-    expect(decide(five, { states: only({ most: 5, drained: 1 }) }).counts).toEqual({ 'small a': 1 })
-    const two = { ...only({ most: 4 }), 'small b': { most: 1 } }
-    expect(decide(five, { states: two, answers: { a: { room: 4 } } }).counts).toEqual({ 'small a': 4, 'small b': 1 })
+    expect(decide(five, { states: only({ maxCount: 5 }) }).counts).toEqual({ 'small a': 5 })
+    expect(decide(five, { states: only({ maxCount: 5, drained: 1 }) }).counts).toEqual({ 'small a': 1 })
+    const two = { ...only({ maxCount: 4 }), 'small b': { maxCount: 1 } }
+    expect(decide(five, { states: two, responses: { a: { quota: 4 } } }).counts).toEqual({ 'small a': 4, 'small b': 1 })
   })
 
   test('are not tried again after a refusal until there may be more room', () => {
     const workers = [0, 1, 2].map((slot) => worker({ slot }))
-    const refused = decide(five, { workers, states: only({ most: 9, fullWith: 3, refusal: 'quota: no more' }) })
+    const refused = decide(five, {
+      workers,
+      states: only({ maxCount: 9, countWhenFull: 3, refusal: 'quota: no more' }),
+    })
     expect(refused.counts).toEqual({ 'small a': 3 })
     expect(refused.why?.[1]).toContain('there is room for 3')
-    const later = (now: number, most: number, more: Scene = {}) =>
-      decide(five, { now, states: only({ most }), memory: refused.memory, ...more }).counts
+    const later = (now: number, maxCount: number, more: Scene = {}) =>
+      decide(five, { now, states: only({ maxCount }), memory: refused.memory, ...more }).counts
     expect(later(180_000, 9, { workers })).toEqual({ 'small a': 5 })
-    const dipped = decide(five, { states: only({ most: 7, fullWith: 3 }), memory: refused.memory })
+    const dipped = decide(five, { states: only({ maxCount: 7, countWhenFull: 3 }), memory: refused.memory })
     expect(later(600_000, 9, { memory: dipped.memory })).toEqual({})
     expect(later(3_599_000, 9)).toEqual({})
     expect([later(3_600_000, 9), later(600_000, 10)]).toEqual([{ 'small a': 5 }, { 'small a': 5 }])
@@ -159,7 +165,7 @@ describe('jobs for several machines', () => {
   test.each([five, [jobs(1, { machines: 5, needs: [['a'], ['b']] })]])('open a cloud for a single machine', (job) => {
     const phase = { state: 'closed', since: 0, failures: 0, why: '' } as const
     const workers = [0, 1, 2, 3].map((slot) => worker({ slot }))
-    const scene = { workers, answers: { a: { room: 0 }, b: { phase }, c: { room: 0 } } }
+    const scene = { workers, responses: { a: { quota: 0 }, b: { phase }, c: { quota: 0 } } }
     let last = decide([job], scene)
     for (const now of [60_000, 120_000]) last = decide([job], { ...scene, now, memory: last.memory })
     expect(last.phases.get('b')?.state).toBe('opening')
@@ -174,26 +180,26 @@ describe('features', () => {
     expect(decide([jobs(4, { needs: [['fast', 'c'], ['gpu']] })]).counts).toEqual({ 'large c': 1 })
     const { counts, why } = decide([inB(8), jobs(4)])
     expect(counts).toEqual({ 'small a': 1, 'small b': 2 })
-    expect(why).toEqual(['jobs that run in b only wait for 8 slots; other jobs wait for 4 slots; no slot is free'])
+    expect(why).toEqual(['pending jobs restricted to b need 8 slots; other jobs wait for 4 slots; no slot is free'])
   })
 
   test('only what is free or on its way in their cloud helps such jobs, and counts once', () => {
-    const elsewhere = { workers: [worker()], states: { 'small c': { coming: 1 } } }
+    const elsewhere = { workers: [worker()], states: { 'small c': { provisioning: 1 } } }
     expect(decide([inB(4)], elsewhere).counts).toEqual({ 'small a': 1, 'small b': 1, 'small c': 1 })
-    const there = { workers: [worker({ cloud: 'b' })], states: { 'small b': { coming: 2 } } }
+    const there = { workers: [worker({ cloud: 'b' })], states: { 'small b': { provisioning: 2 } } }
     expect(decide([inB(6), jobs(4)], there).counts).toEqual({ 'small b': 3 })
     expect(decide([inB(12), jobs(4)], there).counts).toEqual({ 'small a': 1, 'small b': 3 })
   })
 
   test('no machines come elsewhere while their cloud is full', () => {
-    const { counts, why } = decide([inB(8)], { answers: { b: { room: 0 } } })
+    const { counts, why } = decide([inB(8)], { responses: { b: { quota: 0 } } })
     expect(counts).toEqual({})
-    expect(why).toEqual(['jobs that run in b only wait for 8 slots', 'b: there is no room left'])
+    expect(why).toEqual(['pending jobs restricted to b need 8 slots', 'b: no capacity left'])
   })
 
   test('the limits hold for all jobs together', () => {
     expect(decide([inB(80), jobs(1000)]).counts).toEqual({ 'small a': 12, 'small b': 20 })
-    const states = { 'small b': { coming: 20 }, 'small a': { coming: 25 } }
+    const states = { 'small b': { provisioning: 20 }, 'small a': { provisioning: 25 } }
     expect(decide([inB(92), jobs(1000)], { states }).counts).toEqual({ 'small a': 27, 'small b': 23 })
   })
 
@@ -207,10 +213,10 @@ describe('features', () => {
 
   test('a closed cloud is opened for one job that asks for it, and no other one', () => {
     const phase = { state: 'closed', since: 0, failures: 0, why: '' } as const
-    const answers = { b: { phase }, c: { phase } }
+    const responses = { b: { phase }, c: { phase } }
     const waiting = [jobs(1, { needs: [['c']] })]
-    let last = decide(waiting, { answers })
-    for (const now of [60_000, 120_000]) last = decide(waiting, { answers, now, memory: last.memory })
+    let last = decide(waiting, { responses })
+    for (const now of [60_000, 120_000]) last = decide(waiting, { responses, now, memory: last.memory })
     expect(last.counts).toEqual({})
     expect(Array.from(last.phases, ([cloud, { state }]) => `${cloud} ${state}`)).toEqual(['b closed', 'c opening'])
   })

@@ -1,16 +1,16 @@
 import { expect, test } from 'vitest'
-import { CLOSED, decideIn, type ToldCloud } from './heard-clouds.ts'
+import { CLOSED, type CloudScene, decideIn } from './cloud-snapshots.ts'
 
 test('a cloud has the workers of its min without any job, and jobs count on them', () => {
   const clouds = { a: { weight: 100 }, b: { min: 2 } }
   expect(decideIn(clouds).counts).toEqual({ a: 0, b: 2 })
-  expect(decideIn(clouds).why?.[0]).toContain('at least 2 shall run in b')
+  expect(decideIn(clouds).why?.[0]).toContain('min is 2 in b')
   expect(decideIn(clouds, { jobs: 5 }).counts).toEqual({ a: 3, b: 2 })
   expect(decideIn(clouds, { service: { min: 3 } }).counts).toEqual({ a: 1, b: 2 })
 })
 
 test('workers on their way count for it', () => {
-  expect(decideIn({ b: { min: 2, workers: { live: 1, coming: 1 } } }).counts).toEqual({ b: 2 })
+  expect(decideIn({ b: { min: 2, workers: { live: 1, provisioning: 1 } } }).counts).toEqual({ b: 2 })
 })
 
 test('idle workers leave down to it', () => {
@@ -27,15 +27,18 @@ test('they do not leave it for a lower price either', () => {
 })
 
 test('a closed cloud is opened for it at once, and no other in its place', () => {
-  const spare = { isReady: false, phase: CLOSED }
-  const { phases } = decideIn({ a: { openAfterSeconds: 0, weight: 9, answer: spare }, b: { min: 1, answer: spare } })
+  const overflow = { isReady: false, phase: CLOSED }
+  const { phases } = decideIn({
+    a: { openAfterSeconds: 0, weight: 9, response: overflow },
+    b: { min: 1, response: overflow },
+  })
   expect(phases.get('a')?.state).toBe('closed')
-  expect(phases.get('b')).toMatchObject({ state: 'opening', why: 'opened b: it shall have at least 1 worker' })
+  expect(phases.get('b')).toMatchObject({ state: 'opening', why: 'opened b: its min is 1 worker' })
 })
 
-test.each<[string, Record<string, ToldCloud>, number, string]>([
-  ['the room of the cloud', { a: {}, b: { min: 3, answer: { room: 1 } } }, 1, 'b: there is no room left'],
-  ['max', { a: { workers: { live: 19 } }, b: { min: 3 } }, 1, 'worker may have at most 20 machines'],
+test.each<[string, Record<string, CloudScene>, number, string]>([
+  ['the room of the cloud', { a: {}, b: { min: 3, response: { quota: 1 } } }, 1, 'b: no capacity left'],
+  ['max', { a: { workers: { live: 19 } }, b: { min: 3 } }, 1, 'worker is limited to 20 machines'],
 ])('%s comes first, and is named', (_, clouds, count, obstacle) => {
   const { counts, why } = decideIn(clouds)
   expect(counts).toEqual({ a: clouds['a']?.workers?.live ?? 0, b: count })
@@ -43,6 +46,6 @@ test.each<[string, Record<string, ToldCloud>, number, string]>([
 })
 
 test('it does not hold in a cloud that the workers leave', () => {
-  const clouds = { a: {}, b: { min: 2, answer: { isLeaving: true }, workers: { live: 2 } } }
+  const clouds = { a: {}, b: { min: 2, response: { isLeaving: true }, workers: { live: 2 } } }
   expect(decideIn(clouds, { usedSlots: 0 }).counts).toEqual({ a: 0, b: 0 })
 })

@@ -1,31 +1,31 @@
+import { Group } from '../wire/accounts/groups.ts'
+import { API_BASE, type Page, pageOf } from '../wire/common.ts'
+import { ModeratedEntry, type Moderation } from '../wire/contexts/market.ts'
 import {
   AdministeredAccount,
   AdministeredMachine,
   type AdministeredProvider,
   AdministeredProviderList,
-} from '../wire/administration.ts'
-import { API_BASE, type Page, pageOf } from '../wire/common.ts'
-import { Group } from '../wire/groups.ts'
-import { ModeratedEntry, type Moderation } from '../wire/market.ts'
+} from '../wire/coordinator/administration.ts'
 import type { PageOptions } from './paging.ts'
 import type { CallOptions, Requester } from './requester.ts'
 
-/** What operators see and do across all accounts. Each throws {ApiError} not-operator for others. */
+/** Operator functions across all accounts. For other users, every call throws {ApiError} not-operator. */
 export interface AdministrationApi {
-  /** @param options - `login` is a part of the sign-in name */
+  /** @param options - `login` filters by a substring of the sign-in name */
   accounts(options?: PageOptions & { readonly login?: string }): Promise<Page<AdministeredAccount>>
-  /** @param options - with `hasFailed` only those whose last apply has */
+  /** @param options - `hasFailed` selects the machines whose last apply failed */
   machines(options?: PageOptions & { readonly hasFailed?: boolean }): Promise<Page<AdministeredMachine>>
   groups(options?: PageOptions): Promise<Page<Group>>
-  /** Asks each one whether it works, which may take some seconds. */
+  /** Lists the identity providers and checks each one, which may take a few seconds. */
   providers(options?: CallOptions): Promise<readonly AdministeredProvider[]>
-  /** Entries of the market that were reported or hidden. */
+  /** Lists the market entries that were reported or hidden. */
   market(options?: PageOptions): Promise<Page<ModeratedEntry>>
-  /** Decides about an entry of the market. @throws {ApiError} not-found */
+  /** Moderates a market entry. @throws {ApiError} not-found */
   moderate(contextId: string, decision: Moderation, options?: CallOptions): Promise<void>
-  /** Makes somebody an operator. @throws {ApiError} not-found */
+  /** Makes a user an operator. @throws {ApiError} not-found */
   appoint(login: string, options?: CallOptions): Promise<void>
-  /** Ends that. @throws {ApiError} not-found, last-operator */
+  /** Removes a user's operator role. @throws {ApiError} not-found, last-operator */
   dismiss(login: string, options?: CallOptions): Promise<void>
 }
 
@@ -40,21 +40,21 @@ export function createAdministrationApi({ send, run }: Requester): Administratio
   const operatorPath = (login: string) => `${PATH}/operators/${encodeURIComponent(login)}`
   return {
     async accounts({ signal, ...query } = {}) {
-      return (await send({ signal, method: 'GET', path: `${PATH}/accounts`, query, answer: AccountPage })).value
+      return (await send({ signal, method: 'GET', path: `${PATH}/accounts`, query, response: AccountPage })).value
     },
     async machines({ signal, hasFailed = false, ...page } = {}) {
       const query = { ...page, hasFailed: String(hasFailed) }
-      return (await send({ signal, method: 'GET', path: `${PATH}/machines`, query, answer: MachinePage })).value
+      return (await send({ signal, method: 'GET', path: `${PATH}/machines`, query, response: MachinePage })).value
     },
     async groups({ signal, ...query } = {}) {
-      return (await send({ signal, method: 'GET', path: `${PATH}/groups`, query, answer: GroupPage })).value
+      return (await send({ signal, method: 'GET', path: `${PATH}/groups`, query, response: GroupPage })).value
     },
     async providers(options) {
       const path = `${PATH}/providers`
-      return (await send({ ...options, method: 'GET', path, answer: AdministeredProviderList })).value.items
+      return (await send({ ...options, method: 'GET', path, response: AdministeredProviderList })).value.items
     },
     async market({ signal, ...query } = {}) {
-      return (await send({ signal, method: 'GET', path: `${PATH}/market`, query, answer: ModeratedPage })).value
+      return (await send({ signal, method: 'GET', path: `${PATH}/market`, query, response: ModeratedPage })).value
     },
     moderate: (contextId, body, options) =>
       run({ ...options, method: 'PUT', path: `${PATH}/market/${encodeURIComponent(contextId)}`, body }),

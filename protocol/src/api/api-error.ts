@@ -1,15 +1,15 @@
 import type { Static } from 'typebox'
-import { CodedError, type FaultOptions } from '../errors/coded-error.ts'
+import { CodedError, type CodedErrorOptions } from '../errors/coded-error.ts'
 import type { ProblemItem } from '../wire/common.ts'
 
 /**
- * Why no answer came: `dns` the name is unknown · `refused` no server listens there, or a firewall refuses · `tls` the
- * certificate is not accepted (or a clock is wrong) · `timeout` too slow · `network` anything else.
+ * Why no response arrived. `dns`: name resolution failed. `refused`: nothing is listening, or a firewall rejected the
+ * connection. `tls`: the certificate was rejected (or a clock is wrong). `timeout`: too slow. `network`: anything else.
  */
 export type UnreachableKind = 'dns' | 'refused' | 'tls' | 'timeout' | 'network'
 
-/** Further fields of an `ApiError`. */
-export interface ApiErrorOptions extends FaultOptions {
+/** Additional fields of an `ApiError`. */
+export interface ApiErrorOptions extends CodedErrorOptions {
   readonly status?: number
   readonly requestId?: string | undefined
   readonly errors?: readonly Static<typeof ProblemItem>[]
@@ -19,21 +19,24 @@ export interface ApiErrorOptions extends FaultOptions {
 }
 
 /**
- * A request to the coordinator that failed. `code` is the coordinator's own (see docs/reference/api.md), or one of
- * these: `unreachable` no answer (see `kind`) · `bad-answer` an answer that is not of this API · `too-large` an answer
- * above the limit · `redirected` another address answers.
+ * A failed request to the coordinator. `code` is the coordinator's own (see docs/reference/api.md), or one of:
+ *
+ * - `unreachable`: no response (see `kind`)
+ * - `bad-response`: the response is not from this API
+ * - `too-large`: the response exceeds the size limit
+ * - `redirected`: the response is a redirect
  */
 export class ApiError extends CodedError<string> {
-  /** HTTP status; 0 when there was no answer. */
+  /** HTTP status; 0 if there was no response. */
   readonly status: number
   readonly requestId: string | undefined
-  /** Fields that are wrong, with their places. */
+  /** The invalid fields and their locations. */
   readonly errors: readonly Static<typeof ProblemItem>[]
-  /** How long to wait before the next try, when the coordinator says so. */
+  /** How long to wait before retrying, if the coordinator specified it. */
   readonly retryAfterMs: number | undefined
-  /** For `unreachable`: how. */
+  /** For `unreachable`: the kind of failure. */
   readonly kind: UnreachableKind | undefined
-  /** For 412: the validator of what is stored now. */
+  /** For 412: the current ETag. */
   readonly etag: string | undefined
 
   constructor(code: string, message: string, options: ApiErrorOptions = {}) {
@@ -46,7 +49,7 @@ export class ApiError extends CodedError<string> {
     this.etag = options.etag
   }
 
-  /** True when the same request may succeed later: no answer, overload, or a failing server. */
+  /** True if a retry may succeed: no response, rate limiting, or a server error. */
   get isTransient(): boolean {
     if (this.code === 'unreachable') return this.kind !== 'tls'
     return this.status === 429 || this.status >= 500
@@ -54,11 +57,11 @@ export class ApiError extends CodedError<string> {
 }
 
 const HINTS: Readonly<Record<UnreachableKind, string>> = {
-  dns: 'Check the name in the address and the name servers of this machine.',
-  refused: 'Check the address and port, and that the coordinator runs.',
-  tls: 'Check the clock of this machine and the certificate of the coordinator.',
-  timeout: 'Check that the coordinator runs, and the network between here and there; then try again.',
-  network: 'Check the network between here and the coordinator, and any proxy.',
+  dns: "Check the host name in the address and this machine's DNS settings.",
+  refused: 'Check the address and port, and that the coordinator is running.',
+  tls: "Check this machine's clock and the coordinator's certificate.",
+  timeout: 'Check that the coordinator is running and reachable over the network, then try again.',
+  network: 'Check the network connection to the coordinator, and any proxy.',
 }
 
 const KIND_BY_CODE: Readonly<Record<string, UnreachableKind>> = {
@@ -78,10 +81,10 @@ const KIND_BY_CODE: Readonly<Record<string, UnreachableKind>> = {
   TimeoutError: 'timeout',
 }
 
-/** OpenSSL's verdicts on certificates, as Node names them. */
+/** Matches Node's codes for TLS and certificate errors. */
 const TLS_CODE = /^(CERT_|ERR_TLS|ERR_SSL|UNABLE_TO_|SELF_SIGNED|DEPTH_ZERO)/
 
-/** The error of a request that got no answer, from whatever `fetch` rejected with. */
+/** Converts a `fetch` rejection into an `unreachable` error. */
 export function unreachable(baseUrl: string, cause: unknown): ApiError {
   const kind = kindOf(cause)
   return new ApiError('unreachable', `The coordinator at ${baseUrl} cannot be reached (${kind})`, {
@@ -101,7 +104,7 @@ function kindOf(cause: unknown): UnreachableKind {
   return 'network'
 }
 
-/** An error, its causes, and the errors of a failed race between addresses; a handful at most. */
+/** Flattens an error, its causes and any aggregated errors, up to 10. */
 function causeChain(cause: unknown): readonly Error[] {
   const chain: Error[] = []
   let rest: readonly unknown[] = [cause]

@@ -1,5 +1,5 @@
 import type { Secret } from '../secret.ts'
-import { Meta } from '../wire/meta.ts'
+import { Meta } from '../wire/coordinator/meta.ts'
 import { type AccountsApi, createAccountsApi } from './accounts-api.ts'
 import { type AdministrationApi, createAdministrationApi } from './administration-api.ts'
 import { type CloudsApi, createCloudsApi } from './clouds-api.ts'
@@ -15,8 +15,8 @@ import { createReleasesApi, type ReleasesApi } from './releases-api.ts'
 import { type CallOptions, createRequester, type Requester, type RequesterOptions } from './requester.ts'
 
 /**
- * The coordinator's API, typed and checked: what comes back has the shape of `wire/`, and what fails is an `ApiError`.
- * Holds no state but its options; safe to use concurrently.
+ * A typed client for the coordinator's API. Responses are validated against the schemas in `wire/`, and failures throw
+ * an `ApiError`. It is stateless and safe for concurrent use.
  */
 export interface ApiClient {
   readonly baseUrl: string
@@ -32,15 +32,15 @@ export interface ApiClient {
   readonly clouds: CloudsApi
   readonly releases: ReleasesApi
   readonly administration: AdministrationApi
-  /** For answers that are read as a stream. */
+  /** Low-level access, for streamed responses. */
   readonly requester: Requester
-  /** Version and keys of this coordinator; needs no sign-in. */
+  /** Fetches the coordinator's version and keys. Requires no sign-in. */
   meta(options?: CallOptions): Promise<Meta>
-  /** The same coordinator asked with another token, or with none. */
+  /** Returns a client for the same coordinator with another token, or with none. */
   withToken(token: Secret | undefined): ApiClient
 }
 
-/** Makes a client; nothing is sent before the first call. */
+/** Creates a client. Nothing is sent before the first call. */
 export function createApiClient(options: RequesterOptions): ApiClient {
   const requester = createRequester(options)
   return {
@@ -59,7 +59,7 @@ export function createApiClient(options: RequesterOptions): ApiClient {
     administration: createAdministrationApi(requester),
     requester,
     async meta(call) {
-      return (await requester.send({ ...call, method: 'GET', path: '/.well-known/muster.json', answer: Meta })).value
+      return (await requester.send({ ...call, method: 'GET', path: '/.well-known/muster.json', response: Meta })).value
     },
     withToken: (token) => createApiClient({ ...options, token }),
   }

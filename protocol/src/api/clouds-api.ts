@@ -1,18 +1,18 @@
-import { type NewCloudOwner, StoredCloudAccess } from '../wire/cloud-access.ts'
+import { type NewCloudOwner, StoredCloudAccess } from '../wire/clusters/cloud-access.ts'
 import {
   type AgentExchange,
-  AgentExchangeAnswer,
+  AgentExchangeResponse,
   Cloud,
   type CloudChange,
   EnrolledAgent,
   type Enrollment,
   EnrollmentToken,
   type NewCloud,
-  StoredOffer,
-} from '../wire/cloud-agents.ts'
+  StoredCatalog,
+} from '../wire/clusters/cloud-agents.ts'
+import type { SealedConsole } from '../wire/clusters/consoles.ts'
 import { API_BASE, type Page, pageOf } from '../wire/common.ts'
-import type { SealedConsole } from '../wire/consoles.ts'
-import type { AccessChange } from '../wire/machine-access.ts'
+import type { AccessChange } from '../wire/machines/machine-access.ts'
 import type { PageOptions } from './paging.ts'
 import type { CallOptions, Requester } from './requester.ts'
 
@@ -22,34 +22,46 @@ export interface CloudsApi {
   get(cloudId: string, options?: CallOptions): Promise<Cloud>
   /** @throws {ApiError} cloud-name-taken */
   create(cloud: NewCloud, options?: CallOptions): Promise<EnrollmentToken>
-  /** A new right to enroll an agent; the one that was there is no longer believed. */
+  /** Issues a new enrollment token and revokes the current agent. */
   renewToken(cloudId: string, options?: CallOptions): Promise<EnrollmentToken>
   change(cloudId: string, change: CloudChange, options?: CallOptions): Promise<Cloud>
   /** @throws {ApiError} cloud-in-use - a cluster still has machines there */
   remove(cloudId: string, options?: CallOptions): Promise<void>
-  /** @throws {ApiError} no-offer - its agent has not told yet */
-  offer(cloudId: string, options?: CallOptions): Promise<StoredOffer>
+  /** @throws {ApiError} no-catalog - the agent has not reported one yet */
+  catalog(cloudId: string, options?: CallOptions): Promise<StoredCatalog>
   /**
-   * Who may use the cloud by the list that its owner has signed; for the owner.
+   * Fetches the cloud's signed access list. Owner only.
    *
-   * @param name - also finds whom it stands for
+   * @param name - a user or group name to resolve as well
    * @throws {ApiError} unknown-person
    */
   access(cloudId: string, name?: string, options?: CallOptions): Promise<StoredCloudAccess>
-  /** Gives the agent of the cloud another list. @throws {ApiError} keyring-changed, wrong-statement */
+  /** Stores a new access list for the cloud's agent. @throws {ApiError} keyring-changed, wrong-statement */
   setAccess(cloudId: string, change: AccessChange, options?: CallOptions): Promise<void>
-  /** Becomes its owner, as the present one has offered and signed. @throws {ApiError} wrong-statement, cloud-in-use, cloud-name-taken */
+  /** Accepts an ownership transfer. @throws {ApiError} wrong-statement, cloud-in-use, cloud-name-taken */
   takeOver(cloudId: string, acceptance: NewCloudOwner, options?: CallOptions): Promise<void>
-  /** Says no to that; what the account may use stays. @throws {ApiError} right-missing - it is not offered */
-  declineOffer(cloudId: string, options?: CallOptions): Promise<void>
-  /** Gives back a cloud that somebody shares with the account. @throws {ApiError} cloud-in-use - its clusters have machines there */
+  /**
+   * Declines an ownership transfer and keeps any existing access.
+   *
+   * @throws {ApiError} right-missing - no transfer is pending
+   */
+  declineTransfer(cloudId: string, options?: CallOptions): Promise<void>
+  /** Gives up access to a shared cloud. @throws {ApiError} cloud-in-use - the account's clusters have machines there */
   giveBack(cloudId: string, options?: CallOptions): Promise<void>
-  /** With an enrollment token. @throws {ApiError} not-signed-in - the token was used, replaced or has expired */
+  /**
+   * Enrolls an agent, using an enrollment token.
+   *
+   * @throws {ApiError} not-signed-in - the token was used, replaced or has expired
+   */
   enroll(keys: Enrollment, options?: CallOptions): Promise<EnrolledAgent>
-  /** With the token of an agent. */
-  exchange(exchange: AgentExchange, options?: CallOptions): Promise<AgentExchangeAnswer>
-  /** The same, for a question that an exchange has brought. @throws {ApiError} not-found - nobody waits for it any more */
-  answerQuestion(questionId: string, answer: SealedConsole, options?: CallOptions): Promise<void>
+  /** The agent's long poll, using the agent's token. */
+  exchange(exchange: AgentExchange, options?: CallOptions): Promise<AgentExchangeResponse>
+  /**
+   * Responds to a console request, using the agent's token.
+   *
+   * @throws {ApiError} not-found - the client is no longer waiting
+   */
+  sendConsoleResponse(requestId: string, response: SealedConsole, options?: CallOptions): Promise<void>
 }
 
 const PATH = `${API_BASE}/clouds`
@@ -60,10 +72,10 @@ export function createCloudsApi({ send, run }: Requester): CloudsApi {
   const pathOf = (cloudId: string, rest = '') => `${PATH}/${encodeURIComponent(cloudId)}${rest}`
   return {
     async list({ signal, ...query } = {}) {
-      return (await send({ signal, method: 'GET', path: PATH, query, answer: CloudPage })).value
+      return (await send({ signal, method: 'GET', path: PATH, query, response: CloudPage })).value
     },
     async get(cloudId, options) {
-      return (await send({ ...options, method: 'GET', path: pathOf(cloudId), answer: Cloud })).value
+      return (await send({ ...options, method: 'GET', path: pathOf(cloudId), response: Cloud })).value
     },
     async create(body, options) {
       const call = {
@@ -71,28 +83,29 @@ export function createCloudsApi({ send, run }: Requester): CloudsApi {
         method: 'POST',
         path: PATH,
         body,
-        answer: EnrollmentToken,
+        response: EnrollmentToken,
         isIdempotent: true,
       } as const
       return (await send(call)).value
     },
     async renewToken(cloudId, options) {
       const path = pathOf(cloudId, '/token')
-      return (await send({ ...options, method: 'POST', path, answer: EnrollmentToken })).value
+      return (await send({ ...options, method: 'POST', path, response: EnrollmentToken })).value
     },
     async change(cloudId, body, options) {
-      return (await send({ ...options, method: 'PATCH', path: pathOf(cloudId), body, answer: Cloud })).value
+      return (await send({ ...options, method: 'PATCH', path: pathOf(cloudId), body, response: Cloud })).value
     },
     async remove(cloudId, options) {
       await run({ ...options, method: 'DELETE', path: pathOf(cloudId) })
     },
-    async offer(cloudId, options) {
-      return (await send({ ...options, method: 'GET', path: pathOf(cloudId, '/offer'), answer: StoredOffer })).value
+    async catalog(cloudId, options) {
+      return (await send({ ...options, method: 'GET', path: pathOf(cloudId, '/catalog'), response: StoredCatalog }))
+        .value
     },
     async access(cloudId, name, options) {
       const query = { with: name }
       const path = pathOf(cloudId, '/access')
-      return (await send({ ...options, method: 'GET', path, query, answer: StoredCloudAccess })).value
+      return (await send({ ...options, method: 'GET', path, query, response: StoredCloudAccess })).value
     },
     async setAccess(cloudId, body, options) {
       await run({ ...options, method: 'PUT', path: pathOf(cloudId, '/access'), body })
@@ -100,22 +113,28 @@ export function createCloudsApi({ send, run }: Requester): CloudsApi {
     async takeOver(cloudId, body, options) {
       await run({ ...options, method: 'POST', path: pathOf(cloudId, '/owner'), body })
     },
-    async declineOffer(cloudId, options) {
+    async declineTransfer(cloudId, options) {
       await run({ ...options, method: 'DELETE', path: pathOf(cloudId, '/owner') })
     },
     async giveBack(cloudId, options) {
       await run({ ...options, method: 'DELETE', path: pathOf(cloudId, '/share') })
     },
     async enroll(body, options) {
-      return (await send({ ...options, method: 'POST', path: `${PATH}/enroll`, body, answer: EnrolledAgent })).value
+      return (await send({ ...options, method: 'POST', path: `${PATH}/enroll`, body, response: EnrolledAgent })).value
     },
     async exchange(body, options) {
       const path = `${PATH}/self/exchange`
-      return (await send({ ...options, method: 'POST', path, body, answer: AgentExchangeAnswer, extraMs: body.waitMs }))
-        .value
+      return (
+        await send({ ...options, method: 'POST', path, body, response: AgentExchangeResponse, extraMs: body.waitMs })
+      ).value
     },
-    async answerQuestion(questionId, body, options) {
-      await run({ ...options, method: 'POST', path: `${PATH}/self/questions/${encodeURIComponent(questionId)}`, body })
+    async sendConsoleResponse(requestId, body, options) {
+      await run({
+        ...options,
+        method: 'POST',
+        path: `${PATH}/self/console-requests/${encodeURIComponent(requestId)}`,
+        body,
+      })
     },
   }
 }

@@ -7,34 +7,43 @@ import {
   type NewContext,
   type NewContextVersion,
   type Origin,
-  OriginAnswer,
-} from '../wire/contexts.ts'
+  OriginResponse,
+} from '../wire/contexts/contexts.ts'
 import type { PageOptions } from './paging.ts'
 import type { CallOptions, Requester, Tagged } from './requester.ts'
-import { createSharesApi, type SharesApi, type WhoseOptions, whoseQuery } from './shares-api.ts'
+import { createSharesApi, type OwnerFilter, ownerQuery, type SharesApi } from './shares-api.ts'
 
-/** Which contexts to list: `name` exactly, or `query` in name and description. */
-export interface ContextListOptions extends PageOptions, WhoseOptions {
+/** Filters for listing contexts. `name` must match exactly; `query` searches names and descriptions. */
+export interface ContextListOptions extends PageOptions, OwnerFilter {
   readonly name?: string
   readonly query?: string
 }
 
-/** Contexts and their versions. Changes need the ETag of what was read. */
+/** Contexts and their versions. Changes require the ETag from a previous read. */
 export interface ContextsApi {
   list(options?: ContextListOptions): Promise<Page<Context>>
   get(contextId: string, options?: CallOptions): Promise<Tagged<Context>>
-  /** A context with its version 1. @throws {ApiError} name-taken */
+  /** Creates a context with version 1. @throws {ApiError} name-taken */
   create(context: NewContext, options?: CallOptions): Promise<Tagged<Context>>
   change(contextId: string, change: ContextChange, etag: string, options?: CallOptions): Promise<Tagged<Context>>
-  /** @throws {ApiError} context-in-use - machines have it */
+  /** @throws {ApiError} context-in-use - machines are using it */
   remove(contextId: string, etag: string, options?: CallOptions): Promise<void>
   listVersions(contextId: string, options?: PageOptions): Promise<Page<ContextVersionInfo>>
   version(contextId: string, version: number, options?: CallOptions): Promise<ContextVersion>
-  /** A further version; the answer's `latest` is it. @throws {ApiError} precondition-failed - changed meanwhile */
-  publish(contextId: string, version: NewContextVersion, etag: string, options?: CallOptions): Promise<Tagged<Context>>
-  /** Where a copy of one's own comes from; undefined when it is none. */
+  /**
+   * Saves a new version, which is the `latest` in the response.
+   *
+   * @throws {ApiError} precondition-failed - it was changed concurrently
+   */
+  saveVersion(
+    contextId: string,
+    version: NewContextVersion,
+    etag: string,
+    options?: CallOptions,
+  ): Promise<Tagged<Context>>
+  /** The source that this context was copied from; undefined if it is not a copy. */
   origin(contextId: string, options?: CallOptions): Promise<Origin | undefined>
-  /** Notes that the original is known up to this version. */
+  /** Marks the original as reviewed up to this version. */
   noteSeen(contextId: string, version: number, options?: CallOptions): Promise<void>
   readonly shares: SharesApi
 }
@@ -50,39 +59,39 @@ export function createContextsApi(requester: Requester): ContextsApi {
   return {
     shares: createSharesApi(requester, PATH),
     async list({ signal, ...options } = {}) {
-      const query = whoseQuery(options)
-      return (await send({ signal, method: 'GET', path: PATH, query, answer: ContextPage })).value
+      const query = ownerQuery(options)
+      return (await send({ signal, method: 'GET', path: PATH, query, response: ContextPage })).value
     },
-    get: (contextId, options) => send({ ...options, method: 'GET', path: pathOf(contextId), answer: Context }),
+    get: (contextId, options) => send({ ...options, method: 'GET', path: pathOf(contextId), response: Context }),
     create: (body, options) =>
-      send({ ...options, method: 'POST', path: PATH, body, answer: Context, isIdempotent: true }),
+      send({ ...options, method: 'POST', path: PATH, body, response: Context, isIdempotent: true }),
     change: (contextId, body, ifMatch, options) =>
-      send({ ...options, method: 'PATCH', path: pathOf(contextId), body, ifMatch, answer: Context }),
+      send({ ...options, method: 'PATCH', path: pathOf(contextId), body, ifMatch, response: Context }),
     async remove(contextId, ifMatch, options) {
       await run({ ...options, method: 'DELETE', path: pathOf(contextId), ifMatch })
     },
     async listVersions(contextId, { signal, ...query } = {}) {
       const path = pathOf(contextId, '/versions')
-      return (await send({ signal, method: 'GET', path, query, answer: VersionPage })).value
+      return (await send({ signal, method: 'GET', path, query, response: VersionPage })).value
     },
     async version(contextId, version, options) {
       const path = pathOf(contextId, `/versions/${version}`)
-      return (await send({ ...options, method: 'GET', path, answer: ContextVersion })).value
+      return (await send({ ...options, method: 'GET', path, response: ContextVersion })).value
     },
     async origin(contextId, options) {
       const path = pathOf(contextId, '/origin')
-      return (await send({ ...options, method: 'GET', path, answer: OriginAnswer })).value.origin
+      return (await send({ ...options, method: 'GET', path, response: OriginResponse })).value.origin
     },
     noteSeen: (contextId, version, options) =>
       run({ ...options, method: 'PUT', path: pathOf(contextId, '/origin'), body: { version } }),
-    publish: (contextId, body, ifMatch, options) =>
+    saveVersion: (contextId, body, ifMatch, options) =>
       send({
         ...options,
         method: 'POST',
         path: pathOf(contextId, '/versions'),
         body,
         ifMatch,
-        answer: Context,
+        response: Context,
         isIdempotent: true,
       }),
   }

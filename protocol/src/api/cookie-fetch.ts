@@ -1,8 +1,8 @@
 import type { Fetch } from './requester.ts'
 
 /**
- * A `fetch` that keeps cookies for one origin and names it, as a browser does: for the one sign-in by password, after
- * which a token is used.
+ * Wraps `fetch` to store cookies and send an `Origin` header, as a browser does. It is used only for the password
+ * sign-in that obtains a token.
  */
 export function createCookieFetch(fetch: Fetch, origin: string): Fetch {
   const cookies = new Map<string, string>()

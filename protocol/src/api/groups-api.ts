@@ -1,4 +1,3 @@
-import { API_BASE } from '../wire/common.ts'
 import {
   Group,
   GroupList,
@@ -9,24 +8,25 @@ import {
   IssuedInvitation,
   type NewGroup,
   type NewInvitation,
-} from '../wire/groups.ts'
+} from '../wire/accounts/groups.ts'
+import { API_BASE } from '../wire/common.ts'
 import type { CallOptions, Requester } from './requester.ts'
 
-/** Groups of people with whom things are shared. */
+/** Groups of users to share resources with. */
 export interface GroupsApi {
-  /** Those in which the account is. */
+  /** Lists the groups that the account belongs to. */
   list(options?: CallOptions): Promise<GroupList>
   /** @throws {ApiError} group-name-taken */
   create(group: NewGroup, options?: CallOptions): Promise<Group>
   remove(groupId: string, options?: CallOptions): Promise<void>
   members(groupId: string, options?: CallOptions): Promise<readonly GroupMember[]>
-  /** By the owner, or by the member itself, who leaves. */
+  /** Removes a member. The owner can remove anyone; members can remove themselves. */
   removeMember(groupId: string, login: string, options?: CallOptions): Promise<void>
   invitations(groupId: string, options?: CallOptions): Promise<readonly Invitation[]>
   invite(groupId: string, invitation: NewInvitation, options?: CallOptions): Promise<IssuedInvitation>
   revokeInvitation(groupId: string, invitationId: string, options?: CallOptions): Promise<void>
-  /** The group that one would join. @throws {ApiError} invitation-unknown */
-  look(token: string, options?: CallOptions): Promise<Group>
+  /** Returns the group that an invitation is for. @throws {ApiError} invitation-unknown */
+  previewInvitation(token: string, options?: CallOptions): Promise<Group>
   /** Joins the group. @throws {ApiError} invitation-unknown, too-many */
   join(token: string, options?: CallOptions): Promise<Group>
 }
@@ -39,35 +39,35 @@ export function createGroupsApi({ send, run }: Requester): GroupsApi {
   const pathOf = (groupId: string, rest = '') => `${PATH}/${encodeURIComponent(groupId)}${rest}`
   return {
     async list(options) {
-      return (await send({ ...options, method: 'GET', path: PATH, answer: GroupList })).value
+      return (await send({ ...options, method: 'GET', path: PATH, response: GroupList })).value
     },
     async create(body, options) {
-      return (await send({ ...options, method: 'POST', path: PATH, body, answer: Group, isIdempotent: true })).value
+      return (await send({ ...options, method: 'POST', path: PATH, body, response: Group, isIdempotent: true })).value
     },
     remove: (groupId, options) => run({ ...options, method: 'DELETE', path: pathOf(groupId) }),
     async members(groupId, options) {
       const path = pathOf(groupId, '/members')
-      return (await send({ ...options, method: 'GET', path, answer: GroupMemberList })).value.items
+      return (await send({ ...options, method: 'GET', path, response: GroupMemberList })).value.items
     },
     removeMember: (groupId, login, options) =>
       run({ ...options, method: 'DELETE', path: pathOf(groupId, `/members/${encodeURIComponent(login)}`) }),
     async invitations(groupId, options) {
       const path = pathOf(groupId, '/invitations')
-      return (await send({ ...options, method: 'GET', path, answer: InvitationList })).value.items
+      return (await send({ ...options, method: 'GET', path, response: InvitationList })).value.items
     },
     async invite(groupId, body, options) {
       const path = pathOf(groupId, '/invitations')
-      return (await send({ ...options, method: 'POST', path, body, answer: IssuedInvitation })).value
+      return (await send({ ...options, method: 'POST', path, body, response: IssuedInvitation })).value
     },
     revokeInvitation: (groupId, id, options) =>
       run({ ...options, method: 'DELETE', path: pathOf(groupId, `/invitations/${encodeURIComponent(id)}`) }),
-    async look(token, options) {
-      const path = `${INVITATIONS}/look`
-      return (await send({ ...options, method: 'POST', path, body: { token }, answer: Group })).value
+    async previewInvitation(token, options) {
+      const path = `${INVITATIONS}/preview`
+      return (await send({ ...options, method: 'POST', path, body: { token }, response: Group })).value
     },
     async join(token, options) {
       const path = `${INVITATIONS}/accept`
-      return (await send({ ...options, method: 'POST', path, body: { token }, answer: Group })).value
+      return (await send({ ...options, method: 'POST', path, body: { token }, response: Group })).value
     },
   }
 }

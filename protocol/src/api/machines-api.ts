@@ -1,34 +1,42 @@
 import { API_BASE, type Page, pageOf } from '../wire/common.ts'
-import { type AccessChange, type NewMachineOwner, StoredAccess } from '../wire/machine-access.ts'
-import { Machine, type MachineChange, PinRequest } from '../wire/machines.ts'
-import { ExchangeAnswer, type MachineExchange } from '../wire/orders.ts'
+import { type AccessChange, type NewMachineOwner, StoredAccess } from '../wire/machines/machine-access.ts'
+import { Machine, type MachineChange, PinRequest } from '../wire/machines/machines.ts'
+import { ExchangeResponse, type MachineExchange } from '../wire/machines/orders.ts'
 import type { PageOptions } from './paging.ts'
 import type { CallOptions, Requester, Tagged } from './requester.ts'
-import { createSharesApi, type SharesApi, type WhoseOptions, whoseQuery } from './shares-api.ts'
+import { createSharesApi, type OwnerFilter, ownerQuery, type SharesApi } from './shares-api.ts'
 
-/** Paired machines, and the report of a machine itself. */
+/** Paired machines, and a machine's own exchange with the coordinator. */
 export interface MachinesApi {
-  list(options?: PageOptions & WhoseOptions): Promise<Page<Machine>>
+  list(options?: PageOptions & OwnerFilter): Promise<Page<Machine>>
   get(machineId: string, options?: CallOptions): Promise<Tagged<Machine>>
   change(machineId: string, change: MachineChange, etag: string, options?: CallOptions): Promise<Tagged<Machine>>
-  /** Forgets the machine; its token is dead. */
+  /** Removes the machine and revokes its token. */
   forget(machineId: string, options?: CallOptions): Promise<void>
-  /** Leaves the machine's keys, as this client has learned them, for the other clients of the account. */
+  /** Stores the machine's signed keys for the account's other clients. */
   setKeys(machineId: string, statement: string, options?: CallOptions): Promise<void>
-  /** Who may apply contexts to the machine; for its owner. */
+  /** Fetches the machine's access list. Owner only. */
   access(machineId: string, options?: CallOptions): Promise<StoredAccess>
-  /** Tells the machine which keys of others it obeys. @throws {ApiError} keyring-changed, wrong-statement */
+  /** Stores a new guest list for the machine. @throws {ApiError} keyring-changed, wrong-statement */
   setAccess(machineId: string, change: AccessChange, options?: CallOptions): Promise<void>
-  /** Asks the owner to let this account apply contexts there. @throws {ApiError} right-missing, too-many, slow-down */
+  /**
+   * Requests the owner's permission to apply contexts to the machine.
+   *
+   * @throws {ApiError} right-missing, too-many, slow-down
+   */
   requestAccess(machineId: string, options?: CallOptions): Promise<void>
-  /** Says no to somebody who waits for that; for the owner. @throws {ApiError} not-found - she does not wait */
+  /** Declines an access request. Owner only. @throws {ApiError} not-found - no such request is pending */
   declineAccess(machineId: string, accountId: string, options?: CallOptions): Promise<void>
-  /** Becomes its owner, as the present one has offered and signed. @throws {ApiError} wrong-statement, too-many */
+  /** Accepts an ownership transfer. @throws {ApiError} wrong-statement, too-many */
   takeOver(machineId: string, acceptance: NewMachineOwner, options?: CallOptions): Promise<void>
-  /** Asks the machine to show a PIN on its console. @throws {ApiError} agent-outdated, slow-down */
+  /** Requests a PIN on the machine's console. @throws {ApiError} agent-outdated, slow-down */
   requestPin(machineId: string, options?: CallOptions): Promise<PinRequest>
-  /** The machine itself: tells how it is, and waits for orders. @throws {ApiError} not-signed-in - its owner has forgotten it */
-  exchange(exchange: MachineExchange, options?: CallOptions): Promise<ExchangeAnswer>
+  /**
+   * The machine's long poll: reports its status and waits for orders.
+   *
+   * @throws {ApiError} not-signed-in - its owner has removed it
+   */
+  exchange(exchange: MachineExchange, options?: CallOptions): Promise<ExchangeResponse>
   readonly shares: SharesApi
 }
 
@@ -42,12 +50,12 @@ export function createMachinesApi(requester: Requester): MachinesApi {
   return {
     shares: createSharesApi(requester, PATH),
     async list({ signal, ...options } = {}) {
-      const query = whoseQuery(options)
-      return (await send({ signal, method: 'GET', path: PATH, query, answer: MachinePage })).value
+      const query = ownerQuery(options)
+      return (await send({ signal, method: 'GET', path: PATH, query, response: MachinePage })).value
     },
-    get: (machineId, options) => send({ ...options, method: 'GET', path: pathOf(machineId), answer: Machine }),
+    get: (machineId, options) => send({ ...options, method: 'GET', path: pathOf(machineId), response: Machine }),
     change: (machineId, body, ifMatch, options) =>
-      send({ ...options, method: 'PATCH', path: pathOf(machineId), body, ifMatch, answer: Machine }),
+      send({ ...options, method: 'PATCH', path: pathOf(machineId), body, ifMatch, response: Machine }),
     async forget(machineId, options) {
       await run({ ...options, method: 'DELETE', path: pathOf(machineId) })
     },
@@ -56,7 +64,7 @@ export function createMachinesApi(requester: Requester): MachinesApi {
     },
     async access(machineId, options) {
       const path = `${pathOf(machineId)}/access`
-      return (await send({ ...options, method: 'GET', path, answer: StoredAccess })).value
+      return (await send({ ...options, method: 'GET', path, response: StoredAccess })).value
     },
     async setAccess(machineId, body, options) {
       await run({ ...options, method: 'PUT', path: `${pathOf(machineId)}/access`, body })
@@ -73,12 +81,12 @@ export function createMachinesApi(requester: Requester): MachinesApi {
     },
     async requestPin(machineId, options) {
       const path = `${pathOf(machineId)}/pin-request`
-      return (await send({ ...options, method: 'PUT', path, answer: PinRequest })).value
+      return (await send({ ...options, method: 'PUT', path, response: PinRequest })).value
     },
     async exchange(body, options) {
       const path = `${PATH}/self/exchange`
       const extraMs = body.waitMs
-      return (await send({ ...options, method: 'POST', path, body, extraMs, answer: ExchangeAnswer })).value
+      return (await send({ ...options, method: 'POST', path, body, extraMs, response: ExchangeResponse })).value
     },
   }
 }

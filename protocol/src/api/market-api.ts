@@ -1,5 +1,5 @@
 import { API_BASE, type Page, pageOf } from '../wire/common.ts'
-import type { DeprecationWish } from '../wire/entry-notices.ts'
+import type { DeprecationRequest } from '../wire/contexts/entry-notices.ts'
 import {
   ContextNotice,
   Counting,
@@ -7,11 +7,11 @@ import {
   MarketEntry,
   MarketEntryDetails,
   type Publication,
-} from '../wire/market.ts'
+} from '../wire/contexts/market.ts'
 import type { PageOptions } from './paging.ts'
 import type { CallOptions, Requester } from './requester.ts'
 
-/** Which entries to list: all words of `query` begin words of name, summary, tags or owner. */
+/** Filters for listing entries. Each term in `query` must be a prefix of a word in the name, summary, tags or owner. */
 export interface MarketListOptions extends PageOptions {
   readonly query?: string
   readonly tag?: string
@@ -20,25 +20,25 @@ export interface MarketListOptions extends PageOptions {
   readonly name?: string
 }
 
-/** Contexts that people have published for everybody. */
+/** The market: contexts and cluster definitions published for everyone. */
 export interface MarketApi {
-  /** The best matches first; without a query, what was published last. */
+  /** Lists entries, best match first. Without a query, the most recently published come first. */
   list(options?: MarketListOptions): Promise<Page<MarketEntry>>
   get(id: string, options?: CallOptions): Promise<MarketEntryDetails>
-  /** Publishes a version of an own context. @throws {ApiError} sealed-context */
+  /** Publishes a version of one of the account's contexts or clusters. @throws {ApiError} sealed-context */
   publish(id: string, publication: Publication, options?: CallOptions): Promise<MarketEntryDetails>
-  /** Takes a version out; whoever runs it keeps it. */
+  /** Withdraws a version. Existing users keep it. */
   withdraw(id: string, version: number, options?: CallOptions): Promise<void>
-  /** Says that a published context is outdated. @throws {ApiError} not-found, invalid-request */
-  deprecate(id: string, wish: DeprecationWish, options?: CallOptions): Promise<void>
+  /** Marks a published entry as deprecated. @throws {ApiError} not-found, invalid-request */
+  deprecate(id: string, request: DeprecationRequest, options?: CallOptions): Promise<void>
   endDeprecation(id: string, options?: CallOptions): Promise<void>
-  /** What there is to say about contexts as definitions name them. */
+  /** Fetches the notices for context references from a definition. */
   notices(contexts: readonly string[], options?: CallOptions): Promise<readonly ContextNotice[]>
   setStar(id: string, isStarred: boolean, options?: CallOptions): Promise<void>
-  /** Whether the account's machines are counted. */
+  /** Whether the account's machines are included in usage statistics. */
   isCounted(options?: CallOptions): Promise<boolean>
   setCounted(isCounted: boolean, options?: CallOptions): Promise<void>
-  /** Tells the operators what is wrong. */
+  /** Reports an entry to the operators. */
   report(id: string, reason: string, options?: CallOptions): Promise<void>
 }
 
@@ -47,38 +47,38 @@ const COUNTING = `${API_BASE}/account/counting`
 const EntryPage = pageOf(MarketEntry)
 const Notices = pageOf(ContextNotice)
 
-/** Where a thing is changed by its owner. */
-function thingPath(id: string): string {
+/** The API path of the context or cluster behind an entry. */
+function resourcePath(id: string): string {
   return `${API_BASE}/${isCluster({ id }) ? 'clusters' : 'contexts'}/${encodeURIComponent(id)}`
 }
 
 /** `MarketApi` over a requester. */
 export function createMarketApi({ send, run }: Requester): MarketApi {
   const pathOf = (id: string, rest = '') => `${PATH}/${encodeURIComponent(id)}${rest}`
-  const publicationOf = (id: string) => `${thingPath(id)}/publication`
-  const deprecationOf = (id: string) => `${thingPath(id)}/deprecation`
+  const publicationOf = (id: string) => `${resourcePath(id)}/publication`
+  const deprecationOf = (id: string) => `${resourcePath(id)}/deprecation`
   return {
     async list({ signal, ...query } = {}) {
-      return (await send({ signal, method: 'GET', path: PATH, query, answer: EntryPage })).value
+      return (await send({ signal, method: 'GET', path: PATH, query, response: EntryPage })).value
     },
     async get(id, options) {
-      return (await send({ ...options, method: 'GET', path: pathOf(id), answer: MarketEntryDetails })).value
+      return (await send({ ...options, method: 'GET', path: pathOf(id), response: MarketEntryDetails })).value
     },
     async publish(id, body, options) {
       const path = publicationOf(id)
-      return (await send({ ...options, method: 'PUT', path, body, answer: MarketEntryDetails })).value
+      return (await send({ ...options, method: 'PUT', path, body, response: MarketEntryDetails })).value
     },
     withdraw: (id, version, options) =>
       run({ ...options, method: 'DELETE', path: publicationOf(id), query: { version } }),
     deprecate: (id, body, options) => run({ ...options, method: 'PUT', path: deprecationOf(id), body }),
     async notices(contexts, options) {
       const path = `${PATH}/notices`
-      return (await send({ ...options, method: 'POST', path, body: { contexts }, answer: Notices })).value.items
+      return (await send({ ...options, method: 'POST', path, body: { contexts }, response: Notices })).value.items
     },
     setStar: (id, isStarred, options) =>
       run({ ...options, method: isStarred ? 'PUT' : 'DELETE', path: pathOf(id, '/star') }),
     async isCounted(options) {
-      return (await send({ ...options, method: 'GET', path: COUNTING, answer: Counting })).value.isCounted
+      return (await send({ ...options, method: 'GET', path: COUNTING, response: Counting })).value.isCounted
     },
     setCounted: (isCounted, options) => run({ ...options, method: 'PUT', path: COUNTING, body: { isCounted } }),
     report: (id, reason, options) => run({ ...options, method: 'PUT', path: pathOf(id, '/report'), body: { reason } }),

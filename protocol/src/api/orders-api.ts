@@ -1,28 +1,28 @@
+import { type KeyringChange, StoredKeyring } from '../wire/accounts/keyring.ts'
 import { API_BASE } from '../wire/common.ts'
-import { type KeyringChange, StoredKeyring } from '../wire/keyring.ts'
-import { type DeliveryState, IssuedOrder, type NewOrder, OrderView } from '../wire/orders.ts'
+import { type DeliveryState, IssuedOrder, type NewOrder, OrderView } from '../wire/machines/orders.ts'
 import type { CallOptions, Requester } from './requester.ts'
 
-/** Filter and wait for answers. */
+/** Long-poll options for an order's responses. */
 export interface OrderOptions extends CallOptions {
-  /** Highest number of an answer that was read. */
+  /** Number of the last response already read. */
   readonly after?: number
-  /** Longest wait for an answer or another state, at most 25000. */
+  /** Maximum wait for a response or a state change, at most 25000. */
   readonly waitMs?: number
-  /** State seen last: another one is answered at once. */
+  /** The last known state. The call returns immediately if the state differs. */
   readonly state?: DeliveryState
 }
 
-/** Sealed messages for machines of the asking account, and who may send them. */
+/** Sealed orders for the account's machines, and the keyring of clients that may send them. */
 export interface OrdersApi {
   send(order: NewOrder, options?: CallOptions): Promise<IssuedOrder>
-  /** Answers of one machine. */
-  answers(orderId: string, machineId: string, options?: OrderOptions): Promise<OrderView>
-  /** Takes back what no machine has fetched yet. */
+  /** Fetches one machine's responses to an order. */
+  responses(orderId: string, machineId: string, options?: OrderOptions): Promise<OrderView>
+  /** Withdraws an order from the machines that have not fetched it yet. */
   withdraw(orderId: string, options?: CallOptions): Promise<void>
-  /** @param query - `for`: signing key of the client that asks, if it waits for a welcome */
+  /** @param query - `for` is the caller's signing key, if it is waiting for a welcome */
   keyring(query: { readonly after?: number; readonly for?: string }, options?: CallOptions): Promise<StoredKeyring>
-  /** @throws {ApiError} keyring-changed - another client was faster */
+  /** @throws {ApiError} keyring-changed - another client changed it first */
   changeKeyring(change: KeyringChange, options?: CallOptions): Promise<void>
 }
 
@@ -40,21 +40,21 @@ export function createOrdersApi({ send, run }: Requester): OrdersApi {
         path: ORDERS,
         body,
         isIdempotent: true,
-        answer: IssuedOrder,
+        response: IssuedOrder,
       } as const
       return (await send(request)).value
     },
-    async answers(orderId, machine, { signal, ...query } = {}) {
+    async responses(orderId, machine, { signal, ...query } = {}) {
       const extraMs = query.waitMs ?? 0
       const path = pathOf(orderId)
-      return (await send({ signal, method: 'GET', path, query: { machine, ...query }, extraMs, answer: OrderView }))
+      return (await send({ signal, method: 'GET', path, query: { machine, ...query }, extraMs, response: OrderView }))
         .value
     },
     async withdraw(orderId, options) {
       await run({ ...options, method: 'DELETE', path: pathOf(orderId) })
     },
     async keyring(query, options) {
-      return (await send({ ...options, method: 'GET', path: KEYRING, query: { ...query }, answer: StoredKeyring }))
+      return (await send({ ...options, method: 'GET', path: KEYRING, query: { ...query }, response: StoredKeyring }))
         .value
     },
     async changeKeyring(body, options) {

@@ -1,13 +1,13 @@
 import type { Page } from '../wire/common.ts'
 import type { CallOptions } from './requester.ts'
 
-/** Which page of a list: the cursor of the page before, and at most `limit` (1 to 200) items. */
+/** Selects a page: the cursor from the previous page, and at most `limit` (1 to 200) items. */
 export interface PageOptions extends CallOptions {
   readonly cursor?: string
   readonly limit?: number
 }
 
-/** Most items that `allItems` collects. */
+/** Maximum number of items that `allItems` collects. */
 const MAX_LISTED_ITEMS = 10_000
 
 /**

@@ -10,44 +10,44 @@ import {
   type PairingState,
   PostedMessage,
   type RejectClaim,
-} from '../wire/pairings.ts'
+} from '../wire/machines/pairings.ts'
 import type { CallOptions, Requester } from './requester.ts'
 
-/** Filter and wait for messages of a mailbox. */
+/** Long-poll options for a mailbox. */
 export interface MailboxOptions extends CallOptions {
   /** Highest sequence seen. */
   readonly after?: number
-  /** Longest wait for a message or another state, ≤ 25000. */
+  /** Maximum wait for a message or a state change, at most 25000. */
   readonly waitMs?: number
-  /** State seen last: another one is answered at once. */
+  /** The last known state. The call returns immediately if the state differs. */
   readonly state?: PairingState
-  /** The claimant's claim; the agent leaves it out. */
+  /** The claim id. Only the claimant sends it. */
   readonly claim?: string
 }
 
-/** Pairings, of both sides: the agent with its pairing's token, the claimant with hers. */
+/** Both sides of pairing. The agent authenticates with the pairing's token, the claimant with their own. */
 export interface PairingsApi {
-  /** Agent, without a token: a new pairing with its locator. */
+  /** Agent, without a token: starts a pairing and returns its locator. */
   issue(pairing: NewPairing, options?: CallOptions): Promise<IssuedPairing>
-  /** Agent: burns the PIN. */
+  /** Agent: invalidates the PIN. */
   burn(pairingId: string, options?: CallOptions): Promise<void>
   /** Agent: the handshake of this claim failed. */
   rejectClaim(pairingId: string, rejection: RejectClaim, options?: CallOptions): Promise<void>
   /** Agent: the claimant has proved the PIN and owns the machine from now on. @throws {ApiError} claim-ended */
   complete(pairingId: string, claimId: string, options?: CallOptions): Promise<CompletedPairing>
-  /** Claimant: takes the pairing of a locator. @throws {ApiError} pin-unknown, slow-down */
+  /** Claimant: claims the pairing with this locator. @throws {ApiError} pin-unknown, slow-down */
   claim(locator: string, options?: CallOptions): Promise<Claim>
-  /** Claimant: gives the claim up. */
+  /** Claimant: abandons the claim. */
   unclaim(pairingId: string, claimId: string, options?: CallOptions): Promise<void>
-  /** Both: messages of the other side and the state; waits up to `waitMs`. */
+  /** Both: fetches the other side's messages and the state, waiting up to `waitMs`. */
   messages(pairingId: string, options?: MailboxOptions): Promise<Mailbox>
-  /** Both: posts a message, answers its sequence. @throws {ApiError} claim-ended, mailbox-full */
+  /** Both: posts a message and returns its sequence number. @throws {ApiError} claim-ended, mailbox-full */
   post(pairingId: string, message: NewMessage, options?: MailboxPostOptions): Promise<Static<typeof PostedMessage>>
 }
 
-/** The sender of a message. */
+/** Identifies the sender of a message. */
 export interface MailboxPostOptions extends CallOptions {
-  /** The claimant's claim; the agent leaves it out. */
+  /** The claim id. Only the claimant sends it. */
   readonly claim?: string
 }
 
@@ -56,8 +56,8 @@ const PATH = `${API_BASE}/pairings`
 /** `PairingsApi` over a requester. */
 export function createPairingsApi({ send, run }: Requester): PairingsApi {
   const pathOf = (pairingId: string, rest = '') => `${PATH}/${encodeURIComponent(pairingId)}${rest}`
-  const post = async <S extends TSchema>(path: string, body: unknown, answer: S, options: CallOptions = {}) =>
-    (await send({ ...options, method: 'POST', path, body, answer })).value
+  const post = async <S extends TSchema>(path: string, body: unknown, response: S, options: CallOptions = {}) =>
+    (await send({ ...options, method: 'POST', path, body, response })).value
   return {
     issue: (pairing, options) => post(PATH, pairing, IssuedPairing, options),
     async burn(pairingId, options) {
@@ -75,12 +75,12 @@ export function createPairingsApi({ send, run }: Requester): PairingsApi {
     async messages(pairingId, { signal, ...query } = {}) {
       const path = pathOf(pairingId, '/messages')
       const extraMs = query.waitMs ?? 0
-      const request = { signal, method: 'GET', path, query: { ...query }, extraMs, answer: Mailbox } as const
+      const request = { signal, method: 'GET', path, query: { ...query }, extraMs, response: Mailbox } as const
       return (await send(request)).value
     },
     async post(pairingId, body, { signal, claim } = {}) {
       const path = pathOf(pairingId, '/messages')
-      return (await send({ signal, method: 'POST', path, query: { claim }, body, answer: PostedMessage })).value
+      return (await send({ signal, method: 'POST', path, query: { claim }, body, response: PostedMessage })).value
     },
   }
 }

@@ -5,57 +5,61 @@ import { decodeJson, parseJson } from '../encoding/json.ts'
 import type { RandomBytes } from '../ports.ts'
 import type { Secret } from '../secret.ts'
 import { Problem } from '../wire/common.ts'
+import { withoutUndefined } from '../without-undefined.ts'
 import { ApiError, unreachable } from './api-error.ts'
 
-/** The used part of a request to `fetch`. */
+/** The subset of `RequestInit` that the client uses. */
 export interface FetchInit {
   readonly method: string
   readonly headers: Readonly<Record<string, string>>
   readonly body?: string
   readonly signal?: AbortSignal
-  /** An answer that leads elsewhere is given as it is: whoever asks decides. */
+  /** Redirects are returned to the caller instead of being followed. */
   readonly redirect: 'manual'
   readonly credentials: 'same-origin'
 }
 
-/** The used part of a `Response`, so that smaller clients than Node's `fetch`, which needs 15 MB, can provide it. */
-export interface FetchAnswer {
+/**
+ * The subset of `Response` that the client uses, so that a lighter implementation can replace Node's `fetch`, which
+ * needs 15 MB.
+ */
+export interface FetchResponse {
   readonly ok: boolean
   readonly status: number
-  /** `opaqueredirect` in browsers, for an answer that leads elsewhere. */
+  /** `opaqueredirect` for a redirect in browsers. */
   readonly type?: string
   readonly headers: { get(name: string): string | null; getSetCookie(): readonly string[] }
   readonly body: FetchBody | null
 }
 
-/** The body of an answer, as a `ReadableStream` gives it. */
+/** A response body: a subset of `ReadableStream`. */
 export interface FetchBody {
   getReader(): FetchReader
   cancel(): Promise<void>
 }
 
-/** The one reader of a body. */
+/** The reader of a response body. */
 export interface FetchReader {
   read(): Promise<{ readonly done: boolean; readonly value?: Uint8Array | undefined }>
   cancel(): Promise<void>
 }
 
-/** The part of `fetch` that is used. */
-export type Fetch = (url: string, init: FetchInit) => Promise<FetchAnswer>
+/** The subset of `fetch` that the client uses. */
+export type Fetch = (url: string, init: FetchInit) => Promise<FetchResponse>
 
 /** Where and how to send requests. */
 export interface RequesterOptions {
-  /** Scheme, host and port of the coordinator, with or without a path in front of its own. */
+  /** The coordinator's URL, optionally with a path prefix. */
   readonly baseUrl: string
   readonly fetch: Fetch
   readonly random: RandomBytes
-  /** Bearer token; without, the browser's cookie says who asks. */
+  /** The bearer token. Without one, the browser's cookie authenticates the request. */
   readonly token?: Secret | undefined
-  /** Time for one request, its answer included. @default 30000 */
+  /** Timeout for one request, including reading the response. @default 30000 */
   readonly timeoutMs?: number
   /** Sent as `User-Agent` where the platform allows it. */
   readonly userAgent?: string
-  /** An answer that should come at once has not come for `SLOW_MS`. */
+  /** Called when a request that is not a long poll has been pending for `SLOW_MS`. */
   readonly onSlow?: () => void
 }
 
@@ -67,43 +71,43 @@ export interface CallOptions {
 /** One request. */
 export interface ApiRequest extends CallOptions {
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
-  /** Below the base URL, with its leading slash; parts are already encoded. */
+  /** Relative to the base URL, with a leading slash and already encoded. */
   readonly path: string
   readonly query?: Readonly<Record<string, string | number | undefined>>
   readonly body?: unknown
   readonly ifMatch?: string
-  /** Sends an Idempotency-Key, so that repeating the request does nothing twice. */
+  /** Sends an Idempotency-Key, so that a retry has no additional effect. */
   readonly isIdempotent?: boolean
-  /** Time above the usual limit that the coordinator may take, for long polls. */
+  /** Extra time added to the timeout, for long polls. */
   readonly extraMs?: number
 }
 
-/** An answer with its validator. */
+/** A response value with its ETag. */
 export interface Tagged<T> {
   readonly value: T
-  /** Strong validator for `If-Match`; empty when the coordinator sent none. */
+  /** The ETag for `If-Match`; empty if the coordinator sent none. */
   readonly etag: string
 }
 
-/** Sends requests to one coordinator and decodes what comes back. Logs nothing. */
+/** Sends requests to one coordinator and decodes the responses. Logs nothing. */
 export interface Requester {
   /**
-   * @throws {ApiError} the coordinator's problem, or unreachable, bad-answer, too-large, redirected
+   * @throws {ApiError} the coordinator's problem, or unreachable, bad-response, too-large, redirected
    * @throws the signal's reason when the caller aborts
    */
-  send<Schema extends TSchema>(request: ApiRequest & { readonly answer: Schema }): Promise<Tagged<Static<Schema>>>
-  /** The same for answers without a body. */
+  send<Schema extends TSchema>(request: ApiRequest & { readonly response: Schema }): Promise<Tagged<Static<Schema>>>
+  /** Like `send`, for responses without a body. */
   run(request: ApiRequest): Promise<void>
-  /** The same up to the answer's head, for streams; without a time limit. */
-  open(request: ApiRequest, headers: Readonly<Record<string, string>>): Promise<FetchAnswer>
+  /** Like `send`, but returns once the headers arrive and has no timeout. For streams. */
+  open(request: ApiRequest, headers: Readonly<Record<string, string>>): Promise<FetchResponse>
 }
 
-/** Time for one request. */
+/** Default timeout for one request. */
 export const DEFAULT_TIMEOUT_MS = 30_000
-/** When people begin to ask themselves whether anything happens. */
+/** A request is reported as slow after this long, when users start to wonder whether anything is happening. */
 export const SLOW_MS = 5000
-/** Largest answer that is read, in bytes: a list of 200 contexts or one full context is far below. */
-export const MAX_ANSWER_BYTES = 16 * 1024 * 1024
+/** Maximum response size in bytes. A page of 200 contexts or one full context is far smaller. */
+export const MAX_RESPONSE_BYTES = 16 * 1024 * 1024
 
 /** A `Requester` over `fetch`. */
 export function createRequester(options: RequesterOptions): Requester {
@@ -112,10 +116,10 @@ export function createRequester(options: RequesterOptions): Requester {
     request: ApiRequest,
     headers: Readonly<Record<string, string>>,
     signal: AbortSignal | undefined,
-    read: (response: FetchAnswer) => Promise<T>,
+    read: (response: FetchResponse) => Promise<T>,
   ): Promise<T> {
     const over = new AbortController()
-    if (request.extraMs === undefined) tellWhenSlow(options, over.signal)
+    if (request.extraMs === undefined) notifyWhenSlow(options, over.signal)
     try {
       const response = await options.fetch(urlOf(baseUrl, request), {
         method: request.method,
@@ -139,9 +143,9 @@ export function createRequester(options: RequesterOptions): Requester {
     return request.signal === undefined ? limit : AbortSignal.any([limit, request.signal])
   }
   return {
-    send: ({ answer, ...request }) =>
+    send: ({ response: schema, ...request }) =>
       exchange(request, {}, limitOf(request), async (response) => ({
-        value: decodeAnswer(answer, await readText(response), response),
+        value: decodeResponse(schema, await readText(response), response),
         etag: response.headers.get('etag') ?? '',
       })),
     run: (request) => exchange(request, {}, limitOf(request), async (response) => response.body?.cancel()),
@@ -149,7 +153,7 @@ export function createRequester(options: RequesterOptions): Requester {
   }
 }
 
-function tellWhenSlow({ onSlow }: RequesterOptions, over: AbortSignal): void {
+function notifyWhenSlow({ onSlow }: RequesterOptions, over: AbortSignal): void {
   if (onSlow === undefined) return
   AbortSignal.timeout(SLOW_MS).addEventListener('abort', () => over.aborted || onSlow(), { signal: over, once: true })
 }
@@ -171,27 +175,27 @@ function headersOf(options: RequesterOptions, request: ApiRequest): Record<strin
   }
 }
 
-async function refuseFailure(baseUrl: string, response: FetchAnswer): Promise<void> {
+async function refuseFailure(baseUrl: string, response: FetchResponse): Promise<void> {
   if (response.ok) return
   if (response.type === 'opaqueredirect' || (response.status >= 300 && response.status < 400)) {
     const target = response.headers.get('location')
-    throw new ApiError('redirected', `The address ${baseUrl} leads elsewhere`, {
+    throw new ApiError('redirected', `The address ${baseUrl} redirects elsewhere`, {
       status: response.status,
-      hint: target === null ? 'Use the final address of the coordinator.' : `Use the address it names: ${target}`,
+      hint: target === null ? 'Use the final address of the coordinator.' : `Use the redirect target: ${target}`,
     })
   }
   throw problemOf(response, await readText(response))
 }
 
-function problemOf(response: FetchAnswer, text: string): ApiError {
+function problemOf(response: FetchResponse, text: string): ApiError {
   const problem = parseJson(text)
   const retryAfterMs = retryAfterOf(response)
   const etag = response.headers.get('etag') ?? undefined
   if (!Value.Check(Problem, problem)) {
-    return new ApiError('bad-answer', `The coordinator answered ${response.status} without saying why`, {
+    return new ApiError('bad-response', `The coordinator returned status ${response.status} without an error message`, {
       status: response.status,
       retryAfterMs,
-      hint: 'Check that the address is a Muster coordinator; something in between may have answered.',
+      hint: 'Check that the address is a Muster coordinator; the response may have come from a proxy.',
     })
   }
   return new ApiError(problem.code, problem.detail || problem.title, {
@@ -200,36 +204,37 @@ function problemOf(response: FetchAnswer, text: string): ApiError {
     retryAfterMs,
     etag,
     details: { status: response.status, requestId: problem.requestId },
-    ...(problem.hint === undefined ? {} : { hint: problem.hint }),
-    ...(problem.errors === undefined ? {} : { errors: problem.errors }),
+    ...withoutUndefined({ hint: problem.hint, errors: problem.errors }),
   })
 }
 
-function retryAfterOf(response: FetchAnswer): number | undefined {
+function retryAfterOf(response: FetchResponse): number | undefined {
   const seconds = Number(response.headers.get('retry-after') ?? Number.NaN)
   return Number.isFinite(seconds) && seconds >= 0 ? seconds * 1000 : undefined
 }
 
-function decodeAnswer<Schema extends TSchema>(schema: Schema, text: string, response: FetchAnswer): Static<Schema> {
+function decodeResponse<Schema extends TSchema>(schema: Schema, text: string, response: FetchResponse): Static<Schema> {
   const value = decodeJson(schema, text)
   if (value !== undefined) return value
-  throw new ApiError('bad-answer', 'The coordinator gave an answer that this version does not know', {
+  throw new ApiError('bad-response', 'The coordinator sent a response that this version does not understand', {
     status: response.status,
-    hint: 'Check that the address is a Muster coordinator, and update the older of both sides.',
+    hint: 'Check that the address is a Muster coordinator, and update whichever side is older.',
   })
 }
 
-/** Decodes all at once: decoding a stream would load Node's tables of character sets, a megabyte of them. */
-async function readText(response: FetchAnswer): Promise<string> {
+/**
+ * Reads the body and decodes it in one step. Streaming decoding would load a megabyte of Node's character set tables.
+ */
+async function readText(response: FetchResponse): Promise<string> {
   if (response.body === null) return ''
   const chunks: Uint8Array[] = []
   let size = 0
   for await (const chunk of chunksOf(response.body)) {
     size += chunk.length
-    if (size > MAX_ANSWER_BYTES) {
-      throw new ApiError('too-large', `The answer of the coordinator is above ${MAX_ANSWER_BYTES} bytes`, {
+    if (size > MAX_RESPONSE_BYTES) {
+      throw new ApiError('too-large', `The coordinator's response exceeds ${MAX_RESPONSE_BYTES} bytes`, {
         status: response.status,
-        hint: 'Ask for fewer items, with --limit or by name.',
+        hint: 'Request fewer items, with --limit or by name.',
       })
     }
     chunks.push(chunk)
@@ -247,7 +252,10 @@ function joined(chunks: readonly Uint8Array[], size: number): Uint8Array {
   return bytes
 }
 
-/** Chunks of a body; by a reader, since not every browser iterates streams. Leaving early cancels the body. */
+/**
+ * Iterates over a body's chunks. Uses a reader, because not every browser can iterate streams. Exiting early cancels
+ * the body.
+ */
 export async function* chunksOf(body: FetchBody): AsyncGenerator<Uint8Array, void> {
   const reader = body.getReader()
   try {

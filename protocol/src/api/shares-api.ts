@@ -1,42 +1,42 @@
-import { type NewShare, type Share, ShareList } from '../wire/sharing.ts'
+import { type NewShare, type Share, ShareList } from '../wire/accounts/sharing.ts'
 import type { CallOptions, Requester } from './requester.ts'
 
-/** Whose things a list has. @default own ones */
-export interface WhoseOptions {
-  /** Those of this person that the account may read. */
+/** Filters a list by owner. By default it has only the account's own resources. */
+export interface OwnerFilter {
+  /** List this user's resources that the account can read. */
   readonly owner?: string
-  /** All that others share with the account. */
+  /** List everything that other users share with the account. */
   readonly isShared?: true
 }
 
-/** The same in a query. */
-export function whoseQuery<Options extends WhoseOptions>({ isShared, ...rest }: Options) {
+/** Converts the owner filter to query parameters. */
+export function ownerQuery<Options extends OwnerFilter>({ isShared, ...rest }: Options) {
   return { ...rest, isShared: isShared && 'true' }
 }
 
-/** With whom things of one kind are shared. */
+/** Sharing for one kind of resource. */
 export interface SharesApi {
-  /** The oldest first; for the owner alone. */
-  list(thingId: string, options?: CallOptions): Promise<readonly Share[]>
-  /** Shares it, or changes what somebody may do with it. @throws {ApiError} unknown-person */
-  set(thingId: string, share: NewShare, options?: CallOptions): Promise<void>
-  /** @param name - with whom it is shared; one's own name gives it back */
-  end(thingId: string, name: string, options?: CallOptions): Promise<void>
-  /** Becomes its owner, as the present one has offered. */
-  takeOver(thingId: string, options?: CallOptions): Promise<void>
+  /** Lists the shares, oldest first. Owner only. */
+  list(resourceId: string, options?: CallOptions): Promise<readonly Share[]>
+  /** Creates a share or changes its access level. @throws {ApiError} unknown-person */
+  set(resourceId: string, share: NewShare, options?: CallOptions): Promise<void>
+  /** Ends a share. @param name - the user or group; a recipient passes their own name to give up access */
+  end(resourceId: string, name: string, options?: CallOptions): Promise<void>
+  /** Accepts an ownership transfer. */
+  takeOver(resourceId: string, options?: CallOptions): Promise<void>
 }
 
-/** `SharesApi` over a requester. @param path - of the kind of things */
+/** `SharesApi` over a requester. @param path - the resource kind's collection path */
 export function createSharesApi({ send, run }: Requester, path: string): SharesApi {
-  const pathOf = (thingId: string, rest: string) => `${path}/${encodeURIComponent(thingId)}/${rest}`
+  const pathOf = (resourceId: string, rest: string) => `${path}/${encodeURIComponent(resourceId)}/${rest}`
   return {
-    async list(thingId, options) {
-      const request = { ...options, method: 'GET' as const, path: pathOf(thingId, 'shares'), answer: ShareList }
+    async list(resourceId, options) {
+      const request = { ...options, method: 'GET' as const, path: pathOf(resourceId, 'shares'), response: ShareList }
       return (await send(request)).value.items
     },
-    set: (thingId, body, options) => run({ ...options, method: 'PUT', path: pathOf(thingId, 'shares'), body }),
-    end: (thingId, name, options) =>
-      run({ ...options, method: 'DELETE', path: pathOf(thingId, 'shares'), query: { with: name } }),
-    takeOver: (thingId, options) => run({ ...options, method: 'POST', path: pathOf(thingId, 'owner') }),
+    set: (resourceId, body, options) => run({ ...options, method: 'PUT', path: pathOf(resourceId, 'shares'), body }),
+    end: (resourceId, name, options) =>
+      run({ ...options, method: 'DELETE', path: pathOf(resourceId, 'shares'), query: { with: name } }),
+    takeOver: (resourceId, options) => run({ ...options, method: 'POST', path: pathOf(resourceId, 'owner') }),
   }
 }

@@ -1,15 +1,15 @@
 import type { PollClock } from '../ports.ts'
-import type { DeviceAuthorization } from '../wire/accounts.ts'
+import type { DeviceAuthorization } from '../wire/accounts/accounts.ts'
 import { ApiError } from './api-error.ts'
 
-/** Added to the pace of asking when the coordinator wants it slower (RFC 8628, 3.5). */
+/** Added to the polling interval on `slow-down` (RFC 8628, 3.5). */
 const SLOW_DOWN_MS = 5_000
 const MAX_PAUSE_MS = 60_000
 
 /**
- * Asks for what a code gives until somebody has approved it.
+ * Polls with a device code until the user has approved it.
  *
- * @param fetch - asks once
+ * @param fetch - makes one attempt
  * @throws {ApiError} device-code-expired
  */
 export async function untilApproved<T>(

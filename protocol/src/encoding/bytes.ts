@@ -2,13 +2,13 @@ import { concatBytes, utf8ToBytes } from '@noble/hashes/utils.js'
 import { PairingError } from '../errors/coded-error.ts'
 
 const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_'
-/** Bits of the last character that carry nothing, by length modulo 4; a remainder of 1 is impossible. */
-const SPARE_BITS = [0, undefined, 0b1111, 0b11] as const
+/** The unused bits of the last character, indexed by length modulo 4. A remainder of 1 is invalid. */
+const UNUSED_BITS = [0, undefined, 0b1111, 0b11] as const
 const BASE64URL = /^[A-Za-z0-9_-]*$/
-/** Bytes for each call of `String.fromCharCode`, below every engine's limit of arguments. */
+/** Bytes per call of `String.fromCharCode`, below every engine's argument limit. */
 const CHUNK = 0x8000
 
-/** The bytes after their length as LEB128 (`prepend_len` of draft-irtf-cfrg-cpace). */
+/** Prefixes bytes with their length as LEB128 (`prepend_len` of draft-irtf-cfrg-cpace). */
 export function prependLength(bytes: Uint8Array): Uint8Array {
   const prefix: number[] = []
   let rest = bytes.length
@@ -35,15 +35,15 @@ export function encodeBase64url(bytes: Uint8Array): string {
 }
 
 /**
- * Reads base64url without padding, in its one canonical spelling: two spellings of the same bytes would let a relay
- * change a message without changing what it says.
+ * Decodes unpadded base64url, accepting only the canonical encoding. Otherwise a relay could alter a message's text
+ * without changing its bytes.
  *
- * @throws {PairingError} protocol - another character, an impossible length, or bits beyond the last byte
+ * @throws {PairingError} protocol - an invalid character, an impossible length, or nonzero trailing bits
  */
 export function decodeBase64url(text: string): Uint8Array {
-  const spare = SPARE_BITS[text.length % 4]
+  const unused = UNUSED_BITS[text.length % 4]
   const last = ALPHABET.indexOf(text.at(-1) ?? 'A')
-  if (!BASE64URL.test(text) || spare === undefined || (last & spare) !== 0) {
+  if (!BASE64URL.test(text) || unused === undefined || (last & unused) !== 0) {
     throw new PairingError('protocol', 'A pairing message is not base64url text')
   }
   const binary = atob(text.replaceAll('-', '+').replaceAll('_', '/'))

@@ -1,10 +1,15 @@
 import type { Static, TSchema } from 'typebox'
 import { Value } from 'typebox/value'
 
-/** It keeps nothing of one text for the next. */
+/** Shared between calls; it is stateless when not streaming. */
 const UTF_8 = new TextDecoder('utf-8', { fatal: true })
 
-/** The value of a JSON text, in UTF-8 when it comes as bytes; undefined when it is no JSON. */
+/** Serializes a value as UTF-8 JSON. */
+export function encodeJson(value: unknown): Uint8Array<ArrayBuffer> {
+  return new TextEncoder().encode(JSON.stringify(value))
+}
+
+/** Parses JSON from a string or UTF-8 bytes; undefined if it is invalid. */
 export function parseJson(text: string | Uint8Array): unknown {
   try {
     return JSON.parse(typeof text === 'string' ? text : UTF_8.decode(text))
@@ -13,7 +18,7 @@ export function parseJson(text: string | Uint8Array): unknown {
   }
 }
 
-/** The value of a JSON text; undefined when there is no text, or it is not of this schema. */
+/** Parses JSON and validates it against a schema; undefined if it is absent or invalid. */
 export function decodeJson<S extends TSchema>(
   schema: S,
   text: string | Uint8Array | null | undefined,
@@ -22,7 +27,7 @@ export function decodeJson<S extends TSchema>(
   return Value.Check(schema, value) ? value : undefined
 }
 
-/** Whether two values have the same JSON, but for the order of keys. Stops at the first difference. */
+/** Whether two values are equal as JSON, ignoring key order. Stops at the first difference. */
 export function isSameJson(one: unknown, other: unknown): boolean {
   if (one === other) return true
   if (typeof one !== 'object' || typeof other !== 'object' || one === null || other === null) return false

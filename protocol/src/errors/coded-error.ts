@@ -1,18 +1,18 @@
 /**
- * Error with a code that programs decide by; the message is for people and holds no secret.
+ * An error with a machine-readable code. The message is user-facing and contains no secrets.
  *
- * Each workspace has one subclass with a closed union of codes. Problems in what a person wrote are not errors but
- * `Diagnostic` values; bugs are plain errors that stop the process.
+ * Each workspace has one subclass with a closed union of codes. Problems in user input are `Diagnostic` values instead,
+ * and bugs are plain errors that stop the process.
  */
 export class CodedError<Code extends string> extends Error {
-  /** What happened, as one of a closed list. */
+  /** The machine-readable code. */
   readonly code: Code
-  /** What the reader can do next, one sentence. */
+  /** One sentence on what the user can do next. */
   readonly hint: string | undefined
-  /** JSON-safe facts for logs and answers; never a secret. */
+  /** JSON-safe details for logs and responses; never a secret. */
   readonly details: Readonly<Record<string, unknown>>
 
-  constructor(code: Code, message: string, options: FaultOptions = {}) {
+  constructor(code: Code, message: string, options: CodedErrorOptions = {}) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause })
     this.name = new.target.name
     this.code = code
@@ -21,20 +21,23 @@ export class CodedError<Code extends string> extends Error {
   }
 }
 
-/** What may accompany a `CodedError`. */
-export interface FaultOptions {
+/** Optional fields of a `CodedError`. */
+export interface CodedErrorOptions {
   readonly cause?: unknown
   readonly hint?: string
   readonly details?: Readonly<Record<string, unknown>>
 }
 
 /**
- * Why a context cannot be used.
+ * Reasons why a context cannot be used.
  *
- * `too-large` the text is above the limit of its kind · `not-text` it is neither UTF-8 text nor gzip of it ·
- * `invalid` it has error diagnostics · `sealed` it must be opened with its passphrase first ·
- * `wrong-passphrase` the passphrase or key does not open it · `damaged` a sealed text that is cut or altered ·
- * `weak-passphrase` too short to seal with
+ * - `too-large`: it exceeds the size limit for its kind
+ * - `not-text`: it is neither UTF-8 text nor gzipped text
+ * - `invalid`: it has error diagnostics
+ * - `sealed`: it must be decrypted with its passphrase first
+ * - `wrong-passphrase`: the passphrase or key does not match
+ * - `damaged`: the sealed text is truncated or altered
+ * - `weak-passphrase`: the passphrase is too short
  */
 export type ContextErrorCode =
   | 'too-large'
@@ -49,12 +52,16 @@ export type ContextErrorCode =
 export class ContextError extends CodedError<ContextErrorCode> {}
 
 /**
- * Why a pairing stopped.
+ * Reasons why a pairing failed.
  *
- * `pin-format` not 8 letters of the alphabet · `pin-wrong` the secret half differs from the machine's ·
- * `protocol` the other side broke the protocol · `too-large` a message above the channel's limit ·
- * `forged` a message that does not authenticate · `machine-silent` the machine does not answer in time ·
- * `declined` the machine refused this claim · `ended` the pairing expired, was burned or belongs to somebody else now
+ * - `pin-format`: the PIN is not 8 letters of the PIN alphabet
+ * - `pin-wrong`: the secret half differs from the machine's
+ * - `protocol`: the other side violated the protocol
+ * - `too-large`: a message exceeds the channel's limit
+ * - `forged`: a message failed authentication
+ * - `machine-silent`: the machine did not respond in time
+ * - `declined`: the machine rejected this claim
+ * - `ended`: the pairing expired, was burned or was claimed by someone else
  */
 export type PairingErrorCode =
   | 'pin-format'
@@ -66,5 +73,5 @@ export type PairingErrorCode =
   | 'declined'
   | 'ended'
 
-/** A pairing that stopped; exit code 75 (`pin-format`: 64). */
+/** A failed pairing; exit code 75 (`pin-format`: 64). */
 export class PairingError extends CodedError<PairingErrorCode> {}

@@ -1,4 +1,4 @@
-/** Browsers by their mark in the User-Agent. The first that fits counts: most also name those they descend from. */
+/** User-Agent patterns of browsers. The first match wins, because most also name the browsers they derive from. */
 const BROWSERS: readonly (readonly [RegExp, string])[] = [
   [/Edg(e|A|iOS)?\//, 'Edge'],
   [/OPR\//, 'Opera'],
@@ -16,11 +16,11 @@ const SYSTEMS: readonly (readonly [RegExp, string])[] = [
   [/Linux|X11/, 'Linux'],
 ]
 
-/** A browser in few words, such as "Firefox on Linux"; what is not known is shown as it calls itself. */
+/** A short browser name such as "Firefox on Linux". An unrecognized User-Agent is returned as is. */
 export function browserName(userAgent: string): string {
-  if (userAgent === '') return 'A program without a name'
-  const browser = BROWSERS.find(([mark]) => mark.test(userAgent))?.[1]
+  if (userAgent === '') return 'Unknown client'
+  const browser = BROWSERS.find(([pattern]) => pattern.test(userAgent))?.[1]
   if (browser === undefined) return userAgent
-  const system = SYSTEMS.find(([mark]) => mark.test(userAgent))?.[1]
+  const system = SYSTEMS.find(([pattern]) => pattern.test(userAgent))?.[1]
   return system === undefined ? browser : `${browser} on ${system}`
 }

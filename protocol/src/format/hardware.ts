@@ -1,19 +1,19 @@
-import type { Hardware } from '../wire/order-messages.ts'
+import type { Hardware } from '../wire/machines/order-messages.ts'
 
-/** One kind of part, with a line for each of them; without lines nobody knows. */
+/** One kind of hardware, with a line per device. No lines means unknown. */
 export interface HardwareFact {
   readonly label: string
   readonly lines: readonly string[]
 }
 
-/** What a machine is made of, for people. */
+/** Formats a machine's hardware for display. */
 export function hardwareFacts(hardware: Hardware): readonly HardwareFact[] {
   const { processor, disks, graphics, network, virtualization = 'none found' } = hardware
   return [
     { label: 'Processor', lines: processor === undefined ? [] : [processor] },
     {
       label: 'Disks',
-      lines: listed(disks.map(({ name, model, sizeMiB }) => `${name} ${model}, ${sizeWords(sizeMiB)}`)),
+      lines: listed(disks.map(({ name, model, sizeMiB }) => `${name} ${model}, ${formatDiskSize(sizeMiB)}`)),
     },
     { label: 'Graphics', lines: listed(graphics.map(({ model }) => model)) },
     {
@@ -32,6 +32,6 @@ function listed(lines: readonly string[]): readonly string[] {
   return lines.length === 0 ? ['none'] : lines
 }
 
-function sizeWords(sizeMiB: number): string {
+function formatDiskSize(sizeMiB: number): string {
   return sizeMiB < 1024 ? `${sizeMiB} MiB` : `${(sizeMiB / 1024).toFixed(1)} GiB`
 }

@@ -2,7 +2,7 @@ import { printable } from '../encoding/printable.ts'
 
 const GAP = '  '
 
-/** Rows below a heading, columns aligned; cells come from anywhere and are made safe. Empty cells are a dash. */
+/** Formats an aligned table with a header. Cells are untrusted and are sanitized; empty ones become a dash. */
 export function textTable(head: readonly string[], rows: readonly (readonly string[])[]): readonly string[] {
   const lines = [head, ...rows.map((row) => row.map((cell) => (cell === '' ? '-' : printable(cell))))]
   const widths = head.map((_, column) => Math.max(...lines.map((line) => line[column]?.length ?? 0)))

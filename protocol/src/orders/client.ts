@@ -3,33 +3,33 @@ import { ApiError } from '../api/api-error.ts'
 import type { ApiClient } from '../api/client.ts'
 import { decodeBase64url, encodeBase64url } from '../encoding/bytes.ts'
 import type { RandomBytes } from '../ports.ts'
-import type { CloudAccess, CloudTakeOver } from '../wire/cloud-access.ts'
-import { type Client, Keyring, MachineKeys, Welcome } from '../wire/keyring.ts'
-import type { MachineAccess, TakeOver } from '../wire/machine-access.ts'
-import type { Machine } from '../wire/machines.ts'
-import { type KeyedMachine, keysForGuest, notOffered } from './guest-keys.ts'
-import { knowsClient, signKeyring, takeKeyrings, withClient, withoutClient } from './keyring.ts'
+import { type Client, Keyring, MachineKeys, Welcome } from '../wire/accounts/keyring.ts'
+import type { CloudAccess, CloudTakeOver } from '../wire/clusters/cloud-access.ts'
+import type { MachineAccess, TakeOver } from '../wire/machines/machine-access.ts'
+import type { Machine } from '../wire/machines/machines.ts'
+import { type KeyedMachine, keysForGuest, transferNotProposed } from './guest-keys.ts'
+import { applyKeyrings, knowsClient, signKeyring, withClient, withoutClient } from './keyring.ts'
 import { encodeLink, type NewcomerLink } from './link.ts'
 import { OrderError } from './order-error.ts'
-import { drawParty, openParty, type Party } from './party.ts'
+import { generateParty, openParty, type Party } from './party.ts'
 import { openSealed, sealFor } from './sealed.ts'
 import { mergeSeen, type SeenList, SeenLists } from './seen-lists.ts'
 import { readStatement, signStatement } from './statement.ts'
 
-/** Stored state of a browser or command line, for one account at one coordinator. Holds secret keys. */
+/** The stored state of a browser or CLI, for one account on one coordinator. Contains secret keys. */
 export const ClientRecord = Type.Object({
   version: Type.Literal(1),
   party: Type.Object({ signing: Type.String(), sealing: Type.String() }),
-  /** The newest one that it believes; version 0 until the other clients of the account know this one. */
+  /** The newest trusted keyring. Its version is 0 until the account's other clients have admitted this one. */
   keyring: Keyring,
-  /** In the link that this client shows to be let in; kept, so that a page may be loaded again meanwhile. */
+  /** The secret in this client's admission link. It is stored so that it survives a page reload. */
   linkSecret: Type.String(),
-  /** The newest lists of who may use machines and clouds of the account. */
+  /** The newest access lists seen for the account's machines and clouds. */
   lists: Type.Optional(SeenLists),
 })
 export type ClientRecord = Static<typeof ClientRecord>
 
-/** Storage of the record: that of a browser, or a file of mode 0600. */
+/** Persists the record in browser storage or in a file with mode 0600. */
 export interface ClientStore {
   load(): Promise<ClientRecord | undefined>
   save(record: ClientRecord): Promise<void>
@@ -37,10 +37,10 @@ export interface ClientStore {
 
 /** Dependencies of `openClient`. */
 export interface ClientOptions {
-  /** Signed in as this account. */
+  /** An API client signed in to this account. */
   readonly api: ApiClient
   readonly accountId: string
-  /** For people, for example "Firefox on laptop". */
+  /** A display name, for example "Firefox on laptop". */
   readonly name: string
   readonly store: ClientStore
   readonly random: RandomBytes
@@ -48,52 +48,55 @@ export interface ClientOptions {
   readonly now: () => string
 }
 
-/** A browser or command line of an owner, which machines obey. */
+/** An owner's browser or CLI, which signs orders for their machines. */
 export interface OwnerClient {
   readonly api: ApiClient
   readonly accountId: string
   readonly party: Party
   readonly random: RandomBytes
-  /** Clients that may give orders, as far as this one knows. */
+  /** The authorized clients, as far as this client knows. */
   keyring(): Keyring
   /**
-   * Reads what the others have changed.
+   * Fetches keyring changes made by other clients.
    *
-   * @returns whether the account's other clients, and the machines that they have paired, know this one
+   * @returns whether the account's other clients, and the machines they paired, trust this one
    */
   synchronize(signal?: AbortSignal): Promise<boolean>
-  /** Keys and secret of this client, by which another one lets it in: for the fragment of a link, which no server sees. */
+  /**
+   * Encodes this client's keys and secret so that another client can admit it. Meant for a URL fragment, which is never
+   * sent to a server.
+   */
   link(): string
-  /** Lets the client in that shows this link. @throws {OrderError} unknown-client, protocol, keyring-changed */
+  /** Admits the client that produced this link. @throws {OrderError} unknown-client, protocol, keyring-changed */
   admit(link: NewcomerLink, signal?: AbortSignal): Promise<void>
-  /** Takes the right to give orders from a client. @throws {OrderError} unknown-client, keyring-changed */
+  /** Revokes a client's right to send orders. @throws {OrderError} unknown-client, keyring-changed */
   remove(signingKey: string, machines: readonly Machine[], signal?: AbortSignal): Promise<void>
-  /** Tells the other clients which keys a machine has that was just paired here. */
+  /** Shares the keys of a newly paired machine with the account's other clients. */
   publishMachine(keys: MachineKeys, signal?: AbortSignal): Promise<void>
   /**
-   * Keys of a machine that obeys this client.
+   * Returns the verified keys of a machine that accepts this client's orders.
    *
-   * @throws {OrderError} unknown-machine - it was not paired by a client that this one knows · unknown-client - its owner has not
-   *   let this one in, or has removed it
+   * @throws {OrderError} unknown-machine - it was not paired by a trusted client; unknown-client - its owner has not
+   * admitted this client, or has removed it
    */
   keysOf(machine: KeyedMachine): MachineKeys
-  /** The newest list of who may use a machine or cloud that this client has seen. */
+  /** The newest access list that this client has seen for a machine or cloud. */
   seenList(id: string): Promise<SeenList | undefined>
-  /** Remembers a list that a client of the account has signed; an older one changes nothing. */
+  /** Stores a list signed by one of the account's clients, unless a newer one is already stored. */
   rememberList(id: string, list: SeenList): Promise<void>
-  /** Signs who may apply contexts to a machine of the account, or use a cloud of it. @throws {OrderError} unknown-client */
+  /** Signs the access list of one of the account's machines or clouds. @throws {OrderError} unknown-client */
   signAccess(access: MachineAccess | CloudAccess): string
-  /** Signs that the account accepts an offer of a cloud. @throws {OrderError} unknown-client */
-  signTakeOver(cloudId: string, offer: number): string
+  /** Signs the acceptance of a cloud's ownership transfer. @throws {OrderError} unknown-client */
+  signTakeOver(cloudId: string, transferVersion: number): string
   /**
-   * Takes a machine over that its owner offers: from then on it obeys the clients of this account alone.
+   * Accepts a machine's ownership transfer. From then on, it accepts orders only from this account's clients.
    *
-   * @throws {OrderError} unknown-machine - the offer is not signed yet · unknown-client
+   * @throws {OrderError} unknown-machine - the transfer is not signed yet; unknown-client
    */
   takeOver(machineId: string, signal?: AbortSignal): Promise<void>
 }
 
-/** Opens the client; makes its keys at the first use. */
+/** Loads the client, generating its keys on first use. */
 export async function openClient(options: ClientOptions): Promise<OwnerClient> {
   const { api, accountId, store, random } = options
   const opened = await openRecord(options)
@@ -101,19 +104,19 @@ export async function openClient(options: ClientOptions): Promise<OwnerClient> {
   const self = { ...party.keys, name: options.name, addedAt: options.now() }
   let record = opened.record
 
-  async function keep(news: News): Promise<void> {
-    await takeNews()
-    record = withNews(record, news)
+  async function keep(update: RecordUpdate): Promise<void> {
+    await reloadRecord()
+    record = withUpdate(record, update)
     await store.save(record)
   }
 
-  /** Another page of this browser, or another command, may have learned more meanwhile. */
-  async function takeNews(): Promise<void> {
+  /** Merges in whatever another browser tab or command has stored in the meantime. */
+  async function reloadRecord(): Promise<void> {
     const stored = await store.load()
-    if (stored?.party.signing === record.party.signing) record = withNews(record, stored)
+    if (stored?.party.signing === record.party.signing) record = withUpdate(record, stored)
   }
 
-  /** @param after - version that the coordinator has */
+  /** Signs and uploads a keyring. @param after - the version that the coordinator has */
   async function publish(
     keyring: Keyring,
     after: number,
@@ -127,7 +130,7 @@ export async function openClient(options: ClientOptions): Promise<OwnerClient> {
       await api.orders.changeKeyring({ ...change, ...(welcome === undefined ? {} : { welcome }) }, { signal })
     } catch (error) {
       if (!(error instanceof ApiError) || error.code !== 'keyring-changed') throw error
-      throw new OrderError('keyring-changed', 'Another browser or command line has changed the list just now', {
+      throw new OrderError('keyring-changed', 'Another browser or CLI just changed the list', {
         cause: error,
         hint: 'Try again.',
       })
@@ -143,21 +146,21 @@ export async function openClient(options: ClientOptions): Promise<OwnerClient> {
       await publish({ ...record.keyring, version: 1, clients: [self] }, 0, signal)
       return true
     }
-    const keyring = takeKeyrings(record.keyring, stored.statements.map(decodeBase64url))
+    const keyring = applyKeyrings(record.keyring, stored.statements.map(decodeBase64url))
     if (keyring !== record.keyring) await keep({ keyring })
     if (record.keyring.version === stored.version) return isListed(record, party)
     const welcomed = stored.welcome === undefined ? undefined : await readWelcome(record, party, stored.welcome)
     if (welcomed === undefined || welcomed.version <= record.keyring.version) return false
-    // Signed by this client too, so that machines which know no other one take it.
+    // Sign it with this client too, so that machines that trust only this client accept it.
     await publish({ ...welcomed, version: stored.version + 1 }, stored.version, signal)
     return true
   }
 
   /**
-   * Gives the coordinator the list that it has lost, as after a restore from a backup. It keeps its version: a coordinator that only
-   * says so cannot bring this client to sign above what others have changed.
+   * Re-uploads a keyring that the coordinator has lost, for example after a restore from backup. The version stays the
+   * same, so a lying coordinator cannot trick this client into overriding other clients' changes.
    *
-   * @returns whether the coordinator knows this client from before
+   * @returns whether the coordinator already knew this client
    */
   async function restore(after: number, signal?: AbortSignal): Promise<boolean> {
     try {
@@ -171,8 +174,8 @@ export async function openClient(options: ClientOptions): Promise<OwnerClient> {
 
   function requireKnown(): Keyring {
     if (record.keyring.version > 0 && isListed(record, party)) return record.keyring
-    throw new OrderError('unknown-client', 'The other browsers of this account do not know this one yet', {
-      hint: 'Open the link that this one shows in one of them.',
+    throw new OrderError('unknown-client', 'This client has not been admitted to the account yet', {
+      hint: "Open this client's link in a browser or CLI that is already admitted.",
     })
   }
 
@@ -209,7 +212,7 @@ export async function openClient(options: ClientOptions): Promise<OwnerClient> {
     async remove(signingKey, machines, signal) {
       await synchronize(signal)
       const keyring = withoutClient(requireKnown(), signingKey)
-      // Statements of the removed client about machines are void afterwards.
+      // Re-sign the machine keys that the removed client signed, because its signatures become invalid.
       for (const machine of machines) {
         if (machine.keys === undefined || signerOf(machine.keys) !== signingKey) continue
         await api.machines.setKeys(machine.id, signKeys(keysOf(machine)), { signal })
@@ -221,7 +224,7 @@ export async function openClient(options: ClientOptions): Promise<OwnerClient> {
     },
     keysOf,
     async seenList(id) {
-      await takeNews()
+      await reloadRecord()
       return record.lists?.[id]
     },
     rememberList: (id, list) => keep({ lists: { [id]: list } }),
@@ -230,18 +233,18 @@ export async function openClient(options: ClientOptions): Promise<OwnerClient> {
       const purpose = 'cloudId' in access ? 'cloud-access' : 'machine-access'
       return encodeBase64url(signStatement(purpose, access, party.signer))
     },
-    signTakeOver(cloudId, offer) {
-      const accepted = { cloudId, offer, keyring: requireKnown() } satisfies CloudTakeOver
+    signTakeOver(cloudId, transferVersion) {
+      const accepted = { cloudId, transferVersion, keyring: requireKnown() } satisfies CloudTakeOver
       return encodeBase64url(signStatement('take-over', accepted, party.signer))
     },
     async takeOver(machineId, signal) {
       const { value: machine } = await api.machines.get(machineId, { signal })
-      // Repeated, since the answer was lost.
+      // Already transferred: this is a retry after a lost response.
       if (machine.owner === undefined) return
       const { signing, sealing } = keysOf(machine)
-      if (machine.offer === undefined) throw notOffered(machine.owner)
+      if (machine.transferVersion === undefined) throw transferNotProposed(machine.owner)
       const keyring = requireKnown()
-      const accepted = { machineId, offer: machine.offer, keyring } satisfies TakeOver
+      const accepted = { machineId, transferVersion: machine.transferVersion, keyring } satisfies TakeOver
       const statement = encodeBase64url(signStatement('take-over', accepted, party.signer))
       const keys = signKeys({ accountId, machineId, signing, sealing })
       await api.machines.takeOver(machineId, { statement, keys }, { signal })
@@ -254,10 +257,10 @@ function isListed({ keyring }: ClientRecord, party: Party): boolean {
   return knowsClient(keyring, party.keys.signing)
 }
 
-type News = Partial<Pick<ClientRecord, 'keyring' | 'lists'>>
+type RecordUpdate = Partial<Pick<ClientRecord, 'keyring' | 'lists'>>
 
-/** Both together: of each list the newest. */
-function withNews(record: ClientRecord, { keyring, lists }: News): ClientRecord {
+/** Merges an update into the record, keeping the newer version of each list. */
+function withUpdate(record: ClientRecord, { keyring, lists }: RecordUpdate): ClientRecord {
   const isNewer = keyring !== undefined && keyring.version > record.keyring.version
   return { ...record, keyring: isNewer ? keyring : record.keyring, lists: mergeSeen(record.lists, lists) }
 }
@@ -266,7 +269,7 @@ async function openRecord(options: ClientOptions): Promise<{ record: ClientRecor
   const { accountId, store, random, name } = options
   const stored = await store.load()
   if (stored?.keyring.accountId === accountId) return { record: stored, party: await openParty(stored.party) }
-  const secrets = await drawParty(random)
+  const secrets = await generateParty(random)
   const party = await openParty(secrets)
   const self = { ...party.keys, name, addedAt: options.now() }
   const keyring = { accountId, version: 0, clients: [self] }
@@ -275,7 +278,7 @@ async function openRecord(options: ClientOptions): Promise<{ record: ClientRecor
   return { record, party }
 }
 
-/** The keyring that a known client has left for this one; undefined when it does not know the secret of the link. */
+/** Reads the keyring from a welcome; undefined unless the welcome proves knowledge of this client's link secret. */
 async function readWelcome(record: ClientRecord, party: Party, sealed: string): Promise<Keyring | undefined> {
   try {
     const { by, value } = readStatement('welcome', Welcome, await openSealed(party.identity, sealed))
@@ -293,8 +296,8 @@ function signerOf(statement: string): string {
 }
 
 function removedClient(): OrderError {
-  return new OrderError('unknown-client', 'The key of this browser or command line was removed', {
-    hint: 'Let it in again: open its link in one that your machines obey (Settings; in a terminal "muster client link").',
+  return new OrderError('unknown-client', 'The key of this browser or CLI was removed', {
+    hint: 'Admit it again: open its link (in Settings, or from "muster client link") in a client that your machines trust.',
   })
 }
 
@@ -302,12 +305,12 @@ function unknownMachine(hasNoKeys: boolean): OrderError {
   return new OrderError(
     'unknown-machine',
     hasNoKeys
-      ? 'This machine takes no orders yet'
-      : 'This machine was paired in a browser or command line that this one does not know',
+      ? 'This machine does not accept orders yet'
+      : 'This machine was paired in a browser or CLI that this client does not know',
     {
       hint: hasNoKeys
-        ? 'Run "muster-agent pair --add" there as root, and type the PIN that it shows.'
-        : 'Let this one in: open its link where the machine was paired (Settings; in a terminal "muster client link"). Or run "muster-agent pair --add" on the machine as root, and type its PIN.',
+        ? 'Run "muster-agent pair --add" on the machine as root, and enter the PIN it shows.'
+        : 'Admit this client: open its link (in Settings, or from "muster client link") where the machine was paired. Or run "muster-agent pair --add" on the machine as root, and enter its PIN.',
     },
   )
 }

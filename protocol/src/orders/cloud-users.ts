@@ -1,38 +1,38 @@
 import { decodeBase64url } from '../encoding/bytes.ts'
-import { CloudAccess, type DeclinedCloud, type FoundUser, type SignedUser } from '../wire/cloud-access.ts'
-import type { Guest } from '../wire/machine-access.ts'
+import { CloudAccess, type DeclinedCloud, type FoundUser, type SignedUser } from '../wire/clusters/cloud-access.ts'
+import type { Guest } from '../wire/machines/machine-access.ts'
 import type { OwnerClient } from './client.ts'
 import { OrderError } from './order-error.ts'
-import type { ListDoubt } from './seen-lists.ts'
-import { type ListPlace, placeList, signList } from './signed-lists.ts'
+import type { StaleReason } from './seen-lists.ts'
+import { type ListPosition, locateList, signList } from './signed-lists.ts'
 import { readStatement, type Statement } from './statement.ts'
 
-/** Who may use a cloud, by the list that its owner has signed. */
+/** A cloud's users according to the owner's signed access list. */
 export interface CloudUsers {
   readonly version: number
   readonly users: readonly SignedUser[]
-  /** To whom the cloud is offered. */
+  /** The recipient of a pending ownership transfer. */
   readonly heir: Guest | undefined
-  /** Who does not want what the list offers. */
+  /** Users who have declined access or ownership. */
   readonly declined: readonly DeclinedCloud[]
-  /** Why the list counts no longer. Then its owner has to look through it, and sign it again. */
-  readonly doubt: ListDoubt | undefined
-  /** People on a list that counts no longer. */
+  /** Set if the list is stale. The owner must then review it and sign it again. */
+  readonly staleReason: StaleReason | undefined
+  /** The users on a stale list. */
   readonly void: readonly SignedUser[]
-  readonly place: ListPlace
+  readonly position: ListPosition
 }
 
-/** Reads who may use a cloud of the account. */
+/** Reads the access list of one of the account's clouds. */
 export async function readCloudUsers(client: OwnerClient, cloudId: string, signal?: AbortSignal): Promise<CloudUsers> {
   return await readList(client, cloudId, undefined, signal)
 }
 
 /**
- * Lets somebody use a cloud, or changes how much.
+ * Grants a user access to a cloud, or changes their limits.
  *
- * @param limitsFor - gets the present limits of this user, if there are any
- * @throws {ApiError} unknown-person; keyring-changed - another client has changed the list at the same time
- * @throws {OrderError} unknown-client - the agents of the account do not obey this one yet · refused - the list counts no longer
+ * @param limitsFor - receives the user's current limits, if any
+ * @throws {ApiError} unknown-person; keyring-changed - another client changed the list concurrently
+ * @throws {OrderError} unknown-client - this client has not been admitted yet; refused - the list is stale
  */
 export async function shareCloud(
   client: OwnerClient,
@@ -42,19 +42,24 @@ export async function shareCloud(
   signal?: AbortSignal,
 ): Promise<SignedUser> {
   const { found, ...before } = await readList(client, cloudId, account, signal)
-  requireCounting(before)
+  requireFresh(before)
   const known = before.users.find((user) => user.account === account)
   const user = { account, ...(found?.id === undefined ? {} : { id: found.id }), allowance: limitsFor(known?.allowance) }
   const others = before.users.filter((one) => one !== known)
   const users = known === undefined ? [...others, user] : before.users.map((one) => (one === known ? user : one))
   const isDeclined = before.declined.some(({ accountId, right }) => accountId === found?.id && right === 'use')
-  // To be offered anew, what somebody has declined has to be taken back once.
-  const place = isDeclined ? await signUsers(client, { ...before, users: others }, signal) : before.place
-  await signUsers(client, { ...before, place, users }, signal)
+  // A declined grant must be removed once before it can be granted again.
+  const position = isDeclined ? await signUsers(client, { ...before, users: others }, signal) : before.position
+  await signUsers(client, { ...before, position, users }, signal)
   return user
 }
 
-/** Takes a cloud back from somebody, an offer too. @returns false when she was not on the list @throws as `shareCloud` */
+/**
+ * Revokes a user's access to a cloud, including a pending transfer.
+ *
+ * @returns false if the user was not on the list
+ * @throws as `shareCloud`
+ */
 export async function unshareCloud(
   client: OwnerClient,
   cloudId: string,
@@ -62,7 +67,7 @@ export async function unshareCloud(
   signal?: AbortSignal,
 ): Promise<boolean> {
   const before = await readCloudUsers(client, cloudId, signal)
-  requireCounting(before)
+  requireFresh(before)
   const users = before.users.filter((user) => user.account !== account)
   const heir = before.heir?.login === account ? undefined : before.heir
   const isThere = heir !== before.heir || users.length < before.users.length
@@ -70,31 +75,26 @@ export async function unshareCloud(
   return isThere
 }
 
-/** Takes back the offer to take a cloud over; whoever may use it still does. @throws as `shareCloud` */
-export async function takeOfferBack(client: OwnerClient, cloudId: string, signal?: AbortSignal): Promise<void> {
+/** Cancels a pending ownership transfer. Existing access is unchanged. @throws as `shareCloud` */
+export async function cancelCloudTransfer(client: OwnerClient, cloudId: string, signal?: AbortSignal): Promise<void> {
   const before = await readCloudUsers(client, cloudId, signal)
-  requireCounting(before)
+  requireFresh(before)
   if (before.heir !== undefined) await signUsers(client, { ...before, heir: undefined }, signal)
 }
 
-/**
- * Signs a list again that counts no longer.
- *
- * @param isMeant - who of those on it may go on
- * @throws as `shareCloud`
- */
+/** Signs a stale list again. @param shouldKeep - selects the users who keep access @throws as `shareCloud` */
 export async function renewCloudUsers(
   client: OwnerClient,
   cloudId: string,
-  isMeant: (user: SignedUser) => boolean,
+  shouldKeep: (user: SignedUser) => boolean,
   signal?: AbortSignal,
 ): Promise<void> {
   const before = await readCloudUsers(client, cloudId, signal)
-  await signUsers(client, { ...before, users: [...before.users, ...before.void].filter(isMeant) }, signal)
+  await signUsers(client, { ...before, users: [...before.users, ...before.void].filter(shouldKeep) }, signal)
 }
 
-/** Offers a cloud to somebody, who becomes its owner as soon as she takes it over. @throws as `shareCloud` */
-export async function offerCloud(
+/** Proposes transferring a cloud to a user, who becomes its owner upon accepting. @throws as `shareCloud` */
+export async function proposeCloudTransfer(
   client: OwnerClient,
   cloudId: string,
   login: string,
@@ -103,60 +103,65 @@ export async function offerCloud(
   const { found, ...before } = await readList(client, cloudId, login, signal)
   const { id: accountId, clients = [] } = found ?? {}
   if (accountId === undefined || clients.length === 0) {
-    throw new OrderError('unknown-client', `${login} has no browser or command line with a key yet`, {
-      hint: `Ask ${login} to open the settings in a browser, or to run "muster client list". Groups cannot own anything.`,
+    throw new OrderError('unknown-client', `${login} has no browser or CLI with a key yet`, {
+      hint: `Ask ${login} to open Settings in a browser or run "muster client list". Groups cannot be owners.`,
     })
   }
-  requireCounting(before)
+  requireFresh(before)
   const isDeclined = before.declined.some((one) => one.accountId === accountId && one.right === 'own')
-  const place = isDeclined ? await signUsers(client, { ...before, heir: undefined }, signal) : before.place
-  await signUsers(client, { ...before, place, heir: { accountId, login, clients } }, signal)
+  const position = isDeclined ? await signUsers(client, { ...before, heir: undefined }, signal) : before.position
+  await signUsers(client, { ...before, position, heir: { accountId, login, clients } }, signal)
 }
 
 /**
- * Takes a cloud over that its owner offers: from then on its agent believes the clients of this account alone.
+ * Accepts a cloud's ownership transfer. From then on, its agent trusts only this account's clients.
  *
- * @throws {OrderError} unknown-client · refused - it is not offered
+ * @throws {OrderError} unknown-client; refused - no transfer is pending
  * @throws {ApiError} cloud-in-use - the former owner has clusters there; cloud-name-taken, agent-outdated
  */
 export async function takeOverCloud(client: OwnerClient, cloudId: string, signal?: AbortSignal): Promise<void> {
   const cloud = await client.api.clouds.get(cloudId, { signal })
-  // Repeated, since the answer was lost.
+  // Already transferred: this is a retry after a lost response.
   if (cloud.owner === undefined) return
-  if (cloud.offer === undefined) {
-    throw new OrderError('refused', `${cloud.owner} does not offer you this cloud`, {
-      hint: `Ask ${cloud.owner} to do so: muster cloud share ${cloud.name} YOU --to own`,
+  if (cloud.transferVersion === undefined) {
+    throw new OrderError('refused', `${cloud.owner} has not offered to transfer this cloud to you`, {
+      hint: `Ask ${cloud.owner} to run: muster cloud share ${cloud.name} YOU --to own`,
     })
   }
-  await client.api.clouds.takeOver(cloudId, { statement: client.signTakeOver(cloudId, cloud.offer) }, { signal })
-  // It was hers before, and begins without a list: to her other clients that would look like an older one.
+  await client.api.clouds.takeOver(
+    cloudId,
+    { statement: client.signTakeOver(cloudId, cloud.transferVersion) },
+    { signal },
+  )
+  // If this account owned the cloud before, sign an empty list. Otherwise its other clients would take the missing list
+  // for a rollback.
   if ((await client.seenList(cloudId)) !== undefined) await renewCloudUsers(client, cloudId, () => false, signal)
 }
 
-/** @returns where the new list stands */
+/** Signs and uploads a list. @returns the position of the new list */
 async function signUsers(
   client: OwnerClient,
-  { place, users, heir }: Pick<CloudUsers, 'place' | 'users' | 'heir'>,
+  { position, users, heir }: Pick<CloudUsers, 'position' | 'users' | 'heir'>,
   signal: AbortSignal | undefined,
-): Promise<ListPlace> {
-  const list = { cloudId: place.id, users: [...users], ...(heir === undefined ? {} : { heir }) }
-  await signList(client, place, list, (change) => client.api.clouds.setAccess(place.id, change, { signal }))
-  return { ...place, after: place.next, next: place.next + 1 }
+): Promise<ListPosition> {
+  const list = { cloudId: position.id, users: [...users], ...(heir === undefined ? {} : { heir }) }
+  await signList(client, position, list, (change) => client.api.clouds.setAccess(position.id, change, { signal }))
+  return { ...position, after: position.next, next: position.next + 1 }
 }
 
 /**
- * A change of a list that counts no longer would bring somebody back, or remove all others with their limits.
+ * Refuses to modify a stale list, which could restore a removed user or drop all the others with their limits.
  *
  * @throws {OrderError} refused
  */
-function requireCounting({ doubt }: CloudUsers): void {
-  if (doubt === undefined) return
-  throw new OrderError('refused', 'The list of who may use this cloud has to be signed again first', {
-    hint: 'Look through it on the page of the cloud and sign it there, or with "muster cloud share CLOUD --renew"; "muster cloud unshare CLOUD PERSON --renew" leaves somebody out.',
+function requireFresh({ staleReason }: CloudUsers): void {
+  if (staleReason === undefined) return
+  throw new OrderError('refused', "This cloud's access list must be signed again first", {
+    hint: 'Review and sign it on the cloud\'s page, or with "muster cloud share CLOUD --renew". To leave someone out, use "muster cloud unshare CLOUD PERSON --renew".',
   })
 }
 
-/** @param account - whom to look for, too */
+/** @param account - a user or group name to resolve as well */
 async function readList(
   client: OwnerClient,
   cloudId: string,
@@ -166,14 +171,16 @@ async function readList(
   const seen = await client.seenList(cloudId)
   const stored = await client.api.clouds.access(cloudId, account, { signal })
   const own = stored.statement === undefined ? undefined : ownList(client, cloudId, stored.statement)
-  const place = await placeList(client, cloudId, seen, stored, own)
+  const position = await locateList(client, cloudId, seen, stored, own)
   const { users = [], heir } = own?.value ?? {}
-  const { doubt } = place
-  const read = { version: stored.version, declined: stored.declined ?? [], doubt, place, found: stored.found }
-  return doubt === undefined ? { ...read, users, heir, void: [] } : { ...read, users: [], heir: undefined, void: users }
+  const { staleReason } = position
+  const read = { version: stored.version, declined: stored.declined ?? [], staleReason, position, found: stored.found }
+  return staleReason === undefined
+    ? { ...read, users, heir, void: [] }
+    : { ...read, users: [], heir: undefined, void: users }
 }
 
-/** The coordinator could show a list of anybody. */
+/** Verifies that the list belongs to this cloud and account; the coordinator could return anyone's. */
 function ownList(client: OwnerClient, cloudId: string, text: string): Statement<CloudAccess> | undefined {
   const statement = readStatement('cloud-access', CloudAccess, decodeBase64url(text))
   const { value } = statement

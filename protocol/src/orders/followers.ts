@@ -1,48 +1,48 @@
-import type { Machine } from '../wire/machines.ts'
-import { MAX_ORDER_MACHINES } from '../wire/orders.ts'
+import type { Machine } from '../wire/machines/machines.ts'
+import { MAX_ORDER_MACHINES } from '../wire/machines/orders.ts'
 import type { OwnerClient } from './client.ts'
 import { OrderError } from './order-error.ts'
 import type { Proposal } from './owned-machine.ts'
 import { sealOrder } from './send-order.ts'
 
-/** Whether a machine takes new versions of this context by itself. */
+/** Whether a machine applies new versions of this context automatically. */
 export function followsContext(machine: Machine, contextId: string): boolean {
   return machine.status.isFollowing === true && machine.status.context?.id === contextId
 }
 
-/** Machines that a new version was sent to. */
-export interface ToldFollowers {
-  readonly told: readonly Machine[]
-  /** They follow, but this client cannot speak with them; see `OwnerClient.keysOf`. */
+/** The result of sending a new version to a context's followers. */
+export interface NotifiedFollowers {
+  readonly notified: readonly Machine[]
+  /** Followers that this client cannot send orders to; see `OwnerClient.keysOf`. */
   readonly unknown: readonly Machine[]
 }
 
 /**
- * Sends a new version to the machines that follow its context; those that are off get it when they are back.
+ * Sends a new version to the machines that follow its context. Offline machines receive it when they return.
  *
- * @param machines - of the account, all of them
+ * @param machines - all machines of the account
  */
-export async function tellFollowers(
+export async function notifyFollowers(
   client: OwnerClient,
   machines: readonly Machine[],
   proposal: Proposal,
   signal?: AbortSignal,
-): Promise<ToldFollowers> {
+): Promise<NotifiedFollowers> {
   const topic = proposal.context.id
-  if (topic === undefined) return { told: [], unknown: [] }
+  if (topic === undefined) return { notified: [], unknown: [] }
   const followers = machines.filter((machine) => followsContext(machine, topic))
-  const known = followers.filter((machine) => canSpeakWith(client, machine))
+  const known = followers.filter((machine) => canSendOrdersTo(client, machine))
   for (let at = 0; at < known.length; at += MAX_ORDER_MACHINES) {
     const keys = known.slice(at, at + MAX_ORDER_MACHINES).map((machine) => client.keysOf(machine))
     const { body } = await sealOrder(client, keys, { type: 'update', ...proposal })
     const order = { machines: keys.map(({ machineId }) => machineId), body, delivery: 'later', topic } as const
     await client.api.orders.send(order, { signal })
   }
-  return { told: known, unknown: followers.filter((machine) => !known.includes(machine)) }
+  return { notified: known, unknown: followers.filter((machine) => !known.includes(machine)) }
 }
 
 /** Whether this client knows the keys of a machine. */
-export function canSpeakWith(client: OwnerClient, machine: Machine): boolean {
+export function canSendOrdersTo(client: OwnerClient, machine: Machine): boolean {
   try {
     client.keysOf(machine)
     return true

@@ -1,33 +1,37 @@
 import { decodeBase64url } from '../encoding/bytes.ts'
-import { MachineKeys } from '../wire/keyring.ts'
-import type { Machine } from '../wire/machines.ts'
-import { isProvenGroup } from '../wire/sharing.ts'
+import { MachineKeys } from '../wire/accounts/keyring.ts'
+import { isProvenGroup } from '../wire/accounts/sharing.ts'
+import type { Machine } from '../wire/machines/machines.ts'
 import { OrderError } from './order-error.ts'
 import { readStatement } from './statement.ts'
 
-/** What a client has to know of a machine to speak with it. */
+/** The fields of a machine that a client needs in order to send it orders. */
 export type KeyedMachine = Pick<Machine, 'id' | 'keys' | 'owner' | 'admitted' | 'through'>
 
-/** The error when nobody can take a machine over yet. */
-export function notOffered(owner = 'its owner'): OrderError {
-  return new OrderError('unknown-machine', `${owner} has not signed yet that you may take this machine over`, {
-    hint: `Ask ${owner} to offer it to you again: muster machine share MACHINE YOU --to own`,
+/** The error for accepting a transfer that the owner has not signed yet. */
+export function transferNotProposed(owner = 'its owner'): OrderError {
+  return new OrderError('unknown-machine', `${owner} has not signed the transfer of this machine to you yet`, {
+    hint: `Ask ${owner} to start the transfer again: muster machine share MACHINE YOU --to own`,
   })
 }
 
-/** Keys of a machine of somebody else, as the coordinator tells them. @throws {OrderError} unknown-machine, unknown-client */
+/**
+ * The keys of another user's machine, as provided by the coordinator.
+ *
+ * @throws {OrderError} unknown-machine, unknown-client
+ */
 export function keysForGuest(machine: KeyedMachine, owner: string, signingKey: string): MachineKeys {
   const { id, keys, admitted, through = '' } = machine
   if (keys === undefined) {
-    throw new OrderError('unknown-machine', `${owner} lets you see this machine, and not change it`, {
-      hint: `Ask ${owner} for the right to use it.`,
+    throw new OrderError('unknown-machine', `${owner} has given you read-only access to this machine`, {
+      hint: `Ask ${owner} for permission to use it.`,
     })
   }
   const { value } = readStatement('machine-keys', MachineKeys, decodeBase64url(keys))
   if (admitted?.includes(signingKey) === true && value.machineId === id) return value
-  throw new OrderError('unknown-client', `${owner} has not let this browser or command line in yet`, {
+  throw new OrderError('unknown-client', `${owner} has not admitted this browser or CLI yet`, {
     hint: isProvenGroup(through)
-      ? 'Ask for it: muster machine ask OWNER/NAME'
-      : `Ask ${owner} to open the page of the machine and let you in. Your key begins with ${signingKey.slice(0, 8)}.`,
+      ? 'Request access: muster machine request-access OWNER/NAME'
+      : `Ask ${owner} to admit you on the machine's page. Your key starts with ${signingKey.slice(0, 8)}.`,
   })
 }

@@ -1,20 +1,20 @@
 import { encodeBase64url } from '../encoding/bytes.ts'
-import { type Client, Keyring, MAX_CLIENTS } from '../wire/keyring.ts'
+import { type Client, Keyring, MAX_CLIENTS } from '../wire/accounts/keyring.ts'
 import { OrderError } from './order-error.ts'
 import { readStatement, type Signer, signStatement } from './statement.ts'
 
-/** Whether the owner's client with this signing key is known. */
+/** Whether a keyring contains the client with this signing key. */
 export function knowsClient(keyring: Keyring | undefined, signingKey: string): boolean {
   return keyring?.clients.some((client) => client.signing === signingKey) === true
 }
 
 /**
- * The newest keyring that a holder of `present` may believe. Statements that are older, of another account, altered, or not
- * signed by a client in the list so far are skipped: a coordinator could have made them.
+ * Advances a keyring to the newest version that can be verified. Skips statements that are older, for another account,
+ * altered, or not signed by an already trusted client, since the coordinator could have forged them.
  *
- * @param statements - as the coordinator hands them out, oldest first
+ * @param statements - as returned by the coordinator, oldest first
  */
-export function takeKeyrings(present: Keyring, statements: readonly Uint8Array[]): Keyring {
+export function applyKeyrings(present: Keyring, statements: readonly Uint8Array[]): Keyring {
   let known = present
   for (const statement of statements) known = nextKeyring(known, statement)
   return known
@@ -31,27 +31,27 @@ function nextKeyring(known: Keyring, bytes: Uint8Array): Keyring {
   }
 }
 
-/** Signs a keyring for the coordinator to hand out, as base64url. */
+/** Signs a keyring for the coordinator to distribute, as base64url. */
 export function signKeyring(keyring: Keyring, signer: Signer): string {
   return encodeBase64url(signStatement('keyring', keyring, signer))
 }
 
 /**
- * The next version with one client more; one that is listed gets the new name.
+ * The next version of a keyring with this client added, or renamed if it is already listed.
  *
- * @throws {OrderError} too-large - there are as many as there may be
+ * @throws {OrderError} too-large - the client limit is reached
  */
 export function withClient(keyring: Keyring, client: Client): Keyring {
   const others = keyring.clients.filter(({ signing }) => signing !== client.signing)
   if (others.length >= MAX_CLIENTS) {
-    throw new OrderError('too-large', `${MAX_CLIENTS} browsers and command lines are known already`, {
-      hint: 'Remove those that you no longer use, in the settings.',
+    throw new OrderError('too-large', `The account has reached the limit of ${MAX_CLIENTS} browsers and CLIs`, {
+      hint: 'Remove the ones you no longer use in Settings.',
     })
   }
   return { ...keyring, version: keyring.version + 1, clients: [...others, client] }
 }
 
-/** The next version without a client. */
+/** The next version of a keyring with this client removed. */
 export function withoutClient(keyring: Keyring, signingKey: string): Keyring {
   const clients = keyring.clients.filter(({ signing }) => signing !== signingKey)
   return { ...keyring, version: keyring.version + 1, clients }

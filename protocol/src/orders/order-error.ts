@@ -1,13 +1,16 @@
 import { CodedError } from '../errors/coded-error.ts'
 
 /**
- * Why an order, or what goes with it, failed.
+ * Reasons why an order or a related operation failed.
  *
- * `forged` a message that does not authenticate, or is meant for somebody else · `protocol` the other side said what this
- * version does not know · `too-large` above the limit of a message · `unknown-client` this browser or command line is not
- * known to the machines of the account yet · `unknown-machine` the machine was paired by a client that is not known here, or
- * before machines took orders · `machine-silent` it does not fetch the order, or fell silent · `refused` the machine said no,
- * see `details.reason` · `keyring-changed` another client changed the list at the same time
+ * - `forged`: a message failed authentication or is for another recipient
+ * - `protocol`: this version does not understand the other side's message
+ * - `too-large`: a message exceeds the size limit
+ * - `unknown-client`: this browser or CLI has not been admitted yet
+ * - `unknown-machine`: the machine was paired by an untrusted client, or before machines accepted orders
+ * - `machine-silent`: the machine did not fetch the order or stopped responding
+ * - `refused`: the machine rejected the order; see `details.reason`
+ * - `keyring-changed`: another client changed the list concurrently
  */
 export type OrderErrorCode =
   | 'forged'

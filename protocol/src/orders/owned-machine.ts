@@ -1,92 +1,100 @@
 import type { Static } from 'typebox'
 import type { PollClock } from '../ports.ts'
-import type { MachineKeys } from '../wire/keyring.ts'
-import type { ContextReference } from '../wire/machines.ts'
-import type { Finished, OrderRequest, Planned, Progress, Refused, View, ViewPart } from '../wire/order-messages.ts'
-import type { ParameterRecord } from '../wire/parameters.ts'
+import type { MachineKeys } from '../wire/accounts/keyring.ts'
+import type { ParameterRecord } from '../wire/contexts/parameters.ts'
+import type { ContextReference } from '../wire/machines/machines.ts'
+import type {
+  Finished,
+  OrderRequest,
+  Planned,
+  Progress,
+  Refused,
+  View,
+  ViewPart,
+} from '../wire/machines/order-messages.ts'
 import type { OwnerClient } from './client.ts'
 import { OrderError } from './order-error.ts'
 import { sendOrder } from './send-order.ts'
 
-/** A context for a machine, opened if it was sealed. */
+/** A context to send to a machine, as plain text. */
 export interface Proposal {
   readonly context: ContextReference
   readonly text: string
-  /** The machine refuses it with warnings too. */
+  /** If true, the machine rejects the context even for warnings. */
   readonly isStrict: boolean
-  /** Values for its parameters; the machine has those of earlier versions. */
+  /** Parameter values. The machine keeps those from earlier versions. */
   readonly parameters?: ParameterRecord
 }
 
-/** A step of applying. */
+/** A progress update during an apply. */
 export type ProgressStep = Static<typeof Progress>
-/** The end of applying. */
+/** The result of an apply. */
 export type FinishedApply = Static<typeof Finished>
 
-/** Dependencies and patience of `openMachine`. */
+/** Dependencies and timeouts of `openMachine`. */
 export interface MachineOptions {
   readonly clock: PollClock
   readonly signal: AbortSignal
-  /** Longest wait for the machine to look or plan. @default 60000 */
+  /** Response timeout for inspecting and planning. @default 60000 */
   readonly silenceMs?: number
-  /** Longest wait for a sign of life while it applies: one script may run for long. @default 3900000 */
+  /** Timeout between progress updates during an apply, where one script may run for a long time. @default 3900000 */
   readonly applySilenceMs?: number
 }
 
 /**
- * A machine as its owner speaks with it. Every call may fail with an `OrderError`: machine-silent, forged, protocol; what
- * changes the machine also with refused, whose `details.reason` is the machine's code.
+ * Remote control of one machine. Any call may throw an `OrderError`: machine-silent, forged or protocol. Calls that
+ * change the machine may also throw refused, with the machine's code in `details.reason`.
  */
 export interface OwnedMachine {
   readonly machineId: string
-  /** Reads its present state. */
-  look(parts?: readonly ViewPart[]): Promise<View>
-  /** Plans a context there. */
+  /** Reads the machine's current state. */
+  inspect(parts?: readonly ViewPart[]): Promise<View>
+  /** Plans a context on the machine. */
   plan(proposal: Proposal): Promise<Planned | Refused>
-  /** Applies what was planned with this ticket. */
+  /** Applies the plan that this ticket belongs to. */
   apply(ticket: string, onProgress: (step: ProgressStep) => void): Promise<FinishedApply>
-  /** Takes the last apply back. @param ticket - of a view */
+  /** Reverts the last apply. @param ticket - from a view */
   undo(ticket: string, isForced: boolean, onProgress: (step: ProgressStep) => void): Promise<FinishedApply>
-  /** Lets it take new versions of its context by itself, or not. @param ticket - of a view */
+  /** Turns automatic updates of the machine's context on or off. @param ticket - from a view */
   follow(ticket: string, isFollowing: boolean): Promise<View>
 }
 
-/** Looking and planning take seconds; a machine that needs more has gone. */
+/** Default response timeout. Inspecting and planning take seconds, so a slower machine is offline. */
 const DEFAULT_SILENCE_MS = 60_000
-/** A script may run an hour; a little more. */
+/** Default timeout during an apply: slightly more than the one hour that a script may run. */
 const DEFAULT_APPLY_SILENCE_MS = 65 * 60_000
 
-/** The machine with these keys. Nothing is sent before the first call. */
+/** Creates a remote control for the machine with these keys. Nothing is sent before the first call. */
 export function openMachine(client: OwnerClient, keys: MachineKeys, options: MachineOptions): OwnedMachine {
   const silenceMs = options.silenceMs ?? DEFAULT_SILENCE_MS
   const applySilenceMs = options.applySilenceMs ?? DEFAULT_APPLY_SILENCE_MS
-  const ask = (request: OrderRequest, patienceMs: number) =>
-    sendOrder(client, keys, request, { ...options, silenceMs: patienceMs })
+  const sendRequest = (request: OrderRequest, timeoutMs: number) =>
+    sendOrder(client, keys, request, { ...options, silenceMs: timeoutMs })
 
   async function carryOut(request: OrderRequest, onProgress: (step: ProgressStep) => void): Promise<FinishedApply> {
-    for await (const reply of ask(request, applySilenceMs)) {
+    for await (const reply of sendRequest(request, applySilenceMs)) {
       if (reply.type === 'progress') onProgress(reply)
       else if (reply.type === 'finished') return reply
-      else throw unfit(reply)
+      else throw unexpectedResponse(reply)
     }
     throw cutShort()
   }
 
   async function view(request: OrderRequest): Promise<View> {
-    for await (const reply of ask(request, silenceMs)) {
+    for await (const reply of sendRequest(request, silenceMs)) {
       if (reply.type === 'view') return reply
-      throw unfit(reply)
+      throw unexpectedResponse(reply)
     }
     throw cutShort()
   }
 
   return {
     machineId: keys.machineId,
-    look: (parts = []) => view({ type: 'look', parts: [...parts] }),
+    inspect: (parts = []) => view({ type: 'inspect', parts: [...parts] }),
     async plan(proposal) {
-      for await (const reply of ask({ type: 'plan', ...proposal }, silenceMs)) {
+      for await (const reply of sendRequest({ type: 'plan', ...proposal }, silenceMs)) {
         if (reply.type === 'planned' || reply.type === 'refused') return reply
-        throw unfit(reply)
+        throw unexpectedResponse(reply)
       }
       throw cutShort()
     },
@@ -96,19 +104,19 @@ export function openMachine(client: OwnerClient, keys: MachineKeys, options: Mac
   }
 }
 
-/** The error for a reply that does not answer what was asked; most often the machine has refused. */
-function unfit(reply: { readonly type: string } | Refused): OrderError {
+/** Converts a reply of the wrong type, usually a rejection, into an error. */
+function unexpectedResponse(reply: { readonly type: string } | Refused): OrderError {
   if ('code' in reply) {
     const { code, message, hint } = reply
     return new OrderError('refused', message, { ...(hint === undefined ? {} : { hint }), details: { reason: code } })
   }
-  return new OrderError('protocol', `The machine sent an unexpected answer: ${reply.type}`, {
-    hint: 'Try again; if it happens again, update the older of agent and command line or page.',
+  return new OrderError('protocol', `The machine sent an unexpected response: ${reply.type}`, {
+    hint: 'Try again. If it keeps happening, update the agent or this client, whichever is older.',
   })
 }
 
 function cutShort(): OrderError {
-  return new OrderError('protocol', 'The answer of the machine is incomplete', {
-    hint: 'Look at the machine, then try again.',
+  return new OrderError('protocol', "The machine's response is incomplete", {
+    hint: 'Check the machine, then try again.',
   })
 }

@@ -3,10 +3,10 @@ import { generateX25519Identity, identityToRecipient } from 'age-encryption'
 import { decodeBase64url, encodeBase64url } from '../encoding/bytes.ts'
 import type { RandomBytes } from '../ports.ts'
 import { Secret } from '../secret.ts'
-import type { PartyKeys } from '../wire/keyring.ts'
+import type { PartyKeys } from '../wire/accounts/keyring.ts'
 import type { Signer } from './statement.ts'
 
-/** Secret keys as they are stored: by a page in its browser, by the command line in a file of mode 0600. */
+/** Secret keys in their stored form: in browser storage, or in a CLI file with mode 0600. */
 export interface StoredParty {
   /** Ed25519 seed, 32 bytes, base64url. */
   readonly signing: string
@@ -14,19 +14,19 @@ export interface StoredParty {
   readonly sealing: string
 }
 
-/** One end of orders: it signs what it says, and opens what is sealed to it. */
+/** A sender or recipient of orders, which signs its own messages and decrypts those sealed to it. */
 export interface Party {
   readonly keys: PartyKeys
   readonly signer: Signer
   readonly identity: Secret
 }
 
-/** Draws new keys. */
-export async function drawParty(random: RandomBytes): Promise<StoredParty> {
+/** Generates new keys. */
+export async function generateParty(random: RandomBytes): Promise<StoredParty> {
   return { signing: encodeBase64url(random.bytes(32)), sealing: await generateX25519Identity() }
 }
 
-/** The party of stored keys. @throws {Error} when they are damaged */
+/** Loads a party from stored keys. @throws {Error} if they are damaged */
 export async function openParty(stored: StoredParty): Promise<Party> {
   const seed = decodeBase64url(stored.signing)
   const publicKey = encodeBase64url(ed25519.getPublicKey(seed))

@@ -1,27 +1,28 @@
 import type { ApiClient } from '../api/client.ts'
 import type { PollClock } from '../ports.ts'
-import type { PinRequestOutcome } from '../wire/machines.ts'
+import type { PinRequestOutcome } from '../wire/machines/machines.ts'
 import { OrderError } from './order-error.ts'
 
-/** Longest wait for the machine: it has a request open, and answers within seconds. */
+/** Timeout for the machine's response. It is long-polling, so it normally responds within seconds. */
 const SILENCE_MS = 30_000
-const LOOK_EVERY_MS = 500
+const POLL_INTERVAL_MS = 500
 
 const REFUSALS: Readonly<Record<Exclude<PinRequestOutcome, 'shown'>, readonly [message: string, hint: string]>> = {
   'had-context': [
-    'A context was applied to this machine before, so it shows a PIN only to its administrator',
-    'Run "muster-agent pair --add" there as root, and type the PIN that it shows.',
+    'This machine has had a context applied, so only its administrator can get a PIN',
+    'Run "muster-agent pair --add" on the machine as root, and enter the PIN it shows.',
   ],
   'too-often': [
-    'The machine has shown too many PINs within the last hour',
-    'Try again later, or run "muster-agent pair --add" there as root.',
+    'The machine has shown too many PINs in the last hour',
+    'Try again later, or run "muster-agent pair --add" on the machine as root.',
   ],
 }
 
 /**
- * Has a machine show a PIN on its console, by which this client becomes known to it. Needs no key that the machine knows.
+ * Makes a machine show a PIN on its console, with which this client can pair. Works without a key that the machine
+ * trusts.
  *
- * @throws {OrderError} refused - `details.reason` is the `PinRequestOutcome` · machine-silent
+ * @throws {OrderError} refused - `details.reason` is the `PinRequestOutcome`; machine-silent
  * @throws {ApiError} agent-outdated, slow-down
  */
 export async function requestPin(
@@ -39,9 +40,9 @@ export async function requestPin(
       const [message, hint] = REFUSALS[last.outcome]
       throw new OrderError('refused', message, { hint, details: { reason: last.outcome } })
     }
-    await clock.sleep(LOOK_EVERY_MS, signal)
+    await clock.sleep(POLL_INTERVAL_MS, signal)
   }
-  throw new OrderError('machine-silent', `The machine has not answered for ${SILENCE_MS / 1000} seconds`, {
-    hint: 'It may be switched off, or have lost its network. Try again when it is online.',
+  throw new OrderError('machine-silent', `The machine has not responded for ${SILENCE_MS / 1000} seconds`, {
+    hint: 'It may be turned off or disconnected. Try again when it is online.',
   })
 }

@@ -1,22 +1,22 @@
-/** Result of a roll-out on one machine. */
+/** The result of a rollout on one machine. */
 export type Rolled<M, T> =
   | { readonly machine: M; readonly isDone: true; readonly result: T }
   | { readonly machine: M; readonly isDone: false; readonly error: unknown }
-  /** Left as it was, since the first one did not succeed. */
+  /** Skipped, because the first machine failed. */
   | { readonly machine: M; readonly isDone: false; readonly error: undefined }
 
-/** Change of one machine, and the test of its success. */
+/** How to change one machine, and how to judge the result. */
 export interface RollOutOptions<M, T> {
   readonly change: (machine: M) => Promise<T>
   readonly isSuccess: (result: T) => boolean
-  /** Told of each machine as it ends. */
+  /** Called as each machine finishes. */
   readonly onRolled?: (rolled: Rolled<M, T>) => void
 }
 
-/** Machines that are changed at the same time, after the first. */
-const AT_ONCE = 5
+/** Number of machines changed concurrently after the first. */
+const CONCURRENCY = 5
 
-/** Changes several machines: one first, and the rest only after its success. */
+/** Changes several machines: one canary first, and the rest only if it succeeds. */
 export async function rollOut<M, T>(
   machines: readonly M[],
   options: RollOutOptions<M, T>,
@@ -33,7 +33,7 @@ export async function rollOut<M, T>(
     for (let next = waiting.shift(); next !== undefined; next = waiting.shift())
       rolled.set(next, await change(next, options))
   }
-  await Promise.all(Array.from({ length: AT_ONCE }, worker))
+  await Promise.all(Array.from({ length: CONCURRENCY }, worker))
   return [tried, ...rest.flatMap((machine) => rolled.get(machine) ?? [])]
 }
 

@@ -4,11 +4,12 @@ import { type Static, Type } from 'typebox'
 import { encodeBase64url } from '../encoding/bytes.ts'
 
 /*
- * The coordinator hands out the signed lists of who may use a machine or cloud. One that lies, or was restored from a backup, can
- * show an old list, on which somebody stands who was removed since. So each client remembers the newest one that it has seen.
+ * The coordinator distributes the signed access lists of machines and clouds. A malicious coordinator, or one restored
+ * from a backup, could serve an old list that still contains a removed user. To detect such a rollback, each client
+ * remembers the newest list it has seen.
  */
 
-/** Enough to recognize a signed list: two may have one version, when the coordinator was restored in between. */
+/** Identifies a signed list. The version alone is not enough, because it can repeat after a restore. */
 export const SeenList = Type.Object({
   version: Type.Integer({ minimum: 1 }),
   /** SHA-256 of the statement, base64url. */
@@ -16,44 +17,45 @@ export const SeenList = Type.Object({
 })
 export type SeenList = Static<typeof SeenList>
 
-/** By id of the machine or cloud, the newest list that a client has seen. */
+/** The newest list that a client has seen, by machine or cloud id. */
 export const SeenLists = Type.Record(Type.String(), SeenList)
 export type SeenLists = Static<typeof SeenLists>
 
-/** A record of more would not fit into the storage of a browser; those that changed last stay. */
+/** Maximum number of lists remembered, to fit in browser storage. The most recently changed ones are kept. */
 const MAX_SEEN = 2000
 
 /**
- * Why a list counts no longer until its owner has signed it again.
+ * Reasons why a list is stale until its owner signs it again.
  *
- * `older` this client has seen a newer one · `behind` the machine, or the agent of the cloud, has a newer one · `unknown-signer` the
- * client that has signed it was removed since
+ * - `older`: this client has seen a newer one
+ * - `behind`: the machine or cloud agent has a newer one
+ * - `unknown-signer`: the client that signed it has been removed
  */
-export type ListDoubt = 'older' | 'behind' | 'unknown-signer'
+export type StaleReason = 'older' | 'behind' | 'unknown-signer'
 
-/** A list of the account, as the coordinator shows it. */
+/** One of the account's lists, as returned by the coordinator. */
 export interface ShownList extends SeenList {
-  /** Whether one of the clients has signed it that the account has now. */
+  /** Whether it was signed by one of the account's current clients. */
   readonly isSignerKnown: boolean
 }
 
-/** Describes a signed list, to recognize it later. */
+/** Computes the fingerprint of a signed list. */
 export function seenListOf(version: number, statement: string): SeenList {
   return { version, digest: encodeBase64url(sha256(utf8ToBytes(statement))) }
 }
 
 /**
- * Decides whether a list counts.
+ * Decides whether a list is stale.
  *
- * @param latest - the highest version of which the coordinator knows, also by what the machine or agent says
- * @param shown - undefined when there is none
- * @param seen - the newest that this client had seen before it asked
+ * @param latest - the highest version that the coordinator knows of, including reports from the machine or agent
+ * @param shown - the coordinator's list; undefined if it has none
+ * @param seen - the newest list that this client had seen before the request
  */
-export function doubtAbout(
+export function findStaleReason(
   latest: number,
   shown: ShownList | undefined,
   seen: SeenList | undefined,
-): ListDoubt | undefined {
+): StaleReason | undefined {
   if (isOlder(shown, seen)) return 'older'
   if (shown === undefined) return undefined
   if (shown.version < latest) return 'behind'
@@ -66,25 +68,28 @@ function isOlder(shown: SeenList | undefined, seen: SeenList | undefined): boole
   return shown.version === seen.version && shown.digest !== seen.digest
 }
 
-/** Version of the next list. Machines and agents take only a higher one than they have, and may have any that was seen. */
+/**
+ * The version for the next list. It must exceed every version seen, because machines and agents accept only higher
+ * ones.
+ */
 export function versionAfter(latest: number, seen: SeenList | undefined): number {
   return Math.max(latest, seen?.version ?? 0) + 1
 }
 
-/** Brings together what two pages or commands of one client have seen: of each list the newest. */
+/** Merges the lists seen by two tabs or commands of one client, keeping the newer of each. */
 export function mergeSeen(one: SeenLists = {}, other: SeenLists = {}): SeenLists {
   const merged = new Map(Object.entries(one))
   for (const [id, list] of Object.entries(other)) {
     const known = merged.get(id)
     if (known !== undefined && !isNewer(list, known)) continue
-    // At the end, as the one that changed last.
+    // Reinsert at the end, as the most recently changed.
     merged.delete(id)
     merged.set(id, list)
   }
   return Object.fromEntries([...merged].slice(-MAX_SEEN))
 }
 
-/** An order of all lists, so that it does not matter which of two is merged into which. */
+/** A total order on lists, so that merging is commutative. */
 function isNewer(one: SeenList, other: SeenList): boolean {
   return one.version > other.version || (one.version === other.version && one.digest > other.digest)
 }

@@ -1,27 +1,27 @@
 import { withRetries } from '../api/with-retries.ts'
 import { encodeBase64url } from '../encoding/bytes.ts'
 import type { PollClock } from '../ports.ts'
-import type { MachineKeys } from '../wire/keyring.ts'
-import { type MachineReply, type Order, type OrderRequest, SignedReply } from '../wire/order-messages.ts'
-import { ANSWER_TO_STRANGERS, type DeliveryState, type NewOrder, type OrderView } from '../wire/orders.ts'
+import type { MachineKeys } from '../wire/accounts/keyring.ts'
+import { type MachineReply, type Order, type OrderRequest, SignedReply } from '../wire/machines/order-messages.ts'
+import { type DeliveryState, type NewOrder, type OrderView, UNKNOWN_CLIENT_RESPONSE } from '../wire/machines/orders.ts'
 import type { OwnerClient } from './client.ts'
 import { OrderError } from './order-error.ts'
 import { openSealed, sealFor } from './sealed.ts'
 import { readStatement, signStatement } from './statement.ts'
 
-/** Time limit, and its clock. */
-export interface Patience {
+/** The timeout for an order, and its clock. */
+export interface SendOrderOptions {
   readonly clock: PollClock
   readonly signal: AbortSignal
-  /** Longest wait for the next sign of the machine. */
+  /** Maximum time between two signs of life from the machine. */
   readonly silenceMs: number
 }
 
 const POLL_MS = 25_000
-/** A coordinator that answers polls at once, without news, is asked at this pace. */
+/** Minimum polling interval, in case the coordinator returns empty long polls immediately. */
 const EMPTY_PAUSE_MS = 250
 
-/** Signs an order, and seals it to the machines that it is for. */
+/** Signs an order and seals it to its recipients. */
 export async function sealOrder(
   client: OwnerClient,
   machines: readonly MachineKeys[],
@@ -35,7 +35,7 @@ export async function sealOrder(
 }
 
 /**
- * Sends an order to one machine, and gives what it says, until its last word.
+ * Sends an order to one machine and yields its replies, up to the last one.
  *
  * @throws {OrderError} machine-silent, forged, protocol, too-large
  */
@@ -43,37 +43,37 @@ export async function* sendOrder(
   client: OwnerClient,
   machine: MachineKeys,
   request: OrderRequest,
-  patience: Patience,
+  options: SendOrderOptions,
 ): AsyncGenerator<MachineReply, void> {
-  const { clock, signal, silenceMs } = patience
+  const { clock, signal, silenceMs } = options
   const { nonce, body } = await sealOrder(client, [machine], request)
   const order: NewOrder = { machines: [machine.machineId], body, delivery: 'now' }
   const { orderId } = await withRetries(() => client.api.orders.send(order, { signal }), clock, signal)
   let after = 0
   let state: DeliveryState = 'waiting'
-  let heardAt = clock.monotonic()
+  let lastSeenAt = clock.monotonic()
   for (;;) {
-    const asked = clock.monotonic()
+    const polledAt = clock.monotonic()
     const known: DeliveryState = state
-    const left = heardAt + silenceMs - asked
+    const left = lastSeenAt + silenceMs - polledAt
     if (left <= 0) throw silent(silenceMs)
     const query = { after, state, waitMs: Math.min(POLL_MS, Math.ceil(left)), signal }
     const view: OrderView = await withRetries(
-      () => client.api.orders.answers(orderId, machine.machineId, query),
+      () => client.api.orders.responses(orderId, machine.machineId, query),
       clock,
       signal,
     )
     state = view.state
-    for (const answer of view.answers) {
-      const { reply, isLast } = await openReply(client, machine, { nonce, number: after + 1, body: answer.body })
+    for (const response of view.responses) {
+      const { reply, isLast } = await openReply(client, machine, { nonce, number: after + 1, body: response.body })
       after += 1
-      heardAt = clock.monotonic()
+      lastSeenAt = clock.monotonic()
       yield reply
       if (isLast) return
     }
-    if (state === 'expired') throw silent(clock.monotonic() - heardAt)
-    if (state !== known) heardAt = clock.monotonic()
-    else if (view.answers.length === 0 && clock.monotonic() - asked < EMPTY_PAUSE_MS)
+    if (state === 'expired') throw silent(clock.monotonic() - lastSeenAt)
+    if (state !== known) lastSeenAt = clock.monotonic()
+    else if (view.responses.length === 0 && clock.monotonic() - polledAt < EMPTY_PAUSE_MS)
       await clock.sleep(EMPTY_PAUSE_MS, signal)
   }
 }
@@ -84,26 +84,26 @@ interface Due {
   readonly body: string
 }
 
-/** Opens the reply that is due: any other one was repeated, left out or exchanged on its way. */
+/** Decrypts and verifies the next expected reply. Any other reply was replayed, dropped or swapped in transit. */
 async function openReply(client: OwnerClient, machine: MachineKeys, due: Due): Promise<SignedReply> {
-  if (due.body === ANSWER_TO_STRANGERS && machine.accountId !== client.accountId) throw notAdmitted()
+  if (due.body === UNKNOWN_CLIENT_RESPONSE && machine.accountId !== client.accountId) throw notAdmitted()
   const { by, value } = readStatement('reply', SignedReply, await openSealed(client.party.identity, due.body))
   const isDue = value.nonce === due.nonce && value.number === due.number && value.machineId === machine.machineId
   if (by === machine.signing && isDue) return value
-  throw new OrderError('forged', 'An answer does not belong to this order and machine', {
+  throw new OrderError('forged', 'A response does not match this order and machine', {
     hint: 'Try again. If it happens again, someone may be altering messages between you and the machine.',
   })
 }
 
-/** Of a machine of somebody else. */
+/** The error for a guest whom the machine does not know. */
 function notAdmitted(): OrderError {
-  return new OrderError('unknown-client', 'The machine does not obey this browser or command line', {
-    hint: 'Ask its owner to let you in again on the page of the machine. It needs a present agent for that.',
+  return new OrderError('unknown-client', 'The machine does not accept orders from this browser or CLI', {
+    hint: "Ask its owner to admit you again on the machine's page. This requires an up-to-date agent.",
   })
 }
 
 function silent(ms: number): OrderError {
-  return new OrderError('machine-silent', `The machine has not answered for ${Math.round(ms / 1000)} seconds`, {
-    hint: 'It may be switched off, or have lost its network. Try again when it is online.',
+  return new OrderError('machine-silent', `The machine has not responded for ${Math.round(ms / 1000)} seconds`, {
+    hint: 'It may be turned off or disconnected. Try again when it is online.',
   })
 }

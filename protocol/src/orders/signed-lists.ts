@@ -1,72 +1,75 @@
-import type { CloudAccess } from '../wire/cloud-access.ts'
-import type { AccessChange, MachineAccess } from '../wire/machine-access.ts'
+import type { CloudAccess } from '../wire/clusters/cloud-access.ts'
+import type { AccessChange, MachineAccess } from '../wire/machines/machine-access.ts'
 import type { OwnerClient } from './client.ts'
 import { knowsClient } from './keyring.ts'
-import { doubtAbout, type ListDoubt, type SeenList, seenListOf, versionAfter } from './seen-lists.ts'
+import { findStaleReason, type SeenList, type StaleReason, seenListOf, versionAfter } from './seen-lists.ts'
 import type { Statement } from './statement.ts'
 
 type AccessList = MachineAccess | CloudAccess
-/** What its owner decides; the rest follows from the place of the list. */
+/** The fields that the owner chooses. The account and version are filled in when signing. */
 type ListDraft = Omit<MachineAccess, 'accountId' | 'version'> | Omit<CloudAccess, 'accountId' | 'version'>
 
-/** A signed list as the coordinator hands it out. */
+/** A signed list as returned by the coordinator. */
 interface StoredList {
   readonly version: number
   readonly statement?: string
 }
 
-/** Where a list stands, for the one that takes its place. */
-export interface ListPlace {
-  /** Machine or cloud. */
+/** The version information needed to replace a list. */
+export interface ListPosition {
+  /** Id of the machine or cloud. */
   readonly id: string
-  readonly doubt: ListDoubt | undefined
+  readonly staleReason: StaleReason | undefined
   /** Version of the next list. */
   readonly next: number
-  /** Version on which that is based, as far as the coordinator knows. */
+  /** The version that the next list is based on, as known to the coordinator. */
   readonly after: number
 }
 
 /**
- * Compares a list with what this client remembers, and remembers a newer one.
+ * Compares a list with the one this client remembers, and stores it if it is newer.
  *
- * @param seen - `client.seenList` from before the coordinator was asked: what was seen by then has to be in its answer. Meanwhile
- *   another page of this browser may have signed the next list
- * @param own - what the statement says, if it is a list of this account
+ * @param seen - `client.seenList` from before the request to the coordinator; another tab may have signed a newer list
+ * since
+ * @param own - the parsed statement, if the list belongs to this account
  */
-export async function placeList(
+export async function locateList(
   client: OwnerClient,
   id: string,
   seen: SeenList | undefined,
   { version, statement = '' }: StoredList,
   own: Statement<AccessList> | undefined,
-): Promise<ListPlace> {
+): Promise<ListPosition> {
   const list = own && seenListOf(own.value.version, statement)
-  const doubt = doubtAbout(version, list && { ...list, isSignerKnown: isBelievable(client, own) }, seen)
-  // Anybody can sign a list with a high version.
-  const isNews =
-    own !== undefined && knowsClient(client.keyring(), own.by) && doubt !== 'older' && list?.digest !== seen?.digest
-  if (list !== undefined && isNews) await client.rememberList(id, list)
-  return { id, doubt, next: versionAfter(version, seen), after: version }
+  const staleReason = findStaleReason(version, list && { ...list, isSignerKnown: isTrustedSigner(client, own) }, seen)
+  // Store only lists from trusted signers: anyone can sign a list with a high version.
+  const isNew =
+    own !== undefined &&
+    knowsClient(client.keyring(), own.by) &&
+    staleReason !== 'older' &&
+    list?.digest !== seen?.digest
+  if (list !== undefined && isNew) await client.rememberList(id, list)
+  return { id, staleReason, next: versionAfter(version, seen), after: version }
 }
 
 /**
- * Whether a client of the account may have signed a list. One that the others have not let in yet cannot tell: it shows what the
- * coordinator says, and signs nothing.
+ * Whether one of the account's clients may have signed a list. A client that has not been admitted yet cannot verify
+ * this, so it displays the coordinator's list and signs nothing.
  */
-export function isBelievable(client: OwnerClient, { by }: Pick<Statement<AccessList>, 'by'>): boolean {
+export function isTrustedSigner(client: OwnerClient, { by }: Pick<Statement<AccessList>, 'by'>): boolean {
   const keyring = client.keyring()
   return keyring.version === 0 || knowsClient(keyring, by)
 }
 
 /**
- * Signs a list for its place, and hands it to the coordinator.
+ * Signs the next version of a list and uploads it.
  *
  * @throws {OrderError} unknown-client
- * @throws {ApiError} keyring-changed - another client has changed the list at the same time
+ * @throws {ApiError} keyring-changed - another client changed the list concurrently
  */
 export async function signList(
   client: OwnerClient,
-  { id, next, after }: ListPlace,
+  { id, next, after }: ListPosition,
   draft: ListDraft,
   send: (change: AccessChange) => Promise<void>,
 ): Promise<void> {

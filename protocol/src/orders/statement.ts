@@ -2,10 +2,10 @@ import { ed25519 } from '@noble/curves/ed25519.js'
 import { concatBytes, utf8ToBytes } from '@noble/hashes/utils.js'
 import type { Static, TSchema } from 'typebox'
 import { decodeBase64url, encodeBase64url } from '../encoding/bytes.ts'
-import { decodeJson } from '../encoding/json.ts'
+import { decodeJson, encodeJson } from '../encoding/json.ts'
 import { OrderError } from './order-error.ts'
 
-/** Purpose of a statement; its signature is not valid for another one. */
+/** The purpose of a statement. A signature is valid for one purpose only. */
 export type Purpose =
   | 'order'
   | 'reply'
@@ -19,7 +19,7 @@ export type Purpose =
   | 'cluster-order'
   | 'amendment'
 
-/** Signs with an Ed25519 key that it keeps. */
+/** Signs with an Ed25519 key without exposing it. */
 export interface Signer {
   /** Raw 32 bytes, base64url. */
   readonly publicKey: string
@@ -28,7 +28,7 @@ export interface Signer {
 
 /** A signed value. */
 export interface Statement<T> {
-  /** Public key of the signer, base64url. Whether it may say this is for the caller to decide. */
+  /** The signer's public key, base64url. The caller must check that it is authorized. */
   readonly by: string
   readonly value: T
 }
@@ -38,24 +38,24 @@ const KEY_BYTES = 32
 const SIGNATURE_BYTES = 64
 const HEADER_BYTES = 1 + KEY_BYTES + SIGNATURE_BYTES
 
-/** Signs a JSON value: version, key, signature, then the text as it was signed. */
+/** Signs a JSON value. The result contains the version, key, signature and signed text, in that order. */
 export function signStatement(purpose: Purpose, value: unknown, signer: Signer): Uint8Array {
-  const text = utf8ToBytes(JSON.stringify(value))
+  const text = encodeJson(value)
   const signature = signer.sign(signedBytes(purpose, text))
   return concatBytes(Uint8Array.of(VERSION), decodeBase64url(signer.publicKey), signature, text)
 }
 
 /**
- * Checks a statement, and gives what it says.
+ * Verifies a statement and returns its value.
  *
- * @throws {OrderError} forged - its signature does not fit · protocol - another version, or not of this shape
+ * @throws {OrderError} forged - invalid signature; protocol - unknown version or schema mismatch
  */
 export function readStatement<S extends TSchema>(purpose: Purpose, schema: S, bytes: Uint8Array): Statement<Static<S>> {
   if (bytes[0] !== VERSION || bytes.length <= HEADER_BYTES) throw unknownStatement(purpose)
   const key = bytes.subarray(1, 1 + KEY_BYTES)
   const signature = bytes.subarray(1 + KEY_BYTES, HEADER_BYTES)
   if (!isSigned(signature, signedBytes(purpose, bytes.subarray(HEADER_BYTES)), key)) {
-    throw new OrderError('forged', `The signature of a message (${purpose}) does not fit`, {
+    throw new OrderError('forged', `A message (${purpose}) has an invalid signature`, {
       hint: 'Try again. If it happens again, someone may be altering messages between you and the machine.',
     })
   }
@@ -63,9 +63,10 @@ export function readStatement<S extends TSchema>(purpose: Purpose, schema: S, by
 }
 
 /**
- * What a statement says that was checked before it was stored: a signature takes milliseconds, and there may be hundreds.
+ * Parses a statement that was verified before it was stored. Verification takes milliseconds, and there may be
+ * hundreds.
  *
- * @throws {OrderError} protocol - not of this shape
+ * @throws {OrderError} protocol - schema mismatch
  */
 export function readCheckedStatement<S extends TSchema>(purpose: Purpose, schema: S, bytes: Uint8Array): Static<S> {
   const value = decodeJson(schema, bytes.subarray(HEADER_BYTES))
@@ -87,7 +88,11 @@ function isSigned(signature: Uint8Array, message: Uint8Array, key: Uint8Array): 
 }
 
 function unknownStatement(purpose: Purpose): OrderError {
-  return new OrderError('protocol', `The other side sent a message (${purpose}) that this version does not know`, {
-    hint: 'Update the older of agent and command line or page.',
-  })
+  return new OrderError(
+    'protocol',
+    `The other side sent a message (${purpose}) that this version does not understand`,
+    {
+      hint: 'Update the agent or this client, whichever is older.',
+    },
+  )
 }

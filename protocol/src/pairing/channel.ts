@@ -1,38 +1,38 @@
 import { chacha20poly1305 } from '@noble/ciphers/chacha.js'
-import { concatBytes, utf8ToBytes } from '@noble/hashes/utils.js'
+import { concatBytes } from '@noble/hashes/utils.js'
 import type { Static, TSchema } from 'typebox'
-import { decodeJson } from '../encoding/json.ts'
+import { decodeJson, encodeJson } from '../encoding/json.ts'
 import { PairingError } from '../errors/coded-error.ts'
-import { ClaimantMessage, MachineMessage } from '../wire/pairing-messages.ts'
-import { MAX_MESSAGE_CHARS } from '../wire/pairings.ts'
+import { ClaimantMessage, MachineMessage } from '../wire/machines/pairing-messages.ts'
+import { MAX_MESSAGE_CHARS } from '../wire/machines/pairings.ts'
 import type { SessionKeys } from './handshake.ts'
 
 /** Version of the sealed frames; others are refused. */
 const CHANNEL_VERSION = 1
 
-/** Largest sealed frame in bytes: what fits base64url-coded into one mailbox message. */
+/** Maximum size of a sealed frame in bytes, so that it fits in one mailbox message as base64url. */
 export const MAX_FRAME_BYTES = Math.floor((MAX_MESSAGE_CHARS * 3) / 4)
 
 const TAG_BYTES = 16
 const LENGTH_BYTES = 4
 const NONCE_BYTES = 12
 const COUNTER_OFFSET = 4
-/** Shorter messages are padded to this, so that approve, withdraw and progress look alike. */
+/** Minimum padded size, so that short messages are indistinguishable. */
 const SHORTEST_PADDED_BYTES = 512
-/** A counter that could repeat would repeat a nonce; a pairing sends hundreds of messages at most. */
+/** Message limit that keeps the counter, and thus the nonce, from repeating. A pairing sends a few hundred at most. */
 const MAX_MESSAGES = 1_000_000
 
 /**
- * One side of the sealed channel that a finished handshake opens. Frames must arrive in the order in which they were
- * sealed: a repeated, left out, reordered or altered frame does not open. Seals and opens one at a time.
+ * One side of the sealed channel that a handshake establishes. Frames must arrive in order: a replayed, dropped,
+ * reordered or altered frame is rejected. Calls must not overlap.
  */
 export interface SealedChannel<Out, In> {
   /** @throws {PairingError} too-large - the message does not fit into one mailbox message */
   seal(message: Out): Uint8Array
   /**
-   * @throws {PairingError} forged - not the next frame of the other side; the channel still expects the same frame
-   * @throws {PairingError} protocol - it is authentic, but no message that this version knows
-   * @throws {PairingError} too-large - above the limit of a frame
+   * @throws {PairingError} forged - not the other side's next frame; the channel still expects that frame
+   * @throws {PairingError} protocol - authentic, but not a message that this version understands
+   * @throws {PairingError} too-large - exceeds the frame size limit
    */
   open(frame: Uint8Array): In
 }
@@ -56,7 +56,7 @@ function createChannel<Out, Incoming extends TSchema>(
   return {
     seal(message) {
       if (sent >= MAX_MESSAGES) throw new PairingError('too-large', 'Too many messages for one pairing')
-      const plain = pad(utf8ToBytes(JSON.stringify(message)))
+      const plain = pad(encodeJson(message))
       if (1 + plain.length + TAG_BYTES > MAX_FRAME_BYTES) throw tooLarge()
       const frame = sealFrame(keys.send, sent, plain)
       sent += 1
@@ -78,14 +78,14 @@ function sealFrame(key: Uint8Array, counter: number, plain: Uint8Array): Uint8Ar
 function openFrame(key: Uint8Array, counter: number, frame: Uint8Array): Uint8Array {
   if (frame.length > MAX_FRAME_BYTES) throw tooLarge()
   if (frame[0] !== undefined && frame[0] !== CHANNEL_VERSION) {
-    throw new PairingError('protocol', `The other side speaks version ${frame[0]} of the sealed channel`, {
-      hint: `This side speaks version ${CHANNEL_VERSION}; update the older of both.`,
+    throw new PairingError('protocol', `The other side uses version ${frame[0]} of the sealed channel`, {
+      hint: `This side uses version ${CHANNEL_VERSION}; update whichever is older.`,
     })
   }
   try {
     return chacha20poly1305(key, nonceOf(counter), frame.subarray(0, 1)).decrypt(frame.subarray(1))
   } catch (cause) {
-    throw new PairingError('forged', 'A message of this pairing was altered, repeated or left out on its way', {
+    throw new PairingError('forged', 'A pairing message was altered, replayed or dropped in transit', {
       cause,
       hint: 'Start the pairing again. If it happens again, someone may be altering messages between you and the machine.',
     })
@@ -98,7 +98,7 @@ function nonceOf(counter: number): Uint8Array {
   return nonce
 }
 
-/** Length, bytes, zeros: up to a size that tells little about the length. */
+/** Encodes the length, the bytes and zero padding, so that the size reveals little about the length. */
 function pad(bytes: Uint8Array): Uint8Array {
   const padded = new Uint8Array(paddedLength(LENGTH_BYTES + bytes.length))
   new DataView(padded.buffer).setUint32(0, bytes.length)
@@ -106,7 +106,7 @@ function pad(bytes: Uint8Array): Uint8Array {
   return padded
 }
 
-/** Rounds up so that only the magnitude and a few leading bits of a length remain; costs at most an eighth. */
+/** Rounds a length up so that only its magnitude and a few leading bits remain. The overhead is at most an eighth. */
 function paddedLength(length: number): number {
   if (length <= SHORTEST_PADDED_BYTES) return SHORTEST_PADDED_BYTES
   const magnitude = Math.floor(Math.log2(length))
@@ -127,14 +127,14 @@ function decodeMessage<Schema extends TSchema>(schema: Schema, bytes: Uint8Array
 }
 
 function tooLarge(): PairingError {
-  return new PairingError('too-large', `A message of this pairing is above ${MAX_FRAME_BYTES} bytes`, {
-    hint: 'Use a smaller context: fetch large files in its script instead of carrying them in it.',
+  return new PairingError('too-large', `A pairing message exceeds ${MAX_FRAME_BYTES} bytes`, {
+    hint: 'Use a smaller context: download large files in its script instead of embedding them.',
   })
 }
 
 function unknownMessage(cause?: unknown): PairingError {
-  return new PairingError('protocol', 'The other side sent a message that this version does not know', {
+  return new PairingError('protocol', 'The other side sent a message that this version does not understand', {
     ...(cause === undefined ? {} : { cause }),
-    hint: 'Update the older of agent and command line or page.',
+    hint: 'Update the agent or this client, whichever is older.',
   })
 }

@@ -5,8 +5,9 @@ import { PairingError } from '../errors/coded-error.ts'
 import type { OwnerClient } from '../orders/client.ts'
 import { type OwnedMachine, openMachine } from '../orders/owned-machine.ts'
 import type { PollClock, RandomBytes } from '../ports.ts'
-import type { ClaimantMessage, Closed, Introduced, MachineMessage } from '../wire/pairing-messages.ts'
-import type { Claim } from '../wire/pairings.ts'
+import type { ClaimantMessage, Closed, Introduced, MachineMessage } from '../wire/machines/pairing-messages.ts'
+import type { Claim } from '../wire/machines/pairings.ts'
+import { withoutUndefined } from '../without-undefined.ts'
 import { createClaimantChannel, type SealedChannel } from './channel.ts'
 import { confirmMachine, finishClaimant, startClaimant } from './handshake.ts'
 import { type ClaimantMailbox, createClaimantMailbox } from './mailbox.ts'
@@ -14,69 +15,73 @@ import type { Pin } from './pin.ts'
 
 /** Dependencies of `claimMachine`. */
 export interface ClaimOptions {
-  /** Client of a signed-in person, or with a token that may `pairings:claim`. */
+  /** An API client with a session, or with a token that has the `pairings:claim` scope. */
   readonly api: ApiClient
   readonly pin: Pin
   readonly random: RandomBytes
   readonly clock: PollClock
-  /** Ends whatever the claim is doing. */
+  /** Aborts the claim. */
   readonly signal: AbortSignal
-  /** Longest wait for the machine, also when it looks or plans later. @default 60000 */
+  /** Response timeout for the machine, also for later inspecting and planning. @default 60000 */
   readonly silenceMs?: number
-  /** Longest wait for a sign of life while it applies: one script may run for long. @default 3900000 */
+  /** Timeout between progress updates during an apply, where one script may run for a long time. @default 3900000 */
   readonly applySilenceMs?: number
 }
 
 /** A claimed machine: `connect`, then `introduce`. One call at a time; after a failure only `close` is useful. */
 export interface ClaimedMachine {
-  /** Facts to show before connecting: is this the screen in front of you? */
+  /** Details to show before connecting, so that the user can confirm it is the right machine. */
   readonly claim: Claim
-  /** Proves the PIN to each other. @throws {PairingError} pin-wrong, declined, machine-silent, ended, protocol */
+  /**
+   * Runs the handshake in which both sides prove the PIN.
+   *
+   * @throws {PairingError} pin-wrong, declined, machine-silent, ended, protocol
+   */
   connect(): Promise<void>
   /**
-   * Makes this client known to the machine, which obeys its orders from now on: the pairing has done its work.
+   * Completes the pairing by registering this client with the machine, which then accepts its orders.
    *
    * @throws {PairingError} ended, machine-silent, protocol, forged
    */
   introduce(client: OwnerClient): Promise<OwnedMachine>
-  /** Gives an unfinished claim up. Never fails: the claim ends by itself soon. */
+  /** Abandons an unfinished claim. Never fails, because the claim soon expires anyway. */
   close(): Promise<void>
 }
 
-/** A handshake takes seconds; a machine that needs more has gone. */
+/** Default response timeout. A handshake takes seconds, so a slower machine is offline. */
 export const DEFAULT_SILENCE_MS = 60_000
 
 /**
- * Claims the machine that shows a PIN. Only the locator leaves this side.
+ * Claims the machine that shows a PIN. Only the PIN's locator half is sent.
  *
- * @throws {ApiError} pin-unknown - no machine shows it now; slow-down - too many tries
+ * @throws {ApiError} pin-unknown - no machine is showing it; slow-down - too many attempts
  */
 export async function claimMachine(options: ClaimOptions): Promise<ClaimedMachine> {
   const { api, pin, signal, clock } = options
   const claim = await api.pairings.claim(pin.locator, { signal })
   const mailbox = createClaimantMailbox({ pairings: api.pairings, claim, clock })
   const silenceMs = options.silenceMs ?? DEFAULT_SILENCE_MS
-  let talk: Talk | undefined
+  let connection: PairingConnection | undefined
   let isIntroduced = false
 
-  function opened(): Talk {
-    if (talk === undefined) throw new Error('connect() comes first')
-    return talk
+  function opened(): PairingConnection {
+    if (connection === undefined) throw new Error('connect() must be called first')
+    return connection
   }
 
   return {
     claim,
     async connect() {
       const keys = await shakeHands(options, claim, mailbox, silenceMs)
-      talk = createTalk(createClaimantChannel(keys), mailbox, signal)
+      connection = createTalk(createClaimantChannel(keys), mailbox, signal)
     },
     async introduce(client) {
-      // From here on the machine may have an owner, whether its answer arrives or not.
+      // From here on the machine may have an owner, even if its reply is lost.
       isIntroduced = true
-      await opened().say({ type: 'introduce', keyring: client.keyring() })
-      const answer = await opened().hear(silenceMs)
-      const keys = { accountId: client.accountId, machineId: answer.machineId, ...answer.keys }
-      // Handed over with the PIN proved; the coordinator has named the signing key before, and could have named another.
+      await opened().send({ type: 'introduce', keyring: client.keyring() })
+      const response = await opened().receive(silenceMs)
+      const keys = { accountId: client.accountId, machineId: response.machineId, ...response.keys }
+      // These keys are authenticated by the PIN. The key in the claim came from the coordinator, which could have lied.
       if (keys.signing !== claim.agentPublicKey) throw otherMachine()
       await withRetries(() => client.publishMachine(keys, signal), clock, signal)
       return openMachine(client, keys, { clock, signal, ...patienceOf(options) })
@@ -90,26 +95,25 @@ export async function claimMachine(options: ClaimOptions): Promise<ClaimedMachin
 
 function patienceOf({ silenceMs, applySilenceMs }: ClaimOptions) {
   return {
-    ...(silenceMs === undefined ? {} : { silenceMs }),
-    ...(applySilenceMs === undefined ? {} : { applySilenceMs }),
+    ...withoutUndefined({ silenceMs, applySilenceMs }),
   }
 }
 
-/** Messages of the sealed channel, sent and received. */
-interface Talk {
-  say(message: ClaimantMessage): Promise<void>
-  /** @throws {PairingError} ended - the machine could not remember this client */
-  hear(silenceMs: number): Promise<Static<typeof Introduced>>
+/** Sends and receives messages over the sealed channel. */
+interface PairingConnection {
+  send(message: ClaimantMessage): Promise<void>
+  /** @throws {PairingError} ended - the machine failed to store this client */
+  receive(silenceMs: number): Promise<Static<typeof Introduced>>
 }
 
 function createTalk(
   channel: SealedChannel<ClaimantMessage, MachineMessage>,
   mailbox: ClaimantMailbox,
   signal: AbortSignal,
-): Talk {
+): PairingConnection {
   return {
-    say: (message) => mailbox.send(channel.seal(message), signal),
-    async hear(silenceMs) {
+    send: (message) => mailbox.send(channel.seal(message), signal),
+    async receive(silenceMs) {
       const message = channel.open(await mailbox.receive(silenceMs, signal))
       if (message.type === 'closed') throw closedBy(message)
       return message
@@ -127,14 +131,14 @@ async function shakeHands(options: ClaimOptions, claim: Claim, mailbox: Claimant
 }
 
 function closedBy({ code, message }: Static<typeof Closed>): PairingError {
-  return new PairingError('ended', `The machine has ended the conversation: ${message}`, {
-    hint: 'Look at its console. When that is mended, run "muster-agent pair --add" there as root, and type the PIN.',
+  return new PairingError('ended', `The machine aborted the pairing: ${message}`, {
+    hint: 'Check its console and fix the problem. Then run "muster-agent pair --add" there as root, and enter the PIN.',
     details: { code },
   })
 }
 
 function otherMachine(): PairingError {
-  return new PairingError('forged', 'The machine has another key than the coordinator said', {
-    hint: 'Do not use it: somebody may stand between you and the machine. Ask who runs the coordinator.',
+  return new PairingError('forged', "The machine's key differs from the one the coordinator reported", {
+    hint: "Do not use it: someone may be intercepting the connection. Contact the coordinator's operator.",
   })
 }

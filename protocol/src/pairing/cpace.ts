@@ -7,7 +7,7 @@ import type { RandomBytes } from '../ports.ts'
 
 /*
  * CPace (draft-irtf-cfrg-cpace), suite CPACE-RISTR255-SHA512, initiator-responder mode. Two sides that share a short
- * password agree on a key; who only listens or relays learns nothing to test guesses with.
+ * password agree on a key. An eavesdropper or relay learns nothing that allows offline guessing.
  */
 
 const DSI = utf8ToBytes('CPaceRistretto255')
@@ -24,7 +24,7 @@ export interface CpaceInputs {
   readonly prs: Uint8Array
   /** Channel identifier: protocol, version and parties. */
   readonly ci: Uint8Array
-  /** Session identifier, not used twice. */
+  /** Session identifier; must be unique. */
   readonly sid: Uint8Array
 }
 
@@ -41,7 +41,7 @@ export function generatorString({ prs, ci, sid }: CpaceInputs): Uint8Array {
   return lvCat(DSI, prs, new Uint8Array(padding), ci, sid)
 }
 
-/** The generator of this session, which only who knows the password can compute; 32 bytes. */
+/** The 32-byte generator of this session. Computing it requires the password. */
 export function calculateGenerator(inputs: CpaceInputs): Uint8Array {
   return generatorPoint(inputs).toBytes()
 }
@@ -67,9 +67,10 @@ export function publicShare(inputs: CpaceInputs, scalar: bigint): Uint8Array {
 }
 
 /**
- * The shared point K (`scalar_mult_vfy` of the draft with its abort). Never leaves this folder: K would allow guesses.
+ * The shared point K (the draft's `scalar_mult_vfy`, including its abort). K must never leave this folder, because it
+ * would allow offline guessing.
  *
- * @throws {PairingError} protocol - the share is no group element, or the neutral one
+ * @throws {PairingError} protocol - the share is not a group element, or is the identity
  */
 export function sharedPoint(scalar: bigint, peerShare: Uint8Array): Uint8Array {
   const peer = decodePoint(peerShare)

@@ -20,13 +20,13 @@ import {
  * Four messages between the claimant (initiator) and the machine (responder), each side a chain of pure steps:
  *
  *   claimant                              machine
- *   startClaimant  ── 1 share ──────────► answerClaimant
+ *   startClaimant  ── 1 share ──────────► respondToClaimant
  *   confirmMachine ◄────────── 2 share ──
- *                  ── 3 tag ────────────► checkClaimant      wrong PIN: the machine counts, and answers nothing
+ *                  ── 3 tag ────────────► checkClaimant      wrong PIN: the machine counts it and sends nothing
  *   finishClaimant ◄──────────── 4 tag ──
  *
- * The claimant confirms first. A guess of the PIN must therefore be shown to the machine, which allows three: nothing
- * that the machine has sent before lets anybody check a guess alone.
+ * The claimant confirms first, so every PIN guess has to go through the machine, which allows three. Nothing that the
+ * machine sends before that allows offline guessing.
  */
 
 /** Version of the handshake messages; others are refused. */
@@ -41,7 +41,7 @@ const AGENT_KEY_BYTES = 32
 const STEP = { claimantShare: 1, machineShare: 2, claimantTag: 3, machineTag: 4 } as const
 type Step = (typeof STEP)[keyof typeof STEP]
 
-/** Public facts that both sides must see alike, else the handshake fails as if the PIN were wrong. */
+/** Public values that both sides must agree on. Otherwise the handshake fails as if the PIN were wrong. */
 export interface HandshakeBinding {
   readonly pairingId: string
   readonly claimId: string
@@ -58,7 +58,7 @@ export interface HandshakeOptions {
   readonly random: RandomBytes
 }
 
-/** Keys of a finished handshake, from the point of view of the side that holds them; never to be shown or logged. */
+/** The keys of a completed handshake, from one side's point of view. Never display or log them. */
 export interface SessionKeys {
   /** 32 bytes for what this side sends. */
   readonly send: Uint8Array
@@ -66,7 +66,7 @@ export interface SessionKeys {
   readonly receive: Uint8Array
 }
 
-/** A step taken: what to send to the other side, and what to go on with. */
+/** The result of one step: the message to send, and the next state. */
 export interface HandshakeStep<Next> {
   readonly send: Uint8Array
   readonly next: Next
@@ -110,7 +110,7 @@ export function startClaimant(options: HandshakeOptions): HandshakeStep<Awaiting
  *
  * @throws {PairingError} protocol - not a message 1 of this version, or an invalid share
  */
-export function answerClaimant(options: HandshakeOptions, message: Uint8Array): HandshakeStep<AwaitingClaimantTag> {
+export function respondToClaimant(options: HandshakeOptions, message: Uint8Array): HandshakeStep<AwaitingClaimantTag> {
   const share = decodeMessage(message, STEP.claimantShare, SHARE_BYTES)
   const inputs = cpaceInputs(options)
   const scalar = sampleScalar(options.random)
@@ -148,9 +148,9 @@ export function confirmMachine(state: AwaitingMachineShare, message: Uint8Array)
 }
 
 /**
- * Machine, message 3 in and message 4 out: after it the claimant has proved the PIN.
+ * Machine, message 3 in and message 4 out. On success, the claimant has proved the PIN.
  *
- * @throws {PairingError} pin-wrong - the claimant used another PIN, or sees other facts; to be counted
+ * @throws {PairingError} pin-wrong - the claimant used another PIN or binding; the caller must count the attempt
  * @throws {PairingError} protocol - not a message 3 of this version
  */
 export function checkClaimant(state: AwaitingClaimantTag, message: Uint8Array): HandshakeStep<SessionKeys> {
@@ -160,9 +160,9 @@ export function checkClaimant(state: AwaitingClaimantTag, message: Uint8Array): 
 }
 
 /**
- * Claimant, message 4 in: after it the machine has proved the PIN.
+ * Claimant, message 4 in. On success, the machine has proved the PIN.
  *
- * @throws {PairingError} pin-wrong - whoever answered does not know the PIN
+ * @throws {PairingError} pin-wrong - the responder does not know the PIN
  * @throws {PairingError} protocol - not a message 4 of this version
  */
 export function finishClaimant(state: AwaitingMachineTag, message: Uint8Array): SessionKeys {
@@ -171,10 +171,10 @@ export function finishClaimant(state: AwaitingMachineTag, message: Uint8Array): 
   return state.keys
 }
 
-/** The error of a PIN that the machine does not show (any more). */
+/** The error for a PIN that does not match the machine's current one. */
 export function pinWrong(): PairingError {
-  return new PairingError('pin-wrong', 'The PIN does not match the one that the machine shows', {
-    hint: 'Compare the last four letters with the console; after three wrong tries it shows a new PIN.',
+  return new PairingError('pin-wrong', 'The PIN does not match the one shown by the machine', {
+    hint: 'Compare the last four letters with the console. After three wrong attempts, it shows a new PIN.',
   })
 }
 
@@ -182,7 +182,7 @@ function cpaceInputs({ binding, secret }: HandshakeOptions): CpaceInputs {
   return {
     prs: utf8ToBytes(secret.reveal()),
     ci: lvCat(PROTOCOL, agentKey(binding)),
-    // The claim makes it unique when a pairing is claimed again after a wrong PIN.
+    // The claim id keeps this unique when a pairing is claimed again after a wrong PIN.
     sid: lvCat(binding.pairingId, binding.claimId),
   }
 }
@@ -197,7 +197,7 @@ function machineData(binding: HandshakeBinding): Uint8Array {
 
 function agentKey(binding: HandshakeBinding): Uint8Array {
   const key = decodeBase64url(binding.agentPublicKey)
-  if (key.length !== AGENT_KEY_BYTES) throw broken('the public key of the machine has a wrong length')
+  if (key.length !== AGENT_KEY_BYTES) throw broken("the machine's public key has the wrong length")
   return key
 }
 
@@ -221,13 +221,13 @@ function decodeMessage(message: Uint8Array, step: Step, payloadBytes: number): U
   const [version, kind, length] = message
   if (version === undefined) throw broken('a message is empty')
   if (version !== HANDSHAKE_VERSION) {
-    throw new PairingError('protocol', `The other side speaks version ${version} of the pairing protocol`, {
-      hint: `This side speaks version ${HANDSHAKE_VERSION}; update the older of both.`,
+    throw new PairingError('protocol', `The other side uses version ${version} of the pairing protocol`, {
+      hint: `This side uses version ${HANDSHAKE_VERSION}; update whichever is older.`,
       details: { version },
     })
   }
   if (kind !== step) throw broken('a message came out of order')
-  if (length !== payloadBytes || message.length !== 3 + payloadBytes) throw broken('a message has a wrong length')
+  if (length !== payloadBytes || message.length !== 3 + payloadBytes) throw broken('a message has the wrong length')
   return message.slice(3)
 }
 
@@ -235,7 +235,7 @@ function broken(what: string): PairingError {
   return new PairingError('protocol', `The pairing was stopped: ${what}`, { hint: 'Start the pairing again.' })
 }
 
-/** Compares without telling by its duration where the first difference is. */
+/** Compares in constant time. */
 function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
   let difference = a.length ^ b.length
   for (const [index, byte] of a.entries()) difference |= byte ^ (b[index] ?? 0)

@@ -4,17 +4,17 @@ import { withRetries } from '../api/with-retries.ts'
 import { decodeBase64url, encodeBase64url } from '../encoding/bytes.ts'
 import { PairingError } from '../errors/coded-error.ts'
 import type { PollClock } from '../ports.ts'
-import type { Claim, Mailbox, PairingState } from '../wire/pairings.ts'
+import type { Claim, Mailbox, PairingState } from '../wire/machines/pairings.ts'
 import { pinWrong } from './handshake.ts'
 
-/** The claimant's end of a pairing's mailbox: bytes in order, through lost connections. */
+/** The claimant's end of a pairing's mailbox. It delivers bytes in order and survives lost connections. */
 export interface ClaimantMailbox {
   send(message: Uint8Array, signal: AbortSignal): Promise<void>
   /**
-   * The next message of the machine.
+   * Receives the machine's next message.
    *
-   * @param silenceMs - longest wait
-   * @throws {PairingError} machine-silent, or why the claim ended: pin-wrong, declined, protocol, ended
+   * @param silenceMs - the timeout
+   * @throws {PairingError} machine-silent, or the reason the claim ended: pin-wrong, declined, protocol, ended
    */
   receive(silenceMs: number, signal: AbortSignal): Promise<Uint8Array>
   /** True once the machine has completed the pairing: it has an owner now. */
@@ -29,10 +29,13 @@ export interface ClaimantMailboxOptions {
 }
 
 const POLL_MS = 25_000
-/** A coordinator that answers polls at once, without news, is asked at this pace. */
+/** Minimum polling interval, in case the coordinator returns empty long polls immediately. */
 const EMPTY_PAUSE_MS = 250
 
-/** Opens the mailbox of a claim; asks nothing before the first call. One send and one receive at a time. */
+/**
+ * Creates the mailbox of a claim. Nothing is sent before the first call. At most one send and one receive may be in
+ * progress.
+ */
 export function createClaimantMailbox(options: ClaimantMailboxOptions): ClaimantMailbox {
   const { pairings, claim, clock } = options
   const waiting: string[] = []
@@ -44,7 +47,7 @@ export function createClaimantMailbox(options: ClaimantMailboxOptions): Claimant
     state = mailbox.state
     for (const message of mailbox.messages) {
       after = Math.max(after, message.sequence)
-      // A sender that lost the answer to its post sends the same text again.
+      // Skip duplicates: a sender that missed the response to its post sends the same text again.
       if (message.claimId !== claim.claimId || message.body === last) continue
       last = message.body
       waiting.push(last)
@@ -52,7 +55,7 @@ export function createClaimantMailbox(options: ClaimantMailboxOptions): Claimant
     if (waiting.length === 0) refuseEnd(mailbox)
   }
 
-  function look(options: MailboxOptions): Promise<Mailbox> {
+  function poll(options: MailboxOptions): Promise<Mailbox> {
     return pairings.messages(claim.pairingId, { claim: claim.claimId, after, ...options })
   }
 
@@ -63,8 +66,8 @@ export function createClaimantMailbox(options: ClaimantMailboxOptions): Claimant
       try {
         await withRetries(post, clock, signal)
       } catch (error) {
-        // The coordinator no longer takes messages for this claim; only the mailbox says what became of it.
-        if (isOver(error)) take(await look({ signal }).catch(explainEnd))
+        // The coordinator no longer accepts messages for this claim. Poll the mailbox to learn why.
+        if (isOver(error)) take(await poll({ signal }).catch(explainEnd))
         throw explained(error)
       }
     },
@@ -76,10 +79,10 @@ export function createClaimantMailbox(options: ClaimantMailboxOptions): Claimant
         const left = deadline - clock.monotonic()
         if (left <= 0) throw machineSilent(silenceMs)
         const waitMs = Math.min(POLL_MS, Math.ceil(left))
-        const [asked, known] = [clock.monotonic(), state]
-        take(await withRetries(() => look({ waitMs, state, signal }), clock, signal).catch(explainEnd))
-        const isNews = waiting.length > 0 || state !== known
-        if (!isNews && clock.monotonic() - asked < EMPTY_PAUSE_MS) await clock.sleep(EMPTY_PAUSE_MS, signal)
+        const [polledAt, known] = [clock.monotonic(), state]
+        take(await withRetries(() => poll({ waitMs, state, signal }), clock, signal).catch(explainEnd))
+        const isNew = waiting.length > 0 || state !== known
+        if (!isNew && clock.monotonic() - polledAt < EMPTY_PAUSE_MS) await clock.sleep(EMPTY_PAUSE_MS, signal)
       }
     },
     isCompleted: () => state === 'completed',
@@ -90,18 +93,18 @@ function refuseEnd(mailbox: Mailbox): void {
   if (mailbox.claimEnd === 'wrong-pin') throw pinWrong()
   if (mailbox.claimEnd === 'declined') {
     throw new PairingError('declined', 'The machine declined this claim', {
-      hint: 'Somebody refused it on the console; ask there.',
+      hint: "It was rejected on the machine's console; ask the person there.",
     })
   }
   if (mailbox.claimEnd === 'protocol') {
-    throw new PairingError('protocol', 'The machine stopped the pairing: the protocol was broken', {
-      hint: 'Try again; if it happens again, update the older of agent and command line or page.',
+    throw new PairingError('protocol', 'The machine stopped the pairing because of a protocol error', {
+      hint: 'Try again. If it keeps happening, update the agent or this client, whichever is older.',
     })
   }
   if (mailbox.state !== 'claimed' && mailbox.state !== 'completed') throw ended(mailbox.state)
 }
 
-/** The coordinator's word that there is no such claim any more. */
+/** Whether the coordinator reports that the claim no longer exists. */
 function isOver(error: unknown): boolean {
   return error instanceof ApiError && (error.status === 410 || error.status === 404)
 }
@@ -115,16 +118,16 @@ function explainEnd(error: unknown): never {
 }
 
 function ended(state: PairingState, cause?: unknown): PairingError {
-  const why = state === 'burned' ? 'the machine shows a new PIN' : 'its time is over'
+  const why = state === 'burned' ? 'the machine shows a new PIN' : 'it has expired'
   return new PairingError('ended', `The pairing has ended: ${why}`, {
     ...(cause === undefined ? {} : { cause }),
-    hint: 'Read the PIN that the console shows now, and start again.',
+    hint: 'Start again with the PIN that the console shows now.',
   })
 }
 
 function machineSilent(silenceMs: number): PairingError {
   const seconds = Math.round(silenceMs / 1000)
-  return new PairingError('machine-silent', `The machine has not answered for ${seconds} seconds`, {
-    hint: 'Look at its console: it may have lost its network, or have been switched off. Then start again.',
+  return new PairingError('machine-silent', `The machine has not responded for ${seconds} seconds`, {
+    hint: 'Check its console: it may be disconnected or turned off. Then start again.',
   })
 }

@@ -1,11 +1,13 @@
 import { CodedError } from '../errors/coded-error.ts'
 
 /**
- * Why a channel cannot be believed.
+ * Reasons why a channel cannot be trusted.
  *
- * `too-large` longer than a channel can be · `malformed` it is no channel that this version understands ·
- * `unknown-key` signed by a key that is not among the pinned ones, or not as it says · `wrong-channel` it was signed for
- * another channel · `bad-keys` the list of pinned keys holds something else than keys, or none
+ * - `too-large`: it exceeds the size limit
+ * - `malformed`: this version cannot parse it
+ * - `unknown-key`: it has no valid signature from a pinned key
+ * - `wrong-channel`: it was signed for another channel
+ * - `bad-keys`: the list of pinned keys is invalid or empty
  */
 export type ReleaseErrorCode = 'too-large' | 'malformed' | 'unknown-key' | 'wrong-channel' | 'bad-keys'
 

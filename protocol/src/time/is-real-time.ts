@@ -1,7 +1,7 @@
 /**
- * Whether the calendar has a day or a time: `Date.parse` alone takes 30 February for a day in March.
+ * Whether a date or time exists in the calendar. `Date.parse` alone accepts February 30 as a day in March.
  *
- * @param text - ISO 8601, beginning with the day
+ * @param text - ISO 8601, starting with the date
  */
 export function isRealTime(text: string): boolean {
   const day = text.slice(0, 10)

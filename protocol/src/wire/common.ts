@@ -11,13 +11,13 @@ export function idSchema(prefix: string) {
   })
 }
 
-/** RFC 3339 in UTC, as on every wire; inside the programs times are epoch milliseconds. */
+/** An RFC 3339 time in UTC, as used in all messages. Internally, times are epoch milliseconds. */
 export const Timestamp = Type.String({
   pattern: '^\\d{4}-\\d{2}-\\d{2}T\\d{2}:\\d{2}:\\d{2}(\\.\\d{1,3})?Z$',
   description: 'a time in UTC, such as 2026-01-31T12:00:00Z (RFC 3339)',
 })
 
-/** Name of a context or machine: 1 to 100 printable characters; slashes and `@` are left for references. */
+/** Name of a context or machine: 1 to 100 printable characters. `/` and `@` are reserved for references. */
 export const DisplayName = Type.String({
   minLength: 1,
   maxLength: 100,
@@ -25,7 +25,7 @@ export const DisplayName = Type.String({
   description: '1 to 100 characters without "/", "@" and control characters',
 })
 
-/** One field's problem in an RFC 9457 answer. */
+/** A problem with one field in an RFC 9457 response. */
 export const ProblemItem = Type.Object({
   /** JSON pointer into the request body. */
   pointer: Type.String(),
@@ -34,7 +34,7 @@ export const ProblemItem = Type.Object({
   column: Type.Optional(Type.Integer()),
 })
 
-/** RFC 9457 problem: every error answer of the API. */
+/** The RFC 9457 problem format of all API errors. */
 export const Problem = Type.Object(
   {
     type: Type.String(),
@@ -51,13 +51,13 @@ export const Problem = Type.Object(
 )
 export type Problem = Static<typeof Problem>
 
-/** Query of every list: opaque cursor, limit up to 200. */
+/** The query of every list: an opaque cursor, and a limit of up to 200. */
 export const PageQuery = Type.Object({
   limit: Type.Integer({ minimum: 1, maximum: 200, default: 50 }),
   cursor: Type.Optional(Type.String({ maxLength: 500 })),
 })
 
-/** Answer of every list; the next page is also in the `Link` header. */
+/** The response schema of a list. The next page is also in the `Link` header. */
 export function pageOf<T extends TSchema>(item: T) {
   return Type.Object({ items: Type.Array(item), nextCursor: Type.Optional(Type.String()) })
 }
@@ -67,3 +67,9 @@ export interface Page<T> {
   readonly items: readonly T[]
   readonly nextCursor?: string
 }
+
+/** Maximum length of an error or event message that an agent reports, in characters. Senders truncate longer ones. */
+export const MAX_MESSAGE_LENGTH = 1000
+
+/** Maximum length of one reason for a scaling decision, in characters. Senders truncate longer ones. */
+export const MAX_REASON_LENGTH = 300

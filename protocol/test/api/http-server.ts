@@ -19,9 +19,9 @@ export interface ScriptedServer extends AsyncDisposable {
   options(more?: Partial<RequesterOptions>): RequesterOptions
 }
 
-/** Starts a server that answers each request with `answer`. */
+/** Starts a server that answers each request with `response`. */
 export async function startServer(
-  answer: (request: SeenRequest, response: ServerResponse) => void | Promise<void>,
+  handler: (request: SeenRequest, response: ServerResponse) => void | Promise<void>,
 ): Promise<ScriptedServer> {
   const seen: SeenRequest[] = []
   const server = createServer(async (incoming, response) => {
@@ -30,7 +30,7 @@ export async function startServer(
     const { method = '', url = '', headers } = incoming
     const request = { method, url, headers, body }
     seen.push(request)
-    await answer(request, response)
+    await handler(request, response)
   })
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
   const baseUrl = `http://127.0.0.1:${(server.address() as AddressInfo).port}`

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { decodeBase64url } from '../../src/encoding/bytes.ts'
-import { knowsClient, signKeyring, takeKeyrings, withClient, withoutClient } from '../../src/orders/keyring.ts'
+import { applyKeyrings, knowsClient, signKeyring, withClient, withoutClient } from '../../src/orders/keyring.ts'
 import type { Party } from '../../src/orders/party.ts'
-import { type Keyring, MAX_CLIENTS } from '../../src/wire/keyring.ts'
+import { type Keyring, MAX_CLIENTS } from '../../src/wire/accounts/keyring.ts'
 import { ACCOUNT, clientOf, newParty } from './parties.ts'
 
 async function cast() {
@@ -20,34 +20,34 @@ describe('a keyring', () => {
     const { alice, bob, eve, first } = await cast()
     const second = withClient(first, clientOf(bob, 'bob'))
     const third = withClient(second, clientOf(eve, 'eve'))
-    expect(takeKeyrings(first, [signed(second, alice), signed(third, bob)])).toEqual(third)
+    expect(applyKeyrings(first, [signed(second, alice), signed(third, bob)])).toEqual(third)
   })
 
   test('does not change by the word of anybody else', async () => {
     const { eve, first } = await cast()
     const taken = withClient(first, clientOf(eve, 'eve'))
-    expect(takeKeyrings(first, [signed(taken, eve)])).toEqual(first)
+    expect(applyKeyrings(first, [signed(taken, eve)])).toEqual(first)
   })
 
   test('never goes back: a removed client cannot be brought back by an old version', async () => {
     const { alice, bob, first } = await cast()
     const second = withClient(first, clientOf(bob, 'bob'))
     const third = withoutClient(second, bob.keys.signing)
-    const known = takeKeyrings(first, [signed(second, alice), signed(third, alice), signed(second, alice)])
+    const known = applyKeyrings(first, [signed(second, alice), signed(third, alice), signed(second, alice)])
     expect(known).toEqual(third)
     expect(knowsClient(known, bob.keys.signing)).toBe(false)
-    expect(takeKeyrings(known, [signed({ ...second, version: 9 }, bob)])).toEqual(third)
+    expect(applyKeyrings(known, [signed({ ...second, version: 9 }, bob)])).toEqual(third)
   })
 
   test('of another account says nothing', async () => {
     const { alice, bob, first } = await cast()
     const other = { ...withClient(first, clientOf(bob, 'bob')), accountId: ACCOUNT.replace('01', '02') }
-    expect(takeKeyrings(first, [signed(other, alice)])).toEqual(first)
+    expect(applyKeyrings(first, [signed(other, alice)])).toEqual(first)
   })
 
   test('passes over what is no keyring', async () => {
     const { alice, first } = await cast()
-    expect(takeKeyrings(first, [new Uint8Array(), new Uint8Array(500), signed(first, alice)])).toEqual(first)
+    expect(applyKeyrings(first, [new Uint8Array(), new Uint8Array(500), signed(first, alice)])).toEqual(first)
   })
 
   test('is bounded', async () => {

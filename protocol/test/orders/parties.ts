@@ -1,14 +1,14 @@
 import type { ApiClient } from '../../src/api/client.ts'
 import { type ClientRecord, type OwnerClient, openClient } from '../../src/orders/client.ts'
-import { drawParty, openParty, type Party } from '../../src/orders/party.ts'
-import type { Client } from '../../src/wire/keyring.ts'
+import { generateParty, openParty, type Party } from '../../src/orders/party.ts'
+import type { Client } from '../../src/wire/accounts/keyring.ts'
 import { createSeededBytes } from '../pairing/seeded-bytes.ts'
 
 export const ACCOUNT = 'acc_01hzzzzzzzzzzzzzzzzzzzzzzz'
 
 /** A party with keys of its own. */
 export async function newParty(seed: number): Promise<Party> {
-  return openParty(await drawParty(createSeededBytes(seed)))
+  return openParty(await generateParty(createSeededBytes(seed)))
 }
 
 /** The entry of a party in a keyring. */

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import {
-  doubtAbout,
+  findStaleReason,
   mergeSeen,
   type SeenList,
   type SeenLists,
@@ -23,13 +23,13 @@ interface History {
 }
 
 /** Looks as a client does. @param at - how many lists the coordinator shows of the history */
-function look(client: Memory, { signed }: History, at: number) {
+function inspect(client: Memory, { signed }: History, at: number) {
   const shown = signed[at - 1]
   const seen = client.lists[THING]
   const latest = shown?.version ?? 0
-  const doubt = doubtAbout(latest, shown && { ...shown, isSignerKnown: true }, seen)
-  if (doubt === undefined && shown !== undefined) client.lists = mergeSeen(client.lists, { [THING]: shown })
-  return { doubt, seen, next: versionAfter(latest, seen) }
+  const staleReason = findStaleReason(latest, shown && { ...shown, isSignerKnown: true }, seen)
+  if (staleReason === undefined && shown !== undefined) client.lists = mergeSeen(client.lists, { [THING]: shown })
+  return { staleReason, seen, next: versionAfter(latest, seen) }
 }
 
 function sign(client: Memory, history: History, version: number): void {
@@ -48,8 +48,8 @@ test('clients that take turns at an honest coordinator never doubt each other', 
       const history: History = { signed: [], now: 0 }
       for (const [index, isChange] of moves) {
         const client = clients[index] ?? { lists: {} }
-        const { doubt, next } = look(client, history, history.now)
-        expect([doubt, next]).toEqual([undefined, history.signed.length + 1])
+        const { staleReason, next } = inspect(client, history, history.now)
+        expect([staleReason, next]).toEqual([undefined, history.signed.length + 1])
         if (isChange) sign(client, history, next)
       }
     }),
@@ -65,14 +65,14 @@ test('whatever list a coordinator shows or goes back to, a client signs only abo
       for (const { index, shown, isChange, isYes } of moves) {
         const client = clients[index] ?? { lists: {} }
         const at = shown % (history.signed.length + 1)
-        const { doubt, seen, next } = look(client, history, at)
+        const { staleReason, seen, next } = inspect(client, history, at)
         const version = history.signed[at - 1]?.version ?? 0
         const newest = seen?.version ?? 0
         const isSame = seen?.digest === history.signed[at - 1]?.digest
-        expect(doubt, `list ${version} after ${newest}`).toBe(version > newest || isSame ? undefined : 'older')
+        expect(staleReason, `list ${version} after ${newest}`).toBe(version > newest || isSame ? undefined : 'older')
         expect(next).toBeGreaterThan(Math.max(version, newest))
         // The owner looks through an older list before it is signed.
-        if (isChange && (doubt === undefined || isYes)) sign(client, history, next)
+        if (isChange && (staleReason === undefined || isYes)) sign(client, history, next)
       }
     }),
   )
@@ -81,12 +81,12 @@ test('whatever list a coordinator shows or goes back to, a client signs only abo
 test('a list counts when neither the client nor its follower has a newer one, and its signer is known', () => {
   const [three, other] = [seenListOf(3, 'a list'), seenListOf(3, 'another list')]
   const shown = { ...three, isSignerKnown: true }
-  expect(doubtAbout(3, shown, three)).toBeUndefined()
-  expect(doubtAbout(3, shown, other), 'signed after a restore, with the same number').toBe('older')
-  expect(doubtAbout(0, undefined, three), 'hidden').toBe('older')
-  expect(doubtAbout(7, shown, three)).toBe('behind')
-  expect(doubtAbout(3, { ...shown, isSignerKnown: false }, undefined)).toBe('unknown-signer')
-  expect(doubtAbout(7, undefined, undefined), 'of a former owner').toBeUndefined()
+  expect(findStaleReason(3, shown, three)).toBeUndefined()
+  expect(findStaleReason(3, shown, other), 'signed after a restore, with the same number').toBe('older')
+  expect(findStaleReason(0, undefined, three), 'hidden').toBe('older')
+  expect(findStaleReason(7, shown, three)).toBe('behind')
+  expect(findStaleReason(3, { ...shown, isSignerKnown: false }, undefined)).toBe('unknown-signer')
+  expect(findStaleReason(7, undefined, undefined), 'of a former owner').toBeUndefined()
 })
 
 test('pages of one browser may bring their memories together in any order, and as often as they like', () => {

@@ -5,19 +5,19 @@ import { openSealed, sealFor } from '../../src/orders/sealed.ts'
 import { type Purpose, readStatement, signStatement } from '../../src/orders/statement.ts'
 import { newParty } from './parties.ts'
 
-const Said = Type.Object({ text: Type.String() })
+const Payload = Type.Object({ text: Type.String() })
 const forged = expect.objectContaining({ code: 'forged' })
 
 test('a statement says who signed it, and what', async () => {
   const alice = await newParty(1)
   const bytes = signStatement('order', { text: 'grüße\n' }, alice.signer)
-  expect(readStatement('order', Said, bytes)).toEqual({ by: alice.keys.signing, value: { text: 'grüße\n' } })
+  expect(readStatement('order', Payload, bytes)).toEqual({ by: alice.keys.signing, value: { text: 'grüße\n' } })
 })
 
 test('a statement for one purpose is none for another', async () => {
   const bytes = signStatement('order', { text: 'x' }, (await newParty(1)).signer)
   for (const purpose of ['reply', 'keyring', 'machine-keys', 'welcome'] satisfies Purpose[])
-    expect(() => readStatement(purpose, Said, bytes)).toThrow(forged)
+    expect(() => readStatement(purpose, Payload, bytes)).toThrow(forged)
 })
 
 test('a statement that was altered anywhere is refused', async () => {
@@ -26,7 +26,7 @@ test('a statement that was altered anywhere is refused', async () => {
     fc.property(fc.nat(bytes.length - 1), fc.integer({ min: 1, max: 255 }), (at, flip) => {
       const altered = Uint8Array.from(bytes)
       altered[at] = (altered[at] ?? 0) ^ flip
-      expect(() => readStatement('reply', Said, altered)).toThrow()
+      expect(() => readStatement('reply', Payload, altered)).toThrow()
     }),
     { numRuns: 60 },
   )
@@ -35,7 +35,7 @@ test('a statement that was altered anywhere is refused', async () => {
 test('anything else is refused with a code', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
-      expect(() => readStatement('order', Said, bytes)).toThrow(expect.objectContaining({ name: 'OrderError' }))
+      expect(() => readStatement('order', Payload, bytes)).toThrow(expect.objectContaining({ name: 'OrderError' }))
     }),
   )
 })

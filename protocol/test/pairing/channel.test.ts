@@ -6,7 +6,7 @@ import {
   MAX_FRAME_BYTES,
   type SealedChannel,
 } from '../../src/pairing/channel.ts'
-import type { ClaimantMessage, MachineMessage } from '../../src/wire/pairing-messages.ts'
+import type { ClaimantMessage, MachineMessage } from '../../src/wire/machines/pairing-messages.ts'
 import { runHandshake } from './handshake-world.ts'
 
 const FIRST = introduce(1)

@@ -1,10 +1,10 @@
 import { encodeBase64url } from '../../src/encoding/bytes.ts'
 import {
-  answerClaimant,
   checkClaimant,
   confirmMachine,
   finishClaimant,
   type HandshakeBinding,
+  respondToClaimant,
   type SessionKeys,
   startClaimant,
 } from '../../src/pairing/handshake.ts'
@@ -44,9 +44,9 @@ export function runHandshake(world: HandshakeWorld = {}): {
   }
   const side = (pin = 'MJHT', binding = BINDING) => ({ secret: new Secret(pin), binding, random })
   const started = startClaimant(side(world.claimantPin, world.claimantBinding))
-  const answered = answerClaimant(side(world.machinePin, world.machineBinding), carry(started.send))
-  const confirmed = confirmMachine(started.next, carry(answered.send))
-  const checked = checkClaimant(answered.next, carry(confirmed.send))
+  const responded = respondToClaimant(side(world.machinePin, world.machineBinding), carry(started.send))
+  const confirmed = confirmMachine(started.next, carry(responded.send))
+  const checked = checkClaimant(responded.next, carry(confirmed.send))
   const claimant = finishClaimant(confirmed.next, carry(checked.send))
   return { claimant, machine: checked.next, messages }
 }

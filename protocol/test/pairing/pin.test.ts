@@ -1,7 +1,7 @@
 import { inspect } from 'node:util'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { drawSecret, formatPin, PIN_ALPHABET, parsePin, pinLetters } from '../../src/pairing/pin.ts'
+import { formatPin, generateSecret, PIN_ALPHABET, parsePin, pinLetters } from '../../src/pairing/pin.ts'
 import { Secret } from '../../src/secret.ts'
 
 describe('a typed PIN', () => {
@@ -61,12 +61,12 @@ test('every PIN is read back from how it is shown, in any case and with any deco
 describe('a drawn secret', () => {
   test('never uses the bytes that would favor some letters', () => {
     const draws = [Uint8Array.of(255, 240, 250, 0, 19, 20, 239, 1)]
-    expect(drawSecret({ bytes: () => draws.shift() ?? new Uint8Array(8) }).reveal()).toBe('BZBZ')
+    expect(generateSecret({ bytes: () => draws.shift() ?? new Uint8Array(8) }).reveal()).toBe('BZBZ')
   })
 
   test('asks for more bytes when too few were usable', () => {
     const draws = [new Uint8Array(8).fill(255), Uint8Array.of(1, 255, 255, 255, 255, 255, 255, 2), new Uint8Array(8)]
-    expect(drawSecret({ bytes: () => draws.shift() ?? new Uint8Array(8) }).reveal()).toBe('CDBB')
+    expect(generateSecret({ bytes: () => draws.shift() ?? new Uint8Array(8) }).reveal()).toBe('CDBB')
   })
 
   test('has every letter equally often over all bytes', () => {
@@ -74,7 +74,7 @@ describe('a drawn secret', () => {
     let next = 0
     const bytes = (length: number) => Uint8Array.from({ length }, () => next++ % 256)
     for (let draw = 0; draw < 240 * 8; draw += 1) {
-      for (const letter of drawSecret({ bytes }).reveal()) counts.set(letter, (counts.get(letter) ?? 0) + 1)
+      for (const letter of generateSecret({ bytes }).reveal()) counts.set(letter, (counts.get(letter) ?? 0) + 1)
     }
     const values = [...counts.values()]
     expect(counts.size).toBe(PIN_ALPHABET.length)

@@ -3,7 +3,7 @@ import { base64url, CompactSign, importJWK } from 'jose'
 import { describe, expect, test } from 'vitest'
 import { openChannel, type ReleaseSigner, sealChannel } from '../../src/release/channel.ts'
 import { decodeReleaseKeys } from '../../src/release/release-keys.ts'
-import { type Release, releaseFileFor } from '../../src/wire/release-manifest.ts'
+import { type Release, releaseFileFor } from '../../src/wire/releases/release-manifest.ts'
 
 const RELEASE: Release = {
   version: '1.2.3+0123abc',

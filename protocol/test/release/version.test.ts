@@ -1,13 +1,17 @@
 import fc from 'fast-check'
 import semver from 'semver'
 import { expect, test } from 'vitest'
-import { compareVersions, isVersion } from '../../src/wire/version.ts'
+import { compareVersions, isVersion } from '../../src/wire/releases/version.ts'
 
 const number = fc.nat({ max: 30 }).map(String)
-const word = fc.oneof(number, fc.stringMatching(/^[0-9a-zA-Z-]{1,4}$/), fc.constantFrom('alpha', 'rc', 'Rc', '-', '0a'))
-const words = fc.array(word, { minLength: 1, maxLength: 3 })
+const identifier = fc.oneof(
+  number,
+  fc.stringMatching(/^[0-9a-zA-Z-]{1,4}$/),
+  fc.constantFrom('alpha', 'rc', 'Rc', '-', '0a'),
+)
+const text = fc.array(identifier, { minLength: 1, maxLength: 3 })
 const version = fc
-  .tuple(fc.tuple(number, number, number), fc.option(words), fc.option(words))
+  .tuple(fc.tuple(number, number, number), fc.option(text), fc.option(text))
   .map(([core, prerelease, build]) =>
     [core.join('.'), prerelease && `-${prerelease.join('.')}`, build && `+${build.join('.')}`].join(''),
   )

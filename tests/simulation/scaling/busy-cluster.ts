@@ -1,8 +1,8 @@
-import { isServing, mayExist, type Place } from '@muster/cloud-agent/places/place.ts'
-import type { MoveWish } from '@muster/protocol/wire/assignments.ts'
-import type { ClusterCloud, ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters.ts'
+import { type InstanceRecord, isActive, mayExist } from '@muster/cloud-agent/lifecycle/instance-record.ts'
+import type { MoveRequest } from '@muster/protocol/wire/clusters/assignments.ts'
+import type { ClusterCloud, ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import { workersOf } from '../cluster/invariants.ts'
-import { HONEST, MINUTE, SLOTS } from '../cluster/scenario.ts'
+import { MINUTE, RELIABLE, SLOTS } from '../cluster/scenario.ts'
 import { createSimulatedCluster, type SimulatedCluster } from '../cluster/simulated-cluster.ts'
 
 export const WORKERS = 20
@@ -12,16 +12,16 @@ export const STEP_MS = 5_000
 export interface BusyCluster extends Disposable {
   readonly cluster: SimulatedCluster
   /** The fewest workers that took jobs, and the most that moved or existed at a time. */
-  readonly seen: { fewest: number; moving: number; most: number }
+  readonly seen: { fewest: number; moving: number; maxCount: number }
   /** Those that stay or are on their way. */
-  workersIn(cloud: string): readonly Place[]
+  workersIn(cloud: string): readonly InstanceRecord[]
   /** Workers that have drained because they moved, as they were then. */
-  readonly moved: ReadonlyMap<string, Place>
+  readonly moved: ReadonlyMap<string, InstanceRecord>
   /** @param amounts - of an hour, by name of the cloud */
   setPrices(amounts: Record<string, number>): void
-  wish(place: Place, wish: MoveWish | undefined): void
+  desired(record: InstanceRecord, request: MoveRequest | undefined): void
   /** The agent hears the notices with its next step; the machines end two minutes later. */
-  evict(cloud: string, places: readonly Place[]): void
+  evict(cloud: string, records: readonly InstanceRecord[]): void
   run(ms: number): Promise<void>
 }
 
@@ -37,35 +37,38 @@ export async function startBusyCluster(
     clouds: [...clouds],
   }
   const travel = { lost: 0, repeated: 0, late: 0 }
-  const cluster = createSimulatedCluster({ seed: 1, definition, lies: HONEST, travel, surge: WORKERS / 10 })
+  const cluster = createSimulatedCluster({ seed: 1, definition, faults: RELIABLE, travel, surge: WORKERS / 10 })
   await cluster.run(10 * MINUTE)
   cluster.queue.submit(jobs, () => (20 + 20 * cluster.random.fraction()) * MINUTE)
   await cluster.run(10 * MINUTE)
-  const seen = { fewest: Number.POSITIVE_INFINITY, moving: 0, most: 0 }
-  const moved = new Map<string, Place>()
-  const look = () => {
+  const seen = { fewest: Number.POSITIVE_INFINITY, moving: 0, maxCount: 0 }
+  const moved = new Map<string, InstanceRecord>()
+  const poll = () => {
     const all = cluster.sites.flatMap(workersOf)
-    const moving = all.filter(({ phase, ending }) => phase === 'draining' && ending?.reason === 'moved')
-    for (const place of moving) moved.set(place.name, place)
+    const moving = all.filter(({ phase, termination }) => phase === 'draining' && termination?.reason === 'moved')
+    for (const record of moving) moved.set(record.name, record)
     seen.fewest = Math.min(seen.fewest, all.filter(({ phase }) => phase === 'joined').length)
     seen.moving = Math.max(seen.moving, moving.length)
-    seen.most = Math.max(seen.most, all.filter((place) => mayExist(place) && place.phase !== 'deleting').length)
+    seen.maxCount = Math.max(
+      seen.maxCount,
+      all.filter((record) => mayExist(record) && record.phase !== 'deleting').length,
+    )
   }
   return {
     ...{ cluster, seen, moved },
-    workersIn: (cloud) => workersOf(cluster.site(cloud)).filter(isServing),
+    workersIn: (cloud) => workersOf(cluster.site(cloud)).filter(isActive),
     setPrices(amounts) {
       for (const [cloud, amount] of Object.entries(amounts)) cluster.site(cloud).setPrice(amount)
     },
-    wish: (place, wish) => cluster.site(place.slot.cloud).hearWish(place, wish),
-    evict(cloud, places) {
+    desired: (record, request) => cluster.site(record.slot.cloud).requestMove(record, request),
+    evict(cloud, records) {
       const { world } = cluster.site(cloud)
-      for (const { name } of places) world.evictions.announce(name, world.now + 2 * MINUTE, true)
+      for (const { name } of records) world.evictions.announce(name, world.now + 2 * MINUTE, true)
     },
     async run(ms) {
       for (let left = ms; left > 0; left -= STEP_MS) {
         await cluster.run(STEP_MS)
-        look()
+        poll()
       }
     },
     [Symbol.dispose]: cluster.stop,

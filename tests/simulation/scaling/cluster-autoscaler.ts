@@ -1,5 +1,5 @@
-import type { ScalableService } from '@muster/clusters/autoscaler/sight.ts'
-import type { Farm } from '@muster/clusters/simulation/farm.ts'
+import type { ScalableService } from '@muster/clusters/definition/scalable-services.ts'
+import type { SimulatedCluster } from '@muster/clusters/simulation/simulated-cluster.ts'
 
 /**
  * The rule of Kubernetes' Cluster Autoscaler, as a peer to compare with: machines for all that waits, less those on their
@@ -7,17 +7,17 @@ import type { Farm } from '@muster/clusters/simulation/farm.ts'
  */
 export function createClusterAutoscaler(service: ScalableService, cloud: string) {
   let startedAt = Number.NEGATIVE_INFINITY
-  return (farm: Farm) => {
-    const coming = farm.machines.filter(({ joinsAt }) => joinsAt > farm.now).length
-    const wanted = Math.ceil(farm.waitingSlots(service.name) / service.slots) - coming
-    const count = Math.min(wanted, service.max - farm.machines.length)
-    for (let index = 0; index < count; index += 1) farm.start(service, cloud)
-    if (count > 0) startedAt = farm.now
-    for (const machine of farm.machines) {
-      const { idleSince = farm.now, joinsAt, askedAt } = machine
-      const isLost = joinsAt > farm.now && farm.now - askedAt > 900_000
-      const isIdle = farm.now - idleSince > 600_000 && farm.now - startedAt > 600_000
-      if (isLost || isIdle) farm.end(machine)
+  return (cluster: SimulatedCluster) => {
+    const coming = cluster.machines.filter(({ joinsAt }) => joinsAt > cluster.now).length
+    const desired = Math.ceil(cluster.waitingSlots(service.name) / service.slots) - coming
+    const count = Math.min(desired, service.max - cluster.machines.length)
+    for (let index = 0; index < count; index += 1) cluster.start(service, cloud)
+    if (count > 0) startedAt = cluster.now
+    for (const machine of cluster.machines) {
+      const { idleSince = cluster.now, joinsAt, requestedAt } = machine
+      const isLost = joinsAt > cluster.now && cluster.now - requestedAt > 900_000
+      const isIdle = cluster.now - idleSince > 600_000 && cluster.now - startedAt > 600_000
+      if (isLost || isIdle) cluster.end(machine)
     }
     return 10_000
   }

@@ -1,6 +1,6 @@
-import type { Boots, FarmOptions, FarmResult } from '@muster/clusters/simulation/farm.ts'
-import { runFarm, simulateCluster } from '@muster/clusters/simulation/simulate-cluster.ts'
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import { runSimulation, simulateCluster } from '@muster/clusters/simulation/run-simulation.ts'
+import type { Boots, SimulationOptions, SimulationResult } from '@muster/clusters/simulation/simulated-cluster.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { createClusterAutoscaler } from './cluster-autoscaler.ts'
 import { TRACES } from './traces.ts'
@@ -54,10 +54,12 @@ export const TRACE_CASES: readonly TraceCase[] = [
 /** Gives the same jobs to Muster and to the rule of the Cluster Autoscaler. */
 export function compareOnTrace({ trace, boots, limits }: TraceCase, seeds: readonly number[]) {
   const jobsOf = (seed: number) => TRACES[trace]?.(createSeededRandom(seed)) ?? []
-  const optionsOf = (seed: number): FarmOptions => ({ boots, chance: createSeededRandom(seed * 7 + 1).fraction })
+  const optionsOf = (seed: number): SimulationOptions => ({ boots, random: createSeededRandom(seed * 7 + 1).fraction })
   const ours = figuresOf(seeds.map((seed) => simulateCluster(DEFINITION, jobsOf(seed), optionsOf(seed))))
   const peer = figuresOf(
-    seeds.map((seed) => runFarm([WORKER], jobsOf(seed), optionsOf(seed), createClusterAutoscaler(WORKER, 'cern'))),
+    seeds.map((seed) =>
+      runSimulation([WORKER], jobsOf(seed), optionsOf(seed), createClusterAutoscaler(WORKER, 'cern')),
+    ),
   )
   // A burst needs all machines that there may be.
   const measured = { ...ours, wait: ours.waitSeconds / peer.waitSeconds, started: ours.started / MAX }
@@ -68,8 +70,8 @@ export function compareOnTrace({ trace, boots, limits }: TraceCase, seeds: reado
   return { ours, peer, judged }
 }
 
-function figuresOf(results: readonly FarmResult[]): TraceFigures {
-  const mean = (of: (result: FarmResult) => number) =>
+function figuresOf(results: readonly SimulationResult[]): TraceFigures {
+  const mean = (of: (result: SimulationResult) => number) =>
     results.reduce((sum, result) => sum + of(result), 0) / results.length
   return {
     waste: mean(({ machineMs, busyMs }) => machineMs - busyMs) / mean(({ machineMs }) => machineMs),

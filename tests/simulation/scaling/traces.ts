@@ -1,4 +1,4 @@
-import type { Job } from '@muster/clusters/simulation/farm.ts'
+import type { Job } from '@muster/clusters/simulation/simulated-cluster.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 
 const HOUR = 3_600_000

@@ -1,0 +1,292 @@
+import { MINUTE_MS } from '@muster/protocol/time/units.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import {
+  type Allowance,
+  type CloudPhase,
+  MAX_REASONS,
+  type ScaleResponse,
+  type ScaleTarget,
+} from '@muster/protocol/wire/clusters/scaling.ts'
+import { MAX_REASON_LENGTH } from '@muster/protocol/wire/common.ts'
+import type { ScalableService } from '../definition/scalable-services.ts'
+import { scalableServices } from '../definition/scalable-services.ts'
+import { sumOf } from '../planning/spread-machines.ts'
+import { assignJobs, hasConstraints } from './assign-jobs.ts'
+import {
+  type BlackHoleState,
+  blackHolesAmong,
+  blockBlackHoleLaunches,
+  limitTrials,
+  NO_BLACK_HOLES,
+  nextBlackHoles,
+} from './black-holes.ts'
+import { type Ceilings, nextCeilings, withCurrentCapacity } from './capacity-ceilings.ts'
+import { withCloudMinimums } from './cloud-minimums.ts'
+import { acceptsTargets, buildCloudView, withFormerClouds } from './cloud-view.ts'
+import { type Departure, decideMoves, type PendingMigration, requestsOf, type Surges } from './migrate-workers.ts'
+import { decidePhases, INITIAL_PHASE_STATE, type PhaseState } from './overflow-clouds.ts'
+import type { WaitingJobs } from './queue-report.ts'
+import { buildQueueView } from './queue-view.ts'
+import { idleWorkers, untilIdle } from './scale-down.ts'
+import { type ScaleUp, type ScalingRequest, SHORT_DECISION_INTERVAL_MS } from './scale-up.ts'
+import { decideRestrictedScaleUp } from './scale-up-restricted-jobs.ts'
+import type { CloudView, QueueView } from './scaling-view.ts'
+import { formatUnschedulableJobs } from './unschedulable-jobs.ts'
+import { trackSince, type WorkerId, workerKey } from './worker-id.ts'
+import { nextSeenShapes, type SeenShapes, workerShapes } from './worker-shapes.ts'
+
+/** A machine that is registered with the batch queue and accepts jobs. */
+export interface QueueWorker extends WorkerId {
+  readonly slots: number
+  readonly usedSlots: number
+  /** Memory available to jobs; undefined if the queue does not report it. */
+  readonly memoryMiB?: number | undefined
+  readonly usedMemoryMiB?: number | undefined
+  readonly features?: readonly string[] | undefined
+  /**
+   * Jobs that recently finished on this worker, and (`failed`) how many of them failed within seconds. Undefined if the
+   * queue does not report this.
+   */
+  readonly ended?: number | undefined
+  readonly failed?: number | undefined
+}
+
+/** One snapshot of the batch queue: the pending jobs that more machines would help, and the registered workers. */
+export interface QueueSnapshot {
+  /** Epoch milliseconds. */
+  readonly readAt: number
+  readonly waiting: readonly WaitingJobs[]
+  /** Number of jobs that the queue itself reports as unable to run on any machine of the cluster. */
+  readonly unfit?: number | undefined
+  readonly workers: readonly QueueWorker[]
+  /** Cluster members that are not registered with the queue: they are either still starting or broken. */
+  readonly unlisted: readonly WorkerId[]
+}
+
+/** The latest response from a cloud's agent. */
+export interface CloudSnapshot {
+  readonly at: number
+  readonly response: ScaleResponse
+  /** Targets sent since that response. The agent may or may not have received them. */
+  readonly sentTargets?: readonly ScaleTarget[] | undefined
+}
+
+/**
+ * State that the autoscaler carries between decisions. It is not persisted; after a restart, idle machines simply stay
+ * a little longer.
+ */
+export interface AutoscalerState {
+  /** When each worker became idle, keyed by `SERVICE CLOUD SLOT`. */
+  readonly idleSince: ReadonlyMap<string, number>
+  /** When each member was first seen missing from the queue, with the same keys. */
+  readonly unlistedSince: ReadonlyMap<string, number>
+  /** Workers removed within the last minute. */
+  readonly left: readonly { readonly service: string; readonly at: number }[]
+  readonly phases: PhaseState
+  readonly blackHoles: BlackHoleState
+  readonly surges: Surges
+  readonly shapes: SeenShapes
+  readonly ceilings: Ceilings
+}
+
+export const INITIAL_AUTOSCALER_STATE: AutoscalerState = {
+  idleSince: new Map(),
+  unlistedSince: new Map(),
+  left: [],
+  phases: INITIAL_PHASE_STATE,
+  blackHoles: NO_BLACK_HOLES,
+  surges: new Map(),
+  shapes: new Map(),
+  ceilings: new Map(),
+}
+
+/** Everything that the autoscaler knows when it makes a decision. */
+export interface AutoscalerInput {
+  readonly now: number
+  /** When this head started polling the agents, in epoch milliseconds. */
+  readonly startedAt: number
+  readonly definition: ClusterDefinition
+  /** Undefined while the queue is not responding. */
+  readonly reading: QueueSnapshot | undefined
+  /** Keyed by cloud name. Clouds that have never responded are absent. */
+  readonly clouds: ReadonlyMap<string, CloudSnapshot>
+}
+
+/** The autoscaler's output, which the head sends to the cloud agents. */
+export interface ScalingDecision {
+  /** Desired counts by cloud name, for clouds whose agents are responding. */
+  readonly targets: ReadonlyMap<string, readonly ScaleTarget[]>
+  /** Phases of the overflow clouds, by cloud name. */
+  readonly phases: ReadonlyMap<string, CloudPhase>
+  /** Upper bounds on the machine counts in all clouds once the agents have applied the targets. */
+  readonly allowances: readonly Allowance[]
+  /** Demand by service name; empty while the queue is not responding. */
+  readonly queues: ReadonlyMap<string, QueueView>
+  readonly memory: AutoscalerState
+  readonly nextMs: number
+  /**
+   * How long the head can skip contacting the agents, unless a new queue snapshot changes the decision. 0 while workers
+   * are being removed.
+   */
+  readonly quietMs: number
+}
+
+/**
+ * Polling interval of a quiet cluster. The head learns about a migration from the agents, so this bounds how long users
+ * wait for one to start.
+ */
+const QUIET_INTERVAL_MS = 30_000
+/** A member that has not registered with the queue for this long is deleted. */
+const REGISTRATION_TIMEOUT_MS = 600_000
+
+/**
+ * The autoscaler's entry point: decides the desired count of each scalable service in each cloud. Pending jobs scale a
+ * service up; workers that exceed the idle timeout are removed.
+ */
+export function decideMachines(rawInput: AutoscalerInput, memory: AutoscalerState): ScalingDecision {
+  const input = withFormerClouds(rawInput)
+  const { now, definition, reading } = input
+  const services = scalableServices(definition.services)
+  const { workers = [], unlisted = [] } = reading ?? {}
+  const unlistedSince = trackSince(unlisted, memory.unlistedSince, now)
+  const unregistered = unlisted.filter(
+    (worker) => now - (unlistedSince.get(workerKey(worker)) ?? now) >= REGISTRATION_TIMEOUT_MS,
+  )
+  const blackHoles = reading === undefined ? memory.blackHoles : nextBlackHoles(memory.blackHoles, workers, now)
+  const clouds = definition.clouds
+    .flatMap((cloud) => buildCloudView(cloud, input, unregistered))
+    .map((cloud) => blockBlackHoleLaunches(cloud, blackHoles, now))
+  const shapes = reading === undefined ? memory.shapes : nextSeenShapes(memory.shapes, workers, input)
+  const ceilings = nextCeilings(memory.ceilings, input)
+  const { queues, notes } = demandOf(input, services, shapes, ceilings)
+  const seen = { now, services, queues, clouds }
+  const moves = decideMoves(seen, workers, withCloudMinimums(seen, decideRestrictedScaleUp), memory.surges)
+  const { departures, waiting, surges } = moves
+  const scaleUp = { ...moves.scaleUp, requests: limitTrials(moves.scaleUp.requests, blackHoles) }
+  const unused = workers.filter(({ usedSlots }) => usedSlots === 0)
+  const idleSince = trackSince(unused, memory.idleSince, now)
+  const left = memory.left.filter(({ at }) => now - at < MINUTE_MS)
+  // Do not scale down a service that is growing or migrating: migrations rely on the free job slots of the other
+  // workers.
+  const needed = new Set([...scaleUp.requests, ...departures].map(({ service }) => service))
+  const idle = services.flatMap((one) =>
+    needed.has(one.name) ? [] : idleWorkers(one, { workers: unused, clouds, idleSince, left, now }),
+  )
+  const leaving = [...new Set([...blackHolesAmong(workers, blackHoles), ...idle])]
+  const responsive = clouds.filter(({ name }) => acceptsTargets(input.clouds.get(name), now))
+  const going = { leaving, unregistered, departures, waiting, notes }
+  const targets = new Map(
+    responsive.map((cloud) => [cloud.name, services.map((one) => targetOf(one, cloud, scaleUp, going))]),
+  )
+  const growing = new Set(scaleUp.requests.map(({ cloud }) => cloud))
+  const opened = decidePhases({ now, clouds: responsive, shortages: scaleUp.shortages, growing }, memory.phases)
+  const untilIdleMs = Math.min(...services.flatMap((service) => untilIdle(service, unused, idleSince, now)))
+  const untilDueMs = Math.min(
+    untilIdleMs,
+    opened.untilOpenMs,
+    responsive.some(hasRefused) ? SHORT_DECISION_INTERVAL_MS : Infinity,
+  )
+  const quietMs = Math.min(untilDueMs, isQuiet(reading, clouds) ? QUIET_INTERVAL_MS : scaleUp.nextMs)
+  const leftNow = [...left, ...idle.map(({ service }) => ({ service, at: now }))]
+  return {
+    targets,
+    phases: opened.phases,
+    allowances: allowancesAfter(clouds, targets),
+    queues,
+    memory: { idleSince, unlistedSince, left: leftNow, phases: opened.memory, blackHoles, surges, shapes, ceilings },
+    nextMs: Math.min(scaleUp.nextMs, untilDueMs),
+    quietMs: leaving.length + departures.length > 0 ? 0 : quietMs,
+  }
+}
+
+/**
+ * Whether launches that a cloud rejected still count against `max`. This decision releases them, so the next one can
+ * use the headroom.
+ */
+function hasRefused({ services }: CloudView): boolean {
+  return services
+    .values()
+    .some(
+      ({ refusal, allowed, live, provisioning, drained }) =>
+        refusal !== undefined && allowed > live + provisioning + drained,
+    )
+}
+
+/** Whether no jobs are pending and no cloud is in the middle of a change. */
+function isQuiet(reading: QueueSnapshot | undefined, clouds: readonly CloudView[]): boolean {
+  return reading?.waiting.every(({ jobs }) => jobs === 0) === true && !clouds.some(isChanging)
+}
+
+function isChanging({ isLost, isLeaving, overflow, services }: CloudView): boolean {
+  const isAnyMoving = [...services.values()].some(({ provisioning, draining }) => provisioning + draining > 0)
+  return isAnyMoving || isLost === true || isLeaving === true || overflow?.phase.state === 'opening'
+}
+
+function targetOf(
+  { name: service }: ScalableService,
+  cloud: CloudView,
+  { requests, moves, reasons }: ScaleUp,
+  {
+    leaving,
+    unregistered,
+    departures,
+    waiting,
+    notes,
+  }: Record<'leaving' | 'unregistered', readonly WorkerId[]> & {
+    readonly departures: readonly Departure[]
+    readonly waiting: readonly PendingMigration[]
+    readonly notes: readonly string[]
+  },
+): ScaleTarget {
+  const { live = 0, provisioning = 0, drained = 0 } = cloud.services.get(service) ?? {}
+  const isOwn = (request: ScalingRequest) => request.service === service && request.cloud === cloud.name
+  const isHere = (worker: WorkerId) => worker.service === service && worker.cloud === cloud.name
+  // Unregistered machines are not counted as live, so removing them does not lower the count.
+  const moved = departures.filter(isHere)
+  const [idle, lost] = [
+    [...leaving.filter((worker) => isHere(worker) && !moved.some(({ slot }) => slot === worker.slot)), ...moved],
+    unregistered.filter(isHere),
+  ]
+  const message =
+    lost.length === 0 ? [] : [`${cloud.name}: deleting machines that are not registered with the queue: ${lost.length}`]
+  const { need = '', obstacles = [] } = reasons.find((one) => one.service === service) ?? {}
+  return {
+    service,
+    count: Math.max(
+      0,
+      live + provisioning + drained + sumOf(requests.filter(isOwn)) - Math.max(idle.length, sumOf(moves.filter(isOwn))),
+    ),
+    idle: [...idle, ...lost].map(({ slot }) => slot),
+    ...(moved[0] && { moves: { slots: moved.map(({ slot }) => slot), why: moved[0].why.slice(0, MAX_REASON_LENGTH) } }),
+    ...requestsOf(waiting.filter(isHere)),
+    why: [need, ...message, ...notes, ...obstacles]
+      .slice(0, MAX_REASONS)
+      .map((text) => text.slice(0, MAX_REASON_LENGTH)),
+  }
+}
+
+function allowancesAfter(
+  clouds: readonly CloudView[],
+  targets: ReadonlyMap<string, readonly ScaleTarget[]>,
+): readonly Allowance[] {
+  return clouds.flatMap(({ name: cloud, services }) =>
+    Array.from(services, ([service, { allowed }]) => {
+      const target = targets.get(cloud)?.find((one) => one.service === service)
+      return { service, cloud, count: Math.max(allowed, target?.count ?? 0) }
+    }).filter(({ count }) => count > 0),
+  )
+}
+
+/** Computes the demand for each service, plus messages about jobs that no service can run. */
+function demandOf(input: AutoscalerInput, services: readonly ScalableService[], seen: SeenShapes, ceilings: Ceilings) {
+  const { reading } = input
+  if (reading === undefined) return { queues: new Map<string, QueueView>(), notes: [] }
+  const shapes = reading.waiting.some(hasConstraints)
+    ? withCurrentCapacity(workerShapes(input, seen), input, ceilings)
+    : []
+  const { assigned, unschedulable } = assignJobs(reading.waiting, services, shapes)
+  return {
+    queues: new Map(services.map(({ name }) => [name, buildQueueView(name, assigned, reading)])),
+    notes: formatUnschedulableJobs(unschedulable, reading.unfit ?? 0, services, shapes),
+  }
+}

@@ -1,0 +1,132 @@
+import type { ClusterCloud, ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { ScaleResponse } from '@muster/protocol/wire/clusters/scaling.ts'
+import { scalableServices, serviceForJob } from '../definition/scalable-services.ts'
+import type { AutoscalerInput, CloudSnapshot } from './autoscaler.ts'
+import { bootTimeoutMs as defaultBootTimeoutMs } from './boot-timeout.ts'
+import { type CloudView, NO_MACHINES, type OverflowCloud } from './scaling-view.ts'
+import type { WorkerId } from './worker-id.ts'
+
+/** An agent that has not responded for this long gets no more launch requests. */
+const UNRESPONSIVE_AFTER_MS = 20_000
+/** After this long without a response, a cloud is considered lost and its machines are replaced elsewhere. */
+const LOST_AFTER_MS = 900_000
+const OPEN_AFTER_SECONDS = 120
+const CLOSE_AFTER_SECONDS = 900
+
+/**
+ * Whether targets can be sent to an agent now. Each response from an agent can be used for one set of targets, and only
+ * while it is fresh.
+ */
+export function acceptsTargets(snapshot: CloudSnapshot | undefined, now: number): boolean {
+  return snapshot !== undefined && snapshot.sentTargets === undefined && now - snapshot.at < UNRESPONSIVE_AFTER_MS
+}
+
+/**
+ * Adds the clouds that this head has never reached, using the allowances that the previous head left with the other
+ * agents. An agent that was offline may have outdated numbers, so the highest count wins.
+ */
+export function withFormerClouds(input: AutoscalerInput): AutoscalerInput {
+  const { startedAt, clouds } = input
+  const allowances = [...clouds.values()].flatMap(({ response }) => response.allowances ?? [])
+  const unreached = allowances.filter(({ cloud }) => !clouds.has(cloud))
+  if (unreached.length === 0) return input
+  const former = Array.from(
+    Map.groupBy(unreached, ({ cloud }) => cloud),
+    ([name, known]): [string, CloudSnapshot] => {
+      const sent = Array.from(
+        Map.groupBy(known, ({ service }) => service),
+        ([service, all]) => {
+          return { service, count: Math.max(...all.map(({ count }) => count)), idle: [], why: [] }
+        },
+      )
+      const services = sent.map(({ service }) => ({ service, ...NO_MACHINES }))
+      return [
+        name,
+        { at: startedAt, response: { number: 0, isReady: false, machines: 0, services }, sentTargets: sent },
+      ]
+    },
+  )
+  return { ...input, clouds: new Map([...former, ...clouds]) }
+}
+
+/**
+ * Builds the autoscaler's view of one cloud. Returns an empty list if nothing is known about it.
+ *
+ * An unresponsive cloud keeps its last known machines, because they may still be working, and unconfirmed targets count
+ * as applied. Once the cloud is considered lost, its work may go elsewhere, but its machines still count against `max`
+ * because they may still exist. A machine counts as provisioning until it appears in the queue, even if it has already
+ * joined the mesh.
+ */
+export function buildCloudView(
+  cloud: ClusterCloud,
+  { now, clouds, reading, definition }: AutoscalerInput,
+  unregistered: readonly WorkerId[],
+): readonly CloudView[] {
+  const { name, weight = 1, max = Number.POSITIVE_INFINITY } = cloud
+  const snapshot = clouds.get(name)
+  if (snapshot === undefined) return []
+  const {
+    isReady,
+    isLeaving = false,
+    isDestination = false,
+    quota = Number.POSITIVE_INFINITY,
+    machines,
+    services,
+  } = snapshot.response
+  const silence = acceptsTargets(snapshot, now) ? {} : { refusal: 'its agent is not responding', unreplaced: 0 }
+  const isLost = now - snapshot.at >= LOST_AFTER_MS
+  const byName = services.map((here) => {
+    const { service, live, provisioning } = here
+    const countOf = (workers: readonly WorkerId[]) =>
+      workers.filter((worker) => worker.service === service && worker.cloud === name).length
+    const sent = snapshot.sentTargets?.find((target) => target.service === service)?.count ?? 0
+    const allowed = Math.max(here.allowed, sent)
+    // Removing a lost cloud from the cluster (`max: 0`) declares its machines gone.
+    if (isLost) return [service, { ...NO_MACHINES, allowed: max === 0 ? 0 : allowed, ...silence }] as const
+    const joined = Math.max(live, sent - provisioning - here.drained)
+    const taking = reading === undefined ? joined : Math.min(joined, countOf(reading.workers))
+    const starting = provisioning + Math.max(0, joined - taking - countOf(unregistered))
+    // In a cloud that is being evacuated, provisioning machines add no capacity.
+    return [service, { ...here, live: taking, provisioning: isLeaving ? 0 : starting, allowed, ...silence }] as const
+  })
+  const free = Math.max(0, Math.min(quota, max - machines))
+  const overflow = overflowSettings(cloud, definition, snapshot.response)
+  const minimum = isLeaving ? undefined : minimumOf(cloud, definition)
+  return [
+    {
+      name,
+      isReady,
+      isLost,
+      isLeaving,
+      isDestination,
+      weight,
+      quota: free,
+      minimum,
+      overflow,
+      services: new Map(byName),
+    },
+  ]
+}
+
+function minimumOf({ min = 0 }: ClusterCloud, { services }: ClusterDefinition): CloudView['minimum'] {
+  const service = min === 0 ? undefined : serviceForJob(scalableServices(services), 1)
+  return service && { service: service.name, count: min }
+}
+
+/** The timing for opening and closing an overflow cloud; undefined for a cloud that is always in use. */
+function overflowSettings(
+  { min = 0, openAfterSeconds = OPEN_AFTER_SECONDS, closeAfterSeconds = CLOSE_AFTER_SECONDS }: ClusterCloud,
+  { services }: Pick<ClusterDefinition, 'services'>,
+  { phase, isLeaving, isDestination, bootTimeoutMs = defaultBootTimeoutMs([]) }: ScaleResponse,
+): OverflowCloud | undefined {
+  if (phase === undefined) return undefined
+  const fixed = services.filter(({ kind }) => kind === 'per-cloud')
+  return {
+    phase,
+    fixed: fixed.reduce((sum, { count = 1 }) => sum + count, 0),
+    // Allow one boot per service, since they may depend on each other, plus one for a replacement.
+    startTimeoutMs: (fixed.length + 1) * bootTimeoutMs,
+    openAfterMs: isDestination === true || min > 0 ? 0 : openAfterSeconds * 1000,
+    closeAfterMs: isLeaving === true ? 0 : closeAfterSeconds * 1000,
+  }
+}

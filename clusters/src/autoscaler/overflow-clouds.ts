@@ -1,0 +1,194 @@
+import { compareStrings } from '@muster/protocol/compare-strings.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
+import { formatDuration } from '@muster/protocol/format/duration.ts'
+import { backoffMs } from '@muster/protocol/time/backoff.ts'
+import type { CloudPhase } from '@muster/protocol/wire/clusters/scaling.ts'
+import { type CloudView, isAwaited, type OverflowCloud } from './scaling-view.ts'
+
+/** Machines that a service needs but that no open cloud has capacity for. */
+export interface Shortage {
+  readonly service: string
+  readonly count: number
+  /**
+   * True if the service cannot make progress without them, for example because it has no machines or fewer than `min`.
+   */
+  readonly isUrgent: boolean
+  /** The only clouds in which these machines would help; undefined for any cloud. */
+  readonly clouds?: readonly string[]
+}
+
+/** State carried between decisions. After a restart of the head, the timers simply start over. */
+export interface PhaseState {
+  /** When the current capacity shortage began, and when it was last observed. */
+  readonly shortage: { readonly since: number; readonly seenAt: number } | undefined
+  /** When each overflow cloud lost its last worker, by cloud name. */
+  readonly emptySince: ReadonlyMap<string, number>
+}
+
+/** Input for the decision to open or close overflow clouds. */
+export interface PhaseInput {
+  /** Epoch milliseconds. */
+  readonly now: number
+  /** Clouds whose agents are responding. The others keep their phase. */
+  readonly clouds: readonly CloudView[]
+  readonly shortages: readonly Shortage[]
+  /** Names of the clouds that get new workers in this decision. */
+  readonly growing: ReadonlySet<string>
+}
+
+/** The new phase of each overflow cloud, by cloud name. */
+export interface PhaseDecision {
+  readonly phases: ReadonlyMap<string, CloudPhase>
+  readonly memory: PhaseState
+  /** Time until the shortage has lasted long enough to open a cloud; infinite if no cloud is waiting for that. */
+  readonly untilOpenMs: number
+}
+
+/** An overflow cloud. */
+type ClosableCloud = CloudView & { readonly overflow: OverflowCloud }
+
+export const INITIAL_PHASE_STATE: PhaseState = { shortage: undefined, emptySince: new Map() }
+
+/**
+ * Smallest shortage that opens a cloud. Its per-cloud services cost machines too, which is not worth it for a single
+ * worker.
+ */
+const MIN_SHORTAGE = 2
+/**
+ * A shortage that reappears within this time counts as continuous. Agents need this long to discover that a cloud is
+ * full, and meanwhile its machines appear to be provisioning.
+ */
+const SHORTAGE_GAP_MS = 60_000
+/** A cloud that has been opening for this long may never become ready, so it no longer blocks opening another one. */
+const OPENING_OVERDUE_MS = 900_000
+/** Initial backoff before retrying a cloud that failed to open. It doubles with each failure. */
+const FIRST_RETRY_MS = 600_000
+const LONGEST_RETRY_MS = 6 * 3_600_000
+
+/**
+ * Decides which overflow clouds to open and close. A cloud is opened after a sustained capacity shortage in the others.
+ * It is closed after it has had no workers for a while, or if its fixed services do not become ready. Only one cloud
+ * opens at a time, unless that one is overdue.
+ */
+export function decidePhases(input: PhaseInput, memory: PhaseState): PhaseDecision {
+  const { now, clouds } = input
+  const overflowClouds = clouds.filter(isOverflow)
+  const isEmpty = (cloud: CloudView) => workersIn(cloud) === 0 && !input.growing.has(cloud.name)
+  const emptySince = new Map(
+    overflowClouds
+      .filter((cloud) => cloud.overflow.phase.state === 'open' && isEmpty(cloud))
+      .map(({ name }) => [name, memory.emptySince.get(name) ?? now]),
+  )
+  const shortages = input.shortages.filter(
+    ({ service, count, isUrgent }) =>
+      isUrgent || count >= MIN_SHORTAGE || overflowClouds.some((cloud) => isAwaited(service, cloud)),
+  )
+  const phases = new Map(
+    overflowClouds.map((cloud) => [
+      cloud.name,
+      nextPhase(cloud, emptySince.get(cloud.name), shortagesFor(cloud, shortages).length > 0, now),
+    ]),
+  )
+  // Pause the shortage timer while a cloud is opening: its capacity is not known yet.
+  const isOpening = [...phases.values()].some(
+    ({ state, since }) => state === 'opening' && now - since < OPENING_OVERDUE_MS,
+  )
+  const shortage = isOpening ? undefined : shortageAt(now, shortages.length > 0, memory.shortage)
+  if (shortage?.seenAt === now) {
+    const opened = cloudToOpen(overflowClouds, shortages, now, shortage.since)
+    if (opened !== undefined) {
+      const why = `opened ${opened.name}: ${whyOpened(opened, shortages, input, now - shortage.since)}`
+      phases.set(opened.name, { state: 'opening', since: now, failures: opened.overflow.phase.failures, why })
+    }
+  }
+  const waits =
+    shortage === undefined ? [] : overflowClouds.map(({ overflow }) => shortage.since + overflow.openAfterMs - now)
+  return { phases, memory: { shortage, emptySince }, untilOpenMs: Math.min(...waits.filter((ms) => ms > 0)) }
+}
+
+function nextPhase(cloud: ClosableCloud, emptySince: number | undefined, isShort: boolean, now: number): CloudPhase {
+  const { name, isReady, overflow } = cloud
+  const { phase, startTimeoutMs, closeAfterMs } = overflow
+  // A closed cloud can have workers if it hosted the head until now.
+  const isUsed = phase.state === 'closed' && workersIn(cloud) > 0
+  if (isUsed) return { state: 'open', since: now, failures: 0, why: `opened ${name}: it has workers` }
+  if (phase.state === 'opening') {
+    if (isReady) return { ...phase, state: 'open', since: now }
+    if (now - phase.since < startTimeoutMs) return phase
+    const why = `closed ${name}: its fixed services were not ready within ${formatDuration(startTimeoutMs)}`
+    return { state: 'closed', since: now, failures: phase.failures + 1, why }
+  }
+  if (phase.state === 'closed' || emptySince === undefined || now - emptySince < closeAfterMs) return phase
+  const reason =
+    cloud.isLeaving === true
+      ? 'the workers were moved out of this cloud'
+      : `it had no workers for ${formatDuration(closeAfterMs)}`
+  const why = `closed ${name}: ${reason}`
+  // If there is still a shortage, the cloud launched no workers although they were needed: count that as a failure.
+  return { state: 'closed', since: now, failures: isShort ? phase.failures + 1 : 0, why }
+}
+
+function shortageAt(now: number, isShort: boolean, before: PhaseState['shortage']): PhaseState['shortage'] {
+  const known = before !== undefined && now - before.seenAt <= SHORTAGE_GAP_MS ? before : undefined
+  return isShort ? { since: known?.since ?? now, seenAt: now } : known
+}
+
+/**
+ * Picks the cloud to open among those that can cover the shortage. Order of preference: fewest failures, the migration
+ * destination, lowest price, highest weight.
+ */
+function cloudToOpen(
+  overflowClouds: readonly ClosableCloud[],
+  shortages: readonly Shortage[],
+  now: number,
+  since: number,
+): ClosableCloud | undefined {
+  const pricesIn = (cloud: CloudView) =>
+    shortagesFor(cloud, shortages).flatMap(({ service }) => {
+      const here = cloud.services.get(service)
+      return here === undefined || here.refusal !== undefined ? [] : [here.price ?? Number.MAX_VALUE]
+    })
+  const candidates = overflowClouds.filter((cloud) => {
+    const { phase, fixed, openAfterMs } = cloud.overflow
+    const isDue = now - since >= openAfterMs && now - phase.since >= retryMs(phase)
+    return (
+      phase.state === 'closed' && cloud.isLeaving !== true && isDue && cloud.quota > fixed && pricesIn(cloud).length > 0
+    )
+  })
+  const [best] = candidates.toSorted(
+    (one, other) =>
+      one.overflow.phase.failures - other.overflow.phase.failures ||
+      Number(other.isDestination === true) - Number(one.isDestination === true) ||
+      Math.min(...pricesIn(one)) - Math.min(...pricesIn(other)) ||
+      other.weight - one.weight ||
+      compareStrings(one.name, other.name),
+  )
+  return best
+}
+
+function shortagesFor({ name }: CloudView, shortages: readonly Shortage[]): readonly Shortage[] {
+  return shortages.filter(({ clouds }) => clouds?.includes(name) ?? true)
+}
+
+function retryMs({ failures }: CloudPhase): number {
+  return failures === 0 ? 0 : backoffMs(failures - 1, FIRST_RETRY_MS, LONGEST_RETRY_MS)
+}
+
+function whyOpened(opened: CloudView, shortages: readonly Shortage[], { clouds }: PhaseInput, ms: number): string {
+  if (opened.isDestination === true) return 'the workers were moved to this cloud'
+  if (opened.minimum !== undefined) return `its min is ${formatCount(opened.minimum.count, 'worker')}`
+  const count = shortages.reduce((sum, one) => sum + one.count, 0)
+  const used = clouds.filter(({ overflow }) => overflow?.phase.state !== 'closed').map(({ name }) => name)
+  return `no capacity for ${formatCount(count, 'machine')} in ${used.join(', ')} for ${formatDuration(ms)}`
+}
+
+function isOverflow(cloud: CloudView): cloud is ClosableCloud {
+  return cloud.overflow !== undefined
+}
+
+function workersIn({ services }: CloudView): number {
+  return [...services.values()].reduce(
+    (sum, { live, provisioning, draining, drained }) => sum + live + provisioning + draining + drained,
+    0,
+  )
+}

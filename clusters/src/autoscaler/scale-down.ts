@@ -1,0 +1,70 @@
+import type { ScalableService } from '../definition/scalable-services.ts'
+import type { AutoscalerState, QueueWorker } from './autoscaler.ts'
+import { aboveMinimums } from './cloud-minimums.ts'
+import type { CloudView } from './scaling-view.ts'
+import { workerKey } from './worker-id.ts'
+
+/**
+ * At most this many idle workers are removed per minute, or half of all workers if that is more. This keeps one bad
+ * queue report from emptying a cluster.
+ */
+const MIN_SCALE_DOWN_LIMIT = 32
+const SCALE_DOWN_FRACTION = 0.5
+
+/** Worker counts of one service, as input for a scale-down. */
+export interface ScaleDownInput {
+  readonly live: number
+  readonly min: number
+  /** Workers that have exceeded the idle timeout. */
+  readonly idle: number
+  /** Workers removed within the last minute. */
+  readonly removedLastMinute: number
+}
+
+/** Decides how many idle workers may be removed now. */
+export function decideScaleDown({ live, min, idle, removedLastMinute }: ScaleDownInput): number {
+  const limit = Math.max(MIN_SCALE_DOWN_LIMIT, Math.ceil((live + removedLastMinute) * SCALE_DOWN_FRACTION))
+  return Math.max(0, Math.min(idle, live - min, limit - removedLastMinute))
+}
+
+/** The workers of a service to remove now for being idle, within the minimums and the scale-down rate limit. */
+export function idleWorkers(
+  service: ScalableService,
+  {
+    workers,
+    clouds,
+    idleSince,
+    left,
+    now,
+  }: Pick<AutoscalerState, 'idleSince' | 'left'> & {
+    readonly workers: readonly QueueWorker[]
+    readonly clouds: readonly CloudView[]
+    readonly now: number
+  },
+): readonly QueueWorker[] {
+  const { name, min, idleMs } = service
+  const evacuated = new Set(clouds.filter(({ isLeaving }) => isLeaving === true).map((cloud) => cloud.name))
+  const due = workers.filter((worker) => {
+    const since = worker.service === name ? idleSince.get(workerKey(worker)) : undefined
+    return since !== undefined && (now - since >= idleMs || evacuated.has(worker.cloud))
+  })
+  const idle = aboveMinimums(service, clouds, due)
+  const live = clouds.reduce((sum, cloud) => sum + (cloud.services.get(name)?.live ?? 0), 0)
+  const removedLastMinute = left.filter((one) => one.service === name).length
+  return idle.slice(0, decideScaleDown({ live, min, idle: idle.length, removedLastMinute }))
+}
+
+/**
+ * Time left until each idle worker of a service reaches the idle timeout. Workers that are already past it are omitted.
+ */
+export function untilIdle(
+  { name, idleMs }: ScalableService,
+  workers: readonly QueueWorker[],
+  idleSince: AutoscalerState['idleSince'],
+  now: number,
+): readonly number[] {
+  return workers.flatMap((worker) => {
+    const since = worker.service === name ? idleSince.get(workerKey(worker)) : undefined
+    return since !== undefined && now - since < idleMs ? [since + idleMs - now] : []
+  })
+}

@@ -1,0 +1,125 @@
+import { formatCount } from '@muster/protocol/format/count.ts'
+import { type ScalableService } from '../definition/scalable-services.ts'
+import { sumOf } from '../planning/spread-machines.ts'
+import { resume, start } from './choose-clouds.ts'
+import type { Shortage } from './overflow-clouds.ts'
+import {
+  decideScaleUp,
+  isFresh,
+  MIN_BATCH_LIMIT,
+  obstaclesIn,
+  type ScaleUp,
+  type ScaleUpReason,
+  type ScalingRequest,
+  SHORT_DECISION_INTERVAL_MS,
+} from './scale-up.ts'
+import { type CloudView, type RestrictedJobs, type ScalingView, serviceIn, total } from './scaling-view.ts'
+
+/** The scale-up for one group of jobs that belong to the same service and are restricted to the same clouds. */
+interface RestrictedScaleUp extends ScaleUpReason {
+  readonly requests: readonly ScalingRequest[]
+  readonly shortages: readonly Shortage[]
+  readonly isLimited: boolean
+  /** All clouds after this scale-up, as input for the next group of jobs. */
+  readonly clouds: readonly CloudView[]
+}
+
+/**
+ * Decides the scale-up for jobs that are restricted to certain clouds, then for all other jobs. Machines for restricted
+ * jobs are launched only in those clouds: elsewhere they would sit idle, be removed and be launched again.
+ */
+export function decideRestrictedScaleUp(view: ScalingView): ScaleUp {
+  if (!view.queues.values().some(({ restricted = [] }) => restricted.length > 0)) return decideScaleUp(view)
+  const queues = new Map(view.queues)
+  const results: RestrictedScaleUp[] = []
+  let { clouds } = view
+  for (const service of view.services) {
+    const queue = queues.get(service.name)
+    if (!isFresh(queue, view.now)) continue
+    const limit = Math.max(MIN_BATCH_LIMIT, total(service, clouds, 'live') + total(service, clouds, 'provisioning'))
+    let requested = 0
+    for (const jobs of queue.restricted ?? []) {
+      const result = growFor(jobs, service, clouds, limit - requested)
+      const urgent = queue.hasParallelJobs === true ? { isUrgent: true } : {}
+      results.push({ ...result, shortages: result.shortages.map((shortage) => ({ ...shortage, ...urgent })) })
+      clouds = result.clouds
+      requested += sumOf(result.requests)
+    }
+    queues.set(service.name, { ...queue, requested })
+  }
+  const rest = decideScaleUp({ ...view, queues, clouds })
+  return {
+    ...rest,
+    requests: [...results.flatMap(({ requests }) => requests), ...rest.requests],
+    reasons: rest.reasons.map((reason) => joinReasons(results, reason, queues.get(reason.service)?.waiting !== 0)),
+    shortages: [...results.flatMap(({ shortages }) => shortages), ...rest.shortages],
+    nextMs: results.some(({ isLimited }) => isLimited) ? SHORT_DECISION_INTERVAL_MS : rest.nextMs,
+  }
+}
+
+function growFor(
+  jobs: RestrictedJobs,
+  service: ScalableService,
+  all: readonly CloudView[],
+  limit: number,
+): RestrictedScaleUp {
+  const clouds = all.filter(({ name }) => jobs.clouds.includes(name))
+  const needed = Math.ceil((jobs.waiting - jobs.free) / service.slots)
+  const awaited: ScalingRequest[] = []
+  for (const cloud of clouds) {
+    const count = Math.min(serviceIn(service, cloud).provisioning, needed - sumOf(awaited))
+    awaited.push({ service: service.name, cloud: cloud.name, count })
+  }
+  const desired = needed - sumOf(awaited)
+  const allowed = Math.max(0, service.max - total(service, all, 'allowed'))
+  const count = Math.min(desired, allowed, limit)
+  const capacities = new Map(clouds.map(({ name, quota }) => [name, quota]))
+  const resumed = resume(service, clouds, count)
+  const started = start(service, clouds, capacities, count - sumOf(resumed))
+  const missing = count - sumOf(resumed) - sumOf(started)
+  const canOpen = missing > 0 && clouds.some(({ overflow }) => overflow?.phase.state === 'closed')
+  const isUrgent = total(service, clouds, 'live') + total(service, clouds, 'provisioning') + count === missing
+  return {
+    service: service.name,
+    need: `pending jobs restricted to ${jobs.clouds.join(' or ')} need ${formatCount(jobs.waiting, 'slot')}`,
+    obstacles: [
+      ...(missing > 0 ? obstaclesIn(service, clouds) : []),
+      ...(desired > allowed ? [`${service.name} is limited to ${formatCount(service.max, 'machine')}`] : []),
+    ],
+    requests: [...resumed, ...started],
+    shortages: canOpen ? [{ service: service.name, count: missing, isUrgent, clouds: jobs.clouds }] : [],
+    isLimited: Math.min(desired, allowed) > limit,
+    clouds: all.map((cloud) => withTaken(cloud, service, { awaited, resumed, started })),
+  }
+}
+
+/** Reserves machines in a cloud for one group of jobs, so that other jobs see them as busy. */
+function withTaken(
+  cloud: CloudView,
+  service: ScalableService,
+  taken: Record<'awaited' | 'resumed' | 'started', readonly ScalingRequest[]>,
+): CloudView {
+  const countOf = (requests: readonly ScalingRequest[]) =>
+    sumOf(requests.filter((request) => request.cloud === cloud.name))
+  const [awaited, resumed, started] = [countOf(taken.awaited), countOf(taken.resumed), countOf(taken.started)]
+  if (awaited + resumed + started === 0) return cloud
+  const here = serviceIn(service, cloud)
+  const after = {
+    ...here,
+    live: here.live + awaited + resumed + started,
+    provisioning: here.provisioning - awaited,
+    draining: here.draining - resumed,
+    allowed: here.allowed + resumed + started,
+  }
+  return { ...cloud, quota: cloud.quota - started, services: new Map(cloud.services).set(service.name, after) }
+}
+
+function joinReasons(results: readonly ScaleUpReason[], rest: ScaleUpReason, doOthersWait: boolean): ScaleUpReason {
+  const own = results.filter(({ service }) => service === rest.service)
+  if (own.length === 0) return rest
+  return {
+    service: rest.service,
+    need: [...own.map(({ need }) => need), ...(doOthersWait ? [`other ${rest.need}`] : [])].join('; '),
+    obstacles: [...new Set([...own, rest].flatMap(({ obstacles }) => obstacles))],
+  }
+}

@@ -1,0 +1,140 @@
+import type { CloudPhase, ScaleState } from '@muster/protocol/wire/clusters/scaling.ts'
+import type { ScalableService } from '../definition/scalable-services.ts'
+
+/** Pending jobs that are restricted to certain clouds. */
+export interface RestrictedJobs {
+  readonly clouds: readonly string[]
+  /** Job slots that they require, and (`free`) how many of those are available in these clouds. */
+  readonly waiting: number
+  readonly free: number
+}
+
+/**
+ * The demand for one service. All numbers come from the same queue snapshot, so they are consistent with each other.
+ */
+export interface QueueView {
+  /** Job slots that pending jobs require. */
+  readonly waiting: number
+  /** Free job slots on registered workers. */
+  readonly free: number
+  /** Epoch milliseconds. */
+  readonly readAt: number
+  /** Jobs restricted to certain clouds. Their job slots are not included in `waiting` or `free`. */
+  readonly restricted?: readonly RestrictedJobs[]
+  /** True if some jobs need several machines at once, so one missing machine leaves all the others idle. */
+  readonly hasParallelJobs?: boolean
+  /** Machines already requested for the restricted jobs in this decision. */
+  readonly requested?: number
+}
+
+/** Machine counts and status of one service in one cloud. */
+export interface ServiceInCloud
+  extends Pick<ScaleState, 'currency' | 'aged' | 'moveRequested' | 'moving' | 'isEvicting' | 'unreplaced'> {
+  readonly live: number
+  /**
+   * Requested, being created or booting. A machine counts here until it has joined or is confirmed gone, however long
+   * that takes.
+   */
+  readonly provisioning: number
+  /** Finishing their jobs before deletion. The drain can be canceled unless they are migrating. */
+  readonly draining: number
+  /** Drained by the owner and kept running. They accept no jobs but still count as machines of the service. */
+  readonly drained: number
+  /**
+   * Upper bound on the machines that may exist, whether or not the agent received the last targets. This is what counts
+   * against `max`.
+   */
+  readonly allowed: number
+  /** Hourly price of one machine. */
+  readonly price?: number
+  /** User-facing reason why no machine can be launched now. */
+  readonly refusal?: string
+}
+
+export const NO_MACHINES: ServiceInCloud = { live: 0, provisioning: 0, draining: 0, drained: 0, allowed: 0 }
+
+/**
+ * An overflow cloud: one that is used only while the others lack capacity, because per-cloud services must run there
+ * before any worker.
+ */
+export interface OverflowCloud {
+  readonly phase: CloudPhase
+  /** Number of machines that the per-cloud services need. */
+  readonly fixed: number
+  /** The per-cloud services have failed if they are not ready within this time. */
+  readonly startTimeoutMs: number
+  readonly openAfterMs: number
+  readonly closeAfterMs: number
+}
+
+/** The autoscaler's view of one cloud, based on its agent's latest response. */
+export interface CloudView {
+  readonly name: string
+  /** True if the fixed services are ready, so workers can be launched. */
+  readonly isReady: boolean
+  /** Relative share of the workers. A cloud with weight 0 only gets what the others cannot hold. */
+  readonly weight: number
+  /** How many more machines the quota and the definition allow. */
+  readonly quota: number
+  /** Workers to keep even when idle; undefined if there is no minimum. */
+  readonly minimum?: { readonly service: string; readonly count: number } | undefined
+  /**
+   * True if the agent has been unreachable for so long that its machines are replaced elsewhere, although they may
+   * still be running.
+   */
+  readonly isLost?: boolean
+  /** True if the cloud is being evacuated: its workers are removed as soon as others can absorb their load. */
+  readonly isLeaving?: boolean
+  /** True if the owner migrated the workers to this cloud, so new ones launch here first. */
+  readonly isDestination?: boolean
+  /** Undefined for a cloud that is always in use. */
+  readonly overflow?: OverflowCloud | undefined
+  /** Keyed by service name. */
+  readonly services: ReadonlyMap<string, ServiceInCloud>
+}
+
+/** Input for the scale-up and migration decisions. */
+export interface ScalingView {
+  /** Epoch milliseconds. */
+  readonly now: number
+  readonly services: readonly ScalableService[]
+  /** Demand by service name. A service is absent while the queue is not responding. */
+  readonly queues: ReadonlyMap<string, QueueView>
+  readonly clouds: readonly CloudView[]
+}
+
+/** The machine counts of a service in one cloud. */
+export function serviceIn({ name }: ScalableService, { services }: CloudView): ServiceInCloud {
+  return services.get(name) ?? NO_MACHINES
+}
+
+/** The minimum machine count of a service in one cloud. */
+export function minIn({ name }: ScalableService, { minimum }: CloudView): number {
+  return minimum?.service === name ? minimum.count : 0
+}
+
+/** Sums one of a service's machine counts over these clouds. */
+export function total(
+  service: ScalableService,
+  clouds: readonly CloudView[],
+  key: 'live' | 'provisioning' | 'draining' | 'drained' | 'allowed' | 'moving' | 'unreplaced',
+): number {
+  return clouds.reduce((all, cloud) => all + (serviceIn(service, cloud)[key] ?? 0), 0)
+}
+
+/** Whether workers may be launched in a cloud. */
+export function isUsable({ isReady, isLeaving, overflow }: CloudView): boolean {
+  return isReady && isLeaving !== true && overflow?.phase.state !== 'closed'
+}
+
+/**
+ * Whether launches should wait for this cloud: it is the migration destination, it still has to open, and nothing
+ * suggests that it will fail.
+ */
+export function isAwaited(service: string, cloud: CloudView): boolean {
+  const { isDestination, overflow, quota, services } = cloud
+  if (isDestination !== true || overflow === undefined || isUsable(cloud)) return false
+  const { state, failures } = overflow.phase
+  const canOpen = state === 'opening' || (state === 'closed' && quota > overflow.fixed)
+  return canOpen && failures === 0 && services.get(service)?.refusal === undefined
+}

@@ -1,0 +1,47 @@
+import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
+import type { CloudDayCosts } from '@muster/protocol/wire/clusters/costs.ts'
+import { type CostSum, sumCosts } from './cost-sums.ts'
+
+/** The costs of one service, cloud or day. */
+export interface NamedCosts extends CostSum {
+  readonly name: string
+}
+
+/** A cluster's total costs, broken down three ways. */
+export interface CostOverview {
+  readonly total: CostSum
+  readonly services: readonly NamedCosts[]
+  readonly clouds: readonly NamedCosts[]
+  /** Oldest first. */
+  readonly days: readonly NamedCosts[]
+}
+
+const HOUR_S = 3600
+
+/** Sums a cluster's costs by service, by cloud and by day. */
+export function costOverview(reported: readonly CloudDayCosts[]): CostOverview {
+  const parts = reported.flatMap(({ cloud, day, services }) => services.map((one) => ({ cloud, day, ...one })))
+  const by = (key: 'service' | 'cloud' | 'day') =>
+    Array.from(
+      Map.groupBy(parts, (part) => part[key]),
+      ([name, all]) => ({ name, ...sumCosts(all) }),
+    )
+  return { total: sumCosts(parts), services: by('service'), clouds: by('cloud'), days: by('day') }
+}
+
+/** Formats machine time as hours: `12.5 h`. */
+export function formatHours(seconds: number): string {
+  return `${(seconds / HOUR_S).toLocaleString('en', { maximumFractionDigits: 1 })} h`
+}
+
+/** Formats the cost per currency, plus any hours with no known price. */
+export function formatMoney({ money, unpricedSeconds }: CostSum): string {
+  if (money.length === 0) return 'no price known'
+  const priced = money.map(formatPrice).join(' + ')
+  return unpricedSeconds === 0 ? priced : `${priced}, and ${formatHours(unpricedSeconds)} without a known price`
+}
+
+/** Formats an amount with its currency, using four decimals for amounts below 1. */
+export function formatPrice({ amount, currency }: Price): string {
+  return `${amount.toFixed(amount > 0 && amount < 1 ? 4 : 2)} ${currency}`
+}

@@ -1,0 +1,66 @@
+import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { CloudPhase } from '@muster/protocol/wire/clusters/scaling.ts'
+import { queueOwner } from './scalable-services.ts'
+
+/** The phase of an overflow cloud before the head has made any decision about it. */
+export const FIRST_PHASE: CloudPhase = {
+  state: 'closed',
+  since: 0,
+  failures: 0,
+  why: 'not needed yet',
+}
+
+/** A cluster and its planned machines. */
+interface PlannedCluster {
+  readonly definition: Pick<ClusterDefinition, 'services' | 'clouds'>
+  readonly machines: readonly Pick<DeployedMachines, 'service' | 'cloud' | 'count'>[]
+}
+
+/**
+ * Whether a cloud is an overflow cloud: one that is used only while the others lack capacity, because its workers need
+ * per-cloud services that cost extra machines. A cloud that hosts a singleton runs those services anyway, so it is
+ * never an overflow cloud.
+ */
+export function isOverflowCloud({ definition, machines }: PlannedCluster, cloud: string): boolean {
+  const { services, clouds } = definition
+  if (queueOwner(services) === undefined || !services.some(isPerCloud)) return false
+  if (clouds.find(({ name }) => name === cloud)?.max === 0) return false
+  const singletons = services.filter(({ kind }) => kind === 'singleton').map(({ name }) => name)
+  return !machines.some((one) => one.cloud === cloud && one.count > 0 && singletons.includes(one.service))
+}
+
+/**
+ * Adjusts the planned machines to an overflow cloud's phase: its per-cloud services have no machines while it is
+ * closed, and their full count otherwise.
+ */
+export function machinesInPhase<Machines extends Pick<DeployedMachines, 'service' | 'cloud' | 'count'>>(
+  machines: readonly Machines[],
+  services: readonly ClusterService[],
+  cloud: string,
+  { state }: Pick<CloudPhase, 'state'>,
+): readonly Machines[] {
+  const counts = new Map(services.filter(isPerCloud).map(({ name, count = 1 }) => [name, count]))
+  return machines.map((one) => {
+    const count = one.cloud === cloud ? counts.get(one.service) : undefined
+    return count === undefined ? one : { ...one, count: state === 'closed' ? 0 : count }
+  })
+}
+
+const DOES: Readonly<Record<CloudPhase['state'], string>> = {
+  closed: 'is not using this cloud',
+  opening: 'is starting its services in this cloud',
+  open: 'is using this cloud',
+}
+
+/**
+ * Formats a cloud's phase and its reason. Strips the `opened CLOUD:` or `closed CLOUD:` prefix that the reason has for
+ * the event log.
+ */
+export function formatPhase({ state, why }: CloudPhase): string {
+  return `${DOES[state]}: ${why.replace(/^(opened|closed) \S+: /, '')}`
+}
+
+function isPerCloud({ kind }: ClusterService): boolean {
+  return kind === 'per-cloud'
+}

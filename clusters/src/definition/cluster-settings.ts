@@ -1,0 +1,49 @@
+import { formatTime } from '@muster/protocol/format/time.ts'
+import { type ClusterDefinition, ClusterSettings } from '@muster/protocol/wire/clusters/clusters.ts'
+import { formatBudget } from '../costs/budget.ts'
+
+type SettingKey = keyof ClusterSettings
+type SettingValues = Required<ClusterSettings>
+
+/** How one top-level key is displayed and shared. */
+interface SettingInfo<Value> {
+  /** Its name in plans, diffs and on the pages. */
+  readonly label: string
+  readonly format: (value: Value) => string
+  /** If true, the key is dropped when the definition is published in the market or transferred to another owner. */
+  readonly isOwnerOnly: boolean
+}
+
+/** The compiler requires an entry for every key of `ClusterSettings`. */
+const SETTINGS: { readonly [Key in SettingKey]: SettingInfo<SettingValues[Key]> } = {
+  endsAt: { label: 'Ends', format: formatTime, isOwnerOnly: true },
+  budget: { label: 'Budget', format: formatBudget, isOwnerOnly: true },
+}
+
+/** In schema order. The signed document is hashed as JSON, so its key order must not depend on the input. */
+const SETTING_KEYS = Object.keys(ClusterSettings.properties) as readonly SettingKey[]
+
+/** Picks the top-level settings that are present in a definition or a parsed file, in schema order. */
+export function settingsOf<Source extends { readonly [Key in SettingKey]?: unknown }>(
+  source: Source,
+): Pick<Source, SettingKey> {
+  const present = SETTING_KEYS.filter((key) => source[key] !== undefined)
+  return Object.fromEntries(present.map((key) => [key, source[key]])) as Pick<Source, SettingKey>
+}
+
+/** Returns the definition without the settings that apply only to its owner's own deployments. */
+export function withoutOwnerSettings(definition: ClusterDefinition): ClusterDefinition {
+  const shareable = { ...definition }
+  for (const key of SETTING_KEYS) if (SETTINGS[key].isOwnerOnly) delete shareable[key]
+  return shareable
+}
+
+/** Formats the settings that are present, as pairs of label and text. */
+export function formatSettings(settings: ClusterSettings): readonly (readonly [label: string, text: string])[] {
+  const format = <Key extends SettingKey>(key: Key, value: SettingValues[Key]) =>
+    [SETTINGS[key].label, SETTINGS[key].format(value)] as const
+  return SETTING_KEYS.flatMap((key) => {
+    const value = settings[key]
+    return value === undefined ? [] : [format(key, value)]
+  })
+}

@@ -1,0 +1,112 @@
+import { formatCount } from '@muster/protocol/format/count.ts'
+import type {
+  ClusterCloud,
+  ClusterService,
+  ClusterSettings,
+  ProvidedPort,
+} from '@muster/protocol/wire/clusters/clusters.ts'
+import { formatSettings } from './cluster-settings.ts'
+
+/** One setting of a definition, formatted for display. */
+export interface DefinitionFact {
+  readonly label: string
+  readonly value: string
+}
+
+const KINDS: Readonly<Record<ClusterService['kind'], string>> = {
+  singleton: 'fixed, shared by all clouds',
+  'per-cloud': 'fixed, separate in each cloud',
+  scalable: 'scalable',
+}
+
+/** Formats all settings of a service except its name. */
+export function serviceFacts(service: ClusterService): readonly DefinitionFact[] {
+  const { kind, count, min, max, context, parameters = {}, flavor, image, access, spot, provides = [] } = service
+  const { slotsPerVm, idleSeconds, vacuum, fizzleSeconds, dependsOn = [], demand, keep = [] } = service
+  return facts({
+    Kind: KINDS[kind],
+    Machines: kind === 'scalable' ? `${min ?? 0} to ${max ?? 'any'}` : count?.toString(),
+    Context: context,
+    Parameters: listOf(Object.entries(parameters).map(([name, value]) => `${name}=${value}`)),
+    Size: flavor && formatFlavor(flavor),
+    Image: image && formatImage(image),
+    Ports: listOf(provides.map(formatPort)),
+    'Starts after': listOf(dependsOn),
+    Queue: demand && [demand.source, ...(demand.command ?? [])].join(' '),
+    Vacuum: vacuum === true ? 'scales up while machines find work' : undefined,
+    'Fizzle time': fizzleSeconds && `${formatSeconds(fizzleSeconds)}`,
+    'Job slots': slotsPerVm && `${slotsPerVm} per machine`,
+    'Idle timeout': idleSeconds && `${formatSeconds(idleSeconds)}`,
+    'Drain timeout': service.drainSeconds && formatSeconds(service.drainSeconds),
+    'Spot machines':
+      spot && `${Number((spot.share * 100).toFixed(6))} %${spot.fallback === true ? ', with on-demand fallback' : ''}`,
+    'Moves for price': service.moveForPrice === true ? 'yes' : undefined,
+    Public: access && 'yes',
+    Keeps: listOf(keep),
+  })
+}
+
+/** Formats the settings of a cloud. Its agents are omitted, because they are specific to the owner. */
+export function cloudFacts({ cloud, weight, min, max, ...rest }: ClusterCloud): readonly DefinitionFact[] {
+  return facts({
+    Cloud: cloud,
+    Weight: weight?.toString(),
+    'At least': min === undefined ? undefined : formatCount(min, 'worker'),
+    'At most': max === undefined ? undefined : formatCount(max, 'machine'),
+    'Opens after': rest.openAfterSeconds === undefined ? undefined : formatSeconds(rest.openAfterSeconds),
+    'Closes after': rest.closeAfterSeconds && formatSeconds(rest.closeAfterSeconds),
+  })
+}
+
+/** Formats the cluster-level settings. */
+export function clusterFacts(settings: ClusterSettings): readonly DefinitionFact[] {
+  return facts(Object.fromEntries(formatSettings(settings)))
+}
+
+function facts(values: Readonly<Record<string, string | 0 | undefined>>): readonly DefinitionFact[] {
+  return Object.entries(values).flatMap(([label, value]) => (value ? [{ label, value }] : []))
+}
+
+function listOf(items: readonly string[]): string {
+  return items.join(', ')
+}
+
+function formatFlavor({ cpus, memoryMiB, diskGiB, tags, names }: NonNullable<ClusterService['flavor']>): string {
+  return listOf([
+    ...(cpus === undefined ? [] : [formatCount(cpus, 'CPU')]),
+    ...(memoryMiB === undefined ? [] : [formatMemory(memoryMiB)]),
+    ...(diskGiB === undefined ? [] : [`${diskGiB} GiB disk`]),
+    ...formatSelectors({ tags, names }),
+  ])
+}
+
+function formatImage({ cernvm, tags, names }: NonNullable<ClusterService['image']>): string {
+  return listOf([...(cernvm === undefined ? [] : [`CernVM ${cernvm}`]), ...formatSelectors({ tags, names })])
+}
+
+function formatSelectors({
+  tags = [],
+  names = {},
+}: {
+  readonly tags: readonly string[] | undefined
+  readonly names: Readonly<Record<string, string>> | undefined
+}): readonly string[] {
+  const named = Object.entries(names).map(([cloud, name]) => `${name} in ${cloud}`)
+  return [...(tags.length === 0 ? [] : [`tagged ${tags.join(' and ')}`]), ...named]
+}
+
+function formatPort({ name, port, probe }: ProvidedPort): string {
+  if (probe === undefined) return `${name} ${port}`
+  const how = probe.type === 'command' ? probe.command.join(' ') : probe.type === 'http' ? `http ${probe.path}` : 'tcp'
+  return `${name} ${port} (${how})`
+}
+
+/** Formats a duration without rounding, so that different values look different in a diff. */
+function formatSeconds(seconds: number): string {
+  if (seconds % 3600 === 0) return `${seconds / 3600} h`
+  return seconds % 60 === 0 ? `${seconds / 60} min` : `${seconds} s`
+}
+
+function formatMemory(mib: number): string {
+  return mib % 1024 === 0 ? `${mib / 1024} GiB` : `${mib} MiB`
+}

@@ -1,0 +1,299 @@
+import type { Diagnostic } from '@muster/contexts/userdata/diagnostics/diagnostic.ts'
+import { MAX_DIAGNOSTICS } from '@muster/contexts/userdata/diagnostics/problem.ts'
+import { didYouMean, suggest } from '@muster/contexts/userdata/diagnostics/suggest.ts'
+import { type Position, type Span, START } from '@muster/contexts/userdata/text.ts'
+import { formatSchemaError } from '@muster/protocol/format/schema-error.ts'
+import {
+  ClusterCloud,
+  type ClusterDefinition,
+  ClusterService,
+  ClusterSettings,
+  NewCluster,
+} from '@muster/protocol/wire/clusters/clusters.ts'
+import type { TLocalizedValidationError } from 'typebox/error'
+import { Pointer, Value } from 'typebox/value'
+import { type Document, isNode, isMap as isYamlMap, LineCounter, parseDocument } from 'yaml'
+import { settingsOf } from './cluster-settings.ts'
+import { CLUSTER_API_VERSION, FileOrigin } from './file-schema.ts'
+import { unknownKeys } from './unknown-keys.ts'
+import { findClusterProblems } from './validate-definition.ts'
+
+/** Maximum size of a definition file. A definition with 64 services is far smaller. */
+export const MAX_DEFINITION_CHARS = 256 * 1024
+
+/** The result of parsing a definition file. `cluster` is undefined if any diagnostic is an error. */
+export interface DecodedCluster {
+  readonly cluster: NewCluster | undefined
+  /** See `FileOrigin`. */
+  readonly origin?: string
+  readonly diagnostics: readonly Diagnostic[]
+}
+
+type Path = readonly (string | number)[]
+
+/** The parsed YAML, used to map paths to source positions. */
+interface Source {
+  readonly document: Document
+  readonly lines: LineCounter
+}
+
+/**
+ * Parses and validates a cluster definition file in YAML or JSON (`apiVersion: muster/v1`, `kind: Cluster`). Unknown
+ * keys are ignored with a warning; any other problem is an error. All problems are reported at once, in file order.
+ */
+export function decodeClusterFile(text: string): DecodedCluster {
+  if (text.length > MAX_DEFINITION_CHARS) {
+    return failed([{ severity: 'error', code: 'too-large', message: 'The file is too large', span: START }])
+  }
+  const lines = new LineCounter()
+  const document = parseDocument(text, { lineCounter: lines, prettyErrors: false, version: '1.2' })
+  const source = { document, lines }
+  if (document.errors.length > 0) {
+    const first = document.errors.slice(0, MAX_DIAGNOSTICS)
+    return failed(first.map(({ message, pos }) => error(spanOf(lines, pos[0], pos[1]), 'syntax', message)))
+  }
+  return decodeTree(treeOf(document), source)
+}
+
+function decodeTree(tree: unknown, source: Source): DecodedCluster {
+  if (!isMap(tree)) return failed([error(START, 'syntax', 'The file is not a cluster definition')])
+  const metadata = isMap(tree['metadata']) ? tree['metadata'] : {}
+  const origin = Value.Check(FileOrigin, metadata['origin']) ? { origin: metadata['origin'] } : {}
+  const diagnostics = [
+    ...headerProblems(tree, source),
+    ...originProblems(metadata, source),
+    ...unknownProblems(tree, source),
+    ...kindProblems(tree, source),
+  ]
+  const candidate = Value.Clean(NewCluster, toWire(tree))
+  const broken = schemaProblems(candidate, source)
+  diagnostics.push(...broken)
+  const isValid = broken.length === 0 && Value.Check(NewCluster, candidate)
+  for (const { path, isKey, message, hint } of findClusterProblems(isValid ? candidate : validPart(candidate))) {
+    const span = (isKey ? keySpanOf : valueSpanOf)(toFilePath(path), source)
+    diagnostics.push(error(span, 'invalid-value', message, hint))
+  }
+  const sorted = diagnostics
+    .toSorted((left, right) => left.span.start.offset - right.span.start.offset)
+    .slice(0, MAX_DIAGNOSTICS)
+  const isUsable = isValid && !diagnostics.some(({ severity }) => severity === 'error')
+  return { cluster: isUsable ? candidate : undefined, ...origin, diagnostics: sorted }
+}
+
+function headerProblems(tree: YamlMap, source: Source): readonly Diagnostic[] {
+  const expected = { apiVersion: CLUSTER_API_VERSION, kind: 'Cluster' }
+  return Object.entries(expected).flatMap(([key, value]) => {
+    if (tree[key] === value) return []
+    return [error(valueSpanOf([key], source), 'invalid-value', `${key} must be ${value}`, `Write: ${key}: ${value}`)]
+  })
+}
+
+function originProblems({ origin }: YamlMap, source: Source): readonly Diagnostic[] {
+  if (origin === undefined || Value.Check(FileOrigin, origin)) return []
+  const hint = 'Use the form alice/analysis@3, or omit it.'
+  return [
+    error(valueSpanOf(['metadata', 'origin'], source), 'invalid-value', 'origin is not a valid cluster version', hint),
+  ]
+}
+
+function unknownProblems(tree: YamlMap, source: Source): readonly Diagnostic[] {
+  return unknownKeys(tree).map(({ path, known }) => {
+    const key = String(path.at(-1))
+    const hint = didYouMean(key, known)
+    const message = `Unknown key "${key}" is ignored`
+    const span = keySpanOf(path, source)
+    return { severity: 'warning', code: 'unknown-key', message, span, ...(hint === undefined ? {} : { hint }) }
+  })
+}
+
+/** Validates `type` and `placement`, which the API combines into the single field `kind`. */
+function kindProblems(tree: YamlMap, source: Source): readonly Diagnostic[] {
+  return listOf(tree['services']).flatMap((service, index) => {
+    if (!isMap(service)) return []
+    const { type, placement } = service
+    if (type === undefined) return [missingKey(['services', index, 'type'], source)]
+    if (type !== 'fixed' && type !== 'scalable') {
+      const hint = didYouMean(String(type), ['fixed', 'scalable'])
+      const span = valueSpanOf(['services', index, 'type'], source)
+      return [error(span, 'invalid-value', 'type must be fixed or scalable', hint)]
+    }
+    const span = valueSpanOf(['services', index, 'placement'], source)
+    if (type === 'scalable' && placement !== undefined) {
+      return [error(span, 'invalid-value', 'A scalable service cannot have a placement')]
+    }
+    if (placement === undefined || placement === 'singleton' || placement === 'perCloud') return []
+    return [error(span, 'invalid-value', 'placement must be singleton or perCloud')]
+  })
+}
+
+/** Reports one schema error per path. Further errors at the same path come from union alternatives and add nothing. */
+function schemaProblems(candidate: unknown, source: Source): readonly Diagnostic[] {
+  const reported = new Set<string>()
+  return Value.Errors(NewCluster, candidate).flatMap((found) => {
+    const { instancePath } = found
+    // Errors in `kind` were already reported as `type` or `placement`.
+    if (reported.has(instancePath) || instancePath.endsWith('/kind')) return []
+    reported.add(instancePath)
+    const wirePath = instancePath.split('/').slice(1).map(indexOrName)
+    const missing = missingKeys(candidate, found, wirePath).map(toFilePath)
+    if (missing.length > 0) return missing.map((path) => missingKey(path, source))
+    const path = toFilePath(wirePath)
+    return [
+      error(valueSpanOf(path, source), 'invalid-value', `${nameOf(path)} ${formatSchemaError(NewCluster, found)}`),
+    ]
+  })
+}
+
+function nameOf(path: Path): string {
+  const last = path.at(-1)
+  if (last === undefined) return 'The definition'
+  return typeof last === 'number' ? `An entry of ${path.findLast((part) => typeof part === 'string')}` : last
+}
+
+function missingKey(path: Path, source: Source): Diagnostic {
+  return error(valueSpanOf(path, source), 'invalid-value', `${path.at(-1)} is missing`, exampleOf(path))
+}
+
+/**
+ * Extracts the valid parts of an invalid definition, so that semantic errors can be reported in the same run. An
+ * invalid service or cloud is reduced to its name, because others may refer to it.
+ */
+function validPart(candidate: unknown): ClusterDefinition {
+  const fields = isMap(candidate) ? candidate : {}
+  const { services, clouds } = fields
+  const validSettings = Object.entries(ClusterSettings.properties).flatMap(([key, schema]) =>
+    Value.Check(schema, fields[key]) ? [[key, fields[key]]] : [],
+  )
+  const nameIn = (one: unknown, index: number) =>
+    isMap(one) && typeof one['name'] === 'string' ? one['name'] : `broken ${index}`
+  return {
+    services: listOf(services).map((one, index) =>
+      Value.Check(ClusterService, one) ? one : { name: nameIn(one, index), kind: 'singleton' },
+    ),
+    clouds: listOf(clouds).map((one, index) => (Value.Check(ClusterCloud, one) ? one : { name: nameIn(one, index) })),
+    ...Object.fromEntries(validSettings),
+  }
+}
+
+type YamlMap = Readonly<Record<string, unknown>>
+
+/** Converts the file's structure to the API's. Malformed values are passed through for the schema to reject. */
+function toWire(tree: YamlMap): unknown {
+  const metadata = isMap(tree['metadata']) ? tree['metadata'] : {}
+  return {
+    name: metadata['name'],
+    ...(metadata['description'] === undefined ? {} : { description: metadata['description'] }),
+    services: Array.isArray(tree['services']) ? tree['services'].map(serviceToWire) : tree['services'],
+    clouds: Array.isArray(tree['clouds']) ? tree['clouds'].map(cloudToWire) : tree['clouds'],
+    ...settingsOf(tree),
+  }
+}
+
+function serviceToWire(service: unknown): unknown {
+  if (!isMap(service)) return service
+  const { type, placement, ...rest } = service
+  const fixed = placement === 'perCloud' ? 'per-cloud' : 'singleton'
+  // Guess the intended type of a misspelling, so that the keys of a scalable service are not reported as errors too.
+  const isScalable = suggest(String(type), ['fixed', 'scalable']) === 'scalable'
+  return { ...rest, kind: isScalable ? 'scalable' : fixed }
+}
+
+function cloudToWire(cloud: unknown): unknown {
+  if (!isMap(cloud)) return cloud
+  const { agent, ...rest } = cloud
+  return { ...rest, name: agent }
+}
+
+/** Converts a path in the API's structure to the corresponding path in the file. */
+function toFilePath(path: Path): Path {
+  const [first, index, third, ...rest] = path
+  if (first === 'name' || first === 'description') return ['metadata', ...path]
+  if (first === 'services' && third === 'kind' && index !== undefined) return ['services', index, 'type']
+  if (first === 'clouds' && third === 'name' && index !== undefined) return ['clouds', index, 'agent', ...rest]
+  return path
+}
+
+/** The source span of the value at a path, or of its nearest existing ancestor. */
+function valueSpanOf(path: Path, { document, lines }: Source): Span {
+  for (let length = path.length; length >= 0; length -= 1) {
+    const node = length === 0 ? document.contents : document.getIn(path.slice(0, length), true)
+    if (isNode(node) && node.range)
+      return spanOf(lines, node.range[0], length === path.length ? node.range[1] : node.range[0])
+  }
+  return START
+}
+
+/** The source span of the last key in a path. */
+function keySpanOf(path: Path, source: Source): Span {
+  const parent = source.document.getIn(path.slice(0, -1), true)
+  const pair = isYamlMap(parent) ? parent.items.find(({ key }) => String(key) === String(path.at(-1))) : undefined
+  return isNode(pair?.key) && pair.key.range
+    ? spanOf(source.lines, pair.key.range[0], pair.key.range[1])
+    : valueSpanOf(path, source)
+}
+
+function spanOf(lines: LineCounter, from: number, to: number): Span {
+  return { start: positionOf(lines, from), end: positionOf(lines, to) }
+}
+
+function positionOf(lines: LineCounter, offset: number): Position {
+  const { line, col } = lines.linePos(offset)
+  return { offset, line: Math.max(1, line), column: Math.max(1, col) }
+}
+
+/** Converts the document to plain values; undefined if the YAML library rejects it for excessive alias expansion. */
+function treeOf(document: Document): unknown {
+  try {
+    return document.toJS({ maxAliasCount: 100 })
+  } catch {
+    return undefined
+  }
+}
+
+function isMap(value: unknown): value is YamlMap {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
+}
+
+function listOf(value: unknown): readonly unknown[] {
+  return Array.isArray(value) ? value : []
+}
+
+function indexOrName(text: string): string | number {
+  return /^\d+$/.test(text) ? Number(text) : text
+}
+
+function error(span: Span, code: string, message: string, hint?: string): Diagnostic {
+  return { severity: 'error', code, message, span, ...(hint === undefined ? {} : { hint }) }
+}
+
+function failed(diagnostics: readonly Diagnostic[]): DecodedCluster {
+  return { cluster: undefined, diagnostics }
+}
+
+/** Example lines for required keys, keyed by parent and key name. */
+const EXAMPLES: Readonly<Record<string, string>> = {
+  'metadata name': 'metadata: { name: analysis }',
+  services: 'services: [{ name: worker, type: scalable, max: 10 }]',
+  clouds: 'clouds: [{ agent: my-cloud }]',
+  'services name': 'name: worker',
+  'services type': 'type: fixed',
+  'clouds agent': 'agent: my-cloud',
+  'provides name': 'name: http',
+  'provides port': 'port: 8080',
+  'probe type': 'type: tcp',
+  'demand source': 'source: slurm',
+  'budget per': 'per: month',
+}
+
+/** Returns the paths of the missing values if the schema error is about missing values; otherwise an empty list. */
+function missingKeys(value: unknown, error: TLocalizedValidationError, path: Path): readonly Path[] {
+  if (error.keyword === 'required') return error.params.requiredProperties.map((key) => [...path, key])
+  return (Pointer.Get(value, error.instancePath) ?? undefined) === undefined ? [path] : []
+}
+
+/** Returns a hint with an example for a missing key. @param path - path in the file */
+function exampleOf(path: Path): string | undefined {
+  const names = path.filter((part) => typeof part === 'string')
+  const example = EXAMPLES[names.slice(-2).join(' ')]
+  return example && `For example: ${example}`
+}

@@ -1,0 +1,61 @@
+import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
+
+/** The autoscaling settings of one scalable service. */
+export interface ScalableService {
+  readonly name: string
+  /** Cluster-wide lower and upper bounds on the machine count. */
+  readonly min: number
+  readonly max: number
+  /** Job slots per machine. A job occupies one or more. */
+  readonly slots: number
+  /** Minimum memory of the service's flavor. */
+  readonly memoryMiB?: number | undefined
+  /** Idle timeout: a worker without jobs is removed after this long. */
+  readonly idleMs: number
+  /**
+   * If true, price takes priority over weight, and workers migrate out of clouds that are much more expensive than
+   * another.
+   */
+  readonly movesForPrice?: boolean
+}
+
+/** Default for `idleSeconds`. */
+const DEFAULT_IDLE_SECONDS = 300
+
+/** The scalable services of a definition, with defaults applied. */
+export function scalableServices(services: readonly ClusterService[]): readonly ScalableService[] {
+  return services
+    .filter(({ kind }) => kind === 'scalable')
+    .map(({ name, min = 0, max = Number.POSITIVE_INFINITY, flavor, slotsPerVm, idleSeconds, moveForPrice }) => {
+      const slots = slotsPerVm ?? flavor?.cpus ?? 1
+      return {
+        name,
+        min,
+        max,
+        slots,
+        memoryMiB: flavor?.memoryMiB,
+        idleMs: (idleSeconds ?? DEFAULT_IDLE_SECONDS) * 1000,
+        ...(moveForPrice === true && { movesForPrice: true }),
+      }
+    })
+}
+
+/** The smallest service whose machines have at least this many job slots; undefined if there is none. */
+export function serviceForJob(services: readonly ScalableService[], slots: number): ScalableService | undefined {
+  return services.filter((service) => service.slots >= slots && service.max > 0).toSorted(bySize)[0]
+}
+
+/** Sorts services by job slots per machine, then by memory. */
+export function bySize(one: ScalableService, other: ScalableService): number {
+  return one.slots - other.slots || (one.memoryMiB ?? 0) - (other.memoryMiB ?? 0)
+}
+
+/** The service that runs the batch queue (the head); undefined if no service has `demand`. */
+export function queueOwner(services: readonly ClusterService[]): ClusterService | undefined {
+  return services.find(({ demand }) => demand !== undefined)
+}
+
+/** Whether workers scale automatically, from a queue or in vacuum mode. Otherwise the owner sets their count. */
+export function isSelfScaling(services: readonly ClusterService[]): boolean {
+  return queueOwner(services) !== undefined || services.some(({ vacuum }) => vacuum === true)
+}

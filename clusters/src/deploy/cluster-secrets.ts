@@ -1,0 +1,31 @@
+import { decodeContext } from '@muster/contexts/userdata/decode.ts'
+import { decodeBase64url } from '@muster/protocol/encoding/bytes.ts'
+import { Secret } from '@muster/protocol/secret.ts'
+import { hkdf } from '@noble/hashes/hkdf.js'
+import { sha256 } from '@noble/hashes/sha2.js'
+import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js'
+
+const SECRET_BYTES = 32
+/** Matches a cluster secret placeholder in a context. */
+const PLACEHOLDER = /\{\{cluster\.secret\.([a-z0-9-]{1,63})\}\}/g
+
+/**
+ * Derives the value of `{{cluster.secret.NAME}}` from the cluster's seed with HKDF-SHA256, so it is unguessable and
+ * identical on all machines of the cluster. It is hexadecimal, so it never needs quoting and is never mistaken for a
+ * command-line option.
+ *
+ * @param seed - the seed in the cluster's `ContextBundle`
+ */
+export function clusterSecret(seed: Secret, name: string): Secret {
+  return new Secret(
+    bytesToHex(hkdf(sha256, decodeBase64url(seed.reveal()), undefined, utf8ToBytes(name), SECRET_BYTES)),
+  )
+}
+
+/** The sorted names of the secrets that a context uses, including those in encoded scripts. */
+export function secretNamesIn(context: string): readonly string[] {
+  const { scripts, ini } = decodeContext(context)
+  const values = [...ini.sections.values()].flatMap(({ options }) => [...options.values()].map(({ value }) => value))
+  const texts = [context, ...scripts.map(({ text }) => text), ...values]
+  return [...new Set(texts.flatMap((text) => Array.from(text.matchAll(PLACEHOLDER), ([, name = '']) => name)))].sort()
+}

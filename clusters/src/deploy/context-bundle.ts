@@ -1,0 +1,167 @@
+import { findContext, readContextName } from '@muster/contexts/context/find-context.ts'
+import { isSealed } from '@muster/contexts/context/seal.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import type { CallOptions } from '@muster/protocol/api/requester.ts'
+import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
+import { decodeJson, encodeJson } from '@muster/protocol/encoding/json.ts'
+import { OrderError } from '@muster/protocol/orders/order-error.ts'
+import { openSealed, sealFor } from '@muster/protocol/orders/sealed.ts'
+import type { RandomBytes } from '@muster/protocol/ports.ts'
+import type { Secret } from '@muster/protocol/secret.ts'
+import { includesRight, referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import { ContextBundle } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { ContextVersion } from '@muster/protocol/wire/contexts/contexts.ts'
+import { DeployError } from '../planning/deploy-error.ts'
+import { requireKnownReferences } from './context-references.ts'
+import { requireFilledIn } from './fill-contexts.ts'
+
+/** A cluster's contexts, and the seed for its secrets. */
+export type BundleContents = Omit<ContextBundle, 'cluster'>
+
+/** Decrypts a sealed context with its passphrase. */
+export type OpenContext = (version: ContextVersion) => Promise<string>
+
+/**
+ * Pins each context to its latest version: `NAME` becomes `NAME@VERSION`. The signed definition then fully determines
+ * each machine, and saving a new context version never changes a cluster by itself.
+ *
+ * @throws {DeployError} unknown-context
+ */
+export async function pinContexts(
+  api: ApiClient,
+  definition: ClusterDefinition,
+  { running, ...options }: RunningOptions,
+): Promise<ClusterDefinition> {
+  const pins = new Map<string, string>()
+  for (const reference of newContexts(definition, running)) {
+    const context = await findByReference(api, reference, options)
+    pins.set(reference, `${referenceOf(context)}@${context.version}`)
+  }
+  const services = definition.services.map((service) => {
+    const context = pins.get(service.context ?? '')
+    return context === undefined ? service : { ...service, context }
+  })
+  return { ...definition, services }
+}
+
+/** Options for looking up a definition's contexts. */
+export interface RunningOptions extends CallOptions {
+  /**
+   * The deployed definition. Its contexts are not looked up again: the agents already have them, and they may since
+   * have been withdrawn or deleted.
+   */
+  readonly running: ClusterDefinition | undefined
+}
+
+/** The contexts that a definition refers to, except those already deployed at the same version. */
+function newContexts({ services }: ClusterDefinition, running: ClusterDefinition | undefined): ReadonlySet<string> {
+  const deployed = new Set(running?.services.flatMap(({ context }) => context ?? []))
+  const isDeployed = (reference: string) => deployed.has(reference) && readContextName(reference)?.version !== undefined
+  return new Set(services.flatMap(({ context }) => context ?? []).filter((reference) => !isDeployed(reference)))
+}
+
+/** Options for `packBundle`. */
+export interface PackOptions extends CallOptions {
+  /** The definition, with pinned contexts. */
+  readonly definition: ClusterDefinition
+  /** The previous bundle. Its seed and the context texts it contains are reused. */
+  readonly previous: BundleContents | undefined
+  /** Called for each sealed context that is not in the previous bundle. */
+  readonly open: OpenContext
+  readonly random: RandomBytes
+}
+
+/**
+ * Collects a cluster's contexts as plain text.
+ *
+ * @throws {DeployError} unknown-context, unknown-service, parameters-missing; or whatever `open` throws
+ */
+export async function packBundle(api: ApiClient, options: PackOptions): Promise<BundleContents> {
+  const { definition, previous, open, random, signal } = options
+  const contexts: BundleContents['contexts'] = []
+  for (const reference of new Set(definition.services.flatMap(({ context }) => context ?? []))) {
+    const known = previous?.contexts.find((context) => context.reference === reference)
+    if (known !== undefined) {
+      contexts.push(known)
+      continue
+    }
+    const { stored, ...found } = await loadContext(api, reference, { signal })
+    contexts.push({ reference, ...found, text: isPlain(stored) ? stored.body : await open(stored) })
+  }
+  requireKnownReferences(definition, contexts)
+  requireFilledIn(definition, contexts)
+  return { contexts, seed: previous?.seed ?? encodeBase64url(random.bytes(32)) }
+}
+
+/**
+ * Validates the contexts' service references and parameters without deploying. Sealed contexts are skipped; they are
+ * validated when they are decrypted for deployment.
+ *
+ * @throws {DeployError} unknown-context, unknown-service, parameters-missing
+ */
+export async function checkContexts(
+  api: ApiClient,
+  definition: ClusterDefinition,
+  { running, ...options }: RunningOptions,
+): Promise<void> {
+  for (const reference of newContexts(definition, running)) {
+    const { stored, ...found } = await loadContext(api, reference, options)
+    if (!isPlain(stored)) continue
+    const contexts = [{ reference, ...found, text: stored.body }]
+    requireKnownReferences(definition, contexts)
+    requireFilledIn(definition, contexts)
+  }
+}
+
+/**
+ * Encrypts a bundle for the cluster's agents and the owner's clients.
+ *
+ * @throws {OrderError} too-large - the contexts exceed the coordinator's message size limit
+ */
+export async function sealBundle(bundle: ContextBundle, recipients: readonly string[]): Promise<string> {
+  return await sealFor([...new Set(recipients)], encodeJson(bundle))
+}
+
+/** Decrypts a stored bundle with the key of one of the owner's clients. @throws {DeployError} secrets-sealed */
+export async function openBundle(identity: Secret, sealed: string): Promise<ContextBundle> {
+  try {
+    const bundle = decodeJson(ContextBundle, await openSealed(identity, sealed))
+    if (bundle !== undefined) return bundle
+  } catch (error) {
+    if (!(error instanceof OrderError)) throw error
+  }
+  throw new DeployError('secrets-sealed', 'This client cannot decrypt the secrets of this cluster', {
+    hint: 'Approve this CLI on the client you last deployed from, then deploy once from there. Or generate new secrets: deploy with --new-secrets.',
+  })
+}
+
+async function loadContext(api: ApiClient, reference: string, options: CallOptions) {
+  const { id, name, version } = await findByReference(api, reference, options)
+  return { id, name, version, stored: await api.contexts.version(id, version, options) }
+}
+
+function isPlain({ format, body }: ContextVersion): boolean {
+  return format === 'plain' && !isSealed(body)
+}
+
+/** @throws {DeployError} unknown-context */
+async function findByReference(api: ApiClient, reference: string, options: CallOptions) {
+  const parsed = readContextName(reference)
+  const found = parsed === undefined ? undefined : await findContext(api, parsed, options)
+  const hint = 'Save it first, or change the definition.'
+  if (parsed === undefined || found === undefined) {
+    const message = `A service uses the context "${reference}", which was not found`
+    throw new DeployError('unknown-context', message, { hint })
+  }
+  if (!includesRight(found.right, 'use')) {
+    const message = `You may read "${reference}", but not use it`
+    throw new DeployError('unknown-context', message, { hint: 'Ask its owner, or make a copy of your own.' })
+  }
+  const { owner, version = found.latest.version } = parsed
+  if (version > found.latest.version) {
+    const message = `"${found.name}" has no version ${version}; its latest is ${found.latest.version}`
+    throw new DeployError('unknown-context', message, { hint })
+  }
+  return { id: found.id, owner, name: found.name, version }
+}

@@ -1,0 +1,87 @@
+import { ApiError } from '@muster/protocol/api/api-error.ts'
+import type { CloudsApi } from '@muster/protocol/api/clouds-api.ts'
+import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
+import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import type { CloudCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
+import type { ClusterCloud } from '@muster/protocol/wire/clusters/clusters.ts'
+import { knownCloud } from '../definition/definition-clouds.ts'
+import { formatAllowance } from './format-catalog.ts'
+import type { CatalogResult } from './plan-deployment.ts'
+import { quotaIn, shareIn } from './shared-cloud-quota.ts'
+
+/** Overall timeout for fetching the catalogs of all clouds. */
+const CATALOG_TIMEOUT_MS = 3000
+
+/** Options for `fetchCatalogs`. */
+export interface FetchCatalogsOptions {
+  readonly signal?: AbortSignal | undefined
+  /** @default `CATALOG_TIMEOUT_MS` */
+  readonly timeoutMs?: number
+  /** Bytes of user-data that the cluster's machines require. */
+  readonly userDataBytes: number
+}
+
+/**
+ * Fetches the catalogs of a definition's clouds in parallel. An unusable cloud yields a reason and never delays the
+ * others.
+ *
+ * @param clouds - the definition's clouds
+ * @param known - the clouds that the account may use
+ */
+export async function fetchCatalogs(
+  api: CloudsApi,
+  clouds: readonly ClusterCloud[],
+  known: readonly Cloud[],
+  { signal, timeoutMs = CATALOG_TIMEOUT_MS, userDataBytes }: FetchCatalogsOptions,
+): Promise<ReadonlyMap<string, CatalogResult>> {
+  const limit = AbortSignal.timeout(timeoutMs)
+  const resultOf = async (defined: ClusterCloud): Promise<CatalogResult> => {
+    const cloud = knownCloud(defined, known)
+    if (cloud === undefined) return { unavailable: reasonUnknown(defined, known) }
+    const reason = reasonAgainst(cloud)
+    if (reason !== undefined) return { unavailable: reason }
+    try {
+      const { catalog } = await api.catalog(cloud.id, { signal: signal ? AbortSignal.any([signal, limit]) : limit })
+      if (catalog.maxUserDataBytes >= userDataBytes) return shareOf(cloud, catalog)
+      return {
+        unavailable: `it accepts ${catalog.maxUserDataBytes} bytes of user-data, but ${userDataBytes} are needed`,
+      }
+    } catch (error) {
+      signal?.throwIfAborted()
+      if (error instanceof ApiError) {
+        return {
+          unavailable: error.code === 'no-catalog' ? 'its agent has not reported its catalog yet' : error.message,
+        }
+      }
+      if (limit.aborted) return { unavailable: `no response within ${timeoutMs / 1000} s` }
+      throw error
+    }
+  }
+  return new Map(await Promise.all(clouds.map(async (cloud) => [cloud.name, await resultOf(cloud)] as const)))
+}
+
+function reasonAgainst({ isEnabled, isEnrolled, isOnline }: Cloud): string | undefined {
+  if (!isEnabled) return 'it is turned off'
+  if (!isEnrolled) return 'it has no agent yet; start one first'
+  return isOnline ? undefined : 'its agent is offline'
+}
+
+function reasonUnknown({ name, cloud }: ClusterCloud, known: readonly Cloud[]): string {
+  if (cloud !== undefined) return `${cloud} is not shared with you`
+  const other = known.find((one) => one.name === name)
+  if (other === undefined) return `you have no cloud with this name${formatKnownClouds(known.map(referenceOf))}`
+  return `it belongs to ${other.owner}: to use it, set "cloud: ${referenceOf(other)}"`
+}
+
+function formatKnownClouds(names: readonly string[]): string {
+  if (names.length === 0) return ''
+  return `; you have ${names.slice(0, 3).join(', ')}${names.length > 3 ? ', …' : ''}`
+}
+
+/** Caps a shared cloud's quota at this account's allowance. */
+function shareOf(cloud: Cloud, catalog: CloudCatalog): CatalogResult {
+  const share = shareIn(cloud)
+  if (share === undefined || Object.keys(share.allowance).length === 0) return { catalog }
+  const limit = `${cloud.owner} allows you ${formatAllowance(share.allowance)}`
+  return { catalog: { ...catalog, quota: quotaIn(cloud, catalog.quota) }, limit }
+}

@@ -1,0 +1,50 @@
+import { formatCount } from '@muster/protocol/format/count.ts'
+import type { CatalogFlavor, CloudAllowance, CloudQuota } from '@muster/protocol/wire/clusters/clouds.ts'
+import { formatPrice } from '../costs/format-costs.ts'
+import type { PlannedMachines } from './plan-deployment.ts'
+
+/** Formats a remaining quota: `12 machines, 40 CPUs, 96 GiB of memory`. */
+export function formatQuota(quota: CloudQuota): string {
+  const parts = quotaParts(quota)
+  return parts.length === 0 ? 'no known limit' : parts.join(', ')
+}
+
+/** Formats one account's allowance in a shared cloud: `5 machines, 200.00 EUR a month`. */
+export function formatAllowance({ machines, launchesPerMinute, moneyPerMonth, ...rest }: CloudAllowance): string {
+  const parts = [
+    ...quotaParts({ ...rest, ...(machines === undefined ? {} : { instances: machines }) }),
+    ...(launchesPerMinute === undefined ? [] : [`${formatCount(launchesPerMinute, 'new machine')} a minute`]),
+    ...(moneyPerMonth === undefined ? [] : [`${formatPrice(moneyPerMonth)} a month`]),
+  ]
+  return parts.length === 0 ? 'no limit of its own' : parts.join(', ')
+}
+
+/** Formats a machine size: `2 CPUs, 4 GiB`, plus the disk size if the flavor has one. */
+export function formatSize({
+  cpus,
+  memoryMiB,
+  diskGiB,
+}: Pick<CatalogFlavor, 'cpus' | 'memoryMiB' | 'diskGiB'>): string {
+  const disk = diskGiB === undefined ? [] : [`${diskGiB} GiB disk`]
+  return [formatCount(cpus, 'CPU'), formatMemory(memoryMiB), ...disk].join(', ')
+}
+
+/** Formats how many of the planned machines are spot instances; undefined if the service does not use spot. */
+export function formatSpot({ count, flavor, spot }: PlannedMachines): string | undefined {
+  if (spot === undefined || flavor === undefined) return undefined
+  if (!spot.isAvailable) return 'this cloud has no spot machines: all are on-demand'
+  const price = flavor.spotPrice === undefined ? '' : `, ${formatPrice(flavor.spotPrice)} an hour each`
+  return `${spot.count} of ${count} on spot${price}`
+}
+
+function quotaParts({ instances, cpus, memoryMiB }: CloudQuota): readonly string[] {
+  return [
+    ...(instances === undefined ? [] : [formatCount(instances, 'machine')]),
+    ...(cpus === undefined ? [] : [formatCount(cpus, 'CPU')]),
+    ...(memoryMiB === undefined ? [] : [`${formatMemory(memoryMiB)} of memory`]),
+  ]
+}
+
+function formatMemory(mib: number): string {
+  return mib < 1024 ? `${mib} MiB` : `${(mib / 1024).toLocaleString('en', { maximumFractionDigits: 1 })} GiB`
+}

@@ -1,0 +1,14 @@
+import type { Cluster, ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+
+/**
+ * Copies another user's definition. Context references are qualified with that user's name, so those contexts must be
+ * shared too.
+ */
+export function copyDefinition({ owner, definition }: Pick<Cluster, 'owner' | 'definition'>): ClusterDefinition {
+  if (owner === undefined) return definition
+  const services = definition.services.map((service) => {
+    const { context } = service
+    return context === undefined || context.includes('/') ? service : { ...service, context: `${owner}/${context}` }
+  })
+  return { ...definition, services }
+}

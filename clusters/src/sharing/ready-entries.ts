@@ -1,0 +1,63 @@
+import { type ReadyContext, readReadyContext } from '@muster/contexts/context/ready-context.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import { MAX_TAGS } from '@muster/protocol/wire/contexts/market.ts'
+import { decodeClusterFile } from '../definition/parse-definition.ts'
+
+/** A built-in file: a context or a cluster definition. */
+export interface ReadyText {
+  /** File name without the extension. */
+  readonly name: string
+  readonly text: string
+}
+
+/** All built-in files, each list sorted by name. */
+export interface ReadyTexts {
+  readonly contexts: readonly ReadyText[]
+  readonly clusters: readonly ReadyText[]
+}
+
+/** A built-in context or cluster as a market entry. */
+export interface ReadyEntry {
+  readonly name: string
+  readonly summary: string
+  /** Markdown. */
+  readonly description: string
+  readonly tags: readonly string[]
+  readonly content:
+    | { readonly kind: 'context'; readonly text: string }
+    | { readonly kind: 'cluster'; readonly definition: ClusterDefinition }
+}
+
+/**
+ * Builds the market entries for the built-in files. A context is described by its heading, a cluster by the contexts of
+ * its services.
+ */
+export function readReadyEntries({ contexts, clusters }: ReadyTexts): readonly ReadyEntry[] {
+  const ready = contexts.map(({ name, text }) => readReadyContext(name, text))
+  return [...ready.map(contextEntry), ...clusters.flatMap(({ text }) => clusterEntry(text, ready))]
+}
+
+function contextEntry({ name, summary, details, tags, text }: ReadyContext): ReadyEntry {
+  return { name, summary, description: details.join('\n\n'), tags, content: { kind: 'context', text } }
+}
+
+function clusterEntry(text: string, ready: readonly ReadyContext[]): readonly ReadyEntry[] {
+  const { cluster } = decodeClusterFile(text)
+  if (cluster === undefined) return []
+  const { name, ...definition } = cluster
+  const services = definition.services.map((service) => ({
+    name: service.name,
+    context: ready.find((context) => context.name === service.context),
+  }))
+  const items = services.map(({ name: service, context }) => `- **${service}**: ${context?.summary ?? ''}`)
+  const tags = [...new Set(services.flatMap(({ context }) => context?.tags ?? []))].slice(0, MAX_TAGS)
+  return [
+    {
+      name,
+      summary: definition.description ?? '',
+      description: `Its machines:\n\n${items.join('\n')}`,
+      tags,
+      content: { kind: 'cluster', definition },
+    },
+  ]
+}

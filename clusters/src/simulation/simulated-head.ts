@@ -1,0 +1,51 @@
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import { decideMachines, INITIAL_AUTOSCALER_STATE, type QueueSnapshot } from '../autoscaler/autoscaler.ts'
+import type { WaitingJobs } from '../autoscaler/queue-report.ts'
+import type { SimulatedClouds } from './simulated-clouds.ts'
+import type { Job, SimulatedCluster } from './simulated-cluster.ts'
+
+/**
+ * Creates the head of a simulated cluster, which runs the real autoscaler.
+ *
+ * @returns a function that makes and applies one decision, and returns the milliseconds until the next one
+ */
+export function createSimulatedHead(
+  definition: ClusterDefinition,
+  clouds: SimulatedClouds,
+): (cluster: SimulatedCluster) => number {
+  let memory = INITIAL_AUTOSCALER_STATE
+  return (cluster) => {
+    const snapshots = clouds.poll(cluster)
+    const decision = decideMachines(
+      { now: cluster.now, startedAt: 0, definition, reading: readingOf(cluster), clouds: snapshots },
+      memory,
+    )
+    memory = decision.memory
+    clouds.follow(cluster, decision)
+    return decision.nextMs
+  }
+}
+
+function readingOf(cluster: SimulatedCluster): QueueSnapshot {
+  const joined = cluster.machines.filter(({ joinsAt }) => joinsAt <= cluster.now)
+  return {
+    readAt: cluster.now,
+    waiting: kindsOf(cluster.waitingJobs()),
+    workers: joined.map(({ service, cloud, slot, usedSlots, memoryMiB, usedMemoryMiB }) => {
+      return { service: service.name, cloud, slot, slots: service.slots, usedSlots, memoryMiB, usedMemoryMiB }
+    }),
+    unlisted: [],
+  }
+}
+
+/** Groups jobs with identical requirements, as a queue report does. */
+export function kindsOf(jobs: readonly Job[]): readonly WaitingJobs[] {
+  const kinds = new Map<string, WaitingJobs>()
+  for (const { slots, memoryMiB } of jobs) {
+    const key = `${slots} ${memoryMiB}`
+    const kind = kinds.get(key) ?? { slots, jobs: 0, ...(memoryMiB === undefined ? {} : { memoryMiB }) }
+    kind.jobs += 1
+    kinds.set(key, kind)
+  }
+  return [...kinds.values()]
+}

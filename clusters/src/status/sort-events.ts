@@ -1,0 +1,7 @@
+/**
+ * Sorts cluster events chronologically, keeping ties in their original order. The log is in arrival order, which
+ * differs after an outage, when each agent sends its whole backlog in turn.
+ */
+export function sortByTime<Entry extends { readonly at: string }>(entries: readonly Entry[]): readonly Entry[] {
+  return entries.toSorted((one, other) => Date.parse(one.at) - Date.parse(other.at))
+}

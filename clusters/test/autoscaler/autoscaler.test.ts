@@ -1,0 +1,251 @@
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { ScaleState } from '@muster/protocol/wire/clusters/scaling.ts'
+import { expect, test } from 'vitest'
+import {
+  type AutoscalerInput,
+  type AutoscalerState,
+  type CloudSnapshot,
+  decideMachines,
+  INITIAL_AUTOSCALER_STATE,
+  type QueueWorker,
+} from '../../src/autoscaler/autoscaler.ts'
+import { NO_MACHINES } from '../../src/autoscaler/scaling-view.ts'
+
+const DEFINITION: ClusterDefinition = {
+  services: [
+    { name: 'head', kind: 'singleton', demand: { source: 'slurm' } },
+    { name: 'small', kind: 'scalable', max: 20, slotsPerVm: 2, idleSeconds: 60 },
+    { name: 'large', kind: 'scalable', max: 5, slotsPerVm: 16 },
+  ],
+  clouds: [{ name: 'a', weight: 3 }, { name: 'b' }],
+}
+const START = 1_000_000
+
+function snapshot(
+  small: Partial<ScaleState> = {},
+  more: Partial<CloudSnapshot['response']> = {},
+  at = START,
+): CloudSnapshot {
+  const { live = 0, provisioning = 0, drained = 0 } = small
+  const services = [
+    { service: 'small', ...NO_MACHINES, allowed: live + provisioning + drained, ...small },
+    { service: 'large', ...NO_MACHINES },
+  ]
+  const machines = services.reduce((sum, { live, provisioning }) => sum + live + provisioning, 0)
+  return { at, response: { number: 0, isReady: true, machines, services, ...more } }
+}
+
+function decide(view: Partial<AutoscalerInput>, memory: AutoscalerState = INITIAL_AUTOSCALER_STATE) {
+  const decision = decideMachines(
+    {
+      now: START,
+      startedAt: START,
+      definition: DEFINITION,
+      reading: { readAt: view.now ?? START, waiting: [], workers: [], unlisted: [] },
+      clouds: new Map(),
+      ...view,
+    },
+    memory,
+  )
+  const counts = Array.from(decision.targets, ([cloud, targets]) => [
+    cloud,
+    Object.fromEntries(targets.map(({ service, count }) => [service, count])),
+  ])
+  return { ...decision, counts: Object.fromEntries(counts) }
+}
+
+const waiting = (slots: number, jobs: number) => ({
+  readAt: START,
+  waiting: [{ slots, jobs }],
+  workers: [],
+  unlisted: [],
+})
+
+test('jobs bring the smallest machines that can run them, spread by weight', () => {
+  const clouds = new Map([
+    ['a', snapshot()],
+    ['b', snapshot()],
+  ])
+  expect(decide({ reading: waiting(1, 16), clouds }).counts).toEqual({
+    a: { small: 6, large: 0 },
+    b: { small: 2, large: 0 },
+  })
+  expect(decide({ reading: waiting(8, 2), clouds }).counts).toEqual({
+    a: { small: 0, large: 1 },
+    b: { small: 0, large: 0 },
+  })
+})
+
+test('jobs that no worker can run start none, and their owner is told', () => {
+  const reading = { ...waiting(17, 3), unfit: 1 }
+  const { counts, targets } = decide({ reading, clouds: new Map([['a', snapshot()]]) })
+  expect(counts).toEqual({ a: { small: 0, large: 0 } })
+  expect(targets.get('a')?.[0]?.why).toEqual([
+    'no jobs wait; no slot is free',
+    'too large for every worker: 3 jobs (up to 17 slots; a worker has 16). Give a service a larger flavor, or request less',
+    'no worker meets the requirements of 1 job. Compare the requirements with the workers',
+  ])
+})
+
+test('machines that a cloud refuses are asked for elsewhere', () => {
+  const clouds = new Map([
+    ['a', snapshot({ live: 2, refusal: 'quota: no more instances' })],
+    ['b', snapshot()],
+  ])
+  const busy = [0, 1].map((slot) => ({ service: 'small', cloud: 'a', slot, slots: 2, usedSlots: 2 }))
+  const { counts, targets } = decide({ reading: { ...waiting(1, 8), workers: busy }, clouds })
+  expect(counts).toEqual({ a: { small: 2, large: 0 }, b: { small: 4, large: 0 } })
+  expect(targets.get('a')?.[0]?.why[0]).toBe('jobs wait for 8 slots; no slot is free')
+})
+
+test('a silent cloud keeps what it had, which still counts; after 15 minutes it is given up', () => {
+  const clouds = new Map([
+    ['a', snapshot({ provisioning: 4 })],
+    ['b', snapshot()],
+  ])
+  const later = (ms: number) => {
+    const now = START + ms
+    const both = new Map([...clouds, ['b', snapshot({}, {}, now)]] as const)
+    return decide({ now, reading: { ...waiting(1, 8), readAt: now }, clouds: both }).counts
+  }
+  expect(later(60_000)).toEqual({ b: { small: 0, large: 0 } })
+  expect(later(900_000)).toEqual({ b: { small: 4, large: 0 } })
+})
+
+test('machines of a silent cloud count against the most until their owner takes it out: they may all be there', () => {
+  const now = START + 3_600_000
+  const clouds = new Map([
+    ['a', snapshot({ live: 15, provisioning: 2 })],
+    ['b', snapshot({}, {}, now)],
+  ])
+  const { targets, allowances } = decide({ now, reading: { ...waiting(1, 40), readAt: now }, clouds })
+  expect(targets.get('b')?.[0]).toMatchObject({ service: 'small', count: 3 })
+  expect(targets.get('b')?.[0]?.why).toContain(
+    'a: has been unreachable for a long time and may still have 17 machines; if it is gone for good, remove it from the cluster',
+  )
+  expect(allowances).toEqual([
+    { service: 'small', cloud: 'a', count: 17 },
+    { service: 'small', cloud: 'b', count: 3 },
+  ])
+  const definition = { ...DEFINITION, clouds: [{ name: 'a', max: 0 }, { name: 'b' }] }
+  expect(decide({ now, definition, reading: { ...waiting(1, 40), readAt: now }, clouds }).counts['b']?.small).toBe(20)
+})
+
+test('what a cloud was told and has not confirmed counts as on its way there, and is told once', () => {
+  const scene = [{ service: 'small', count: 6, idle: [], why: [] }]
+  const clouds = new Map([
+    ['a', { ...snapshot({ live: 1, provisioning: 1 }), sentTargets: scene }],
+    ['b', snapshot()],
+  ])
+  expect(decide({ reading: waiting(1, 12), clouds }).counts).toEqual({ b: { small: 0, large: 0 } })
+  expect(decide({ reading: waiting(1, 16), clouds }).counts).toEqual({ b: { small: 2, large: 0 } })
+})
+
+test('a new head learns from any agent what clouds may have that it does not reach', () => {
+  const allowances = [{ service: 'small', cloud: 'a', count: 18 }]
+  const clouds = new Map([['b', snapshot({}, { allowances })]])
+  const countAfter = (ms: number, jobs: number) => {
+    const now = START + ms
+    const reading = { ...waiting(2, jobs), readAt: now }
+    return decide({ now, reading, clouds: new Map([['b', snapshot({}, { allowances }, now)]]) }).counts['b']?.small
+  }
+  expect(decide({ reading: waiting(2, 18), clouds }).allowances).toEqual(allowances)
+  expect([countAfter(0, 18), countAfter(0, 30)]).toEqual([0, 2])
+  // Then others do its work, as far as there may be more machines.
+  expect([countAfter(900_000, 1), countAfter(900_000, 18)]).toEqual([1, 2])
+})
+
+test('machines without work for long enough leave, those with work stay', () => {
+  const worker = (slot: number, usedSlots: number): QueueWorker => ({
+    service: 'small',
+    cloud: 'a',
+    slot,
+    slots: 2,
+    usedSlots,
+  })
+  const step = (seconds: number, memory: AutoscalerState, workers: readonly QueueWorker[]) => {
+    const now = START + 1000 * seconds
+    return decide(
+      {
+        now,
+        reading: { readAt: now, waiting: [], workers, unlisted: [] },
+        clouds: new Map([['a', snapshot({ live: 3 }, {}, now)]]),
+      },
+      memory,
+    )
+  }
+  const first = step(0, INITIAL_AUTOSCALER_STATE, [worker(0, 1), worker(1, 0), worker(2, 0)])
+  const second = step(40, first.memory, [worker(0, 1), worker(1, 2), worker(2, 0)])
+  expect(second.counts).toEqual({ a: { small: 3, large: 0 } })
+  const third = step(55, second.memory, [worker(0, 1), worker(1, 0), worker(2, 0)])
+  expect([second.nextMs, third.nextMs]).toEqual([15_000, 5_000])
+  const fourth = step(60, third.memory, [worker(0, 1), worker(1, 0), worker(2, 0)])
+  expect(fourth.targets.get('a')?.[0]).toMatchObject({ service: 'small', count: 2, idle: [2] })
+})
+
+test('machines that their owner has drained stay, and others come for the jobs', () => {
+  const clouds = new Map([['a', snapshot({ live: 1, drained: 2 })]])
+  const worker = { service: 'small', cloud: 'a', slot: 0, slots: 2, usedSlots: 2 }
+  expect(decide({ reading: { ...waiting(1, 4), workers: [worker] }, clouds }).counts).toEqual({
+    a: { small: 5, large: 0 },
+  })
+  const full = new Map([['a', snapshot({ live: 1, drained: 19 })]])
+  expect(decide({ reading: { ...waiting(1, 4), workers: [worker] }, clouds: full }).counts).toEqual({
+    a: { small: 20, large: 0 },
+  })
+})
+
+test('without a queue that answers, everything stays as it is', () => {
+  const { counts, targets } = decide({
+    reading: undefined,
+    clouds: new Map([['a', snapshot({ live: 3, provisioning: 1 })]]),
+  })
+  expect(counts).toEqual({ a: { small: 4, large: 0 } })
+  expect(targets.get('a')?.[0]?.why[0]).toBe('the queue has not been read yet')
+})
+
+test('machines that have joined are on their way until the queue knows them, and go when it never does', () => {
+  const unlisted = [0, 1, 2].map((slot) => ({ service: 'small', cloud: 'a', slot }))
+  const step = (minutes: number, memory: AutoscalerState, jobs: number) => {
+    const now = START + 60_000 * minutes
+    const reading = { readAt: now, waiting: [{ slots: 1, jobs }], workers: [], unlisted }
+    return decide({ now, reading, clouds: new Map([['a', snapshot({ live: 3 }, {}, now)]]) }, memory)
+  }
+  const first = step(0, INITIAL_AUTOSCALER_STATE, 6)
+  expect(first.counts).toEqual({ a: { small: 3, large: 0 } })
+  const later = step(10, first.memory, 0)
+  expect(later.targets.get('a')?.[0]).toMatchObject({ count: 0, idle: [0, 1, 2] })
+  expect(later.targets.get('a')?.[0]?.why[1]).toBe('a: deleting machines that are not registered with the queue: 3')
+})
+
+test('busy workers leave a cloud a few at a time, once others can take over; idle ones go at once', () => {
+  const busy = (cloud: string, count: number) =>
+    Array.from({ length: count }, (_, slot) => ({ service: 'small', cloud, slot, slots: 2, usedSlots: 2 }))
+  const step = (a: Partial<ScaleState>, b: Partial<ScaleState>, jobs: number, idle = 0) => {
+    const workers = [...busy('a', a.live ?? 0), ...busy('b', b.live ?? 0)]
+    const seen = workers.map((worker, index) => (index < idle ? { ...worker, usedSlots: 0 } : worker))
+    const clouds = new Map([
+      ['a', snapshot(a, { isLeaving: true })],
+      ['b', snapshot(b)],
+    ])
+    const { counts } = decide({ reading: { ...waiting(1, jobs), workers: seen }, clouds })
+    return [counts['a']?.small, counts['b']?.small]
+  }
+  // No job waits: nobody misses them.
+  expect(step({ live: 20 }, {}, 0)).toEqual([18, 0])
+  expect(step({ live: 18, draining: 2 }, {}, 0)).toEqual([18, 0])
+  // There may be 20, and jobs wait: others come first.
+  expect(step({ live: 20 }, {}, 90)).toEqual([20, 2])
+  expect(step({ live: 20 }, { provisioning: 2 }, 90)).toEqual([20, 2])
+  expect(step({ live: 20 }, { live: 2 }, 90)).toEqual([18, 2])
+  expect(step({ live: 5, provisioning: 3 }, {}, 0, 4)).toEqual([1, 0])
+})
+
+test('clouds are left in peace while nothing moves, and asked often while jobs wait or machines come', () => {
+  const quiet = (small: Partial<ScaleState>, reading = waiting(1, 0)) =>
+    decide({ reading, clouds: new Map([['a', snapshot(small)]]) }).quietMs
+  expect(quiet({})).toBe(30_000)
+  expect(quiet({ provisioning: 1 })).toBe(15_000)
+  expect(quiet({ draining: 1 })).toBe(15_000)
+  expect(quiet({}, waiting(1, 3))).toBe(15_000)
+})

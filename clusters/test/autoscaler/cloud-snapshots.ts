@@ -1,0 +1,69 @@
+import type { ClusterCloud, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { CloudPhase, ScaleResponse, ScaleState } from '@muster/protocol/wire/clusters/scaling.ts'
+import {
+  type AutoscalerState,
+  type CloudSnapshot,
+  decideMachines,
+  INITIAL_AUTOSCALER_STATE,
+  type QueueWorker,
+} from '../../src/autoscaler/autoscaler.ts'
+import { NO_MACHINES } from '../../src/autoscaler/scaling-view.ts'
+
+const START = 1_000_000
+
+/** Of a cloud that was never used. */
+export const CLOSED: CloudPhase = { state: 'closed', since: 0, failures: 0, why: '' }
+
+/** One cloud: what the definition says of it, what its agent answers, and how its workers are. */
+export interface CloudScene extends Omit<ClusterCloud, 'name'> {
+  readonly response?: Partial<ScaleResponse>
+  readonly workers?: Partial<ScaleState>
+}
+
+interface Situation {
+  /** Each needs a worker. @default 0 */
+  readonly jobs?: number
+  /** Slots in use on each worker. @default 1 */
+  readonly usedSlots?: number
+  readonly service?: Partial<ClusterService>
+  readonly afterMs?: number
+  readonly memory?: AutoscalerState
+}
+
+/** One decision of the head of a cluster with one kind of workers, whose agents have all just answered. */
+export function decideIn(scene: Readonly<Record<string, CloudScene>>, situation: Situation = {}) {
+  const { jobs = 0, usedSlots = 1, service, afterMs = 0, memory = INITIAL_AUTOSCALER_STATE } = situation
+  const now = START + afterMs
+  const services: ClusterService[] = [
+    { name: 'squid', kind: 'per-cloud' },
+    { name: 'head', kind: 'singleton', demand: { source: 'slurm' } },
+    { name: 'worker', kind: 'scalable', max: 20, slotsPerVm: 1, idleSeconds: 60, ...service },
+  ]
+  const all = Object.entries(scene)
+  const definition = { services, clouds: all.map(([name, { response, workers, ...cloud }]) => ({ name, ...cloud })) }
+  const workers = all.flatMap(([cloud, one]) =>
+    Array.from(
+      { length: one.workers?.live ?? 0 },
+      (_, slot): QueueWorker => ({ service: 'worker', cloud, slot, slots: 1, usedSlots }),
+    ),
+  )
+  const reading = { readAt: now, waiting: [{ slots: 1, jobs }], workers, unlisted: [] }
+  const clouds = new Map(all.map(([name, one]) => [name, lastSeenAt(now, one)]))
+  const decision = decideMachines({ now, startedAt: START, definition, reading, clouds }, memory)
+  const targets = Array.from(decision.targets, ([cloud, [target]]) => ({
+    cloud,
+    count: target?.count,
+    why: target?.why,
+  }))
+  return {
+    ...decision,
+    counts: Object.fromEntries(targets.map(({ cloud, count }) => [cloud, count])),
+    why: targets[0]?.why,
+  }
+}
+
+function lastSeenAt(at: number, { response, workers }: CloudScene): CloudSnapshot {
+  const { live = 0, provisioning = 0 } = workers ?? {}
+  const services = [{ service: 'worker', ...NO_MACHINES, allowed: live + provisioning, ...workers }]
+  return { at, response: { number: 0, isReady: true, machines: live + provisioning, services, ...response } }
+}

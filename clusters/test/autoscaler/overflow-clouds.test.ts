@@ -1,0 +1,130 @@
+import type { CloudPhase } from '@muster/protocol/wire/clusters/scaling.ts'
+import { beforeEach, expect, test } from 'vitest'
+import {
+  decidePhases,
+  INITIAL_PHASE_STATE,
+  type PhaseInput,
+  type PhaseState,
+  type Shortage,
+} from '../../src/autoscaler/overflow-clouds.ts'
+import {
+  type CloudView,
+  NO_MACHINES,
+  type OverflowCloud,
+  type ServiceInCloud,
+} from '../../src/autoscaler/scaling-view.ts'
+
+const START = 10_000_000
+const MINUTE = 60_000
+const CLOSED: CloudPhase = { state: 'closed', since: 0, failures: 0, why: '' }
+const FIVE: readonly Shortage[] = [{ service: 'worker', count: 5, isUrgent: false }]
+
+function cloud(name: string, here: Partial<ServiceInCloud> = {}, rest: Partial<CloudView> = {}): CloudView {
+  const services = new Map([['worker', { ...NO_MACHINES, ...here }]])
+  return { name, isReady: true, weight: 1, quota: 100, services, ...rest }
+}
+
+function overflow(phase: Partial<CloudPhase> = {}, rest: Partial<OverflowCloud> = {}): Partial<CloudView> {
+  const limits = { fixed: 1, startTimeoutMs: 15 * MINUTE, openAfterMs: 2 * MINUTE, closeAfterMs: 15 * MINUTE }
+  return { isReady: false, overflow: { phase: { ...CLOSED, ...phase }, ...limits, ...rest } }
+}
+
+let memory: PhaseState = INITIAL_PHASE_STATE
+beforeEach(() => {
+  memory = INITIAL_PHASE_STATE
+})
+
+/** Decides after so many minutes. */
+function step(minutes: number, clouds: readonly CloudView[], view: Partial<PhaseInput> = {}) {
+  const now = START + minutes * MINUTE
+  const decision = decidePhases({ now, clouds, shortages: [], growing: new Set(), ...view }, memory)
+  memory = decision.memory
+  return Object.fromEntries(Array.from(decision.phases, ([name, phase]) => [name, phase]))
+}
+
+test('a cloud is opened when two machines have found no room elsewhere for two minutes', () => {
+  const clouds = [cloud('cern', { live: 3 }, { quota: 0 }), cloud('torino', {}, overflow())]
+  expect(step(0, clouds, { shortages: FIVE })['torino']?.state).toBe('closed')
+  expect(step(1, clouds, { shortages: FIVE })['torino']?.state).toBe('closed')
+  expect(step(2, clouds, { shortages: FIVE })['torino']).toMatchObject({
+    state: 'opening',
+    why: 'opened torino: 5 machines found no room in cern for 2 min',
+  })
+})
+
+test('one machine is not worth a cloud, unless there is none at all', () => {
+  const clouds = [cloud('cern', {}, { quota: 0 }), cloud('torino', {}, overflow())]
+  const after = (isUrgent: boolean) => {
+    memory = INITIAL_PHASE_STATE
+    const shortages = [{ service: 'worker', count: 1, isUrgent }]
+    step(0, clouds, { shortages })
+    step(1, clouds, { shortages })
+    return step(2, clouds, { shortages })['torino']?.state
+  }
+  expect([after(false), after(true)]).toEqual(['closed', 'opening'])
+})
+
+test('a lack that is gone for a moment only goes on: machines that a full cloud will refuse seem to be on their way', () => {
+  const clouds = [cloud('cern'), cloud('torino', {}, overflow())]
+  step(0, clouds, { shortages: FIVE })
+  step(0.5, clouds)
+  step(1, clouds, { shortages: FIVE })
+  step(1.5, clouds)
+  expect(step(2, clouds, { shortages: FIVE })['torino']?.state).toBe('opening')
+  memory = INITIAL_PHASE_STATE
+  step(0, clouds, { shortages: FIVE })
+  step(1.5, clouds)
+  expect(step(2, clouds, { shortages: FIVE })['torino']?.state).toBe('closed')
+})
+
+test('the cheapest is opened, then the heaviest, never one that cannot help, and one at a time', () => {
+  const first = (...clouds: readonly CloudView[]) => {
+    memory = INITIAL_PHASE_STATE
+    const all = [cloud('cern', {}, { quota: 0 }), ...clouds]
+    step(-2, all, { shortages: FIVE })
+    step(-1, all, { shortages: FIVE })
+    const phases = step(0, all, { shortages: FIVE })
+    return Object.keys(phases).filter((name) => phases[name]?.state === 'opening')
+  }
+  expect(first(cloud('dear', { price: 2 }, overflow()), cloud('cheap', { price: 1 }, overflow()))).toEqual(['cheap'])
+  expect(first(cloud('a', {}, overflow()), cloud('b', {}, { ...overflow(), weight: 3 }))).toEqual(['b'])
+  expect(first(cloud('a', { refusal: 'quota' }, overflow()), cloud('b', {}, { ...overflow(), quota: 1 }))).toEqual([])
+  const opening = overflow({ state: 'opening', since: START - MINUTE })
+  expect(first(cloud('a', {}, opening), cloud('b', {}, overflow()))).toEqual(['a'])
+})
+
+test('one whose services never work is closed, and tried again later and later, after the others', () => {
+  const failed = step(15, [cloud('torino', {}, overflow({ state: 'opening', since: START }))])['torino']
+  expect(failed).toMatchObject({
+    state: 'closed',
+    failures: 1,
+    why: 'closed torino: its fixed services were not ready within 15 min',
+  })
+  const opensAfter = (minutes: number, others: readonly CloudView[] = []) => {
+    memory = { ...INITIAL_PHASE_STATE, shortage: { since: START, seenAt: START + (15 + minutes) * MINUTE } }
+    const clouds = [cloud('torino', {}, overflow(failed)), ...others]
+    return Object.entries(step(15 + minutes, clouds, { shortages: FIVE })).find(([, one]) => one.state === 'opening')
+  }
+  expect(opensAfter(9)).toBeUndefined()
+  expect(opensAfter(10)?.[0]).toBe('torino')
+  expect(opensAfter(10, [cloud('zagreb', { price: 9 }, overflow())])?.[0]).toBe('zagreb')
+})
+
+test('a cloud without workers for long enough is closed, and none that gets or has some', () => {
+  const open = overflow({ state: 'open', since: START })
+  const working = { ...open, isReady: true }
+  const stateAt = (minutes: number, here: Partial<ServiceInCloud>, growing: readonly string[] = []) =>
+    step(minutes, [cloud('torino', here, working)], { growing: new Set(growing) })['torino']?.state
+  expect([stateAt(0, {}), stateAt(14, {}), stateAt(15, {}, ['torino'])]).toEqual(['open', 'open', 'open'])
+  expect([stateAt(16, {}), stateAt(20, { draining: 1 }), stateAt(30, {}), stateAt(44, {})]).toEqual(
+    Array.from({ length: 4 }, () => 'open'),
+  )
+  expect(stateAt(45, {})).toBe('closed')
+})
+
+test('a cloud that has lost the head stays open for its workers', () => {
+  expect(step(0, [cloud('cern', { live: 2 }, overflow())])['cern']).toMatchObject({
+    state: 'open',
+    why: 'opened cern: it has workers',
+  })
+})

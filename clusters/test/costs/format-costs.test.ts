@@ -1,0 +1,34 @@
+import type { CloudDayCosts } from '@muster/protocol/wire/clusters/costs.ts'
+import { expect, test } from 'vitest'
+import { costOverview, formatHours, formatMoney } from '../../src/costs/format-costs.ts'
+
+const costs = (cloud: string, day: string, service: string, hours: number, currency?: string): CloudDayCosts => {
+  const money = currency === undefined ? [] : [{ amount: hours / 10, currency }]
+  const seconds = hours * 3600
+  const part = { service, seconds, idleSeconds: 1800, unpricedSeconds: currency === undefined ? seconds : 0, money }
+  return { cloud, day, services: [part] }
+}
+
+test('costs are added by service, cloud and day, each currency by itself', () => {
+  const { total, services, clouds, days } = costOverview([
+    costs('cern', '2026-01-30', 'worker', 10, 'CHF'),
+    costs('cern', '2026-01-31', 'head', 24, 'CHF'),
+    costs('aws', '2026-01-31', 'worker', 5, 'USD'),
+    costs('lab', '2026-01-31', 'worker', 2.5),
+  ])
+  const shown = (rows: typeof days) => rows.map((row) => [row.name, formatHours(row.seconds), formatMoney(row)])
+  expect(shown(services)).toEqual([
+    ['worker', '17.5 h', '1.00 CHF + 0.5000 USD, and 2.5 h without a known price'],
+    ['head', '24 h', '2.40 CHF'],
+  ])
+  expect(shown(clouds)).toEqual([
+    ['cern', '34 h', '3.40 CHF'],
+    ['aws', '5 h', '0.5000 USD'],
+    ['lab', '2.5 h', 'no price known'],
+  ])
+  expect(shown(days).map(([day, hours]) => [day, hours])).toEqual([
+    ['2026-01-30', '10 h'],
+    ['2026-01-31', '31.5 h'],
+  ])
+  expect(formatHours(total.idleSeconds)).toBe('2 h')
+})

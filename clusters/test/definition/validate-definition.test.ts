@@ -1,0 +1,100 @@
+import { expect, test } from 'vitest'
+import { decodeClusterFile } from '../../src/definition/parse-definition.ts'
+import { findClusterProblems } from '../../src/definition/validate-definition.ts'
+
+test('a cluster names no more addresses than somebody should dial', () => {
+  const agents = (count: number) =>
+    Array.from({ length: count }, (_, index) => ({ peer: `peer ${index}`, addresses: Array(8).fill('/ip4/192.0.2.1') }))
+  const definition = (count: number) => ({ services: [], clouds: [{ name: 'here', agents: agents(count) }] })
+  expect(findClusterProblems(definition(32))).toEqual([])
+  expect(findClusterProblems(definition(33))).toMatchObject([
+    { path: ['clouds'], message: expect.stringContaining('264 addresses') },
+  ])
+})
+
+test('one queue, on one machine, decides how many workers there are', () => {
+  const head = { name: 'head', kind: 'singleton', demand: { source: 'slurm' } } as const
+  const problemsOf = (...services: Parameters<typeof findClusterProblems>[0]['services']) =>
+    findClusterProblems({ services, clouds: [] }).map(({ message }) => message)
+  expect(problemsOf(head, { name: 'worker', kind: 'scalable' })).toEqual([])
+  expect(problemsOf(head, { ...head, name: 'other' })).toEqual(['Only one service can have "demand"'])
+  expect(problemsOf({ ...head, count: 2 })).toEqual(['The service that runs the queue must have exactly one machine'])
+  expect(problemsOf({ ...head, kind: 'per-cloud' })).toEqual([
+    'The service that runs the queue must have exactly one machine',
+  ])
+  expect(problemsOf({ ...head, demand: { source: 'command' } })).toEqual(['The command is missing'])
+  expect(problemsOf({ ...head, demand: { source: 'slrum' } })).toEqual(['Unknown queue source "slrum"'])
+  expect(problemsOf({ ...head, demand: { source: 'slurm', command: ['x'] } })).toEqual(['"slurm" takes no command'])
+})
+
+test('workers without a queue have no settings for jobs, and no queue beside them', () => {
+  const text = `apiVersion: muster/v1
+kind: Cluster
+metadata: { name: farm }
+services:
+  - { name: head, type: fixed, demand: { source: slurm } }
+  - { name: pilot, type: scalable, vacuum: true, min: 1 }
+  - { name: other, type: scalable, fizzleSeconds: 60 }
+  - { name: third, type: scalable }
+clouds: [{ agent: here }]
+`
+  const found = decodeClusterFile(text).diagnostics.map(
+    ({ message, span }) => `${span.start.line}:${span.start.column} ${message}`,
+  )
+  expect(found).toEqual([
+    '6:36 The queue of "head" already determines the number of workers',
+    '6:36 A service with "vacuum: true" needs "max"',
+    '6:50 A service with "vacuum: true" cannot have "min"',
+    '7:36 "fizzleSeconds" requires "vacuum: true"',
+    '8:13 "vacuum: true" must be set on all scalable services of a cluster, or on none',
+  ])
+  const pilot = { name: 'pilot', kind: 'scalable', max: 5, vacuum: true, fizzleSeconds: 60 } as const
+  expect(findClusterProblems({ services: [pilot], clouds: [] })).toEqual([])
+})
+
+test('only workers that follow a queue move for price', () => {
+  const worker = { name: 'worker', kind: 'scalable', moveForPrice: true } as const
+  const head = { name: 'head', kind: 'singleton', demand: { source: 'slurm' } } as const
+  expect(findClusterProblems({ services: [head, worker], clouds: [] })).toEqual([])
+  expect(findClusterProblems({ services: [worker], clouds: [] })).toMatchObject([
+    { path: ['services', 0, 'moveForPrice'] },
+  ])
+})
+
+test('a service keeps folders of its own, each once', () => {
+  const problemsOf = (...keep: string[]) => {
+    const head = { name: 'head', kind: 'singleton', context: 'head', keep } as const
+    return findClusterProblems({ services: [head], clouds: [] }).map(({ path, message }) => [path.at(-1), message])
+  }
+  expect(problemsOf('/var/spool/queue', '/var/spool/queue-log')).toEqual([])
+  expect(problemsOf('/a/b', '/a', '/a')).toEqual([
+    [0, '/a/b is already included in /a'],
+    [2, '/a is already included in /a'],
+  ])
+  expect(problemsOf('/etc')).toEqual([[0, '/etc is a system folder']])
+  const keep = ['/a']
+  const worker = { name: 'worker', kind: 'scalable', context: 'worker', keep } as const
+  const bare = { name: 'head', kind: 'singleton', keep } as const
+  expect(findClusterProblems({ services: [worker, bare], clouds: [] }).map(({ message }) => message)).toEqual([
+    'A scalable service cannot have "keep"',
+    'Only a service with a context can keep folders',
+  ])
+})
+
+test.each([
+  ['2028-02-29T00:00:00Z', true],
+  ['2027-02-29T00:00:00Z', false],
+  ['2027-04-31T00:00:00Z', false],
+  ['2027-13-01T00:00:00Z', false],
+  ['2027-01-01T25:00:00Z', false],
+])('that a cluster can end at %s is %s', (endsAt, isReal) => {
+  const { diagnostics } = decodeClusterFile(`apiVersion: muster/v1
+kind: Cluster
+metadata: { name: farm }
+services: [{ name: head, type: fixed }]
+clouds: [{ agent: north }]
+endsAt: ${endsAt}
+`)
+  const problem = { message: `The calendar has no ${endsAt}`, span: { start: { line: 6, column: 9 } } }
+  expect(diagnostics).toMatchObject(isReal ? [] : [problem])
+})

@@ -1,0 +1,29 @@
+import { expect, test } from 'vitest'
+import { requireKnownReferences } from '../../src/deploy/context-references.ts'
+
+const SERVICES = [
+  { name: 'head', kind: 'singleton', provides: [{ name: 'queue', port: 9618 }] },
+  { name: 'worker', kind: 'scalable' },
+] as const
+const check = (value: string) => () => {
+  const text = `# {{service.nobody.address}}\n[amiconfig]\nplugins=cernvm\n[cernvm]\nenvironment=A=${value}\n`
+  const services = SERVICES.map((service) => ({
+    ...service,
+    provides: 'provides' in service ? [...service.provides] : [],
+  }))
+  requireKnownReferences({ services }, [{ reference: 'worker@1', name: 'worker', version: 1, text }])
+}
+
+test('contexts may name the services and ports of their cluster, and other values', () => {
+  for (const name of ['service.head.address', 'service.head.queue', 'cluster.name', 'self.address']) {
+    expect(check(`{{${name}}}`)).not.toThrow()
+  }
+})
+
+test('a service or port that the cluster does not have is refused, with the one that was meant', () => {
+  expect(check('{{service.hed.address}}')).toThrow(
+    'worker@1 uses {{service.hed.address}}, but there is no service "hed"',
+  )
+  expect(check('{{service.head.quee}}')).toThrow('there is no port "quee" on "head"')
+  expect(check('{{service.hed.address}}')).toThrow(expect.objectContaining({ hint: 'Did you mean "head"?' }))
+})

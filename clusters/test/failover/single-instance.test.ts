@@ -1,0 +1,72 @@
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
+import { expect, test } from 'vitest'
+import { replaceLostMachine, withFormerClouds } from '../../src/failover/single-instance.ts'
+
+const services: ClusterDefinition['services'] = [
+  { name: 'head', kind: 'singleton' },
+  { name: 'pair', kind: 'singleton', count: 2 },
+  { name: 'worker', kind: 'scalable' },
+]
+const kind = { flavor: 'small', image: 'debian' }
+/** `head 1 0 0`: machines of a service in three clouds. */
+const machinesOf = (...lines: readonly string[]): readonly DeployedMachines[] =>
+  lines.flatMap((line) => {
+    const [service = '', ...counts] = line.split(' ')
+    return counts.map((count, index) => ({ service, cloud: 'abc'[index] ?? '', count: Number(count), ...kind }))
+  })
+/** `b5`: left in revision 5 · `b5!` lost · `c` is there. */
+const cloudsOf = (machines: readonly DeployedMachines[], desired = 'head') =>
+  machines
+    .filter(({ service, count, leftIn }) => service === desired && (count > 0 || leftIn !== undefined))
+    .map(({ cloud, leftIn = '', isLost }) => `${cloud}${leftIn}${isLost === true ? '!' : ''}`)
+    .toSorted()
+const deployed = (revision: number, machines: readonly DeployedMachines[]) => ({
+  revision,
+  definition: { services },
+  machines,
+})
+
+test('the next cloud of the one machine knows all clouds before it, until it is there again', () => {
+  let machines = withFormerClouds(deployed(0, []), machinesOf('head 1 0 0'))
+  expect(cloudsOf(machines)).toEqual(['a'])
+  machines = withFormerClouds(deployed(4, machines), machinesOf('head 0 1 0'))
+  expect(cloudsOf(machines)).toEqual(['a5', 'b'])
+  machines = withFormerClouds(deployed(6, machines), machinesOf('head 0 1 0'))
+  expect(cloudsOf(machines)).toEqual(['a5', 'b'])
+  machines = withFormerClouds(deployed(7, machines), machinesOf('head 0 0 1').slice(1))
+  expect(cloudsOf(machines)).toEqual(['a5', 'b8', 'c'])
+  machines = withFormerClouds(deployed(8, machines), machinesOf('head 1 0 0'))
+  expect(cloudsOf(machines)).toEqual(['a', 'b8', 'c9'])
+})
+
+test('services with several machines move as they like, and marks of a client do not count', () => {
+  const before = machinesOf('pair 2 0 0', 'worker 3 0 0')
+  const next = withFormerClouds(
+    deployed(1, before),
+    machinesOf('pair 0 2 0', 'worker 0 3 0').map((one) => ({ ...one, leftIn: 9, isLost: true })),
+  )
+  expect([...cloudsOf(next, 'pair'), ...cloudsOf(next, 'worker')]).toEqual(['b', 'b'])
+})
+
+test('after the word of its owner, a lost machine starts elsewhere, or where it waits already', () => {
+  const machines = machinesOf('head 1 0 0', 'worker 0 2 0')
+  const replace = (all: readonly DeployedMachines[], cloud?: string) =>
+    cloudsOf(replaceLostMachine(deployed(2, all), { service: 'head', ...(cloud === undefined ? {} : { cloud }) }))
+  expect(replace(machines)).toEqual(['a3!', 'b'])
+  expect(replace(machines, 'c')).toEqual(['a3!', 'c'])
+  const waiting = withFormerClouds(deployed(1, machines), machinesOf('head 0 0 1'))
+  expect(replace(waiting)).toEqual(['a2!', 'c'])
+  expect(replace(waiting, 'b')).toEqual(['a2!', 'b', 'c3!'])
+})
+
+test.each([
+  ['head', 'a', 'count-refused'],
+  ['head', 'd', 'machines-missing'],
+  ['pair', undefined, 'count-refused'],
+  ['hed', undefined, 'unknown-service'],
+])('%s cannot be replaced in %s', (service, cloud, code) => {
+  const request = { service, ...(cloud === undefined ? {} : { cloud }) }
+  const all = deployed(1, machinesOf('head 1 0 0', 'pair 1 1 0'))
+  expect(() => replaceLostMachine(all, request)).toThrow(expect.objectContaining({ code }))
+})

@@ -1,0 +1,69 @@
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
+import { expect, test } from 'vitest'
+import { leavingWithout, planMigration, planMove, stayingServices } from '../../src/operations/move-workers.ts'
+
+const DEFINITION: ClusterDefinition = {
+  services: [
+    { name: 'proxy', kind: 'per-cloud' },
+    { name: 'head', kind: 'singleton' },
+    { name: 'worker', kind: 'scalable' },
+  ],
+  clouds: [{ name: 'cern', weight: 3 }, { name: 'torino' }, { name: 'shared', cloud: 'bob/big', weight: 2 }],
+}
+const machines = (service: string, cloud: string, count: number): DeployedMachines => {
+  return { service, cloud, count, flavor: 'f', image: 'i' }
+}
+const WORKERS = [machines('worker', 'cern', 3), machines('worker', 'torino', 1)]
+const HEAD = machines('head', 'cern', 1)
+
+test('a cloud without a singleton is left altogether', () => {
+  const cluster = { definition: DEFINITION, machines: WORKERS }
+  expect(planMove(cluster, { from: 'cern', to: undefined })).toEqual({ on: ['torino', 'bob/big'], counts: [] })
+  expect(planMove(cluster, { from: 'cern', to: 'torino' })).toEqual({
+    on: ['torino', 'bob/big'],
+    counts: [{ service: 'worker', cloud: 'torino', count: 4 }],
+  })
+  expect(planMove(cluster, { from: 'cern', to: 'eve/new' })).toEqual({
+    on: ['torino', 'bob/big', 'eve/new'],
+    counts: [{ service: 'worker', cloud: 'new', count: 3 }],
+  })
+})
+
+test('a head stays, and its workers go where the most weight is', () => {
+  const cluster = { definition: DEFINITION, machines: [HEAD, ...WORKERS] }
+  expect(stayingServices(cluster, 'cern')).toEqual(['head'])
+  expect(planMove(cluster, { from: 'cern', to: undefined })).toEqual({
+    on: ['cern', 'torino', 'bob/big'],
+    counts: [
+      { service: 'worker', cloud: 'cern', count: 0 },
+      { service: 'worker', cloud: 'shared', count: 3 },
+    ],
+  })
+})
+
+test('workers of a queue leave a cloud until they are sent back', () => {
+  expect(planMigration(DEFINITION, [], { from: 'cern', to: undefined })).toEqual({ leaving: ['cern'] })
+  expect(planMigration(DEFINITION, ['cern'], { from: 'torino', to: 'cern' })).toEqual({ leaving: ['torino'] })
+  expect(leavingWithout(DEFINITION, ['cern', 'torino'], 'cern')).toEqual(['torino'])
+  expect(() => leavingWithout(DEFINITION, ['cern'], 'cerm')).toThrow('The cluster has no cloud "cerm"')
+})
+
+test('workers of a queue go to the cloud that is named, by its name in the definition', () => {
+  const head = { name: 'queue', kind: 'singleton', demand: { source: 'slurm' } } as const
+  const definition = { ...DEFINITION, services: [...DEFINITION.services, head] }
+  expect(planMigration(definition, [], { from: 'cern', to: 'bob/big' })).toEqual({
+    leaving: ['cern'],
+    destination: 'shared',
+  })
+})
+
+test.each([
+  ['a cloud that it does not have', 'cerm', undefined, 'The cluster has no cloud "cerm"'],
+  ['the cloud that is left as the new one', 'torino', 'torino', 'Without torino, the cluster has no cloud'],
+  ['its last cloud', 'torino', undefined, 'Without torino, the cluster has no cloud for its workers'],
+])('%s is refused', (_, from, to, message) => {
+  expect(() => planMigration(DEFINITION, ['cern', 'shared'], { from, to })).toThrow(message)
+  const definition = { ...DEFINITION, clouds: [{ name: 'torino' }] }
+  expect(() => planMove({ definition, machines: [] }, { from, to })).toThrow(message)
+})

@@ -1,0 +1,208 @@
+import type { CloudCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
+import fc from 'fast-check'
+import { describe, expect, test } from 'vitest'
+import { onClouds, withLeavingClouds } from '../../src/definition/definition-clouds.ts'
+import { deploymentSteps } from '../../src/planning/deployment-steps.ts'
+import { type CountOverride, withCounts } from '../../src/planning/machine-targets.ts'
+import { type CatalogResult, planDeployment } from '../../src/planning/plan-deployment.ts'
+
+const CATALOG: CloudCatalog = {
+  flavors: [
+    { id: 'f1', name: 'small', cpus: 1, memoryMiB: 1024, tags: [] },
+    { id: 'f2', name: 'large', cpus: 8, memoryMiB: 16_384, tags: [] },
+  ],
+  images: [{ id: 'debian', name: 'Debian 13', tags: [] }],
+  quota: { instances: 10 },
+  maxUserDataBytes: 16_384,
+}
+
+const DEFINITION: ClusterDefinition = {
+  services: [
+    { name: 'proxy', kind: 'per-cloud', count: 1 },
+    { name: 'head', kind: 'singleton', context: 'head@1' },
+    { name: 'worker', kind: 'scalable', min: 1, max: 8 },
+  ],
+  clouds: [{ name: 'north', weight: 3 }, { name: 'south' }],
+}
+
+const both = (catalog: CloudCatalog = CATALOG) =>
+  new Map<string, CatalogResult>([
+    ['north', { catalog }],
+    ['south', { catalog }],
+  ])
+
+const at = (service: string, cloud: string, count: number, flavor = 'f1'): DeployedMachines => ({
+  ...{ service, cloud, count, flavor },
+  image: 'debian',
+})
+
+/** A cluster that does not stand where a first plan would put it. */
+const MACHINES = [
+  ...[at('proxy', 'north', 1), at('proxy', 'south', 1)],
+  ...[at('head', 'north', 0), at('head', 'south', 1)],
+  ...[at('worker', 'north', 1), at('worker', 'south', 4)],
+]
+const running = { definition: DEFINITION, machines: MACHINES }
+
+function plan(
+  definition: ClusterDefinition,
+  {
+    counts = [],
+    catalogs = both(),
+  }: { counts?: readonly CountOverride[]; catalogs?: ReadonlyMap<string, CatalogResult> } = {},
+) {
+  const { machines, missing } = planDeployment(definition, catalogs, { running, counts })
+  const deployed = machines.flatMap(({ service, cloud, count, flavor, image }) =>
+    flavor === undefined || image === undefined ? [] : [{ service, cloud, count, flavor: flavor.id, image: image.id }],
+  )
+  const steps = deploymentSteps(running, { definition, machines: deployed })
+  const overrides = steps.map(({ kind, service, cloud, count }) => `${kind} ${count} ${service} ${cloud}`)
+  return { missing, steps, changes: overrides.filter((one) => !one.startsWith('keep')) }
+}
+
+/** The definition with a changed service. */
+function withService(name: string, fields: Partial<ClusterDefinition['services'][number]>): ClusterDefinition {
+  const services = DEFINITION.services.map((one) => (one.name === name ? { ...one, ...fields } : one))
+  return { ...DEFINITION, services }
+}
+
+describe('a cluster that runs', () => {
+  test('stays as it is under the same definition, even if the clouds are full, offer better flavors, or are silent', () => {
+    const better = { ...CATALOG, flavors: [{ ...CATALOG.flavors[0], id: 'f0' }, ...CATALOG.flavors] } as CloudCatalog
+    const silent = new Map<string, CatalogResult>([
+      ['north', { catalog: CATALOG }],
+      ['south', { unavailable: 'it is off' }],
+    ])
+    for (const catalogs of [both(), both({ ...CATALOG, quota: { instances: 0 } }), both(better), silent]) {
+      expect(plan(DEFINITION, { catalogs })).toMatchObject({ changes: [], missing: [] })
+    }
+  })
+
+  test('gives drained machines up first, wherever they are', () => {
+    const fewer = (drained: readonly string[]) => {
+      const slots = drained.map((cloud, slot) => ({ service: 'worker', cloud, slot, generation: 1 }))
+      const counts = [{ service: 'worker', count: 3 }]
+      const { machines } = planDeployment(DEFINITION, both(), { running: { ...running, drained: slots }, counts })
+      return machines.filter(({ service }) => service === 'worker').map(({ count }) => count)
+    }
+    expect(fewer([])).toEqual([1, 2])
+    expect(fewer(['north', 'south'])).toEqual([0, 3])
+  })
+
+  test('has machines replaced whose flavor is no longer what the definition asks for', () => {
+    const { changes, steps } = plan(withService('head', { flavor: { cpus: 4 } }))
+    expect(changes).toEqual(['replace 1 head south'])
+    expect(steps.find(({ kind }) => kind === 'replace')?.change).toBe('flavor f1 → f2')
+    expect(plan(withService('worker', { flavor: { cpus: 4 } })).changes).toEqual([
+      'replace 1 worker north',
+      'replace 4 worker south',
+    ])
+  })
+
+  test('gets another context in place', () => {
+    const { steps } = plan(withService('head', { context: 'head@2' }))
+    expect(steps.filter(({ kind }) => kind !== 'keep')).toEqual([
+      { kind: 'context', service: 'head', cloud: 'south', count: 1, change: 'head@1 → head@2' },
+    ])
+  })
+
+  test('is scaled as a whole, or in one cloud', () => {
+    expect(plan(DEFINITION, { counts: [{ service: 'worker', count: 8 }] }).changes).toEqual(['add 3 worker north'])
+    expect(plan(DEFINITION, { counts: [{ service: 'worker', count: 2 }] }).changes).toEqual(['remove 3 worker south'])
+    expect(plan(DEFINITION, { counts: [{ service: 'worker', count: 2, cloud: 'north' }] }).changes).toEqual([
+      'add 1 worker north',
+    ])
+    expect(() => plan(DEFINITION, { counts: [{ service: 'worker', count: 5, cloud: 'north' }] })).toThrow(
+      'would have 9 machines, but its max is 8',
+    )
+    expect(() => plan(DEFINITION, { counts: [{ service: 'worker', count: 0 }] })).toThrow('needs at least 1')
+  })
+
+  test('leaves a cloud that the definition no longer names, which stays in it until then', () => {
+    const moved = withLeavingClouds(onClouds(DEFINITION, ['north']), MACHINES)
+    expect(moved.clouds).toEqual([
+      { name: 'north', weight: 3 },
+      { name: 'south', max: 0 },
+    ])
+    expect(plan(moved)).toMatchObject({
+      missing: [],
+      changes: [
+        'remove 1 proxy south',
+        ...['add 1 head north', 'remove 1 head south'],
+        ...['add 4 worker north', 'remove 4 worker south'],
+      ],
+    })
+  })
+
+  test('is never given more than there is room for, and lacks nothing that was possible', () => {
+    fc.assert(
+      fc.property(fc.nat(12), fc.nat(12), fc.integer({ min: 1, max: 8 }), (north, south, count) => {
+        const catalogs = new Map<string, CatalogResult>([
+          ['north', { catalog: { ...CATALOG, quota: { instances: north } } }],
+          ['south', { catalog: { ...CATALOG, quota: { instances: south } } }],
+        ])
+        const { missing, steps } = plan(DEFINITION, { catalogs, counts: [{ service: 'worker', count }] })
+        const added = (cloud: string) =>
+          steps.filter((one) => one.kind === 'add' && one.cloud === cloud).reduce((sum, one) => sum + one.count, 0)
+        expect(added('north')).toBeLessThanOrEqual(north)
+        expect(added('south')).toBeLessThanOrEqual(south)
+        const lacking = missing.reduce((sum, one) => sum + one.count, 0)
+        expect(lacking).toBe(Math.max(0, count - 5 - north - south))
+      }),
+    )
+  })
+})
+
+describe('numbers of machines', () => {
+  test('of fixed services stand in the definition', () => {
+    const { services } = withCounts(DEFINITION, [{ service: 'proxy', count: 2 }])
+    expect(services[0]).toMatchObject({ name: 'proxy', count: 2 })
+  })
+
+  test.each<[CountOverride[], string, string]>([
+    [[{ service: 'wroker', count: 1 }], 'unknown-service', 'Did you mean "worker"?'],
+    [[{ service: 'worker', count: 1, cloud: 'nort' }], 'unknown-cloud', 'Did you mean "north"?'],
+    [[{ service: 'head', count: 1, cloud: 'north' }], 'count-refused', 'Write head=N.'],
+    [[{ service: 'head', count: 0 }], 'count-refused', 'remove it'],
+    [
+      [
+        { service: 'worker', count: 1 },
+        { service: 'worker', count: 1, cloud: 'north' },
+      ],
+      'count-refused',
+      'Give one',
+    ],
+  ])('%j are refused with %s', (overrides, code, hint) => {
+    expect(() => withCounts(DEFINITION, overrides)).toThrow(
+      expect.objectContaining({ code, hint: expect.stringContaining(hint) }),
+    )
+  })
+})
+
+test('names of flavors and images go with their clouds', () => {
+  const names = { north: 'small', south: 'large' }
+  const definition = {
+    ...DEFINITION,
+    services: [{ name: 'a', kind: 'singleton', flavor: { cpus: 1, names } }],
+  } as const
+  expect(onClouds({ ...definition, services: [...definition.services] }, ['south', 'east'])).toEqual({
+    services: [{ name: 'a', kind: 'singleton', flavor: { cpus: 1, names: { south: 'large' } } }],
+    clouds: [{ name: 'south' }, { name: 'east' }],
+  })
+})
+
+test("clouds of other people are chosen with their owner, and keep apart from one's own", () => {
+  const chosen = onClouds(DEFINITION, ['north', 'bob/north', 'a.b/desy'])
+  expect(chosen.clouds).toEqual([
+    { name: 'north', weight: 3 },
+    { name: 'bob-north', cloud: 'bob/north' },
+    { name: 'desy', cloud: 'a.b/desy' },
+  ])
+  expect(onClouds(chosen, ['a.b/desy']).clouds).toEqual([{ name: 'desy', cloud: 'a.b/desy' }])
+  expect(withLeavingClouds(DEFINITION, [at('worker', 'desy', 1)], chosen.clouds).clouds.at(-1)).toEqual({
+    ...{ name: 'desy', cloud: 'a.b/desy' },
+    max: 0,
+  })
+})

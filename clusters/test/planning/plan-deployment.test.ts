@@ -1,0 +1,212 @@
+import type { CatalogFlavor, CloudCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
+import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
+import fc from 'fast-check'
+import { describe, expect, test } from 'vitest'
+import { chooseMachine } from '../../src/planning/choose-flavor-and-image.ts'
+import { formatSpot } from '../../src/planning/format-catalog.ts'
+import { impossibleServices } from '../../src/planning/impossible-services.ts'
+import { type CatalogResult, planDeployment } from '../../src/planning/plan-deployment.ts'
+
+const flavor = (name: string, cpus: number, memoryMiB: number, amount?: number): CatalogFlavor => ({
+  id: name,
+  name,
+  cpus,
+  memoryMiB,
+  tags: name === 'gpu' ? ['gpu'] : [],
+  ...(amount === undefined ? {} : { price: { amount, currency: 'EUR' } }),
+})
+
+const image = (name: string) => ({ id: name, name, tags: [] })
+
+const CATALOG: CloudCatalog = {
+  flavors: [
+    flavor('small', 1, 1024, 0.01),
+    flavor('odd', 4, 4096, 0.2),
+    flavor('large', 8, 16_384, 0.1),
+    flavor('gpu', 8, 16_384, 2),
+  ],
+  images: [image('debian-12'), image('CernVM 4.5'), image('CernVM 4.6.1')],
+  defaultImage: 'debian-12',
+  quota: { instances: 4 },
+  maxUserDataBytes: 16_384,
+}
+
+const worker = (fields: Partial<ClusterService> = {}): ClusterService => ({
+  name: 'worker',
+  kind: 'scalable',
+  ...fields,
+})
+
+describe('a machine of a cloud', () => {
+  test.each<[Partial<ClusterService>, unknown]>([
+    [{}, { flavor: { name: 'small' }, image: { name: 'debian-12' } }],
+    [{ flavor: { cpus: 2 } }, { flavor: { name: 'large' } }],
+    [{ flavor: { tags: ['gpu'] } }, { flavor: { name: 'gpu' } }],
+    [{ flavor: { cpus: 2, names: { here: 'odd' } } }, { flavor: { name: 'odd' } }],
+    [{ flavor: { names: { here: 'huge' } } }, { refusal: 'there is no flavor "huge"' }],
+    [{ flavor: { cpus: 9 } }, { refusal: expect.stringContaining('no flavor has 9 processors') }],
+    [{ image: { cernvm: '4' } }, { image: { name: 'CernVM 4.6.1' } }],
+    [{ image: { cernvm: '4.5' } }, { image: { name: 'CernVM 4.5' } }],
+    [{ image: { cernvm: '5' } }, { refusal: 'no image matches: CernVM 5' }],
+  ])('is the cheapest that has what %j asks for', (fields, expected) => {
+    expect(chooseMachine(worker(fields), 'here', CATALOG)).toMatchObject(expected as object)
+  })
+})
+
+describe('the plan of a deployment', () => {
+  const definition: ClusterDefinition = {
+    services: [
+      { name: 'proxy', kind: 'per-cloud', count: 1 },
+      { name: 'head', kind: 'singleton', flavor: { cpus: 2 } },
+      worker({ min: 4 }),
+    ],
+    clouds: [{ name: 'one', weight: 3 }, { name: 'two' }, { name: 'three' }],
+  }
+
+  test('spreads workers by weight and room, keeps the head where the weight is, and names who is silent', () => {
+    const catalogs = new Map<string, CatalogResult>([
+      ['one', { catalog: CATALOG }],
+      ['two', { catalog: { ...CATALOG, quota: { instances: 2 } } }],
+      ['three', { unavailable: 'its agent has not answered within 3 s' }],
+    ])
+    const plan = planDeployment(definition, catalogs)
+    const counts = plan.machines.map(({ service, cloud, count }) => `${service} ${cloud} ${count}`)
+    expect(counts).toEqual([
+      ...['proxy one 1', 'proxy two 1', 'proxy three 0'],
+      ...['head one 1', 'head two 0', 'head three 0'],
+      ...['worker one 2', 'worker two 1', 'worker three 0'],
+    ])
+    expect(plan.machines[2]?.reason).toContain('has not answered')
+    expect(plan.missing).toEqual([
+      { service: 'proxy', count: 1 },
+      { service: 'worker', count: 1 },
+    ])
+    expect(plan.prices).toEqual([{ currency: 'EUR', amount: expect.closeTo(0.15) }])
+  })
+
+  test('leaves workers to the queue, wherever they may be', () => {
+    const services = [{ name: 'head', kind: 'singleton', demand: { source: 'slurm' } } as const, worker()]
+    const clouds = [{ name: 'here' }, { name: 'closed', max: 0 }]
+    const { machines } = planDeployment(
+      { services, clouds },
+      new Map(clouds.map(({ name }) => [name, { catalog: CATALOG }])),
+    )
+    expect(machines.map(({ service, cloud, count, reason }) => [service, cloud, count, reason])).toEqual([
+      ['head', 'here', 1, undefined],
+      ['head', 'closed', 0, undefined],
+      ['worker', 'here', 0, 'scales up when jobs are pending'],
+      ['worker', 'closed', 0, undefined],
+    ])
+  })
+
+  test('tells of workers that could never come, although none is needed yet', () => {
+    const head = { name: 'head', kind: 'singleton', demand: { source: 'slurm' } } as const
+    const plan = (cpus: number) =>
+      planDeployment(
+        { services: [head, worker({ min: 0, flavor: { cpus } })], clouds: [{ name: 'here' }] },
+        new Map([['here', { catalog: CATALOG }]]),
+      )
+    expect(plan(1)).toMatchObject({ missing: [] })
+    expect(impossibleServices(plan(1))).toEqual([])
+    expect(plan(99)).toMatchObject({ missing: [] })
+    expect(impossibleServices(plan(99))).toEqual([
+      { service: 'worker', reasons: ['here: no flavor has 99 processors'] },
+    ])
+  })
+
+  test('says how many workers are on spot and what they cost, and which cloud has none', () => {
+    const spotPrice = { amount: 0.004, currency: 'EUR' }
+    const catalog = { ...CATALOG, hasSpot: true, flavors: [{ ...flavor('small', 1, 1024, 0.01), spotPrice }] }
+    const clouds = [{ name: 'one' }, { name: 'two' }]
+    const services = [worker({ min: 6, spot: { share: 0.8 } })]
+    const catalogs = new Map<string, CatalogResult>([
+      ['one', { catalog }],
+      ['two', { catalog: CATALOG }],
+    ])
+    const plan = planDeployment({ services, clouds }, catalogs)
+    expect(plan.machines.map(formatSpot)).toEqual([
+      '2 of 3 on spot, 0.0040 EUR an hour each',
+      'this cloud has no spot machines: all are on-demand',
+    ])
+    expect(plan.prices).toEqual([{ currency: 'EUR', amount: expect.closeTo(2 * 0.004 + 4 * 0.01) }])
+  })
+
+  test('never plans more than there is room for', () => {
+    fc.assert(
+      fc.property(fc.array(fc.nat(6), { minLength: 3, maxLength: 3 }), fc.nat(20), (quotas, min) => {
+        const catalogs = new Map(
+          definition.clouds.map(({ name }, at) => [
+            name,
+            { catalog: { ...CATALOG, quota: { instances: quotas[at] ?? 0 } } },
+          ]),
+        )
+        const services = definition.services.map((one) => (one.kind === 'scalable' ? { ...one, min } : one))
+        const { machines, missing } = planDeployment({ ...definition, services }, catalogs)
+        const planned = machines.reduce((total, { count }) => total + count, 0)
+        const lacking = missing.reduce((total, { count }) => total + count, 0)
+        expect(planned + lacking).toBe(3 + 1 + min)
+        for (const [at, { name }] of definition.clouds.entries()) {
+          const here = machines.filter(({ cloud }) => cloud === name)
+          expect(here.reduce((total, { count }) => total + count, 0)).toBeLessThanOrEqual(quotas[at] ?? 0)
+        }
+      }),
+    )
+  })
+})
+
+test('a cluster with a queue begins where its head is; services of other clouds cost nothing until jobs need them', () => {
+  const services: readonly ClusterService[] = [
+    { name: 'proxy', kind: 'per-cloud', count: 2 },
+    { name: 'head', kind: 'singleton', demand: { source: 'slurm' } },
+    worker({ dependsOn: ['proxy'] }),
+  ]
+  const clouds = [{ name: 'one' }, { name: 'two', weight: 3 }]
+  const full = { catalog: { ...CATALOG, quota: { instances: 1 } } }
+  const plan = (one: CatalogResult, two: CatalogResult) => {
+    const catalogs = new Map([
+      ['one', one],
+      ['two', two],
+    ])
+    const { machines, missing, quotas } = planDeployment({ services: [...services], clouds }, catalogs)
+    const proxies = machines.filter(({ service }) => service === 'proxy')
+    return { proxies: proxies.map(({ count }) => count), why: proxies[0]?.reason, missing, quotas }
+  }
+  expect(plan({ catalog: CATALOG }, { catalog: CATALOG })).toEqual({
+    proxies: [0, 2],
+    why: 'starts when the other clouds run out of capacity',
+    missing: [],
+    quotas: [
+      { cloud: 'one', quota: { instances: 4 } },
+      { cloud: 'two', quota: { instances: 1 } },
+    ],
+  })
+  expect(plan(full, { catalog: CATALOG }).missing).toEqual([])
+  expect(plan(full, full).missing).not.toEqual([])
+})
+
+describe('a budget of money in a plan', () => {
+  const head: ClusterService = { name: 'head', kind: 'singleton' }
+  const catalogs = new Map<string, CatalogResult>([
+    ['priced', { catalog: CATALOG }],
+    ['free', { catalog: { ...CATALOG, flavors: [flavor('small', 1, 1024)] } }],
+  ])
+
+  test.each([
+    [
+      [head, worker()],
+      ['free'],
+      'under which no worker is started: no price in EUR is known for them. A budget of machineHours counts all clouds',
+    ],
+    [
+      [head, worker()],
+      ['priced', 'free'],
+      'which is enough for these machines. Never launched, because no price in EUR is known: worker in free',
+    ],
+    [[head, worker()], ['priced'], 'which is enough for these machines'],
+    [[head], ['free'], 'which cannot be compared with these machines: no price in EUR is known for them'],
+  ])('says what becomes of %j in %j', (services, names, text) => {
+    const budget = { amount: 5, currency: 'EUR', per: 'day' } as const
+    const plan = planDeployment({ services, clouds: names.map((name) => ({ name })), budget }, catalogs)
+    expect(plan.budget).toBe(`5.00 EUR a day, ${text}`)
+  })
+})

@@ -1,0 +1,61 @@
+import type { CloudReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import type { CloudAllowance, CloudUser } from '@muster/protocol/wire/clusters/clouds.ts'
+import { expect, test } from 'vitest'
+import { guestsOf } from '../../src/sharing/cloud-guests.ts'
+
+const userOf = (account: string, allowance: CloudAllowance, isSigned?: true): CloudUser => ({
+  ...{ account, allowance, machines: 1, cpus: 1, memoryMiB: 1024, spent: [] },
+  ...(isSigned && { isSigned }),
+})
+const reportOf = (access: number, ...users: CloudUser[]): CloudReport => ({
+  ...{ driver: 'process', program: 'agent', addresses: [], problems: [], machines: 0 },
+  ...{ access, users },
+})
+const FEW = { machines: 3 }
+const MANY = { machines: 30 }
+
+test('an agent that has not heard of the latest list is behind for those alone who are concerned', () => {
+  const report = reportOf(
+    1,
+    userOf('ann', FEW),
+    userOf('bob', FEW, true),
+    userOf('carol', FEW, true),
+    userOf('dave', FEW, true),
+  )
+  const users = [
+    { account: 'ann', allowance: MANY },
+    { account: 'bob', allowance: FEW },
+    { account: 'carol', allowance: MANY },
+    { account: 'eve', allowance: FEW },
+  ]
+  const guests = guestsOf({ report }, { version: 2, users, void: [] })
+  expect(guests.map(({ account, allowance, state, use }) => [account, allowance, state, use?.machines])).toEqual([
+    ['ann', FEW, 'in-file', 1],
+    ['bob', FEW, 'open', 1],
+    ['carol', MANY, 'waiting', 1],
+    ['eve', FEW, 'waiting', undefined],
+    ['dave', FEW, 'ending', 1],
+  ])
+})
+
+test('whoever does not want to use the cloud is marked, also when the file of the agent names her by id', () => {
+  const id = `acc_${'0'.repeat(26)}`
+  const bob = { account: 'bob', allowance: FEW }
+  const declined = [
+    { accountId: id, login: 'ann', right: 'use' as const },
+    { accountId: `acc_${'1'.repeat(26)}`, login: 'bob', right: 'own' as const },
+  ]
+  const guests = guestsOf({ report: reportOf(1, userOf(id, FEW)) }, { version: 1, users: [bob], void: [], declined })
+  expect(guests.map(({ account, hasDeclined }) => [account, hasDeclined])).toEqual([
+    [id, true],
+    ['bob', undefined],
+  ])
+})
+
+test('people on a list that no longer counts are named, and a guest sees the own line as it is', () => {
+  const users = [{ account: 'bob', allowance: FEW }]
+  expect(guestsOf({ report: reportOf(1) }, { version: 1, users: [], void: users })).toMatchObject([{ state: 'void' }])
+  expect(guestsOf({ owner: 'alice', report: reportOf(1, userOf('bob', FEW)) }, undefined)).toMatchObject([
+    { state: 'open' },
+  ])
+})

@@ -1,0 +1,119 @@
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { Deployment, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import { expect, test } from 'vitest'
+import { deploymentProgress } from '../../src/status/deployment-progress.ts'
+
+const NOW = '2026-01-31T12:00:00Z'
+const DEFINITION: ClusterDefinition = {
+  services: [
+    { name: 'head', kind: 'singleton', context: 'head@2' },
+    { name: 'worker', kind: 'scalable' },
+  ],
+  clouds: [{ name: 'north' }, { name: 'south' }],
+}
+
+const machine = (service: string, slot: number, fields: Partial<MachineReport> = {}): MachineReport => ({
+  ...{ service, slot, generation: 0, since: NOW, addresses: [], phase: 'joined' },
+  ...fields,
+})
+const head = (version: number, state: 'applying' | 'configured' | 'failed') =>
+  machine('head', 0, { context: { name: 'head', version, state } })
+
+function deploymentOf(machines: readonly MachineReport[], fields: Partial<Deployment> = {}, revision = 3): Deployment {
+  const entry = { flavor: 'f', image: 'i', cloud: 'north' }
+  return {
+    ...{ revision: 3, state: 'running', definitionVersion: 1, changedAt: NOW },
+    machines: [
+      { service: 'head', count: 1, ...entry },
+      { service: 'worker', count: 2, ...entry },
+    ],
+    clouds: [
+      { name: 'north', isOnline: true, revision, machines: [...machines] },
+      // It has nothing to do, so nothing depends on what it has heard.
+      { name: 'south', isOnline: false, machines: [] },
+    ],
+    ...fields,
+  }
+}
+
+function progress(...given: Parameters<typeof deploymentOf>) {
+  const { services, ...rest } = deploymentProgress(deploymentOf(...given), DEFINITION)
+  const counts = services.map((one) => [
+    one.service,
+    one.desired,
+    one.ready,
+    one.starting,
+    one.updating,
+    one.failed,
+    one.leaving,
+  ])
+  return { counts, ...rest }
+}
+
+const WORKERS = [machine('worker', 0), machine('worker', 1)]
+
+test('a machine is ready once it has joined and has the context of the definition', () => {
+  expect(progress([])).toMatchObject({
+    counts: [
+      ['head', 1, 0, 0, 0, 0, 0],
+      ['worker', 2, 0, 0, 0, 0, 0],
+    ],
+    isDone: false,
+  })
+  expect(progress([head(2, 'applying'), ...WORKERS])).toMatchObject({
+    counts: [
+      ['head', 1, 0, 1, 0, 0, 0],
+      ['worker', 2, 2, 0, 0, 0, 0],
+    ],
+    isDone: false,
+  })
+  expect(progress([head(1, 'configured'), ...WORKERS])).toMatchObject({
+    counts: [['head', 1, 0, 0, 1, 0, 0], expect.anything()],
+    isDone: false,
+  })
+  expect(progress([head(2, 'configured'), ...WORKERS])).toMatchObject({ isDone: true, isStuck: false })
+})
+
+test('a machine that has worked is not starting while it gets a newer context', () => {
+  const joined = { ...head(2, 'applying'), since: '2026-01-31T11:59:00Z' }
+  expect(progress([joined, ...WORKERS]).counts[0]).toEqual(['head', 1, 0, 0, 1, 0, 0])
+})
+
+test('a deployment is not done while its agent follows an older one, or machines are leaving', () => {
+  const ready = [head(2, 'configured'), ...WORKERS]
+  expect(progress(ready, {}, 2).isDone).toBe(false)
+  expect(progress([...ready, machine('worker', 2, { phase: 'draining' })]).isDone).toBe(false)
+  expect(progress([...ready, machine('old', 0)])).toMatchObject({ isDone: false })
+})
+
+test('a drained machine is as it shall be, whatever its context', () => {
+  const drained = machine('worker', 1, { maintenance: 'draining' })
+  const { services, isDone } = deploymentProgress(
+    deploymentOf([head(2, 'configured'), machine('worker', 0), drained]),
+    DEFINITION,
+  )
+  expect([services[1], isDone]).toMatchObject([{ desired: 2, ready: 1, drained: 1 }, true])
+})
+
+test('it is stuck when a context has failed and all else is done', () => {
+  expect(progress([head(2, 'failed'), ...WORKERS])).toMatchObject({ isDone: false, isStuck: true })
+})
+
+test('nothing is wanted of a cluster that ends', () => {
+  expect(progress([machine('worker', 0)], { state: 'ending' })).toMatchObject({
+    counts: [['worker', 0, 0, 0, 0, 0, 1]],
+    isDone: false,
+  })
+  expect(progress([], { state: 'ending' })).toMatchObject({ counts: [], isDone: true })
+})
+
+test('services of a cloud are wanted while it is used', () => {
+  const definition = { ...DEFINITION, services: [{ name: 'proxy', kind: 'per-cloud', count: 2 } as const] }
+  const machines = [{ service: 'proxy', cloud: 'south', count: 0, flavor: 'f', image: 'i' }]
+  const desired = (state: 'closed' | 'open') => {
+    const phase = { state, since: 0, failures: 0, why: '' }
+    const clouds = [{ name: 'south', isOnline: true, revision: 3, machines: [], phase }]
+    return deploymentProgress(deploymentOf([], { machines, clouds }), definition).services.map((one) => one.desired)
+  }
+  expect([desired('closed'), desired('open')]).toEqual([[], [2]])
+})

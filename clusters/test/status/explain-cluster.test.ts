@@ -1,0 +1,145 @@
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { DeployedCloud, Deployment, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import { expect, test } from 'vitest'
+import { formatBudgetStatus } from '../../src/costs/budget.ts'
+import { explainCluster } from '../../src/status/explain-cluster.ts'
+
+const BUDGET = { amount: 5, currency: 'EUR', per: 'day' } as const
+const DEFINITION: ClusterDefinition = {
+  services: [
+    { name: 'head', kind: 'singleton', demand: { source: 'slurm' } },
+    { name: 'worker', kind: 'scalable', min: 1, max: 4 },
+  ],
+  clouds: [{ name: 'here' }, { name: 'there', max: 1 }],
+  budget: BUDGET,
+}
+const machine = (slot: number, change: Partial<MachineReport> = {}): MachineReport => ({
+  ...{ service: 'worker', slot, generation: 1, phase: 'joined', since: '2026-01-31T12:00:00Z', addresses: [] },
+  ...change,
+})
+const cloud = (name: string, change: Partial<DeployedCloud> = {}): DeployedCloud => ({
+  ...{ name, isOnline: true, seenAt: '2026-01-31T12:00:00Z', revision: 1, machines: [] },
+  ...change,
+})
+const needs = (count: number, ...why: string[]) => ({ needed: [{ service: 'worker', count, why }] })
+
+const workersOf = (clouds: DeployedCloud[], change: Partial<Deployment> = {}, definition = DEFINITION) =>
+  explainCluster(definition, {
+    ...{ revision: 1, state: 'running', definitionVersion: 1, changedAt: '2026-01-31T12:00:00Z', machines: [], clouds },
+    ...change,
+  }).find(({ service }) => service === 'worker')
+
+test('a queue that has what it needs', () => {
+  const here = cloud('here', { machines: [machine(0), machine(1)], ...needs(2, 'no jobs wait') })
+  expect(workersOf([here])).toEqual({
+    ...{ service: 'worker', desired: 2, ready: 2, waiting: 0, starting: 0, leaving: 0 },
+    why: ['No jobs wait.'],
+    obstacles: [],
+    ways: ['The service scales up when more jobs are pending.'],
+  })
+})
+
+test.each([
+  [
+    'the most that its definition allows',
+    {},
+    needs(4, 'jobs wait', 'worker is limited to 4 machines'),
+    'Raise max of worker, now 4',
+  ],
+  ['the fewest', {}, needs(1, 'nothing waits'), 'Lower min of worker, now 1'],
+  ['a pause', { isPaused: true }, needs(2, 'jobs wait', 'here: the cluster is paused'), 'Resume the cluster.'],
+  ['a spent budget', {}, needs(2, 'jobs wait', `here: ${formatBudgetStatus(BUDGET, 5, 0)}`), 'Raise the budget'],
+  ['no room', {}, needs(2, 'jobs wait', 'here: no capacity left'), 'Add a cloud with free capacity.'],
+] as const)('%s has its own way out', (_, change, needed, way) => {
+  const explained = workersOf([cloud('here', needed)], change)
+  expect(explained?.ways).toEqual([expect.stringContaining(way)])
+  expect(explained?.obstacles).toHaveLength(needed.needed[0]?.why.length === 2 ? 1 : 0)
+})
+
+test('a cloud whose last worker leaves needs no higher max', () => {
+  const there = cloud('there', { machines: [machine(0, { phase: 'draining' })] })
+  expect(workersOf([cloud('here', needs(2, 'no jobs wait')), there])?.ways).toEqual([
+    'The service scales up when more jobs are pending.',
+  ])
+})
+
+test('without a queue people have said it, and machines say themselves why they wait', () => {
+  const services = DEFINITION.services.map(({ demand: _, ...service }) => service)
+  const desired = { service: 'worker', cloud: 'there', count: 3, flavor: 'small', image: 'debian' }
+  const waiting = [1, 2].map((slot) => machine(slot, { phase: 'pending', reason: 'quota: 1 instance' }))
+  const clouds = [cloud('here', { isOnline: false }), cloud('there', { machines: [machine(0), ...waiting] })]
+  expect(workersOf(clouds, { machines: [desired] }, { ...DEFINITION, services })).toMatchObject({
+    why: ['You requested 3.'],
+    obstacles: ['there: quota: 1 instance', 'here: its agent is not responding'],
+    ways: ['Raise max of the cloud there (currently 1) in the definition.', 'Scale the service to another count.'],
+  })
+})
+
+test('without a queue, each cloud says why it has so many', () => {
+  const definition = {
+    services: [{ name: 'worker', kind: 'scalable', max: 9, vacuum: true }],
+    clouds: [{ name: 'here' }, { name: 'there' }],
+  } as const
+  const clouds = [cloud('there', needs(2, 'there is work')), cloud('here', needs(0, 'no work was found'))]
+  expect(
+    workersOf(clouds, {}, { ...definition, services: [...definition.services], clouds: [...definition.clouds] }),
+  ).toMatchObject({
+    desired: 2,
+    why: ['here: no work was found', 'there: there is work'],
+    obstacles: [],
+    ways: ['The service scales up when its machines find more work.'],
+  })
+})
+
+test('a service that is not begun says what it waits for', () => {
+  const services = DEFINITION.services.map((one) => (one.name === 'worker' ? { ...one, dependsOn: ['head'] } : one))
+  const machines = [{ service: 'worker', cloud: 'here', count: 1, flavor: 'small', image: 'debian' }]
+  const obstacles = (there: readonly MachineReport[]) =>
+    workersOf([cloud('here', { machines: [...there] })], { machines }, { ...DEFINITION, services })?.obstacles
+  expect(obstacles([])).toEqual(['it is started when head works'])
+  expect(obstacles([machine(0)])).toEqual([])
+})
+
+test('a cloud that its owner has left can be used again', () => {
+  const needed = needs(1, 'jobs wait', 'there: the workers were moved out of this cloud')
+  expect(workersOf([cloud('here', needed)], { leaving: ['there'] })?.ways).toContain('Use the cloud there again.')
+})
+
+test('machines that drain are named with their reason, a few for each', () => {
+  const draining = (slot: number, reason: string) => machine(slot, { phase: 'draining', reason })
+  const machines = [
+    draining(0, 'it moves on request'),
+    ...[1, 2, 3, 4, 5].map((slot) => draining(slot, 'no longer needed')),
+  ]
+  expect(workersOf([cloud('here', { machines, ...needs(0, 'no jobs wait') })])?.why).toEqual([
+    'No jobs wait.',
+    'Leaving: worker-0@here (it moves on request).',
+    'Leaving: worker-1@here, worker-2@here, worker-3@here and 2 more (no longer needed).',
+  ])
+})
+
+test('a spent budget is named while the head still blames max, and what it holds back is not starting', () => {
+  const blockedReason = formatBudgetStatus(BUDGET, 5, 0)
+  const maxCount = 'worker is limited to 4 machines'
+  const running = [0, 1, 2].map((slot) => machine(slot))
+  const explained = (machines: MachineReport[], ...why: string[]) =>
+    workersOf([
+      cloud('here', { machines, needed: [{ service: 'worker', count: machines.length, why, blockedReason }] }),
+    ])
+  const blocked = machine(3, { phase: 'pending', reason: blockedReason })
+  expect(explained([...running, blocked], 'jobs wait', maxCount)).toMatchObject({ ready: 3, waiting: 1, starting: 0 })
+  const named = {
+    obstacles: [`here: ${blockedReason}`, maxCount],
+    ways: ['Raise the budget in the definition, and deploy it.'],
+  }
+  expect(explained(running, 'jobs wait', maxCount)).toMatchObject(named)
+  expect(explained(running, 'jobs wait', maxCount, `here: ${blockedReason}`)).toMatchObject(named)
+})
+
+test('a machine that does not work is named, and is not ready', () => {
+  const machines = [machine(0), machine(1, { reason: 'it does not answer' })]
+  expect(workersOf([cloud('here', { machines, ...needs(2, 'no jobs wait') })])).toMatchObject({
+    ready: 1,
+    why: ['No jobs wait.', 'Not working: worker-1@here (it does not answer).'],
+  })
+})

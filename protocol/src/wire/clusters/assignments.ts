@@ -1,0 +1,115 @@
+import { type Static, Type } from 'typebox'
+import { MAX_REASON_LENGTH, Timestamp } from '../common.ts'
+import { EntryNotice } from '../contexts/entry-notices.ts'
+import { ApplySummary } from '../machines/machines.ts'
+
+/*
+ * The long poll between a cluster machine and the cloud agent that created it, over `/muster/context/1`. The machine
+ * reports its status and requests its assignment. The agent sends an `AssignmentResponse` as soon as anything changes,
+ * or an empty response after `waitMs`, because contexts can be large and machines are many.
+ */
+
+/** Maximum duration of a machine's long poll. */
+export const MAX_ASSIGNMENT_WAIT_MS = 50_000
+
+const Digest = Type.String({ pattern: '^[0-9a-f]{64}$', description: 'a SHA-256 in hexadecimal' })
+
+/** A cloud's notice to a spot machine that it is about to be reclaimed. */
+export const Eviction = Type.Object({
+  /** The source of the notice, for display. */
+  from: Type.String({ minLength: 1, maxLength: 40 }),
+  /** Absent if the eviction is only likely rather than scheduled. */
+  endsAt: Type.Optional(Timestamp),
+})
+export type Eviction = Static<typeof Eviction>
+
+export const MAX_MOVE_REASON = 200
+
+/** A worker's request to be replaced by another machine. */
+export const MoveRequest = Type.Object({ reason: Type.Optional(Type.String({ maxLength: MAX_MOVE_REASON })) })
+export type MoveRequest = Static<typeof MoveRequest>
+
+/**
+ * The status of a move request.
+ *
+ * - `accepted`: queued, or the head has not decided yet
+ * - `replacing`: a replacement is provisioning
+ * - `no-capacity`: no cloud has capacity for a replacement
+ * - `deferred`: too many recent requests
+ * - `refused`: rejected permanently
+ */
+export const MoveStatus = Type.Object({
+  state: Type.Union([
+    Type.Literal('accepted'),
+    Type.Literal('replacing'),
+    Type.Literal('no-capacity'),
+    Type.Literal('deferred'),
+    Type.Literal('refused'),
+  ]),
+  /** User-facing reason for `deferred` or `refused`. */
+  why: Type.Optional(Type.String({ maxLength: MAX_REASON_LENGTH })),
+})
+export type MoveStatus = Static<typeof MoveStatus>
+
+/** A machine's status report and request for its assignment. */
+export const AssignmentRequest = Type.Object({
+  /** Digest of the assignment that the machine has; absent before the first. */
+  received: Type.Optional(Digest),
+  /** The apply status of that assignment's context. */
+  context: Type.Union([
+    Type.Literal('none'),
+    Type.Literal('applying'),
+    Type.Literal('configured'),
+    Type.Literal('failed'),
+  ]),
+  summary: Type.Optional(ApplySummary),
+  /** True once a draining machine has finished its work and can be deleted. */
+  isDrained: Type.Boolean(),
+  /** Null if there is no eviction notice. Absent on machines that cannot be evicted, and while unknown. */
+  eviction: Type.Optional(Type.Union([Type.Null(), Eviction])),
+  /** Repeated in every request until it is withdrawn. */
+  move: Type.Optional(MoveRequest),
+  /**
+   * Sent with `move`: the last status received, or null before the first. A different status ends the long poll. Older
+   * machines omit this and receive no status.
+   */
+  moveStatus: Type.Optional(Type.Union([Type.Null(), MoveStatus])),
+  waitMs: Type.Integer({ minimum: 0, maximum: MAX_ASSIGNMENT_WAIT_MS }),
+})
+export type AssignmentRequest = Static<typeof AssignmentRequest>
+
+/** The desired state of a machine. `digest` covers all other fields. */
+export const Assignment = Type.Object({
+  digest: Digest,
+  /** Absent for a service without a context. */
+  context: Type.Optional(
+    Type.Object({
+      id: Type.Optional(Type.String({ maxLength: 40 })),
+      name: Type.String({ maxLength: 100 }),
+      version: Type.Integer({ minimum: 1 }),
+      text: Type.String({ maxLength: 1_048_576 }),
+    }),
+  ),
+  /** A market notice about that context, shown on the console. */
+  notice: Type.Optional(EntryNotice),
+  /** Values for the `{{cluster.secret.NAME}}` placeholders in the context. */
+  secrets: Type.Record(Type.String({ pattern: '^[a-z0-9-]{1,63}$' }), Type.String({ maxLength: 200 })),
+  /** The folders to back up; absent for a service without `keep`. */
+  keep: Type.Optional(
+    Type.Object({
+      folders: Type.Array(Type.String({ maxLength: 255 }), { maxItems: 8 }),
+      /** The encryption key for the backups, in hexadecimal. */
+      key: Type.String({ pattern: '^[0-9a-f]{64}$' }),
+    }),
+  ),
+  /**
+   * If true, accept no new work, finish running jobs, then report `isDrained`. Setting it back to false cancels the
+   * drain.
+   */
+  isDraining: Type.Boolean(),
+})
+export type Assignment = Static<typeof Assignment>
+
+/** The agent's response. `moveStatus` is specific to one machine and is not covered by the digest. */
+export const AssignmentResponse = Type.Object({ ...Assignment.properties, moveStatus: Type.Optional(MoveStatus) })
+export type AssignmentResponse = Static<typeof AssignmentResponse>

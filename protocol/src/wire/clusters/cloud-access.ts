@@ -1,0 +1,84 @@
+import { type Static, Type } from 'typebox'
+import { AccountId, Login } from '../accounts/accounts.ts'
+import { Keyring, MAX_CLIENTS, PartyKeys, StatementText } from '../accounts/keyring.ts'
+import { Audience } from '../accounts/sharing.ts'
+import { AccessText, Guest } from '../machines/machine-access.ts'
+import { CloudId, MAX_CLOUD_USERS } from './cloud-agents.ts'
+import { CloudAllowance } from './clouds.ts'
+
+/*
+ * A cloud agent grants access to the users in its configuration file and to those on a list signed by one of the
+ * owner's clients. The agent verifies that signature itself, so the coordinator, which only relays the list, cannot
+ * grant access.
+ */
+
+/** A user, or a group treated as one user, with its allowance. */
+export const SignedUser = Type.Object({
+  account: Audience,
+  /** A user's account id, because names can be reused. */
+  id: Type.Optional(AccountId),
+  allowance: CloudAllowance,
+})
+export type SignedUser = Static<typeof SignedUser>
+
+/**
+ * The access list of one cloud. Its agent accepts only higher versions, and honors a list as long as it trusts the
+ * signer.
+ */
+export const CloudAccess = Type.Object({
+  /** The owner. */
+  accountId: AccountId,
+  cloudId: CloudId,
+  version: Type.Integer({ minimum: 1 }),
+  users: Type.Array(SignedUser, { maxItems: MAX_CLOUD_USERS }),
+  /** The recipient of a pending ownership transfer, with their clients' keys. */
+  heir: Type.Optional(Guest),
+})
+export type CloudAccess = Static<typeof CloudAccess>
+
+/** `GET /clouds/{id}/access?with=NAME`: also resolves a user or group name (404 `unknown-person`). */
+export const CloudAccessQuery = Type.Object({ with: Type.Optional(Audience) })
+
+/** A resolved name: a user with their clients' keys, or a group. */
+export const FoundUser = Type.Object({
+  account: Audience,
+  id: Type.Optional(AccountId),
+  clients: Type.Optional(Type.Array(PartyKeys, { maxItems: MAX_CLIENTS })),
+})
+export type FoundUser = Static<typeof FoundUser>
+
+/** A user who has declined access to a cloud, or its ownership. */
+export const DeclinedCloud = Type.Object({
+  accountId: AccountId,
+  login: Login,
+  right: Type.Union([Type.Literal('use'), Type.Literal('own')]),
+})
+export type DeclinedCloud = Static<typeof DeclinedCloud>
+
+/** Response to `GET /clouds/{id}/access`; owner only. */
+export const StoredCloudAccess = Type.Object({
+  /** The statement's version, or a later one that the agent has; 0 before the first. */
+  version: Type.Integer({ minimum: 0 }),
+  /** A signed `CloudAccess`. */
+  statement: Type.Optional(AccessText),
+  /** Absent if empty. An entry is dropped once the user is no longer on the list. */
+  declined: Type.Optional(Type.Array(DeclinedCloud)),
+  found: Type.Optional(FoundUser),
+})
+export type StoredCloudAccess = Static<typeof StoredCloudAccess>
+
+/**
+ * Accepts the ownership of a cloud. It is signed by one of the recipient's clients that the transfer names (purpose
+ * `take-over`). From then on, the agent trusts only lists signed by this keyring.
+ */
+export const CloudTakeOver = Type.Object({
+  cloudId: CloudId,
+  /** Version of the `CloudAccess` that proposes the transfer. */
+  transferVersion: Type.Integer({ minimum: 1 }),
+  keyring: Keyring,
+})
+export type CloudTakeOver = Static<typeof CloudTakeOver>
+
+/** `POST /clouds/{id}/owner`: a signed `CloudTakeOver`. */
+export const NewCloudOwner = Type.Object({ statement: StatementText })
+export type NewCloudOwner = Static<typeof NewCloudOwner>

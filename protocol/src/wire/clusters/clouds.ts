@@ -1,0 +1,86 @@
+import { type Static, Type } from 'typebox'
+
+const Text = (maxLength: number) => Type.String({ minLength: 1, maxLength })
+const Amount = Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER })
+const Tags = Type.Array(Text(60), { maxItems: 50 })
+
+/** An amount of money. For flavors it is the price per hour. */
+export const Price = Type.Object({
+  amount: Type.Number({ minimum: 0 }),
+  currency: Type.String({ pattern: '^[A-Z]{3}$', description: 'a currency of three letters, such as EUR' }),
+})
+export type Price = Static<typeof Price>
+
+/** A machine size in a cloud's catalog. */
+export const CatalogFlavor = Type.Object({
+  id: Text(255),
+  name: Text(255),
+  cpus: Amount,
+  memoryMiB: Amount,
+  /** Absent if the image or the agent's settings determine it. */
+  diskGiB: Type.Optional(Amount),
+  tags: Tags,
+  price: Type.Optional(Price),
+  /** Hourly price of a spot instance. */
+  spotPrice: Type.Optional(Price),
+})
+export type CatalogFlavor = Static<typeof CatalogFlavor>
+
+/** A boot image in a cloud's catalog. */
+export const CatalogImage = Type.Object({
+  id: Text(255),
+  name: Text(255),
+  tags: Tags,
+  minDiskGiB: Type.Optional(Amount),
+  minMemoryMiB: Type.Optional(Amount),
+})
+export type CatalogImage = Static<typeof CatalogImage>
+
+/** The remaining quota, under both the provider's and the owner's limits. An absent field has no known limit. */
+export const CloudQuota = Type.Object({
+  instances: Type.Optional(Amount),
+  cpus: Type.Optional(Amount),
+  memoryMiB: Type.Optional(Amount),
+})
+export type CloudQuota = Static<typeof CloudQuota>
+
+/** The limits that a cloud's owner sets for one account. An absent field is unlimited. */
+export const CloudAllowance = Type.Object({
+  machines: Type.Optional(Amount),
+  cpus: Type.Optional(Amount),
+  memoryMiB: Type.Optional(Amount),
+  /** Maximum launches per minute. */
+  launchesPerMinute: Type.Optional(Amount),
+  moneyPerMonth: Type.Optional(Price),
+})
+export type CloudAllowance = Static<typeof CloudAllowance>
+
+/** An account that a cloud is shared with, and its current usage. */
+export const CloudUser = Type.Object({
+  /** An account name or id, or a group name, as the cloud's owner wrote it. */
+  account: Text(400),
+  /** True if it is on the owner's signed list; otherwise it is in the agent's configuration file. */
+  isSigned: Type.Optional(Type.Boolean()),
+  allowance: CloudAllowance,
+  /** Current usage. */
+  machines: Amount,
+  cpus: Amount,
+  memoryMiB: Amount,
+  /** Cost so far this month, per currency. */
+  spent: Type.Array(Price, { maxItems: 10 }),
+})
+export type CloudUser = Static<typeof CloudUser>
+
+/** A cloud's flavors, images and remaining quota, as reported by its agent. */
+export const CloudCatalog = Type.Object({
+  flavors: Type.Array(CatalogFlavor, { maxItems: 2000 }),
+  images: Type.Array(CatalogImage, { maxItems: 5000 }),
+  /** Id of the image for services that specify none. */
+  defaultImage: Type.Optional(Text(255)),
+  quota: CloudQuota,
+  /** Whether the cloud supports spot instances. */
+  hasSpot: Type.Optional(Type.Boolean()),
+  /** Maximum size of user-data, in bytes. */
+  maxUserDataBytes: Amount,
+})
+export type CloudCatalog = Static<typeof CloudCatalog>

@@ -1,0 +1,305 @@
+import { type Static, Type } from 'typebox'
+import { SHARED_FIELDS } from '../accounts/sharing.ts'
+import { idSchema, Timestamp } from '../common.ts'
+import { Deprecation } from '../contexts/entry-notices.ts'
+
+export const ClusterId = idSchema('clu')
+
+/** Name of a cluster, service, cloud or port. It is a DNS label, because services resolve as `NAME.service.muster`. */
+export const ClusterLabel = Type.String({
+  pattern: '^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$',
+  maxLength: 63,
+  description: 'lower-case letters, digits and dashes, with no dash at either end',
+})
+
+/** PeerId of an Ed25519 key. */
+export const PeerId = Type.String({
+  pattern: '^12D3Koo[1-9A-HJ-NP-Za-km-z]{45}$',
+  description: 'a PeerId that starts with 12D3Koo',
+})
+
+/** A slot or generation number. */
+const SlotNumber = Type.Integer({ minimum: 0, maximum: 2 ** 31 - 1 })
+const Multiaddr = Type.String({
+  minLength: 1,
+  maxLength: 256,
+  pattern: '^[^\\s\\u0000-\\u001f]+$',
+  description: 'an address without spaces, such as /ip4/192.0.2.1/tcp/4001',
+})
+const MachineCount = Type.Integer({ minimum: 0, maximum: 100_000 })
+
+/** A health check for a service's port. A command runs in the VM, without a shell. */
+export const ServiceProbe = Type.Union([
+  Type.Object({ type: Type.Literal('tcp') }),
+  Type.Object({
+    type: Type.Literal('http'),
+    path: Type.String({
+      minLength: 1,
+      maxLength: 256,
+      pattern: '^/[!-~]*$',
+      description: 'a path that starts with / and has no spaces',
+    }),
+  }),
+  Type.Object({
+    type: Type.Literal('command'),
+    command: Type.Array(Type.String({ minLength: 1, maxLength: 1024 }), { minItems: 1, maxItems: 32 }),
+  }),
+])
+export type ServiceProbe = Static<typeof ServiceProbe>
+
+/** A port that every member of a service listens on. */
+export const ProvidedPort = Type.Object({
+  name: ClusterLabel,
+  port: Type.Integer({ minimum: 1, maximum: 65_535 }),
+  probe: Type.Optional(ServiceProbe),
+})
+export type ProvidedPort = Static<typeof ProvidedPort>
+
+/**
+ * `singleton`: fixed machines shared by the whole cluster. `per-cloud`: fixed machines in each cloud. `scalable`: a
+ * variable number of workers.
+ */
+export const ServiceKind = Type.Union([Type.Literal('singleton'), Type.Literal('per-cloud'), Type.Literal('scalable')])
+export type ServiceKind = Static<typeof ServiceKind>
+
+/** Tags that the cloud's owner has put on flavors or images. All of them must match. */
+const Tags = Type.Array(Type.String({ minLength: 1, maxLength: 60 }), { maxItems: 16 })
+/** An explicit name per cloud, keyed by cloud name. It overrides the other criteria. */
+const NamesByCloud = Type.Record(ClusterLabel, Type.String({ minLength: 1, maxLength: 255 }))
+
+/** The minimum machine size. The cheapest matching flavor is used, or the smallest if prices are unknown. */
+export const FlavorSpec = Type.Object({
+  cpus: Type.Optional(Type.Integer({ minimum: 1, maximum: 4096 })),
+  memoryMiB: Type.Optional(Type.Integer({ minimum: 1, maximum: 64 * 1024 * 1024 })),
+  diskGiB: Type.Optional(Type.Integer({ minimum: 1, maximum: 1024 * 1024 })),
+  tags: Type.Optional(Tags),
+  names: Type.Optional(NamesByCloud),
+})
+export type FlavorSpec = Static<typeof FlavorSpec>
+
+/** Selects the boot image. If empty, the cloud's default image is used. */
+export const ImageSpec = Type.Object({
+  /** Version of CernVM, such as 4 or 4.6. */
+  cernvm: Type.Optional(
+    Type.String({ pattern: '^[0-9]{1,3}(\\.[0-9]{1,3}){0,2}$', description: 'a version such as 4.6' }),
+  ),
+  tags: Type.Optional(Tags),
+  names: Type.Optional(NamesByCloud),
+})
+export type ImageSpec = Static<typeof ImageSpec>
+
+/** The batch systems that `demand.source` can name. Each has an implementation in `vm-agent/src/batch`. */
+export const DEMAND_SOURCES = ['slurm', 'htcondor', 'command'] as const
+export type DemandSource = (typeof DEMAND_SOURCES)[number]
+
+/**
+ * The queue that a cluster scales for. `source` is one of `DEMAND_SOURCES`, but the schema accepts any label so that
+ * older agents can read newer definitions. With `command`, a program prints the queue as JSON; see `queue-report.ts`.
+ */
+export const Demand = Type.Object({
+  source: ClusterLabel,
+  /** Runs on the machine every few seconds, without a shell. */
+  command: Type.Optional(Type.Array(Type.String({ minLength: 1, maxLength: 1024 }), { minItems: 1, maxItems: 32 })),
+})
+export type Demand = Static<typeof Demand>
+
+/** Settings for spot instances, which are cheaper but can be reclaimed. Clouds without spot use on-demand instances. */
+export const SpotSpec = Type.Object({
+  /** Fraction of the machines in each cloud, rounded down. */
+  share: Type.Number({ minimum: 0, maximum: 1 }),
+  /** Whether to launch on-demand instances while there is no spot capacity. @default false */
+  fallback: Type.Optional(Type.Boolean()),
+})
+export type SpotSpec = Static<typeof SpotSpec>
+
+/** A folder to back up. See `backups.ts` for the size limit. */
+const BackupFolder = Type.String({
+  maxLength: 255,
+  pattern: '^(/(?!\\.{1,2}(/|$))[^/\\u0000-\\u001f\\u007f]+)+$',
+  description: 'an absolute path such as /var/spool/queue, without a trailing slash',
+})
+
+/** A service of a cluster. Fields that do not apply to its kind are rejected. */
+export const ClusterService = Type.Object({
+  name: ClusterLabel,
+  kind: ServiceKind,
+  provides: Type.Optional(Type.Array(ProvidedPort, { maxItems: 8 })),
+  /** Machine count of a fixed service (per cloud for `per-cloud`). If absent, any number can be authorized manually. */
+  count: Type.Optional(Type.Integer({ minimum: 1, maximum: 1000 })),
+  /** Lower and upper bounds of a scalable service. */
+  min: Type.Optional(MachineCount),
+  max: Type.Optional(MachineCount),
+  slotsPerVm: Type.Optional(Type.Integer({ minimum: 1, maximum: 4096 })),
+  idleSeconds: Type.Optional(Type.Integer({ minimum: 10, maximum: 7 * 86_400 })),
+  /** How long a machine may drain before it is deleted. @default 86400 */
+  drainSeconds: Type.Optional(Type.Integer({ minimum: 10, maximum: 90 * 86_400 })),
+  /**
+   * If true, machines fetch work from a queue that Muster cannot see, and each cloud scales up while they find work.
+   */
+  vacuum: Type.Optional(Type.Boolean()),
+  /** With `vacuum`: a machine that exits sooner than this found no work, and launches pause for the same time. */
+  fizzleSeconds: Type.Optional(Type.Integer({ minimum: 10, maximum: 7 * 86_400 })),
+  /** Scalable services only. */
+  spot: Type.Optional(SpotSpec),
+  /**
+   * For workers that scale with a queue: price takes priority over weight, and they migrate to a much cheaper cloud.
+   * @default false
+   */
+  moveForPrice: Type.Optional(Type.Boolean()),
+  /** `NAME` or `NAME@VERSION` of one of the owner's contexts, or `OWNER/NAME` of a shared one. */
+  context: Type.Optional(
+    Type.String({
+      pattern: '^([a-z][a-z0-9._-]{1,39}/)?[^\\u0000-\\u001f\\u007f@/]{1,100}(@[1-9][0-9]{0,6})?$',
+      description: 'the name of a context, or NAME@VERSION; OWNER/NAME when it is shared with you',
+    }),
+  ),
+  /** Values for the context's parameters. Parameters of type `secret` are generated per cluster. */
+  parameters: Type.Optional(
+    Type.Record(
+      Type.String({ pattern: '^[a-z0-9-]{1,63}$' }),
+      Type.Union([Type.String({ maxLength: 4096 }), Type.Number(), Type.Boolean()]),
+    ),
+  ),
+  flavor: Type.Optional(FlavorSpec),
+  image: Type.Optional(ImageSpec),
+  /** `public` gives the machines an address that is reachable from outside the cloud. Fixed services only. */
+  access: Type.Optional(Type.Literal('public')),
+  /** Services that must be ready before this one starts. */
+  dependsOn: Type.Optional(Type.Array(ClusterLabel, { maxItems: 16 })),
+  /** The queue on this service that drives autoscaling. Fixed services only. */
+  demand: Type.Optional(Demand),
+  /** Folders that are backed up and restored on the machine's replacement. Fixed services only. */
+  keep: Type.Optional(Type.Array(BackupFolder, { minItems: 1, maxItems: 8 })),
+})
+export type ClusterService = Static<typeof ClusterService>
+
+/** A cloud of a cluster. If it lists no agent, the coordinator admits its machines. */
+export const ClusterCloud = Type.Object({
+  name: ClusterLabel,
+  /**
+   * `OWNER/NAME` of a shared cloud. It must be explicit: otherwise a stranger could share a cloud with the name of a
+   * missing one and receive the contexts.
+   */
+  cloud: Type.Optional(
+    Type.String({
+      pattern: '^[a-z][a-z0-9._-]{1,39}/[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$',
+      description: 'OWNER/NAME of a cloud that is shared with you',
+    }),
+  ),
+  agents: Type.Optional(
+    Type.Array(Type.Object({ peer: PeerId, addresses: Type.Array(Multiaddr, { maxItems: 8 }) }), { maxItems: 8 }),
+  ),
+  /** Relative share of the workers. */
+  weight: Type.Optional(Type.Integer({ minimum: 0, maximum: 1000 })),
+  /** Minimum number of queue workers in this cloud, from the service with the smallest machines. */
+  min: Type.Optional(MachineCount),
+  /** Maximum number of machines in this cloud. */
+  max: Type.Optional(MachineCount),
+  /** How long the other clouds must lack capacity before this overflow cloud's services are started. */
+  openAfterSeconds: Type.Optional(Type.Integer({ minimum: 0, maximum: 7 * 86_400 })),
+  /** How long this overflow cloud may have no workers before its services are stopped. */
+  closeAfterSeconds: Type.Optional(Type.Integer({ minimum: 10, maximum: 7 * 86_400 })),
+})
+export type ClusterCloud = Static<typeof ClusterCloud>
+
+/**
+ * A spending limit per UTC day or month across all clouds, in money or machine hours. Once it is spent, no workers are
+ * launched; running ones continue.
+ */
+export const Budget = Type.Object({
+  amount: Type.Optional(Type.Number({ minimum: 0, maximum: 1e9 })),
+  currency: Type.Optional(Type.String({ pattern: '^[A-Z]{3}$', description: 'three letters, such as EUR' })),
+  machineHours: Type.Optional(Type.Number({ minimum: 0, maximum: 1e9 })),
+  per: Type.Union([Type.Literal('day'), Type.Literal('month')]),
+})
+export type Budget = Static<typeof Budget>
+
+/**
+ * The top-level keys of a definition besides its description, services and clouds. The file format, its JSON schema and
+ * the signed document all derive from this schema; see docs/recipes/definition-key.md.
+ */
+export const ClusterSettings = Type.Object({
+  /** When the deployed cluster's machines are deleted automatically. */
+  endsAt: Type.Optional(Timestamp),
+  budget: Type.Optional(Budget),
+})
+export type ClusterSettings = Static<typeof ClusterSettings>
+
+const definitionFields = {
+  description: Type.Optional(Type.String({ maxLength: 2000 })),
+  services: Type.Array(ClusterService, { minItems: 1, maxItems: 64 }),
+  clouds: Type.Array(ClusterCloud, { minItems: 1, maxItems: 64 }),
+  ...ClusterSettings.properties,
+}
+
+/**
+ * The services and clouds of a cluster. `PUT /clusters/{id}/definition` (If-Match required) saves it as a new version.
+ * `findClusterProblems` checks the rules that the schema cannot express.
+ */
+export const ClusterDefinition = Type.Object(definitionFields)
+export type ClusterDefinition = Static<typeof ClusterDefinition>
+
+/** `POST /clusters` (Idempotency-Key required). Names are unique per owner, else 409 `cluster-name-taken`. */
+export const NewCluster = Type.Object({ name: ClusterLabel, ...definitionFields })
+export type NewCluster = Static<typeof NewCluster>
+
+/** A cluster. Its ETag changes with its definition. */
+export const Cluster = Type.Object({
+  id: ClusterId,
+  name: ClusterLabel,
+  /** Version of the definition, starting at 1. */
+  version: Type.Integer({ minimum: 1 }),
+  definition: ClusterDefinition,
+  /** The key that signs the definition and that members trust. */
+  coordinator: PeerId,
+  createdAt: Timestamp,
+  updatedAt: Timestamp,
+  ...SHARED_FIELDS,
+  /** True if the account has access only through the market, and sees only the published versions. */
+  isPublished: Type.Optional(Type.Literal(true)),
+  /** Set if its market entry is deprecated. */
+  deprecation: Type.Optional(Deprecation),
+})
+export type Cluster = Static<typeof Cluster>
+
+/** `GET /clusters/{id}/versions`: one immutable version of the definition, and when it was saved. */
+export const ClusterVersionInfo = Type.Object({ version: Type.Integer({ minimum: 1 }), createdAt: Timestamp })
+export type ClusterVersionInfo = Static<typeof ClusterVersionInfo>
+
+/** `GET /clusters/{id}/versions/{version}` */
+export const ClusterVersion = Type.Object({ ...ClusterVersionInfo.properties, definition: ClusterDefinition })
+export type ClusterVersion = Static<typeof ClusterVersion>
+
+/** `POST /clusters/{id}/machines`: authorizes one machine to join. */
+export const NewClusterMachine = Type.Object({
+  service: ClusterLabel,
+  cloud: ClusterLabel,
+  /** If the slot is in use, its current machine is fenced off. Defaults to the lowest free slot. */
+  slot: Type.Optional(SlotNumber),
+})
+export type NewClusterMachine = Static<typeof NewClusterMachine>
+
+/** Identifies one machine of a cluster. */
+export const ClusterSlot = Type.Object({
+  service: ClusterLabel,
+  cloud: ClusterLabel,
+  slot: SlotNumber,
+  /** Increases each time the slot gets a new machine. */
+  generation: SlotNumber,
+})
+export type ClusterSlot = Static<typeof ClusterSlot>
+
+/**
+ * An authorization to join once, until `expiresAt`. This is the only time its token is shown; repeating the request
+ * issues a new one.
+ */
+export const AuthorizedMachine = Type.Object({
+  ...ClusterSlot.properties,
+  expiresAt: Timestamp,
+  issuer: PeerId,
+  /** The issuer's multiaddrs, as they appear in `section`. */
+  addresses: Type.Array(Type.String()),
+  /** The `[muster]` section with the token, ready to be put into user-data or a context. */
+  section: Type.String(),
+})
+export type AuthorizedMachine = Static<typeof AuthorizedMachine>

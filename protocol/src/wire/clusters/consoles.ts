@@ -1,0 +1,80 @@
+import { type Static, Type } from 'typebox'
+import { SealingKey, StatementText } from '../accounts/keyring.ts'
+import { idSchema, MAX_MESSAGE_LENGTH, Timestamp } from '../common.ts'
+import { ClusterId, ClusterLabel, ClusterSlot } from './clusters.ts'
+
+/*
+ * Console output of a machine, fetched from its cloud. It may contain secrets, so the coordinator only relays a query
+ * signed by one of the owner's clients and a response sealed to that client.
+ */
+
+/** Maximum length of the console output. Longer output is truncated from the start. */
+export const MAX_CONSOLE_CHARS = 64_000
+/** Maximum validity of a console query, by the client's clock. */
+export const MAX_CONSOLE_QUERY_TTL_MS = 60_000
+
+/** A client's signed request for console output (purpose `console`). */
+export const ConsoleQuery = Type.Object({
+  cluster: ClusterId,
+  machine: ClusterSlot,
+  /** The key to seal the response to. */
+  sealing: SealingKey,
+  expiresAt: Timestamp,
+})
+export type ConsoleQuery = Static<typeof ConsoleQuery>
+
+/**
+ * Reasons why no console output is available.
+ *
+ * - `unknown-client`: the signer is not one of the owner's clients
+ * - `expired`
+ * - `machine-gone`: the machine was deleted or never existed
+ * - `not-created`: the cloud has not created it yet
+ * - `no-consoles`: the driver does not support console output
+ * - `console-empty`
+ * - `cloud-silent`: the cloud is not responding
+ */
+export const ConsoleRefusal = Type.Union([
+  Type.Literal('unknown-client'),
+  Type.Literal('expired'),
+  Type.Literal('machine-gone'),
+  Type.Literal('not-created'),
+  Type.Literal('no-consoles'),
+  Type.Literal('console-empty'),
+  Type.Literal('cloud-silent'),
+])
+export type ConsoleRefusal = Static<typeof ConsoleRefusal>
+
+/** The agent's response, before sealing. */
+export const ConsoleResponse = Type.Union([
+  Type.Object({ type: Type.Literal('console'), text: Type.String({ maxLength: MAX_CONSOLE_CHARS }) }),
+  Type.Object({
+    type: Type.Literal('refused'),
+    code: ConsoleRefusal,
+    message: Type.String({ maxLength: MAX_MESSAGE_LENGTH }),
+    hint: Type.Optional(Type.String({ maxLength: MAX_MESSAGE_LENGTH })),
+  }),
+])
+export type ConsoleResponse = Static<typeof ConsoleResponse>
+
+/** `POST /clusters/{id}/console`: returns when that cloud's agent responds, or 503 `agent-silent` after ten seconds. */
+export const ConsoleRequest = Type.Object({
+  /** Name of the cloud in the definition. */
+  cloud: ClusterLabel,
+  /** A signed `ConsoleQuery`. */
+  request: StatementText,
+})
+export type ConsoleRequest = Static<typeof ConsoleRequest>
+
+/**
+ * A sealed `ConsoleResponse`. The agent posts it to `/clouds/self/console-requests/{id}`, and the coordinator returns
+ * it to the client.
+ */
+export const SealedConsole = Type.Object({
+  response: Type.String({ pattern: '^[A-Za-z0-9_-]+$', maxLength: 300_000, description: 'base64url' }),
+})
+export type SealedConsole = Static<typeof SealedConsole>
+
+/** A console request waiting for an agent. */
+export const PendingConsoleRequest = Type.Object({ id: idSchema('req'), request: StatementText })
+export type PendingConsoleRequest = Static<typeof PendingConsoleRequest>

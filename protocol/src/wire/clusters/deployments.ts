@@ -1,0 +1,279 @@
+import { type Static, Type } from 'typebox'
+import { idSchema, MAX_MESSAGE_LENGTH, MAX_REASON_LENGTH, Timestamp } from '../common.ts'
+import { SealedText } from '../machines/orders.ts'
+import { ClusterId, ClusterLabel, ClusterSlot, PeerId } from './clusters.ts'
+import { CloudPhase, Reasons } from './scaling.ts'
+
+/*
+ * A deployment is a cluster's desired state: how many machines of each service run in each cloud. Every change creates
+ * a new revision. The coordinator signs it and sends it to the cloud agents, which reconcile it on their own from then
+ * on.
+ */
+
+const Count = Type.Integer({ minimum: 0, maximum: 100_000 })
+const CloudText = Type.String({ minLength: 1, maxLength: 255 })
+const Revision = Type.Integer({ minimum: 1 })
+
+/** The machines of one service in one cloud, as shown in the plan. */
+export const DeployedMachines = Type.Object({
+  service: ClusterLabel,
+  /** Name of the cloud in the definition. */
+  cloud: ClusterLabel,
+  count: Count,
+  /** The cloud's ids for the flavor and the image. */
+  flavor: CloudText,
+  image: CloudText,
+  /**
+   * The revision in which a single-instance service left this cloud. It starts elsewhere only after this cloud's agent
+   * confirms that its machine is gone.
+   */
+  leftIn: Type.Optional(Revision),
+  /**
+   * True if the owner has declared the machine lost instead. If it is found here after all, it is deleted immediately.
+   */
+  isLost: Type.Optional(Type.Boolean()),
+})
+export type DeployedMachines = Static<typeof DeployedMachines>
+
+/**
+ * Machines that accept no new work but keep running until they are resumed or the service is scaled down. They count
+ * toward their service. Each entry names one generation, so a replacement machine is not drained.
+ */
+export const DrainedMachines = Type.Array(ClusterSlot, { maxItems: 4096 })
+export type DrainedMachines = Static<typeof DrainedMachines>
+
+/**
+ * `PUT /clusters/{id}/deployment`: replaces the desired state. A changed definition must be saved first.
+ *
+ * `after` is the revision that the change is based on, or 0 for the first (409 `deployment-changed`).
+ */
+export const NewDeployment = Type.Object({
+  after: Type.Integer({ minimum: 0 }),
+  /** Definition version to deploy. Default: the newest one that the owner has saved or deployed, never an editor's. */
+  definitionVersion: Type.Optional(Type.Integer({ minimum: 1, maximum: 2_147_483_647 })),
+  machines: Type.Array(DeployedMachines, { maxItems: 4096 }),
+  /** If absent, unchanged. */
+  drained: Type.Optional(DrainedMachines),
+  /** A `ContextBundle` sealed to the agents. If absent, the previous one is kept. */
+  bundle: Type.Optional(SealedText),
+})
+export type NewDeployment = Static<typeof NewDeployment>
+
+/** A single-instance machine that the owner declares permanently lost. */
+export const ReplacedMachine = Type.Object({
+  service: ClusterLabel,
+  /** Where its replacement starts. Defaults to the cloud that it is already moving to, or else another cloud. */
+  cloud: Type.Optional(ClusterLabel),
+})
+export type ReplacedMachine = Static<typeof ReplacedMachine>
+
+/**
+ * Clouds being evacuated. No autoscaled workers are launched there, and running ones are drained once others can take
+ * over. Singleton services stay.
+ */
+export const LeavingClouds = Type.Array(ClusterLabel, { maxItems: 64 })
+export type LeavingClouds = Static<typeof LeavingClouds>
+
+/**
+ * The cloud that queue workers were moved to. New ones launch there first, and elsewhere only when it is full. A change
+ * that sets `leaving` also replaces this value.
+ */
+export const DestinationCloud = ClusterLabel
+
+/** `PATCH /clusters/{id}/deployment`: changes the given fields and leaves the rest as deployed. */
+export const DeploymentChange = Type.Object({
+  after: Type.Integer({ minimum: 1 }),
+  /** Replaces the list of drained machines. */
+  drained: Type.Optional(DrainedMachines),
+  /** If true, no machines are launched. Running ones stay, and are still removed when idle. */
+  isPaused: Type.Optional(Type.Boolean()),
+  replaced: Type.Optional(ReplacedMachine),
+  leaving: Type.Optional(LeavingClouds),
+  destination: Type.Optional(DestinationCloud),
+})
+export type DeploymentChange = Static<typeof DeploymentChange>
+
+/**
+ * An agent's signed statement that a single-instance service has moved to another cloud and that its own machine is
+ * gone.
+ */
+export const Failover = Type.Object({
+  /** The agent that signed it. */
+  by: PeerId,
+  service: ClusterLabel,
+  /** The cloud that hosts the service from now on. */
+  cloud: ClusterLabel,
+  /** Higher than the last machine's generation, and lower than that of all later ones. */
+  generation: ClusterSlot.properties.generation,
+  /** See `mesh/src/trust/failover.ts`. */
+  signature: Type.String({ pattern: '^[A-Za-z0-9_-]{86}$', description: '64 bytes as base64url' }),
+})
+export type Failover = Static<typeof Failover>
+
+/**
+ * Maximum number of failovers per cluster since its last deployment. After that, agents wait for the next deployment.
+ */
+export const MAX_FAILOVERS = 64
+
+/** Maximum length of a signed deployment. */
+export const MAX_DEPLOYMENT_CHARS = 1_500_000
+
+/** A deployment as the coordinator sends it to an agent. */
+export const DeploymentRequest = Type.Object({
+  cluster: ClusterId,
+  revision: Revision,
+  /** The deployment as a compact JWS signed by the coordinator; see `mesh/src/trust/deployment.ts`. */
+  order: Type.String({ maxLength: MAX_DEPLOYMENT_CHARS }),
+  /** Compact JWS of the definition. */
+  definition: Type.String({ maxLength: 300_000 }),
+  /** The full definition as JSON. The signed definition contains its hash. */
+  document: Type.String({ maxLength: 1_000_000 }),
+  bundle: Type.Optional(SealedText),
+})
+export type DeploymentRequest = Static<typeof DeploymentRequest>
+
+/** A cluster's contexts and secrets. Only its agents and its owner's clients can decrypt them. */
+export const ContextBundle = Type.Object({
+  cluster: ClusterId,
+  /** The plain text of each `context` that the definition's services refer to. */
+  contexts: Type.Array(
+    Type.Object({
+      /** The reference as the service has it: `NAME` or `NAME@VERSION`, prefixed with `OWNER/` if it is shared. */
+      reference: Type.String({ maxLength: 160 }),
+      id: Type.Optional(Type.String({ maxLength: 40 })),
+      name: Type.String({ maxLength: 100 }),
+      version: Type.Integer({ minimum: 1 }),
+      text: Type.String({ maxLength: 1_048_576 }),
+    }),
+    { maxItems: 64 },
+  ),
+  /**
+   * 32 random bytes as base64url, generated at the first deployment. Every `{{cluster.secret.NAME}}` is derived from
+   * it.
+   */
+  seed: Type.String({ pattern: '^[A-Za-z0-9_-]{43}$', description: '32 bytes as base64url' }),
+})
+export type ContextBundle = Static<typeof ContextBundle>
+
+/** The lifecycle phase of a machine; see `cloud-agent/src/lifecycle/instance-record.ts`. */
+export const MachinePhase = Type.Union([
+  Type.Literal('pending'),
+  Type.Literal('requested'),
+  Type.Literal('ambiguous'),
+  Type.Literal('booting'),
+  Type.Literal('joined'),
+  Type.Literal('draining'),
+  Type.Literal('deleting'),
+])
+export type MachinePhase = Static<typeof MachinePhase>
+
+/** `draining`: jobs are still running. `drained`: no jobs are left. */
+export const Maintenance = Type.Union([Type.Literal('draining'), Type.Literal('drained')])
+export type Maintenance = Static<typeof Maintenance>
+
+/** The status of one machine, as reported by its agent. */
+export const MachineReport = Type.Object({
+  service: ClusterLabel,
+  slot: Count,
+  generation: Count,
+  /** A machine in the phase `draining` is deleted afterward. */
+  phase: MachinePhase,
+  /** Set while the owner keeps the machine drained. */
+  maintenance: Type.Optional(Maintenance),
+  since: Timestamp,
+  /** The cloud's instance id. */
+  instance: Type.Optional(CloudText),
+  /** Private addresses first, then public ones. */
+  addresses: Type.Array(Type.String({ maxLength: 100 }), { maxItems: 8 }),
+  peer: Type.Optional(PeerId),
+  /** The apply status of its context, once the machine has reported it. */
+  context: Type.Optional(
+    Type.Object({
+      /** Omitted by older agents. */
+      id: Type.Optional(Type.String({ maxLength: 40 })),
+      name: Type.String({ maxLength: 100 }),
+      version: Type.Integer({ minimum: 1 }),
+      state: Type.Union([Type.Literal('applying'), Type.Literal('configured'), Type.Literal('failed')]),
+    }),
+  ),
+  /** User-facing reason why the machine is waiting or being deleted. */
+  reason: Type.Optional(Type.String({ maxLength: MAX_MESSAGE_LENGTH })),
+})
+export type MachineReport = Static<typeof MachineReport>
+
+/** The autoscaler's desired count for one service in one cloud. It overrides the count in the deployment. */
+export const NeededMachines = Type.Object({
+  service: ClusterLabel,
+  count: Count,
+  why: Reasons,
+  /**
+   * Why the agent launches none of them now: the cluster is paused or its budget is spent. The head mentions this only
+   * when it requests more.
+   */
+  blockedReason: Type.Optional(Type.String({ maxLength: MAX_REASON_LENGTH })),
+})
+export type NeededMachines = Static<typeof NeededMachines>
+
+/**
+ * `waiting`: machines may still be running. `gone`: the agent has confirmed that none are left. `written-off`: the
+ * owner has stopped waiting for the agent.
+ */
+export const CloudEnding = Type.Union([Type.Literal('waiting'), Type.Literal('gone'), Type.Literal('written-off')])
+export type CloudEnding = Static<typeof CloudEnding>
+
+/** The status of one cloud of a deployment, from its agent's latest report. */
+export const DeployedCloud = Type.Object({
+  name: ClusterLabel,
+  /** Absent if the coordinator does not know the cloud's agent. */
+  cloudId: Type.Optional(idSchema('cld')),
+  isOnline: Type.Boolean(),
+  /** When its agent last made contact. */
+  seenAt: Type.Optional(Timestamp),
+  /** The revision that its agent is reconciling. It lags until the agent has received the current one. */
+  revision: Type.Optional(Revision),
+  machines: Type.Array(MachineReport),
+  /** Desired counts of the autoscaled services. */
+  needed: Type.Optional(Type.Array(NeededMachines)),
+  /** Set only in an overflow cloud. */
+  phase: Type.Optional(CloudPhase),
+  problem: Type.Optional(Type.String()),
+  /** Teardown progress, if the cluster is being removed from this cloud. */
+  ending: Type.Optional(CloudEnding),
+})
+export type DeployedCloud = Static<typeof DeployedCloud>
+
+/**
+ * `GET /clusters/{id}/deployment`; 404 `not-deployed` before the first. After `DELETE`, the state is `ending` until
+ * every agent confirms that nothing is left. Then the cluster itself can be deleted.
+ */
+export const Deployment = Type.Object({
+  revision: Revision,
+  state: Type.Union([Type.Literal('running'), Type.Literal('ending'), Type.Literal('ended')]),
+  definitionVersion: Type.Integer({ minimum: 1 }),
+  changedAt: Timestamp,
+  machines: Type.Array(DeployedMachines),
+  /** Excludes machines that no longer exist. */
+  drained: Type.Optional(DrainedMachines),
+  /** True if the owner has paused all launches. */
+  isPaused: Type.Optional(Type.Boolean()),
+  leaving: Type.Optional(LeavingClouds),
+  destination: Type.Optional(DestinationCloud),
+  clouds: Type.Array(DeployedCloud),
+  /**
+   * The most recently sealed bundle. The owner's clients decrypt it to change a context without generating new secrets.
+   */
+  bundle: Type.Optional(SealedText),
+})
+export type Deployment = Static<typeof Deployment>
+
+/** `GET /clusters/{id}/log?after=N`: the events that the agents have reported, oldest first. */
+export const ClusterLogEntry = Type.Object({
+  number: Type.Integer({ minimum: 1 }),
+  at: Timestamp,
+  cloud: Type.String(),
+  machine: Type.Optional(Type.String()),
+  text: Type.String(),
+  details: Type.Optional(Type.String()),
+  isProblem: Type.Boolean(),
+})
+export type ClusterLogEntry = Static<typeof ClusterLogEntry>

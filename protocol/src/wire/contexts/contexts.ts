@@ -1,0 +1,120 @@
+import { type Static, Type } from 'typebox'
+import { SHARED_FIELDS } from '../accounts/sharing.ts'
+import { DisplayName, idSchema, Timestamp } from '../common.ts'
+import { Deprecation, EntryId, EntryNotice } from './entry-notices.ts'
+
+export const ContextId = idSchema('ctx')
+
+/** Versions start at 1 and are immutable. */
+export const VersionNumber = Type.Integer({ minimum: 1, maximum: 1_000_000 })
+
+/** Maximum length of a stored context: 1 MiB of plain text, plus the overhead of sealing. */
+export const MAX_STORED_CONTEXT_CHARS = 1_500_000
+
+/**
+ * `plain`: the text itself. `age`: ASCII-armored age ciphertext, sealed by the client, which the coordinator cannot
+ * read.
+ */
+export const ContextFormat = Type.Union([Type.Literal('plain'), Type.Literal('age')])
+export type ContextFormat = Static<typeof ContextFormat>
+
+/** One immutable version, without its body. */
+export const ContextVersionInfo = Type.Object({
+  version: VersionNumber,
+  format: ContextFormat,
+  note: Type.String(),
+  /** SHA-256 of the stored body, hex. */
+  digest: Type.String(),
+  sizeBytes: Type.Integer(),
+  createdAt: Timestamp,
+  /** Machines whose last reported context is this version. */
+  machineCount: Type.Integer(),
+})
+export type ContextVersionInfo = Static<typeof ContextVersionInfo>
+
+/** A version with its body. */
+export const ContextVersion = Type.Intersect([
+  ContextVersionInfo,
+  Type.Object({ contextId: ContextId, contextName: DisplayName, body: Type.String() }),
+])
+export type ContextVersion = Static<typeof ContextVersion>
+
+/** A context. Its ETag changes with its name, description and latest version. */
+export const Context = Type.Object({
+  id: ContextId,
+  name: DisplayName,
+  description: Type.String(),
+  latest: ContextVersionInfo,
+  /** Machine counts by version, newest first. Versions without machines are omitted. */
+  uses: Type.Array(Type.Object({ version: VersionNumber, machineCount: Type.Integer({ minimum: 1 }) })),
+  createdAt: Timestamp,
+  updatedAt: Timestamp,
+  ...SHARED_FIELDS,
+  /** True if the account has access only through the market, and sees only the published versions. */
+  isPublished: Type.Optional(Type.Literal(true)),
+  /** Set if its market entry is deprecated. */
+  deprecation: Type.Optional(Deprecation),
+})
+export type Context = Static<typeof Context>
+
+/** The number of machines that use any version of this context. */
+export function machinesWith({ uses }: Pick<Context, 'uses'>): number {
+  return uses.reduce((sum, { machineCount }) => sum + machineCount, 0)
+}
+
+const versionBody = {
+  format: ContextFormat,
+  body: Type.String({ maxLength: MAX_STORED_CONTEXT_CHARS }),
+  note: Type.String({ maxLength: 500, default: '' }),
+}
+
+/** The context version that a copy was made from. */
+export const OriginVersion = Type.Object({ id: ContextId, version: VersionNumber })
+export type OriginVersion = Static<typeof OriginVersion>
+
+/** The source of a copy. If `latest` is absent, the original was deleted or is no longer shared. */
+export const Origin = Type.Object({
+  id: Type.Optional(EntryId),
+  /** `NAME`, or `OWNER/NAME` if it belongs to another user. */
+  name: Type.String(),
+  /** The last version that was merged or reviewed. */
+  version: VersionNumber,
+  latest: Type.Optional(VersionNumber),
+  /** A market notice about that version. */
+  notice: Type.Optional(EntryNotice),
+})
+export type Origin = Static<typeof Origin>
+
+/** `GET /contexts/{id}/origin`, `GET /clusters/{id}/origin`: empty unless the resource is a copy. */
+export const OriginResponse = Type.Object({ origin: Type.Optional(Origin) })
+
+/** `PUT /contexts/{id}/origin`, `PUT /clusters/{id}/origin`: marks the original as reviewed up to this version. */
+export const SeenOrigin = Type.Object({
+  /** Required the first time if no origin was recorded when the copy was made. */
+  id: Type.Optional(EntryId),
+  version: VersionNumber,
+})
+export type SeenOrigin = Static<typeof SeenOrigin>
+
+/**
+ * `POST /contexts` (Idempotency-Key required): creates a context with version 1. Names are unique per owner, else 409.
+ */
+export const NewContext = Type.Object({
+  name: DisplayName,
+  description: Type.String({ maxLength: 2000, default: '' }),
+  /** Set for a copy. */
+  origin: Type.Optional(OriginVersion),
+  ...versionBody,
+})
+export type NewContext = Static<typeof NewContext>
+
+/** `POST /contexts/{id}/versions` (If-Match and Idempotency-Key required). */
+export const NewContextVersion = Type.Object(versionBody)
+export type NewContextVersion = Static<typeof NewContextVersion>
+
+/** `PATCH /contexts/{id}` (If-Match required). */
+export const ContextChange = Type.Object({
+  name: Type.Optional(DisplayName),
+  description: Type.Optional(Type.String({ maxLength: 2000 })),
+})
+export type ContextChange = Static<typeof ContextChange>

@@ -1,0 +1,134 @@
+import { type Static, Type } from 'typebox'
+import { Login } from '../accounts/accounts.ts'
+import { DisplayName, Timestamp } from '../common.ts'
+import { VersionNumber } from './contexts.ts'
+import { Deprecation, EntryId, EntryNotice } from './entry-notices.ts'
+
+/** A keyword for searching and filtering entries, such as `atlas` or `batch`. */
+export const Tag = Type.String({
+  pattern: '^[a-z0-9][a-z0-9-]{0,29}$',
+  description: '1 to 30 lower-case letters, digits and dashes, starting with a letter or digit',
+})
+
+/** Maximum number of tags per entry. */
+export const MAX_TAGS = 10
+
+const ENTRY_TEXTS = {
+  /** A one-sentence summary. */
+  summary: Type.String({
+    minLength: 1,
+    maxLength: 200,
+    pattern: '^[^\\u0000-\\u001f\\u007f]+$',
+    description: '1 to 200 characters in one line',
+  }),
+  tags: Type.Array(Tag, { maxItems: MAX_TAGS }),
+  /** An SPDX identifier such as `Apache-2.0`, or free text. */
+  license: Type.String({
+    minLength: 1,
+    maxLength: 60,
+    pattern: '^[^\\u0000-\\u001f\\u007f]+$',
+    description: '1 to 60 characters in one line',
+  }),
+}
+
+/** Markdown. The pages render it without raw HTML or external resources. */
+const Description = Type.String({ maxLength: 30_000 })
+
+/**
+ * `PUT /contexts/{id}/publication`, `PUT /clusters/{id}/publication`: publishes a version in the market with this
+ * listing.
+ */
+export const Publication = Type.Object({
+  version: VersionNumber,
+  ...ENTRY_TEXTS,
+  description: Description,
+  /**
+   * Confirms that the whole version may be public. Otherwise a version with passwords, keys or private addresses is
+   * rejected.
+   */
+  isAllPublic: Type.Optional(Type.Boolean()),
+})
+export type Publication = Static<typeof Publication>
+
+/** A context or cluster definition in the market, at its latest published version. */
+export const MarketEntry = Type.Object({
+  /**
+   * The id of the context or cluster. Anyone who can see the entry can read and use its published versions as if they
+   * were shared.
+   */
+  id: EntryId,
+  owner: Login,
+  name: DisplayName,
+  ...ENTRY_TEXTS,
+  version: VersionNumber,
+  /** When this version was published. */
+  publishedAt: Timestamp,
+  deprecation: Type.Optional(Deprecation),
+  /** True if this coordinator's operators endorse the entry. */
+  isOfficial: Type.Boolean(),
+  /** Number of users who have starred it. */
+  stars: Type.Integer({ minimum: 0 }),
+})
+export type MarketEntry = Static<typeof MarketEntry>
+
+/** Minimum number of users before usage is shown. With fewer, individuals could be identified. */
+export const MIN_COUNTED_USERS = 5
+
+/** `GET` and `PUT /account/counting`: whether the account's machines are included in the market's usage statistics. */
+export const Counting = Type.Object({ isCounted: Type.Boolean() })
+
+/** `GET /market/{id}`: an entry with its description. Its versions are those of the context. */
+export const MarketEntryDetails = Type.Object({
+  ...MarketEntry.properties,
+  /** All published versions, newest first. */
+  versions: Type.Array(VersionNumber),
+  description: Description,
+  /** Whether this account has starred it. */
+  isStarred: Type.Boolean(),
+  /** Usage by accounts that opted in. Absent if there are fewer than `MIN_COUNTED_USERS`. */
+  usage: Type.Optional(
+    Type.Object({
+      people: Type.Integer(),
+      machines: Type.Integer(),
+      /** Machines whose last apply failed. */
+      failed: Type.Integer(),
+    }),
+  ),
+})
+export type MarketEntryDetails = Static<typeof MarketEntryDetails>
+
+/** `POST /market/notices`: looks up notices for context references from a cluster definition. */
+export const NoticeRequest = Type.Object({ contexts: Type.Array(Type.String({ maxLength: 160 }), { maxItems: 64 }) })
+
+/** One item of the response. Contexts without a notice are omitted. */
+export const ContextNotice = Type.Object({ context: Type.String(), ...EntryNotice.properties })
+export type ContextNotice = Static<typeof ContextNotice>
+
+/** `PUT /market/{id}/report` (204): reports an entry to the operators, replacing this account's earlier report. */
+export const NewReport = Type.Object({ reason: Type.String({ minLength: 1, maxLength: 500 }) })
+
+const DECISIONS = {
+  isOfficial: Type.Boolean(),
+  /** A hidden entry cannot be found, but existing users keep it. */
+  isHidden: Type.Boolean(),
+}
+
+/** `PUT /administration/market/{id}` (204): an operator's moderation decision. Absent fields are unchanged. */
+export const Moderation = Type.Partial(Type.Object(DECISIONS))
+export type Moderation = Static<typeof Moderation>
+
+/** `GET /administration/market`: an entry that was reported or hidden. */
+export const ModeratedEntry = Type.Object({
+  id: EntryId,
+  owner: Login,
+  name: DisplayName,
+  summary: Type.String(),
+  ...DECISIONS,
+  reports: Type.Array(Type.Object({ login: Login, reason: Type.String(), reportedAt: Timestamp })),
+})
+export type ModeratedEntry = Static<typeof ModeratedEntry>
+
+/** Whether an entry is a cluster definition rather than a context. */
+export function isCluster({ id }: Pick<MarketEntry, 'id'>): boolean {
+  return id.startsWith('clu_')
+}

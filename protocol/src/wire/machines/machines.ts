@@ -1,0 +1,154 @@
+import { type Static, Type } from 'typebox'
+import { Login } from '../accounts/accounts.ts'
+import { SigningKey, StatementText } from '../accounts/keyring.ts'
+import { SHARED_FIELDS } from '../accounts/sharing.ts'
+import { DisplayName, idSchema, Timestamp } from '../common.ts'
+import { EntryNotice } from '../contexts/entry-notices.ts'
+
+export const MachineId = idSchema('mch')
+
+/**
+ * The state of a paired machine: `paired` (no context yet), `applying`, `configured` (the last apply succeeded) or
+ * `failed` (the last apply failed, whether or not it could be rolled back).
+ */
+export const MachineState = Type.Union([
+  Type.Literal('paired'),
+  Type.Literal('applying'),
+  Type.Literal('configured'),
+  Type.Literal('failed'),
+])
+export type MachineState = Static<typeof MachineState>
+
+/** A context's name and version as the machine reports them. `id` is set if it came from the coordinator. */
+export const ContextReference = Type.Object({
+  id: Type.Optional(Type.String({ maxLength: 40 })),
+  name: Type.String({ maxLength: 100 }),
+  version: Type.Optional(Type.Integer({ minimum: 1 })),
+  /** SHA-256 of the plain text, hex. */
+  digest: Type.String({ pattern: '^[0-9a-f]{64}$', description: 'a SHA-256 in hexadecimal' }),
+})
+export type ContextReference = Static<typeof ContextReference>
+
+/**
+ * A machine's context as the coordinator knows it. The digest is omitted, because anyone with the database could use it
+ * to guess a sealed text or its parameter values.
+ */
+export const ReportedContext = Type.Omit(ContextReference, ['digest'])
+export type ReportedContext = Static<typeof ReportedContext>
+
+/** Statistics of the last apply. It has no free text, which might contain secrets. */
+export const ApplySummary = Type.Object({
+  finishedAt: Timestamp,
+  outcome: Type.Union([
+    Type.Literal('applied'),
+    Type.Literal('unchanged'),
+    Type.Literal('rolled-back'),
+    Type.Literal('rollback-failed'),
+    Type.Literal('refused'),
+    /** The owner undid the last apply. */
+    Type.Literal('undone'),
+    /** Some cluster values are not known yet. The machine applies the context automatically once they are. */
+    Type.Literal('waiting'),
+  ]),
+  changes: Type.Integer({ minimum: 0 }),
+  warnings: Type.Integer({ minimum: 0 }),
+  /** How many of the warnings are failures or timeouts; see `hasSucceeded`. */
+  failures: Type.Optional(Type.Integer({ minimum: 0 })),
+  notDone: Type.Integer({ minimum: 0 }),
+  durationMs: Type.Integer({ minimum: 0 }),
+  errorCode: Type.Optional(Type.String({ maxLength: 100 })),
+  /** The start time of an interrupted apply; see `interruptedApply`. */
+  startedAt: Type.Optional(Timestamp),
+})
+export type ApplySummary = Static<typeof ApplySummary>
+
+/** The id of a `PinRequest`. */
+export const PinRequestId = idSchema('req')
+
+/**
+ * A machine's response to a PIN request. `shown`: the PIN is on its console. `had-context`: a context was applied
+ * before, so only root can get a PIN. `too-often`: rate limited.
+ */
+export const PinRequestOutcome = Type.Union([
+  Type.Literal('shown'),
+  Type.Literal('had-context'),
+  Type.Literal('too-often'),
+])
+export type PinRequestOutcome = Static<typeof PinRequestOutcome>
+
+/** The status that a machine reports with each exchange. */
+export const MachineStatus = Type.Object({
+  state: MachineState,
+  hostname: Type.String({ maxLength: 253 }),
+  addresses: Type.Array(Type.String({ maxLength: 64 }), { maxItems: 16 }),
+  agentVersion: Type.String({ maxLength: 50 }),
+  context: Type.Optional(ReportedContext),
+  /** True if it applies new versions of this context automatically. */
+  isFollowing: Type.Optional(Type.Boolean()),
+  lastApply: Type.Optional(ApplySummary),
+  /** Whether it accepts PIN requests, and the outcome of the last one. Omitted by older agents. */
+  pinRequests: Type.Optional(
+    Type.Object({
+      isAccepted: Type.Boolean(),
+      last: Type.Optional(Type.Object({ id: PinRequestId, outcome: PinRequestOutcome })),
+    }),
+  ),
+  /** True if it supports ownership transfers. Omitted by older agents. */
+  canChangeOwner: Type.Optional(Type.Boolean()),
+  /** Set during an apply. */
+  progress: Type.Optional(Type.Object({ done: Type.Integer({ minimum: 0 }), total: Type.Integer({ minimum: 0 }) })),
+})
+export type MachineStatus = Static<typeof MachineStatus>
+
+/**
+ * The state of a request for access to another user's machine: `waiting` for the owner, or `declined` (it can be
+ * requested again).
+ */
+export const AccessRequestState = Type.Union([Type.Literal('waiting'), Type.Literal('declined')])
+export type AccessRequestState = Static<typeof AccessRequestState>
+
+/** A machine as seen by its owner or by a user it is shared with. */
+export const Machine = Type.Object({
+  id: MachineId,
+  name: DisplayName,
+  pairedAt: Timestamp,
+  lastSeenAt: Timestamp,
+  /** True if it was seen within the last 90 seconds. */
+  isOnline: Type.Boolean(),
+  status: MachineStatus,
+  /** A notice about its context, if that is or was in the market. */
+  notice: Type.Optional(EntryNotice),
+  /** A signed `MachineKeys`. Without it, the machine accepts no orders until its owner pairs it again. */
+  keys: Type.Optional(StatementText),
+  ...SHARED_FIELDS,
+  /** Users with clients that are waiting for the owner to admit them. */
+  waiting: Type.Optional(Type.Array(Login)),
+  /** For a shared machine: this account's clients that the owner has admitted. */
+  admitted: Type.Optional(Type.Array(SigningKey)),
+  /**
+   * For a shared machine: the state of this account's last access request. Absent if there is none or it was granted.
+   */
+  accessRequest: Type.Optional(AccessRequestState),
+  /** Set if the owner has proposed transferring the machine to this account: the version of that `MachineAccess`. */
+  transferVersion: Type.Optional(Type.Integer({ minimum: 1 })),
+})
+export type Machine = Static<typeof Machine>
+
+/** `PATCH /machines/{id}` (If-Match required). */
+export const MachineChange = Type.Object({ name: DisplayName })
+export type MachineChange = Static<typeof MachineChange>
+
+/**
+ * Response to `PUT /machines/{id}/pin-request`, which makes the machine show a PIN on its console so that its owner can
+ * add another client. The outcome appears in the machine's status under this id. Repeating the call before the machine
+ * responds returns the same request.
+ */
+export const PinRequest = Type.Object({
+  id: PinRequestId,
+  /** The request is not delivered after this time. */
+  expiresAt: Timestamp,
+})
+export type PinRequest = Static<typeof PinRequest>
+
+/** A machine that has not reported for this long is shown as offline. */
+export const MACHINE_SILENT_AFTER_MS = 90_000

@@ -1,0 +1,222 @@
+import { type Static, Type } from 'typebox'
+import { AccountId } from '../accounts/accounts.ts'
+import { ParameterRecord, ParameterState } from '../contexts/parameters.ts'
+import { ApplySummary, ContextReference, MachineId } from './machines.ts'
+import { MAX_ORDER_MACHINES } from './orders.ts'
+
+/*
+ * Signed and sealed messages between the owner's clients and a machine.
+ *
+ *   inspect ──► view         plan ──► planned | refused            apply, undo ──► progress… finished | refused
+ *   follow ──► view | refused                                      update ──► progress… finished | refused
+ *
+ * Every change requires a ticket from a `view` or `planned` reply. A ticket is single-use, and any change invalidates all
+ * others, so a replayed order, or one from a second browser that has not seen the change, has no effect.
+ */
+
+/** 16 random bytes as base64url. Links a reply to its order, and an order to its plan. */
+const Nonce = Type.String({ pattern: '^[A-Za-z0-9_-]{22}$' })
+
+/** Optional parts of a view, which take extra work to collect. */
+export const ViewPart = Type.Union([Type.Literal('history'), Type.Literal('undo'), Type.Literal('hardware')])
+export type ViewPart = Static<typeof ViewPart>
+
+const Proposed = {
+  context: ContextReference,
+  /** The plain text, decrypted if it was sealed. */
+  text: Type.String({ maxLength: 1_048_576 }),
+  isStrict: Type.Boolean(),
+  /** The machine stores these and merges them with the values from earlier versions. */
+  parameters: Type.Optional(ParameterRecord),
+}
+
+/**
+ * The requests that an order can carry.
+ *
+ * - `inspect`: read the machine's state
+ * - `plan`: compute what a context would change
+ * - `apply`: apply the planned context
+ * - `undo`: revert the last apply
+ * - `follow`: turn automatic updates of its context on or off
+ * - `update`: deliver a new version to a machine that follows the context
+ */
+export const OrderRequest = Type.Union([
+  Type.Object({ type: Type.Literal('inspect'), parts: Type.Array(ViewPart, { maxItems: 3 }) }),
+  Type.Object({ type: Type.Literal('plan'), ...Proposed }),
+  Type.Object({ type: Type.Literal('apply'), ticket: Nonce }),
+  /** `isForced`: also restore files that have been modified since. */
+  Type.Object({ type: Type.Literal('undo'), ticket: Nonce, isForced: Type.Boolean() }),
+  Type.Object({ type: Type.Literal('follow'), ticket: Nonce, isFollowing: Type.Boolean() }),
+  Type.Object({ type: Type.Literal('update'), ...Proposed }),
+])
+export type OrderRequest = Static<typeof OrderRequest>
+
+/** A diagnostic, flattened for the wire. */
+export const WireDiagnostic = Type.Object({
+  severity: Type.Union([Type.Literal('error'), Type.Literal('warning'), Type.Literal('info')]),
+  code: Type.String(),
+  message: Type.String(),
+  hint: Type.Optional(Type.String()),
+  /** 0 if it applies to the whole context. */
+  line: Type.Integer(),
+  column: Type.Integer(),
+})
+
+/** One planned change, with secrets masked. */
+export const WireChange = Type.Object({
+  action: Type.Union([Type.Literal('create'), Type.Literal('update'), Type.Literal('remove'), Type.Literal('run')]),
+  address: Type.String(),
+  summary: Type.String(),
+  undo: Type.Union([Type.Literal('exact'), Type.Literal('best-effort'), Type.Literal('none')]),
+})
+export type WireChange = Static<typeof WireChange>
+
+/** Step `index` (from 1) of `total` has started or ended. Resources that need no change are steps too. */
+export const Progress = Type.Object({
+  type: Type.Literal('progress'),
+  index: Type.Integer(),
+  total: Type.Integer(),
+  /** Steps so far that changed something, counted as in the plan and summary. Omitted by older agents. */
+  changes: Type.Optional(Type.Integer()),
+  address: Type.String(),
+  phase: Type.Union([Type.Literal('started'), Type.Literal('done'), Type.Literal('not-done'), Type.Literal('failed')]),
+  message: Type.Optional(Type.String()),
+})
+
+/** The result of an apply or undo. `report` has user-facing lines with secrets masked. */
+export const Finished = Type.Object({
+  type: Type.Literal('finished'),
+  summary: ApplySummary,
+  report: Type.Array(Type.String()),
+})
+
+/** An order as its client signs it. */
+export const Order = Type.Object({
+  accountId: AccountId,
+  /** Only these machines accept the order. */
+  machines: Type.Array(MachineId, { minItems: 1, maxItems: MAX_ORDER_MACHINES }),
+  nonce: Nonce,
+  request: OrderRequest,
+})
+export type Order = Static<typeof Order>
+
+/** The result of one script or command in an apply, with its last output lines. */
+export const ProgramEnd = Type.Object({
+  address: Type.String(),
+  /** Absent if it was killed by a signal or timed out. */
+  exitCode: Type.Optional(Type.Integer()),
+  isTimedOut: Type.Boolean(),
+  durationMs: Type.Integer({ minimum: 0 }),
+  lastLines: Type.Array(Type.String()),
+})
+export type ProgramEnd = Static<typeof ProgramEnd>
+
+/** One apply or undo in the machine's history, which is listed newest first. */
+export const HistoryEntry = Type.Object({
+  kind: Type.Union([Type.Literal('apply'), Type.Literal('undo')]),
+  context: ContextReference,
+  summary: ApplySummary,
+  /** Sign-in name of the guest who sent the order. Absent for the owner and for automatic applies. */
+  by: Type.Optional(Type.String({ maxLength: 100 })),
+  /** User-facing descriptions, with secrets masked. */
+  changes: Type.Array(Type.String()),
+  warnings: Type.Array(Type.String()),
+  programs: Type.Array(ProgramEnd),
+})
+export type HistoryEntry = Static<typeof HistoryEntry>
+
+/** Effects of undoing the last apply. */
+export const UndoView = Type.Object({
+  /** The context that the machine would return to; absent if it had none. */
+  context: Type.Optional(ContextReference),
+  paths: Type.Array(Type.String()),
+  /** Effects that cannot be undone, such as those of a script. */
+  irreversible: Type.Array(Type.String()),
+  /** Files modified since the apply. Restoring them requires `isForced`. */
+  changedSince: Type.Array(Type.String()),
+})
+export type UndoView = Static<typeof UndoView>
+
+/** The machine's detected hardware. */
+export const Hardware = Type.Object({
+  processor: Type.Optional(Type.String()),
+  disks: Type.Array(Type.Object({ name: Type.String(), model: Type.String(), sizeMiB: Type.Integer() })),
+  graphics: Type.Array(Type.Object({ model: Type.String(), memoryMiB: Type.Optional(Type.Integer()) })),
+  network: Type.Array(
+    Type.Object({ name: Type.String(), mac: Type.String(), speedMbps: Type.Optional(Type.Integer()) }),
+  ),
+  /** For example `kvm`; absent on bare metal. */
+  virtualization: Type.Optional(Type.String()),
+})
+export type Hardware = Static<typeof Hardware>
+
+/** The machine's current state, with a ticket for the next change. */
+export const View = Type.Object({
+  type: Type.Literal('view'),
+  ticket: Nonce,
+  context: Type.Optional(ContextReference),
+  isFollowing: Type.Boolean(),
+  isApplying: Type.Boolean(),
+  history: Type.Optional(Type.Array(HistoryEntry)),
+  /** Absent if there is nothing to undo. */
+  undo: Type.Optional(UndoView),
+  hardware: Type.Optional(Hardware),
+})
+export type View = Static<typeof View>
+
+/** Plan of a context, with the ticket for `apply`. */
+export const Planned = Type.Object({
+  type: Type.Literal('planned'),
+  ticket: Nonce,
+  /** The machine's current context. */
+  present: Type.Optional(ContextReference),
+  /**
+   * May be truncated, but always includes changes that run programs, remove something, affect accounts or cannot be
+   * undone. A diagnostic notes what was omitted.
+   */
+  changes: Type.Array(WireChange),
+  /** The total number of changes, if the list is truncated. */
+  total: Type.Optional(Type.Integer({ minimum: 0 })),
+  diagnostics: Type.Array(WireDiagnostic),
+  /** The context's parameters, in order. Omitted by agents without parameter support. */
+  parameters: Type.Optional(Type.Array(ParameterState)),
+})
+export type Planned = Static<typeof Planned>
+
+/**
+ * A rejected order. `code` is one of:
+ *
+ * - `context-invalid`: see `diagnostics`
+ * - `parameters-missing`, `parameters-refused`: see `parameters`, and plan again with other values
+ * - `ticket-stale`: the machine has changed; inspect it again
+ * - `busy`: another apply is running
+ * - `changed-since`: see `UndoView`
+ * - `version-old`: the machine already had this version or a newer one
+ * - `interrupted`: the agent was restarted partway through
+ * - `nothing-to-undo`, `not-following`, `owner-only`, `failed`
+ */
+export const Refused = Type.Object({
+  type: Type.Literal('refused'),
+  code: Type.String({ maxLength: 100 }),
+  message: Type.String(),
+  hint: Type.Optional(Type.String()),
+  diagnostics: Type.Array(WireDiagnostic),
+  /** The parameters of the planned context, as in `Planned`. */
+  parameters: Type.Optional(Type.Array(ParameterState)),
+})
+export type Refused = Static<typeof Refused>
+
+export const MachineReply = Type.Union([View, Planned, Refused, Progress, Finished])
+export type MachineReply = Static<typeof MachineReply>
+
+/** A reply as the machine signs it. */
+export const SignedReply = Type.Object({
+  machineId: MachineId,
+  /** The order's nonce. */
+  nonce: Nonce,
+  /** Starts at 1, so that a dropped or replayed reply is detected. */
+  number: Type.Integer({ minimum: 1 }),
+  isLast: Type.Boolean(),
+  reply: MachineReply,
+})
+export type SignedReply = Static<typeof SignedReply>

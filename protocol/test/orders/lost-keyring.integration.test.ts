@@ -1,0 +1,34 @@
+import { expect, test } from 'vitest'
+import { createApiClient } from '../../src/api/client.ts'
+import { signKeyring } from '../../src/orders/keyring.ts'
+import type { KeyringChange, StoredKeyring } from '../../src/wire/accounts/keyring.ts'
+import { sendJson, startServer } from '../api/http-server.ts'
+import { clientOf, newParty, openLaptop } from './parties.ts'
+
+test('a coordinator that has lost clients of the account gets their list back, and makes this one forget nobody', async () => {
+  let stored: StoredKeyring = { version: 0, statements: [] }
+  const changes: KeyringChange[] = []
+  await using server = await startServer(({ method, body }, response) => {
+    if (method !== 'PUT') return sendJson(response, 200, stored)
+    changes.push(JSON.parse(body))
+    response.writeHead(204).end()
+  })
+  const client = await openLaptop(createApiClient(server.options()))
+  await client.synchronize()
+  const phone = clientOf(await newParty(7), 'phone')
+  const second = { ...client.keyring(), version: 2, clients: [...client.keyring().clients, phone] }
+  stored = { version: 2, statements: [signKeyring(second, client.party.signer)] }
+  expect(await client.synchronize()).toBe(true)
+
+  for (const version of [1, 0]) {
+    stored = { version, statements: [] }
+    expect(await client.synchronize()).toBe(true)
+    expect(client.keyring()).toEqual(second)
+  }
+  // The same number again: machines that have more would not believe less because of a coordinator that lies.
+  expect(changes.map(({ version, after }) => [version, after])).toEqual([
+    [1, undefined],
+    [2, undefined],
+    [2, 0],
+  ])
+})
