@@ -48,7 +48,7 @@ export async function startMachine(options: {
       const found = PIN.exec(line)
       if (found !== null) pin.resolve(found[0])
       if (found !== null) shownPin = found[0]
-      else if (line.includes('becomes the owner')) shownPin = undefined
+      else if (line.includes('is becoming the owner')) shownPin = undefined
     },
     onError: (line) => log.write(`${line}\n`),
   })

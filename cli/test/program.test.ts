@@ -36,7 +36,7 @@ test('the options of all commands are in the reference', () => {
 })
 
 test('each page of the coordinator has its commands in the reference, and all of them exist', () => {
-  const [, section = ''] = reference.split('## From a page to its commands')
+  const [, section = ''] = reference.split('## Commands by web page')
   const table = section.split(/^## /m)[0] ?? ''
   const router = readFileSync(new URL('../../coordinator/web/src/router.tsx', import.meta.url), 'utf8')
   const pages = [...router.matchAll(/^ {2}path: '(.+)',$/gm)].map(([, path]) => path)

@@ -175,7 +175,7 @@ async function checkReasons({ api, running, check, write, signal }: TourState): 
   write('\nCluster: restart the coordinator, which catches up on the events it missed')
   const learn = async () => {
     const entries = await api.clusters.log(running.cluster.id, 0, { signal })
-    const reasons = entries.filter(({ text }) => /^(opened|closed|the queue needs)/.test(text))
+    const reasons = entries.filter(({ text }) => /^(opened|closed|Scaling )/.test(text))
     // Each agent reports its own events.
     const isWhole = ['opened harbor', 'closed harbor'].every((start) =>
       reasons.some(({ text }) => text.startsWith(start)),

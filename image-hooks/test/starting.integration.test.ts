@@ -44,9 +44,9 @@ test('a machine without an address says so on each console and above the prompts
   boot.put('sys/class/net/docker0/address', '02:42:00:00:00:01\n')
   const child = boot.start()
   for (const path of ['dev/tty0', 'dev/ttyS0', 'run/muster.issue']) {
-    await vi.waitFor(() => expect(boot.read(path)).toContain('is starting, and has no network address yet.'), patient)
+    await vi.waitFor(() => expect(boot.read(path)).toContain('is starting and has no network address yet.'), patient)
     expect(boot.read(path)).toMatch(/eth0 +52:54:00:12:34:56 +is not connected\n/)
-    expect(boot.read(path)).toMatch(/eth1 +52:54:00:12:34:57 +waits for an address\n/)
+    expect(boot.read(path)).toMatch(/eth1 +52:54:00:12:34:57 +is waiting for an address\n/)
     expect(boot.read(path)).toContain('Waiting for the network: check the cable or virtual network')
     expect(boot.read(path)).not.toContain('docker0')
     for (const line of boot.read(path).split('\n')) expect(line.length).toBeLessThanOrEqual(79)
@@ -54,7 +54,7 @@ test('a machine without an address says so on each console and above the prompts
   expect(boot.read('dev/console')).toBe('')
 
   boot.put('sys/class/net/eth0/carrier', '1\n')
-  await vi.waitFor(() => expect(boot.read('dev/tty0')).toMatch(/eth0 .*waits for an address/), patient)
+  await vi.waitFor(() => expect(boot.read('dev/tty0')).toMatch(/eth0 .*is waiting for an address/), patient)
   boot.put('proc/net/fib_trie', `${LOOPBACK}     |-- 192.0.2.5\n        /32 host LOCAL\n`)
   await vi.waitFor(() => expect(boot.read('dev/ttyS0')).toContain('has the address 192.0.2.5.'), patient)
 

@@ -61,7 +61,8 @@ function checkDrivers(file: string): readonly string[] {
       const config = join(folder, `${driver}.conf`)
       writeFileSync(config, `driver = ${driver}\nstate = ${folder}\n[${driver}]\n${settings}`)
       const { stdout, stderr } = spawnSync(file, ['doctor', '--json', '--config', config], { encoding: 'utf8' })
-      const isLoaded = /"name": "credentials",\s+"isOk": (true|false,\s+"message": "The credentials in)/.test(stdout)
+      const isLoaded =
+        /"name": "credentials",\s+"isOk": (true|false,\s+"message": "Cannot read the credentials in)/.test(stdout)
       return isLoaded ? [] : [`the ${driver} driver failed to load: ${stdout}${stderr}`]
     })
   } finally {

@@ -18,13 +18,16 @@ function narrowImports(): Plugin {
   return {
     name: 'narrow imports',
     setup({ onLoad }) {
-      onLoad({ filter: /\/(contexts|mesh|vm-agent|cloud-agent|coordinator)\/src\/.*\.ts$/ }, ({ path }) => {
-        const text = readFileSync(path, 'utf8')
-        const contents = text
-          .replace(/^import \{[^}]*\bType\b[^}]*\} from 'typebox'$/m, "import * as Type from 'typebox/type'")
-          .replace(/^import \{ Value \} from 'typebox\/value'$/m, "import * as Value from 'typebox/value'")
-        return contents === text ? undefined : { contents, loader: 'ts' }
-      })
+      onLoad(
+        { filter: /\/(protocol|contexts|clusters|mesh|vm-agent|cloud-agent|coordinator)\/src\/.*\.ts$/ },
+        ({ path }) => {
+          const text = readFileSync(path, 'utf8')
+          const contents = text
+            .replace(/^import \{[^}]*\bType\b[^}]*\} from 'typebox'$/m, "import * as Type from 'typebox/type'")
+            .replace(/^import \{ Value \} from 'typebox\/value'$/m, "import * as Value from 'typebox/value'")
+          return contents === text ? undefined : { contents, loader: 'ts' }
+        },
+      )
     },
   }
 }

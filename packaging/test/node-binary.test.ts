@@ -20,10 +20,10 @@ test('a build takes the Node that runs it, or one that it is given', () => {
 })
 
 test.each([
-  ['is missing', undefined, 'cannot be run'],
-  ['is no Node', 'echo hello', 'does not answer'],
+  ['is missing', undefined, 'is not executable'],
+  ['is no Node', 'echo hello', 'is not a working Node binary'],
   ['is of another major version', `echo '{"version":"18.0.0","arch":"${process.arch}"}'`, 'is Node 18.0.0'],
-  ['is for another processor', `echo '{"version":"${process.versions.node}","arch":"mips"}'`, 'is for mips'],
+  ['is for another processor', `echo '{"version":"${process.versions.node}","arch":"mips"}'`, 'is built for mips'],
 ])('a Node that %s is refused with what to do', (_, script, message) => {
   const file = join(folder(), 'node')
   if (script !== undefined) {

@@ -2,7 +2,7 @@ import { quoteForDisplay } from '@muster/contexts/bootstrap/shell-quote.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatStaleList } from '@muster/protocol/orders/format-stale-list.ts'
-import { admitGuests, letInBy, readGuests, type UserAccess } from '@muster/protocol/orders/guests.ts'
+import { admitGuests, admittedByShare, readGuests, type UserAccess } from '@muster/protocol/orders/guests.ts'
 import type { StaleReason } from '@muster/protocol/orders/seen-lists.ts'
 import type { Client } from '@muster/protocol/wire/accounts/keyring.ts'
 import { isProvenGroup } from '@muster/protocol/wire/accounts/sharing.ts'
@@ -21,7 +21,7 @@ export async function updateGuests(deps: CliDeps, api: ApiClient, change: ShareC
   const { terminal, signal } = deps
   const { thing: resource, right, with: person } = change
   const client = await openOwnerClient(deps, api)
-  const shouldAdmit = letInBy(right === undefined || right === 'read' ? undefined : person)
+  const shouldAdmit = admittedByShare(right === undefined || right === 'read' ? undefined : person)
   const added = await admitGuests(client, resource.id, shouldAdmit, signal)
   printAdmitted(deps, added)
   if (isProvenGroup(person) && right === 'use') {
@@ -30,7 +30,7 @@ export async function updateGuests(deps: CliDeps, api: ApiClient, change: ShareC
     )
   }
   const list = await readGuests(client, resource.id, signal)
-  if (list.doubt !== undefined) noteInvalidList(deps, resource.name, list.doubt, list.void)
+  if (list.staleReason !== undefined) noteInvalidList(deps, resource.name, list.staleReason, list.void)
   const without = list.users.filter((user) => shouldAdmit(user) && user.clients.length === 0)
   for (const { login } of without) {
     terminal.note(
@@ -56,8 +56,8 @@ export function admittedFacts(added: readonly UserAccess[]): object {
 export async function notePendingRequests(deps: CliDeps, api: ApiClient, machine: Shareable): Promise<void> {
   const { terminal, signal } = deps
   const list = await readGuests(await openOwnerClient(deps, api), machine.id, signal)
-  const { users, former, doubt } = list
-  if (doubt !== undefined) return noteInvalidList(deps, machine.name, doubt, list.void)
+  const { users, former, staleReason } = list
+  if (staleReason !== undefined) return noteInvalidList(deps, machine.name, staleReason, list.void)
   const name = quoteForDisplay(printable(machine.name))
   for (const { login, through, waiting, isDeclined = false } of users.filter((user) => user.waiting.length > 0)) {
     const who = printable(login)
@@ -80,8 +80,13 @@ export async function notePendingRequests(deps: CliDeps, api: ApiClient, machine
   }
 }
 
-function noteInvalidList({ terminal }: CliDeps, name: string, doubt: StaleReason, guests: readonly Guest[]): void {
-  const why = formatStaleList(doubt, { client: 'CLI', follower: 'machine' })
+function noteInvalidList(
+  { terminal }: CliDeps,
+  name: string,
+  staleReason: StaleReason,
+  guests: readonly Guest[],
+): void {
+  const why = formatStaleList(staleReason, { client: 'CLI', follower: 'machine' })
   const people = guests.map(({ login }) => printable(login)).join(', ') || 'nobody'
   terminal.note(
     `The access list must be re-signed. ${why}\nCurrently listed: ${people}. Unshare anyone who should not have access, then run: muster machine admit ${quoteForDisplay(printable(name))} --renew`,

@@ -1,6 +1,6 @@
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
-import type { WhoseOptions } from '@muster/protocol/api/shares-api.ts'
+import type { OwnerFilter } from '@muster/protocol/api/shares-api.ts'
 import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
@@ -9,7 +9,7 @@ import type { CliDeps } from '../deps.ts'
 export async function listMachines(
   deps: CliDeps,
   api: ApiClient,
-  whose: WhoseOptions = {},
+  whose: OwnerFilter = {},
 ): Promise<readonly Machine[]> {
   return await allItems((page) => api.machines.list({ ...page, ...whose }), { signal: deps.signal })
 }

@@ -36,7 +36,7 @@ test('a key is made for its owner alone, is told once in public, and never writt
 test('a published program is offered by its channel, and a machine that pins the key takes it', () => {
   const published = publishVersion('1.0.0+0123abc')
   expect(published.stderr).toBe('')
-  expect(published.stdout).toContain('channel stable offers 1.0.0+0123abc')
+  expect(published.stdout).toContain('channel stable now serves 1.0.0+0123abc')
   const [sum = ''] = readdirSync(join(dist, 'sha256'))
   expect(readFileSync(join(dist, 'sha256', sum), 'utf8')).toContain('echo 1.0.0+0123abc')
   expect(verify()).toMatchObject({ status: 0, stderr: '' })
@@ -49,8 +49,8 @@ test('a channel takes later versions only; each channel goes its own way', () =>
   expect(older.stderr).toContain('error[older]')
   expect(publishVersion('1.0.9+0123abe', '--channel', 'old-stable').status).toBe(0)
   const found = verify()
-  expect(found.stdout).toContain('channel stable offers 1.1.0+0123abd')
-  expect(found.stdout).toContain('channel old-stable offers 1.0.9+0123abe')
+  expect(found.stdout).toContain('channel stable serves 1.1.0+0123abd')
+  expect(found.stdout).toContain('channel old-stable serves 1.0.9+0123abe')
 })
 
 test('another key, a cut file and a missing one are found', () => {
@@ -63,21 +63,21 @@ test('another key, a cut file and a missing one are found', () => {
   rmSync(join(dist, 'sha256', second))
   const damaged = verify()
   expect(damaged.status).toBe(1)
-  expect(damaged.stderr).toContain(`sha256/${first} is missing or another`)
-  expect(damaged.stderr).toContain(`sha256/${second} is missing or another`)
+  expect(damaged.stderr).toContain(`sha256/${first} is missing or corrupt`)
+  expect(damaged.stderr).toContain(`sha256/${second} is missing or corrupt`)
 })
 
 test.each([
   [['publish', '--key', 'release.pem', 'nowhere'], 65, 'error[bad-file]'],
   [['publish', '--key', 'release.keys', 'muster-agent'], 65, 'error[bad-key]'],
-  [['publish', '--key', 'release.pem', '--channel', '../x', 'muster-agent'], 64, 'small letters'],
+  [['publish', '--key', 'release.pem', '--channel', '../x', 'muster-agent'], 64, 'lowercase letters'],
   [['publish', '--key', 'release.pem'], 64, 'no program specified'],
-  [['keygen'], 64, '--out is missing'],
-  [['sign'], 64, 'sign is no command'],
+  [['keygen'], 64, '--out is required'],
+  [['sign'], 64, 'unknown command: sign'],
   [['keygen', '--size', '1'], 64, 'error[usage]'],
-])('%j is refused and says what to do', (args, status, commandArgs) => {
+])('%j is refused and says what to do', (args, status, expected) => {
   const ended = release(...args)
   expect(ended.status).toBe(status)
-  expect(ended.stderr).toContain(commandArgs)
+  expect(ended.stderr).toContain(expected)
   expect(ended.stderr).toContain('next: ')
 })

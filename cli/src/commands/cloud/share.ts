@@ -114,13 +114,16 @@ async function list(deps: CliDeps, name: string, { renew = false }: ShareOptions
         : `A transfer to ${heir.login} is pending. They can accept it with "muster cloud take".`,
     )
   }
-  if (listed.doubt !== undefined) {
-    const why = formatStaleList(listed.doubt, { client: 'CLI', follower: 'cloud agent' })
+  if (listed.staleReason !== undefined) {
+    const why = formatStaleList(listed.staleReason, { client: 'CLI', follower: 'cloud agent' })
     terminal.note(
       `The access list must be re-signed. ${why}\nTo keep everyone: muster cloud share ${cloud.name} --renew. To remove someone: muster cloud unshare ${cloud.name} PERSON --renew`,
     )
   }
-  terminal.printJson({ users: guests, ...(listed.doubt === undefined ? {} : { doubt: listed.doubt }) })
+  terminal.printJson({
+    users: guests,
+    ...(listed.staleReason === undefined ? {} : { staleReason: listed.staleReason }),
+  })
   return EXIT.done
 }
 

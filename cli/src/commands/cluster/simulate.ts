@@ -5,7 +5,7 @@ import {
   type ClusterSimulation,
   type SimulationSample,
   simulateCluster,
-} from '@muster/clusters/simulation/simulate-cluster.ts'
+} from '@muster/clusters/simulation/run-simulation.ts'
 import { unsimulatedKeys } from '@muster/clusters/simulation/unsimulated-keys.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { formatDuration } from '@muster/protocol/format/duration.ts'

@@ -152,7 +152,7 @@ async function store(
     return (await api.contexts.create({ name, description: description ?? ownDescription, note, ...body }, call)).value
   }
   const { etag } = await api.contexts.get(current.id, call)
-  const published = await api.contexts.publish(current.id, { note, ...body }, etag, call)
+  const published = await api.contexts.saveVersion(current.id, { note, ...body }, etag, call)
   if (description === undefined || description === published.value.description) return published.value
   return (await api.contexts.change(current.id, { description }, published.etag, call)).value
 }

@@ -125,7 +125,7 @@ async function openVersion(deps: CliDeps, api: ApiClient, { id, name }: Publisha
     throw new CliError('usage', 'Only the latest version can be converted to use parameters', { hint })
   }
   const note = `version ${version} with private values replaced by parameters`
-  const saved = await api.contexts.publish(id, { format: 'plain', body: text, note }, etag, { signal })
+  const saved = await api.contexts.saveVersion(id, { format: 'plain', body: text, note }, etag, { signal })
   const { latest } = saved.value
   deps.terminal.note(`Saved ${printable(name)}@${latest.version} with private values replaced by parameters.`)
   return latest.version
