@@ -16,7 +16,7 @@ export interface Attachment {
   readonly topics: Set<string>
   /** Connected peers with mutual admission. */
   readonly connected: Set<PeerId>
-  /** Peer asked by each request without an answer yet. */
+  /** The target peer of each pending request. */
   readonly pending: Map<number, PeerId>
   /** Detached or dead: no more events. */
   isOver: boolean

@@ -50,14 +50,14 @@ type Pair = readonly [near: End, far: End]
 /** All connections of the network. Each end has its own state: one may be closed while the other still looks open. */
 export interface Connections {
   has(self: PeerId, peer: PeerId): boolean
-  /** Counts up whenever an end opens or closes. */
+  /** Increases whenever an end opens or closes. */
   readonly changes: number
   peersOf(self: PeerId): ReadonlySet<PeerId>
   /** Outcome of a dial: whether it succeeds, and after how many milliseconds the dialer knows. */
   tryHandshake(self: PeerId, peer: PeerId): { readonly afterMs: number; readonly isOpen: boolean }
   open(self: PeerId, peer: PeerId): void
   hangUp(self: PeerId, peer: PeerId): void
-  /** The process of a peer has died. @param isReset - whether its host tells the other ends */
+  /** The process of a peer has died. @param isReset - whether its host resets the connections */
   drop(self: PeerId, isReset: boolean): void
 }
 

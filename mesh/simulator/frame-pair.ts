@@ -3,7 +3,7 @@ import { MeshError } from '../src/mesh-error.ts'
 import type { FrameProtocol, FrameStream } from '../src/transport/streams.ts'
 import type { PeerId } from '../src/trust/membership.ts'
 
-/** Unread frames in one direction; further ones make the sender wait. */
+/** Maximum number of unread frames in one direction. Beyond it, the sender waits. */
 const WINDOW_FRAMES = 4
 
 /** Both ends of a frame stream within one process. */
@@ -11,7 +11,7 @@ export interface FramePair {
   /** The end that opened the stream; its `peer` is the other one. */
   readonly opener: FrameStream
   readonly responder: FrameStream
-  /** Closes the answering end; frames that still arrive there are dropped. */
+  /** Closes the responder's end. Frames that still arrive there are dropped. */
   finish(): void
   /** Breaks the connection: both ends fail. */
   sever(): void

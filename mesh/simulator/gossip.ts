@@ -3,7 +3,7 @@ import type { PeerId } from '../src/trust/membership.ts'
 
 /** Model of gossipsub. */
 export interface GossipOptions {
-  /** Neighbors to which a node forwards a message at once, at most (gossipsub's D). */
+  /** Maximum number of neighbors to which a node forwards a message immediately (gossipsub's D). */
   readonly fanout: number
   /** A node that was left out gets the message after the next heartbeat of a neighbor. */
   readonly heartbeatMs: number
@@ -30,8 +30,8 @@ export interface Arrival {
 
 /**
  * Returns when a message arrives at each peer: by flooding with a bounded fanout along the present connections, then by
- * heartbeats to the peers left out. Hops take the delay of their link, so two messages may arrive in a different order at
- * each peer. A connection that closes meanwhile does not stop the message: the error is below a second.
+ * heartbeats to the peers left out. Hops take the delay of their link, so two messages may arrive in a different order
+ * at each peer. A connection that closes meanwhile does not stop the message: the error is below a second.
  */
 export function spreadMessage(
   origin: PeerId,

@@ -3,9 +3,9 @@ import type { PeerId } from '../src/trust/membership.ts'
 
 /** Delays and retransmissions, the same in both directions. */
 export interface LinkOptions {
-  /** One way inside a cloud, ±50 %. */
+  /** One-way latency within a cloud, ±50%. */
   readonly localMs: number
-  /** One way between clouds, ±50 %. */
+  /** One-way latency between clouds, ±50%. */
   readonly remoteMs: number
   /** First retransmission of a lost packet; doubles each time. */
   readonly retransmitMs: number

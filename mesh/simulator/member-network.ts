@@ -8,8 +8,8 @@ import type { ProcessHealth } from './processes.ts'
 import type { Scheduler } from './scheduler.ts'
 
 /**
- * Transports for thousands of member state machines on a simulated network. Every peer counts as admitted, and nothing is
- * awaited, so the same seed gives the same run.
+ * Transports for thousands of member state machines on a simulated network. Every peer counts as admitted, and nothing
+ * is awaited, so the same seed gives the same run.
  */
 export interface MemberNetwork<Request, Response, Message> {
   readonly links: Links
@@ -38,7 +38,7 @@ interface NetworkState<Request, Response, Message> {
   readonly scheduler: Scheduler
   readonly network: SimulatedNetwork
   readonly dialing: Set<string>
-  /** Requests without an answer yet. */
+  /** Pending requests. */
   readonly pending: Set<string>
   readonly handlers: Map<PeerId, Handler<Request, Response, Message>>
   readonly topics: Map<string, Set<PeerId>>

@@ -3,21 +3,21 @@ import type { PeerId } from '../src/trust/membership.ts'
 /**
  * Health of a simulated process.
  *
- * `running` · `frozen` suspended: its kernel still accepts and queues what arrives · `crashed` dead, its host answers with
- * a reset · `silent` dead, and its host is off the network
+ * `running` · `frozen` suspended, but its kernel still queues incoming data · `crashed` dead, and its host responds
+ * with a reset · `silent` dead, and its host is off the network
  */
 export type ProcessHealth = 'running' | 'frozen' | 'crashed' | 'silent'
 
-/** Deliveries queued for a frozen process at most; further ones are lost, as in a full socket buffer. */
+/** Maximum number of deliveries queued for a frozen process. Further ones are lost, as with a full socket buffer. */
 const MAX_BACKLOG = 10_000
 
 /** The processes of a simulation: the health of each decides what it receives. */
 export interface Processes {
   healthOf(peer: PeerId): ProcessHealth
   set(peer: PeerId, health: ProcessHealth): void
-  /** Counts up with each `set`. */
+  /** Increases with each `set`. */
   readonly changes: number
-  /** Counts up with each death of the peer's process; deliveries for an earlier one are dropped. */
+  /** Increases with each death of the peer's process; deliveries for an earlier one are dropped. */
   epochOf(peer: PeerId): number
   /** Runs now, after the thaw, or never, by the health of the process. */
   deliver(peer: PeerId, epoch: number, run: () => void): void

@@ -20,7 +20,9 @@ interface Entry {
   readonly run: () => void
 }
 
-/** Virtual time: a queue of events, run in order of time; events of the same moment run in the order of their planning. */
+/**
+ * Virtual time: a queue of events, run in order of time; events of the same moment run in the order of their planning.
+ */
 export interface Scheduler extends Timer {
   /** Milliseconds since the start of the simulation. */
   now(): number
@@ -31,8 +33,8 @@ export interface Scheduler extends Timer {
 }
 
 /**
- * Length of a span. Events are filed by span and sorted only when their span begins, as most lie seconds ahead. Longer
- * spans sort more at once; shorter ones are often empty.
+ * Width of a time bucket. Events are sorted only when their bucket starts, because most are seconds away. Wider buckets
+ * mean larger sorts, and narrower ones are often empty.
  */
 const SPAN_MS = 32
 

@@ -6,12 +6,12 @@ import type { PeerId } from '../src/trust/membership.ts'
 import { createFramePair, type FramePair } from './frame-pair.ts'
 import { createLinks, type Links } from './links.ts'
 
-/** Decides which peers a node serves; both ends are asked. A node without one serves all. */
+/** Decides which peers a node serves. Both ends are checked. A node without a gate serves all peers. */
 export interface StreamGate {
   isAdmitted(peer: PeerId): boolean
 }
 
-/** Frame streams between any number of nodes. Frames take no time; links only decide whether there is a way. */
+/** Frame streams between any number of nodes. Frames arrive instantly; links only decide reachability. */
 export interface SimulatedStreams {
   /** Starts a node; streams of an earlier one of the same name break. */
   start(peer: PeerId, gate?: StreamGate): Streams

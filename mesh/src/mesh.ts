@@ -16,7 +16,7 @@ export type { IssuerJournal } from './trust/token-registry.ts'
 
 /**
  * Phase of a node's membership: `joining` requests its certificate · `member` · `lapsed` the certificate has expired;
- * renewal is still tried · `refused` for good, with the cause · `left`
+ * renewal is still tried · `refused` permanently, with the cause · `left`
  */
 export type MeshPhase =
   | { readonly phase: 'joining'; readonly problem: string | undefined }
@@ -32,9 +32,9 @@ export interface MemberView {
   readonly role: Membership['role']
   readonly slot: Membership['slot']
   readonly status: MemberStatus
-  /** It takes no more work, and is to be deleted. */
+  /** Whether it accepts no new work and is about to be deleted. */
   readonly isDraining: boolean
-  /** Since its last sign of life, by record or connection; undefined before the first. */
+  /** Time since its last record or message. Undefined if there was none yet. */
   readonly lastSeenAgoMs: number | undefined
   readonly connection: ConnectionView | undefined
   /** IP address for users' programs, if the member has published one. */
@@ -47,11 +47,13 @@ export interface MemberView {
 export interface TraceEntry {
   /** Epoch milliseconds. */
   readonly at: number
-  /** For example `connected`, `disconnected`, `suspect`, `gone`, `record`, `endpoints`, `refused`, `joined`, `renewed`. */
+  /**
+   * For example `connected`, `disconnected`, `suspect`, `gone`, `record`, `endpoints`, `refused`, `joined`, `renewed`.
+   */
   readonly event: string
   readonly peer?: PeerId
   readonly kind?: RecordKind
-  /** One line for people; no secrets. */
+  /** One-line message without secrets. */
   readonly text: string
 }
 
@@ -84,11 +86,9 @@ export interface Mesh {
   services(): readonly string[]
   members(): readonly MemberView[]
   trace(): readonly TraceEntry[]
-  /** @returns stops */
+  /** @returns unsubscribes */
   onTrace(listener: (entry: TraceEntry) => void): () => void
   counts(): MeshCounts
-  /**
-   * Calls the listener after changes of phase, members or answers; changes within 100 ms are gathered. @returns stops
-   */
+  /** Calls the listener after the phase, members or endpoints change, batched over 100 ms. @returns unsubscribes */
   onChange(listener: () => void): () => void
 }

@@ -1,7 +1,4 @@
-/**
- * Entries are copied in pieces of 2^5: smaller pieces make the list of pieces longer, larger ones make each copy
- * slower.
- */
+/** Entries are copied in chunks of 2^5. Smaller chunks lengthen the chunk list, and larger ones slow down each copy. */
 const PIECE_BITS = 5
 const PIECE_SIZE = 1 << PIECE_BITS
 

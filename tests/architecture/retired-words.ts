@@ -40,10 +40,16 @@ interface Exception {
 }
 
 const EXCEPTIONS: readonly Exception[] = [
-  { name: /^question$/, path: /^cli\/src\/terminal\/terminal/, reason: "a method of Node's readline" },
+  {
+    name: /^question$/,
+    path: /^(cli\/src\/terminal\/terminal|cloud-agent\/src\/commands\/read-token)/,
+    reason: "a method of Node's readline",
+  },
   { name: /^\d{4}-/, path: /^coordinator\/src\/store\/migrations\//, reason: 'stores record migrations by name' },
   { name: /^IconQuestionMark$/, path: /^coordinator\/web/, reason: 'an icon from Tabler' },
-  { name: /^double$/, path: /^tests\/rig\//, reason: 'a generator from fast-check' },
+  { name: /answer|question/i, path: /^vm-agent\/(src|test)\/cluster\/dns/, reason: 'sections of a DNS message' },
+  { name: /^wantedBy$|^wantsLink$/, path: /^vm-agent\//, reason: 'WantedBy= and .wants/ of systemd' },
+  { name: /^double$/, path: /^(tests\/rig|vm-agent\/test\/pairing)\//, reason: 'a generator from fast-check' },
   { name: /^(readable|writable)?[hH]ighWaterMark$/, reason: "an option of Node's streams" },
   { name: /^retired-words$|RetiredWords?/, path: /^tests\/architecture/, reason: 'this rule' },
 ]

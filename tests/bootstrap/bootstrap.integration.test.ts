@@ -77,7 +77,7 @@ describe.each(SHELLS)('the bootstrap under %s', (_name, shell) => {
     const mirror = await serve((_request, response) => void response.end(evil))
     const program = machine.program(coordinator.url, 'cloud-config', [mirror.url])
     const { code, stdout } = await machine.run(shell, program)
-    expect([code, stdout]).toEqual([0, expect.stringContaining(`refused: what ${mirror.url}/sha256/`)])
+    expect([code, stdout]).toEqual([0, expect.stringContaining(`refused: the file from ${mirror.url}/sha256/`)])
     expect(readFileSync(installed(machine), 'utf8')).toBe(STAND_IN)
   })
 
@@ -87,7 +87,7 @@ describe.each(SHELLS)('the bootstrap under %s', (_name, shell) => {
     const mirror = await serve((_request, response) => void response.end(STAND_IN.replace('padding', 'Padding')))
     const { code, stdout } = await machine.run(shell, machine.program(mirror.url, 'cloud-config'), [machine.root, '2'])
     expect([code, machine.calls(), existsSync(installed(machine))]).toEqual([75, [], false])
-    expect(stdout).toContain('given up. Next:')
+    expect(stdout).toContain('giving up. Next:')
     expect(stdout.match(/trying again in \d+ s/g)).toHaveLength(1)
     expect(readdirSync(workFolder(machine))).toEqual([])
   })
@@ -121,7 +121,7 @@ describe('the bootstrap', () => {
     const { code, stdout } = await machine.run(['dash'], machine.program(url, 'cloud-config'))
     expect([code, machine.calls().length]).toEqual([0, 1])
     expect(requests[0] === undefined && /^bytes=[1-9]\d*-$/.test(requests[1] ?? '')).toBe(true)
-    expect(stdout).toMatch(/\([1-9]\d* of \d+ bytes are here\)/)
+    expect(stdout).toMatch(/\([1-9]\d* of \d+ bytes already downloaded\)/)
   })
 
   test('waits between its tries for a coordinator that is down, longer each time, until it is up', async () => {
@@ -138,7 +138,7 @@ describe('the bootstrap', () => {
     machine.stub('sleep', `#!/bin/sh\ncurl -s "${gate.url}/$1"\n`)
     const { code, stdout } = await machine.run(['dash'], machine.program(down.url, 'cloud-config'))
     expect([code, machine.calls().length]).toEqual([0, 1])
-    expect(stdout).toContain(`Next: check that this machine reaches ${down.url}`)
+    expect(stdout).toContain(`Next: check that this machine can reach ${down.url}`)
     const bounds = [5, 10, 20].map((least, index) => {
       const pause = pauses[index] ?? 0
       return pause >= least && pause < 2 * least
@@ -150,7 +150,7 @@ describe('the bootstrap', () => {
     const machine = await machineWith(fetcher)
     const url = `http://127.0.0.1:${await freePort()}`
     const { stdout, stderr } = await machine.run(['dash'], machine.program(url, 'cloud-config'), [machine.root, '1'])
-    expect(stdout).toMatch(/fetching ended with [1-9]/)
+    expect(stdout).toMatch(/download failed with exit code [1-9]/)
     expect(stderr).toMatch(/refused|[Ff]ailed to connect|Couldn't connect/)
     expect(stderr.trim().split('\n').length).toBeLessThanOrEqual(2)
   })
@@ -182,7 +182,7 @@ describe('the bootstrap', () => {
     })
     const { code, stdout } = await machine.run(['dash'], machine.program(url, 'cloud-config'), [machine.root, '1'])
     expect([code, machine.calls()]).toEqual([75, []])
-    expect(stdout).toContain('fetching ended with')
+    expect(stdout).toContain('download failed with exit code')
     expect(readdirSync(workFolder(machine))).toEqual([])
   })
 
@@ -200,7 +200,7 @@ describe('the bootstrap', () => {
     machine.stub('sleep', `#!/bin/sh\ncurl -s "${gate.url}"\n`)
     const { code, stdout } = await machine.run(['dash'], machine.program(coordinator.url, 'cloud-config'))
     expect([code, machine.calls().length, mode]).toEqual([0, 2, '0,0,0'])
-    expect(stdout).toContain('its install ended with 70')
+    expect(stdout).toContain('the install failed with exit code 70')
     expect(stdout.match(/fetching/g)).toHaveLength(1)
   })
 
@@ -243,7 +243,7 @@ describe('the bootstrap', () => {
     expect([other.code, other.stdout]).toEqual([78, expect.stringContaining('no agent for riscv64')])
     const bare = await machineWith()
     const none = await bare.run(['dash'], bare.program(coordinator.url, 'cloud-config'), [bare.root, '1'])
-    expect([none.code, none.stdout]).toEqual([75, expect.stringContaining('neither curl nor wget nor python3')])
+    expect([none.code, none.stdout]).toEqual([75, expect.stringContaining('curl, wget and python3 are all missing')])
   })
 
   test('is found faultless by shellcheck, as script and inside the cloud-config', async () => {
@@ -306,7 +306,7 @@ describe('muster context user-data', () => {
   test('names the channels that there are when one is asked for that is not', async () => {
     expect(await make('--channel', 'edge')).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining('There is: stable.'),
+      stderr: expect.stringContaining('Available channels: stable.'),
     })
   })
 })

@@ -1,8 +1,8 @@
 import type { PublicContext } from './public-context.ts'
 
 /**
- * What a machine must have after a context was applied, written from CONTEXT-SPEC 6.3 and 2.3 and not from what the
- * agent does.
+ * What a machine must have after a context was applied, written from the legacy agent's behavior, not
+ * from what this agent does.
  */
 export interface Expectation {
   readonly context: PublicContext

@@ -2,7 +2,7 @@ import { desktop, type Expectation, type ExpectedFile } from './expectation.ts'
 import { hasPublicContexts, type PublicContext, readPublicContext } from './public-context.ts'
 
 /**
- * The first user that is created on a machine may become root and use containers (CONTEXT-SPEC 2.3.1): `wheel` as on
+ * The first user that is created on a machine may become root and use containers: `wheel` as on
  * CernVM, and `sudo`, which is what Debian's sudo asks for.
  */
 const FIRST_USER = ['docker', 'sudo', 'wheel'] as const
@@ -42,7 +42,7 @@ export const EXPECTATIONS: readonly Expectation[] = [
     environment: undefined,
     enabled: ['eosd'],
     desktopOf: 'ganis',
-    // The script runs before the account exists and cannot give the folder away (CONTEXT-SPEC 6.3); the plugin does.
+    // The script runs before the account exists and cannot give the folder away; the plugin does.
     directories: [{ path: '/eos', owner: 'ganis' }],
     files: [
       { path: '/usr/bin/mount-eos', mode: 0o755, content: /^#!\/bin\/sh\n[\s\S]* \/eos\n+$/ },
@@ -241,7 +241,7 @@ export const EXPECTATIONS: readonly Expectation[] = [
   },
 ]
 
-/** The file that the squid plugin writes for some backends, in the order of CONTEXT-SPEC 2.4; by their names, unlike there. */
+/** The file that the squid plugin writes for some backends, in the legacy order, but matching them by name. */
 function squidLines(backends: readonly string[]): string {
   const lines = [
     'max_filedesc 8192',

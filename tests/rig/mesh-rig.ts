@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { until } from '../until.ts'
 import { type RigCoordinator, startRigCoordinator } from './rig-coordinator.ts'
 import type { RigHost } from './rig-host.ts'
@@ -88,5 +88,5 @@ export async function viewOf(machine: RigMachine): Promise<ReadonlyMap<string, s
 /** Addresses of a service, best first, as a machine resolves it. */
 export async function resolvedBy(machine: RigMachine, service: string): Promise<readonly string[]> {
   const reported = await machine.services()
-  return reported?.services.find((one) => one.service === service)?.answers.map(({ address }) => address) ?? []
+  return reported?.services.find((one) => one.service === service)?.endpoints.map(({ address }) => address) ?? []
 }

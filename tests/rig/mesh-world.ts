@@ -1,4 +1,4 @@
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { until } from '../until.ts'
 import { createLab, type Lab, type LabCloud, type LabHost } from './lab.ts'
 import { createMeshRig, type MeshRig, PATIENCE, resolvedBy, slotKey, viewOf } from './mesh-rig.ts'

@@ -1,8 +1,8 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { FILES } from '@muster/mesh/storage/stored-files.ts'
-import { askAgent } from '@muster/vm-agent/control/ask-agent.ts'
-import type { MembersMessage, ServicesMessage, TraceLine } from '@muster/vm-agent/control/questions.ts'
+import { requestAgent } from '@muster/vm-agent/control/control-client.ts'
+import type { MembersMessage, ServicesMessage, TraceLine } from '@muster/vm-agent/control/messages.ts'
 import { PROJECT_ROOT, type RunningProgram } from '../program.ts'
 import type { RigHost } from './rig-host.ts'
 
@@ -91,14 +91,14 @@ export function createRigMachine(parts: RigMachineParts): RigMachine {
     async stop() {
       await running.stop()
     },
-    members: () => first((signal) => askAgent(at, { command: 'members', follow: 'no' }, signal)),
-    services: () => first((signal) => askAgent(at, { command: 'services', follow: 'no' }, signal)),
+    members: () => first((signal) => requestAgent(at, { command: 'members', follow: 'no' }, signal)),
+    services: () => first((signal) => requestAgent(at, { command: 'services', follow: 'no' }, signal)),
     async trace() {
-      const reported = await first((signal) => askAgent(at, { command: 'trace', follow: 'no' }, signal))
+      const reported = await first((signal) => requestAgent(at, { command: 'trace', follow: 'no' }, signal))
       return reported?.entries ?? []
     },
     async followTrace(listener, signal) {
-      for await (const { entries } of askAgent(at, { command: 'trace', follow: 'changes' }, signal)) {
+      for await (const { entries } of requestAgent(at, { command: 'trace', follow: 'changes' }, signal)) {
         for (const entry of entries) listener(entry)
       }
     },

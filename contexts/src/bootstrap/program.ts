@@ -1,4 +1,4 @@
-import type { ReleaseFile } from '@muster/protocol/wire/release-manifest.ts'
+import type { ReleaseFile } from '@muster/protocol/wire/releases/release-manifest.ts'
 import { DROP_IN_FILE, folderOf, UNIT_FILE, WORK_FOLDER } from './layout.ts'
 import { quoteShell } from './shell-quote.ts'
 
@@ -28,7 +28,7 @@ const UNAME_PATTERNS: Readonly<Record<ReleaseFile['arch'], string>> = {
 export function renderProgram(settings: ProgramSettings): string {
   const { coordinatorUrl, sources, version, files, releaseKeys } = settings
   return `#!/bin/sh
-# Installs muster-agent ${version}: fetches it, compares its SHA-256, runs its "install", then removes itself.
+# Installs muster-agent ${version}: downloads it, verifies its SHA-256, runs its "install", then removes itself.
 set -euf
 umask 077
 version=${quoteShell(version)}
@@ -52,7 +52,7 @@ say() { echo "muster-bootstrap: $*"; }
 has() { command -v "$1" >/dev/null 2>&1; }
 size() { if [ -f "$part" ]; then echo $(($(wc -c <"$part"))); else echo 0; fi; }
 
-# Adds to the file what it lacks. The bound of the file size ends a server that sends without end.
+# Resumes the download. The file size limit stops a server that never stops sending.
 fetch() (
   ulimit -f $((bytes / 512 + 1))
   if has curl; then
@@ -65,7 +65,7 @@ fetch() (
     p=python3
     has $p || p=/usr/libexec/platform-python
     if ! has $p; then
-      say "there is neither curl nor wget nor python3. Next: use an image that has one of them."
+      say "curl, wget and python3 are all missing. Next: use an image that has one of them."
       exit 1
     fi
     $p -c '
@@ -87,20 +87,20 @@ except Exception as e:
 
 matches() { [ "$(sha256sum <"$part" | cut -d ' ' -f 1)" = "$sum" ]; }
 
-# Gets the whole right file from one address.
+# Downloads and verifies the file from one URL.
 get() {
   before=$(size)
   if [ "$before" -lt "$bytes" ]; then
-    say "fetching $1 ($before of $bytes bytes are here)"
-    fetch "$1" || say "fetching ended with $?"
+    say "fetching $1 ($before of $bytes bytes already downloaded)"
+    fetch "$1" || say "download failed with exit code $?"
   fi
   after=$(size)
   if [ "$after" -eq "$bytes" ] && matches; then return 0; fi
   if [ "$after" -ge "$bytes" ]; then
-    say "refused: what $1 gave is not $sum. Next: see who changes files on their way or at that address."
+    say "refused: the file from $1 does not match $sum. Next: check whether it is modified in transit or at that URL."
     rm -f "$part"
   elif [ "$after" -eq "$before" ]; then
-    # Nothing came: the next time from the start, in case it cannot be continued.
+    # No progress: start over next time, in case the server cannot resume.
     rm -f "$part"
   fi
   return 1
@@ -114,12 +114,12 @@ download() {
       return 0
     fi
   done
-  say "no address gave the agent. Next: check that this machine reaches $coordinator (names, routes, proxy, clock)."
+  say "could not download the agent. Next: check that this machine can reach $coordinator (DNS, routes, proxy, clock)."
   return 1
 }
 
 configured() { grep -q '^[[:space:]]*coordinator[[:space:]]*=' "$root/etc/muster/agent.conf" 2>/dev/null; }
-# An install that was cut off says so itself.
+# The manifest shows whether an install was interrupted.
 present() { [ -x "$agent" ] && grep -q '"isComplete": *true' "$root/usr/lib/muster/manifest.json" 2>/dev/null; }
 
 install_with() {
@@ -133,8 +133,8 @@ install_with() {
   "$@" || code=$?
   case $code in
   0) say "installed" ;;
-  126 | 127) say "it cannot run here ($code). Next: use an image with glibc 2.28 or newer (EL 8, Debian 10)." ;;
-  *) say "its install ended with $code; the lines above say why" ;;
+  126 | 127) say "the agent cannot run here ($code). Next: use an image with glibc 2.28 or newer (EL 8, Debian 10)." ;;
+  *) say "the install failed with exit code $code; see the lines above" ;;
   esac
   return $code
 }
@@ -166,7 +166,7 @@ main() {
   mkdir -p "$work"
   chmod 700 "$work"
   if present && configured; then
-    say "the agent is installed already, nothing to do"
+    say "the agent is already installed, nothing to do"
     finish
   fi
   choose
@@ -174,10 +174,10 @@ main() {
   until attempt; do
     tries=$((tries - 1))
     if [ $tries -eq 0 ]; then
-      say "given up. Next: set right what is named above, and run this again."
+      say "giving up. Next: fix the problem above and run this again."
       exit 75
     fi
-    # Many machines that were started together shall not come back together.
+    # Add jitter, so that machines that started together do not retry together.
     random=$(od -An -N2 -tu2 /dev/urandom 2>/dev/null) || random=0
     seconds=$((pause + random % pause))
     say "trying again in $seconds s"

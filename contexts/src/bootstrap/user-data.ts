@@ -1,5 +1,5 @@
 import type { ReleaseKey } from '@muster/protocol/release/release-keys.ts'
-import type { Release, ReleaseFile } from '@muster/protocol/wire/release-manifest.ts'
+import type { Release, ReleaseFile } from '@muster/protocol/wire/releases/release-manifest.ts'
 import { isSealed } from '../context/seal.ts'
 import { decodeJoinText, JOIN_SECTION } from '../join/join-section.ts'
 import { BootstrapError } from './bootstrap-error.ts'

@@ -1,7 +1,7 @@
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
 import type { CallOptions } from '@muster/protocol/api/requester.ts'
-import type { Context } from '@muster/protocol/wire/contexts.ts'
+import type { Context } from '@muster/protocol/wire/contexts/contexts.ts'
 import { findEntry } from './find-entry.ts'
 import { orNone, readableContexts } from './readable-contexts.ts'
 

@@ -1,6 +1,6 @@
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import type { CallOptions } from '@muster/protocol/api/requester.ts'
-import { isCluster, type MarketEntry, type MarketEntryDetails } from '@muster/protocol/wire/market.ts'
+import { isCluster, type MarketEntry, type MarketEntryDetails } from '@muster/protocol/wire/contexts/market.ts'
 
 /** Identifies a market entry by name. */
 export interface EntryName {

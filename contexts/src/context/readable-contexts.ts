@@ -1,7 +1,7 @@
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import type { CallOptions } from '@muster/protocol/api/requester.ts'
-import type { Context } from '@muster/protocol/wire/contexts.ts'
+import type { Context } from '@muster/protocol/wire/contexts/contexts.ts'
 
 /** Maximum number of contexts to fetch for one list. Each costs a request. */
 const MAX_CONTEXTS = 50

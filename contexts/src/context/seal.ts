@@ -1,6 +1,6 @@
 import { ContextError } from '@muster/protocol/errors/coded-error.ts'
 import type { Secret } from '@muster/protocol/secret.ts'
-import { MAX_STORED_CONTEXT_CHARS } from '@muster/protocol/wire/contexts.ts'
+import { MAX_STORED_CONTEXT_CHARS } from '@muster/protocol/wire/contexts/contexts.ts'
 import { armor, Decrypter, Encrypter, type Identity, type Stanza } from 'age-encryption'
 import { MAX_CONTEXT_BYTES } from '../userdata/document.ts'
 

@@ -9,11 +9,11 @@ import { START, splitLines } from '../userdata/text.ts'
 import { JOIN_SCHEMA } from './join-schema.ts'
 import { isIpAddress, isPeerIdText, readMultiaddr } from './multiaddr.ts'
 
-/** Section of a context, and of the file, that holds what a machine needs to join; also the name of its plugin. */
+/** Name of the section with a machine's join settings, and of its plugin. */
 export const JOIN_SECTION = 'muster'
-/** Where the agent looks for it, below the root of the machine. Mode 0600. */
+/** Path of the join settings on the machine. Mode 0600. */
 export const JOIN_FILE = '/etc/muster/join.conf'
-/** Most addresses of one list. */
+/** Maximum number of addresses per list. */
 const MAX_ADDRESSES = 16
 
 /** Settings with which a machine becomes a member of a cluster. */
@@ -21,40 +21,40 @@ export interface JoinSettings {
   readonly cluster: string
   /** PeerId whose key signs the definition. */
   readonly coordinator: string
-  /** PeerId of who admits this machine. */
+  /** PeerId of the issuer that admits this machine. */
   readonly issuer: string
   /** Multiaddrs of the issuer, without its PeerId. At least one. */
   readonly addresses: readonly string[]
-  /** Other members to dial at first. */
+  /** Other members to dial first. */
   readonly rendezvous: readonly { readonly peer: string; readonly addresses: readonly string[] }[]
   readonly token: Secret
   /** Multiaddrs to listen at. */
   readonly listen: readonly string[]
-  /** Multiaddrs to announce in place of those found; empty: those found. */
+  /** Multiaddrs to announce instead of the detected ones. Empty means the detected ones. */
   readonly announce: readonly string[]
   readonly isMulticastEnabled: boolean
   readonly isRelay: boolean
-  /** IP address for programs of users. */
+  /** IP address at which user programs reach this machine. */
   readonly address: string | undefined
   /** The cloud's identifier of this machine. */
   readonly instance: string | undefined
 }
 
-/** The settings, or none after an error, with all problems. */
+/** Decoded join settings with their diagnostics. `settings` is undefined if there is an error. */
 export interface DecodedJoin {
   readonly settings: JoinSettings | undefined
   readonly diagnostics: readonly Diagnostic[]
 }
 
-/** Reads the values of a `[muster]` section. What its schema can find is left to `checkSection`. */
+/** Decodes a `[muster]` section. Schema-level checks are left to `checkSection`. */
 export function decodeJoinSection(section: Section): DecodedJoin {
   const problems = createProblemList()
   const find = optionFinder(section, JOIN_SCHEMA)
   const peers = { coordinator: find('coordinator'), issuer: find('issuer') }
-  checkPattern(find('cluster'), /^[a-zA-Z0-9_-]{1,64}$/, 'the identifier of a cluster', problems)
+  checkPattern(find('cluster'), /^[a-zA-Z0-9_-]{1,64}$/, 'a valid cluster ID', problems)
   for (const option of Object.values(peers)) checkPeer(option, problems)
-  checkPattern(find('token'), /^[\w.~-]{16,512}$/, 'a join token', problems)
-  checkPattern(find('instance'), /^[!-~]{1,128}$/, 'an identifier without blanks', problems)
+  checkPattern(find('token'), /^[\w.~-]{16,512}$/, 'a valid join token', problems)
+  checkPattern(find('instance'), /^[!-~]{1,128}$/, 'a valid instance ID (no spaces allowed)', problems)
   const address = find('address')
   if (address !== undefined && address.value !== '' && !isIpAddress(address.value)) {
     problems.add('invalid-value', address.valueSpan, 'This is not an IP address', 'For example: address=10.0.0.7')
@@ -82,7 +82,12 @@ export function decodeJoinText(text: string): DecodedJoin {
   const ini = readIni(splitLines(text))
   const section = ini.sections.get(JOIN_SECTION)
   if (section === undefined) {
-    const missing = problem('key-missing', START, `There is no section [${JOIN_SECTION}]`, 'Write it again.')
+    const missing = problem(
+      'key-missing',
+      START,
+      `The [${JOIN_SECTION}] section is missing`,
+      'Generate the join settings again.',
+    )
     return { settings: undefined, diagnostics: [...ini.diagnostics, missing] }
   }
   const checked = checkSection(section, JOIN_SCHEMA)
@@ -91,17 +96,17 @@ export function decodeJoinText(text: string): DecodedJoin {
   return { settings: all.some(({ severity }) => severity === 'error') ? undefined : settings, diagnostics: all }
 }
 
-/** Settings that admit a machine; all others have a default. */
+/** The required join settings. All others have defaults. */
 export type Admission = Pick<JoinSettings, 'cluster' | 'coordinator' | 'issuer' | 'addresses' | 'token'>
 
-/** The section that admits one machine, for its context. Holds the token. */
+/** Renders the `[muster]` section that admits one machine. It contains the join token. */
 export function renderAdmission({ cluster, coordinator, issuer, addresses, token }: Admission): Secret {
   const lines = { cluster, coordinator, issuer, addresses: addresses.join(', '), token: token.reveal() }
   const text = Object.entries(lines).map(([key, value]) => `${key} = ${value}\n`)
   return new Secret(`[${JOIN_SECTION}]\n${text.join('')}`)
 }
 
-/** The text of `/etc/muster/join.conf`; `decodeJoinText` gives the settings back. Holds the token. */
+/** Renders `/etc/muster/join.conf`, the inverse of `decodeJoinText`. It contains the join token. */
 export function renderJoinText(settings: JoinSettings): Secret {
   const others = settings.rendezvous.flatMap(({ peer, addresses }) => addresses.map((one) => `${one}/p2p/${peer}`))
   const lines = [
@@ -141,7 +146,7 @@ function readPeers(option: Option | undefined, issuer: string, problems: Problem
     else others.set(read.peer, [...(others.get(read.peer) ?? []), read.address])
   }
   if (option !== undefined && option.value !== '' && addresses.length === 0 && problems.all().length === 0) {
-    problems.add('invalid-value', option.valueSpan, 'None of the addresses is of the issuer', EXAMPLE_HINT)
+    problems.add('invalid-value', option.valueSpan, 'None of the addresses belongs to the issuer', EXAMPLE_HINT)
   }
   return { addresses, rendezvous: Array.from(others, ([peer, list]) => ({ peer, addresses: list })) }
 }
@@ -160,6 +165,6 @@ function readList(option: Option | undefined, problems: ProblemList, otherwise: 
 function boundedEntries(option: Option | undefined, problems: ProblemList): readonly Entry[] {
   const entries = splitEntries(option, 'list')
   if (option !== undefined && entries.length > MAX_ADDRESSES)
-    problems.add('invalid-value', option.valueSpan, `At most ${MAX_ADDRESSES} addresses are read`)
+    problems.add('invalid-value', option.valueSpan, `At most ${MAX_ADDRESSES} addresses are allowed`)
   return entries.slice(0, MAX_ADDRESSES)
 }

@@ -1,16 +1,16 @@
-/** A place where a peer is reached: the multiaddr without the PeerId at its end, and that PeerId. */
+/** A multiaddr, split into the address and its trailing PeerId. */
 export interface PeerAddress {
   readonly address: string
   readonly peer: string | undefined
 }
 
-/** Longest multiaddr that is read. */
+/** Maximum length of a multiaddr. */
 const MAX_CHARS = 256
 const PEER_ID = /^12D3Koo[1-9A-HJ-NP-Za-km-z]{45}$/
 const HOST_NAME = /^(?=.{1,253}$)[A-Za-z0-9](?:[A-Za-z0-9.-]*[A-Za-z0-9])?$/
 const IPV4 = /^(?:(?:25[0-5]|2[0-4]\d|1?\d?\d)(?:\.(?!$)|$)){4}$/
 
-/** Checks of the host at the start of a multiaddr, by protocol. */
+/** Host validators by multiaddr protocol. */
 const HOSTS: Readonly<Record<string, (value: string) => boolean>> = {
   ip4: (value) => IPV4.test(value),
   ip6: isIpv6,
@@ -30,8 +30,8 @@ export function isIpAddress(text: string): boolean {
 }
 
 /**
- * Reads a multiaddr over tcp: `/ip4/192.0.2.7/tcp/4001`, also `/ip6/…` and `/dns/…`, with `/p2p/PEER` at its end if need be;
- * or through a relay, `/ip4/…/tcp/…/p2p/RELAY/p2p-circuit/p2p/PEER`.
+ * Parses a TCP multiaddr: `/ip4/192.0.2.7/tcp/4001`, `/ip6/…` or `/dns/…`, optionally followed by `/p2p/PEER`, or a
+ * relayed one such as `/ip4/…/tcp/…/p2p/RELAY/p2p-circuit/p2p/PEER`.
  *
  * @returns undefined for anything else
  */
@@ -49,7 +49,7 @@ export function readMultiaddr(text: string): PeerAddress | undefined {
   return { address: `${direct}/p2p-circuit`, peer: far }
 }
 
-/** Where a peer is reached, with its PeerId at the end: who dials it knows whom to expect. */
+/** Appends a PeerId to a multiaddr, so that the dialer can verify the peer. */
 export function withPeer(address: string, peer: string): string {
   return `${address}/p2p/${peer}`
 }

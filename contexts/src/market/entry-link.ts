@@ -1,4 +1,4 @@
-import type { ParameterRecord } from '@muster/protocol/wire/parameters.ts'
+import type { ParameterRecord } from '@muster/protocol/wire/contexts/parameters.ts'
 import { readParameters } from '../parameters/declarations.ts'
 import { valueProblem } from '../parameters/value-problem.ts'
 import { decodeContext } from '../userdata/decode.ts'

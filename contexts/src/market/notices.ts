@@ -1,10 +1,10 @@
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import type { CallOptions } from '@muster/protocol/api/requester.ts'
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
-import type { Origin } from '@muster/protocol/wire/contexts.ts'
-import type { Deprecation, EntryNotice } from '@muster/protocol/wire/entry-notices.ts'
-import type { ContextNotice } from '@muster/protocol/wire/market.ts'
-import { referenceOf } from '@muster/protocol/wire/sharing.ts'
+import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { Origin } from '@muster/protocol/wire/contexts/contexts.ts'
+import type { Deprecation, EntryNotice } from '@muster/protocol/wire/contexts/entry-notices.ts'
+import type { ContextNotice } from '@muster/protocol/wire/contexts/market.ts'
 import { orNone } from '../context/readable-contexts.ts'
 
 /** Formats the reason for a deprecation, and the successor if there is one. */

@@ -1,4 +1,4 @@
-import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters.ts'
+import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import { isSecretName } from '../plugins/cernvm/environment.ts'
 import { findPrivatePieces, type PrivatePiece } from './private-pieces.ts'
 

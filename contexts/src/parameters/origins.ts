@@ -1,4 +1,4 @@
-import type { ParameterState } from '@muster/protocol/wire/parameters.ts'
+import type { ParameterState } from '@muster/protocol/wire/contexts/parameters.ts'
 import type { ContextDocument } from '../userdata/document.ts'
 import { type Parameter, readParameters } from './declarations.ts'
 import type { ParameterSources } from './fill-in.ts'

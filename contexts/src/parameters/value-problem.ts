@@ -1,4 +1,4 @@
-import { MAX_PARAMETER_CHARS } from '@muster/protocol/wire/parameters.ts'
+import { MAX_PARAMETER_CHARS } from '@muster/protocol/wire/contexts/parameters.ts'
 import { checkSection } from '../sections/check-section.ts'
 import type { KeySchema } from '../sections/schema.ts'
 import { isError } from '../userdata/diagnostics/diagnostic.ts'

@@ -11,7 +11,7 @@ import { isHostName } from './names.ts'
 import { defineContextPlugin } from './plugin.ts'
 
 /** Folder in which the head stores its queue. */
-const STATE_FOLDER = '/var/lib/slurm/slurmctld'
+export const STATE_FOLDER = '/var/lib/slurm/slurmctld'
 
 /** `MaxNodeCount`. It is larger than any cluster, and costs the head almost nothing. */
 const MAX_WORKERS = 10_000

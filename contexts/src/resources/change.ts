@@ -1,25 +1,24 @@
 import type { ResourceKind, Undo } from './resource.ts'
 
 /**
- * The difference between a wanted resource and one machine.
+ * The action that brings a machine in line with a desired resource.
  *
- * `create` it is not there · `update` it is there, but different · `remove` an earlier context made it, and
- * this one does not name it · `run` a command or script that has not run for this context · `none` it is already as
- * wanted
+ * `create` it does not exist · `update` it exists but differs · `remove` an earlier context created it and this one
+ * does not include it · `run` a command or script that has not run for this context · `none` it is up to date
  */
 export type ChangeAction = 'create' | 'update' | 'remove' | 'run' | 'none'
 
-/** One step from the machine as it is to the machine as wanted; the executor makes these, in the order of the plan. */
+/** One step from the machine's actual state to its desired state. The executor produces these in plan order. */
 export interface Change {
   readonly action: ChangeAction
   /** `addressOf` the resource. */
   readonly address: string
   readonly kind: ResourceKind
-  /** How exactly this change can be taken back on this machine; never better than its kind promises. */
+  /** How reliably this change can be undone on this machine. Never better than `UNDO_BY_KIND`. */
   readonly undo: Undo
-  /** One line for people, secrets masked, usually `describeResource(resource)` with what differs. */
+  /** One-line description with secrets masked, usually `describeResource(resource)` plus what differs. */
   readonly summary: string
-  /** Further lines: what cannot be done here and why, what differs in detail. No secrets. */
+  /** Detail lines, such as what cannot be applied and why. They contain no secrets. */
   readonly notes: readonly string[]
 }
 
@@ -28,7 +27,7 @@ export function hasEffect(changes: readonly Change[]): boolean {
   return changes.some((change) => change.action !== 'none')
 }
 
-/** How many changes there are of each action. */
+/** Counts the changes by action. */
 export function countChanges(changes: readonly Change[]): Readonly<Record<ChangeAction, number>> {
   const counts: Record<ChangeAction, number> = { create: 0, update: 0, remove: 0, run: 0, none: 0 }
   for (const change of changes) counts[change.action] += 1

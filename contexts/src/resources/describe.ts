@@ -17,12 +17,12 @@ import {
 import type { TextEdit } from './text-edit.ts'
 
 const MASK = '••••••'
-/** Longest value or argument that a description shows. */
+/** Maximum length of a value or argument in a description. */
 const MAX_SHOWN = 60
-/** Most edits of one file that a description lists. */
+/** Maximum number of edits listed per file. */
 const MAX_EDITS_SHOWN = 12
 
-/** A resource as one line for people; secrets are masked, control characters replaced. */
+/** Describes a resource in one line, with secrets masked and control characters replaced. */
 export function describeResource(resource: Resource): string {
   return hideSecrets(printable(describe(resource)), resource.secrets ?? [])
 }
@@ -70,9 +70,9 @@ function describeTextEdit(edit: TextEdit): string {
     case 'line':
       return `line "${shorten(edit.line, MAX_SHOWN)}"`
     case 'remove-matching':
-      return `no line like ${shorten(edit.pattern, MAX_SHOWN)}`
+      return `remove lines matching ${shorten(edit.pattern, MAX_SHOWN)}`
     case 'replace-first':
-      return `line "${shorten(edit.line, MAX_SHOWN)}" in place of the old one`
+      return `line "${shorten(edit.line, MAX_SHOWN)}" replacing the old one`
   }
 }
 
@@ -95,7 +95,7 @@ function describeEditResource(resource: EditResource): string {
 function describeUser(resource: UserResource): string {
   const parts = [`group ${resource.group}`, `shell ${resource.shell}`]
   if (resource.groups.length > 0) parts.push(`also in ${resource.groups.join(', ')}`)
-  if (resource.groupsWhenCreated.length > 0) parts.push(`when created in ${resource.groupsWhenCreated.join(', ')}`)
+  if (resource.groupsWhenCreated.length > 0) parts.push(`added to ${resource.groupsWhenCreated.join(', ')} on creation`)
   return `user ${resource.name} (${parts.join('; ')})`
 }
 
@@ -106,15 +106,15 @@ function describePassword(resource: PasswordResource): string {
     case 'hash':
       return `password of ${resource.user}: ${MASK} (given as a hash)`
     case 'generated':
-      return `password of ${resource.user}: random and never shown, unless the account has one`
+      return `password of ${resource.user}: random and never shown, unless one is already set`
     case 'locked':
       return `password of ${resource.user}: locked`
   }
 }
 
-/** The kind and name of an address, for messages about a resource. */
+/** Returns a resource's kind and name, for messages. */
 export function describeAddress(resource: Resource): string {
-  // The address of a key holds all of it; the account is enough here.
+  // A key's address contains the whole key; the account name is enough here.
   if (resource.kind === 'ssh-key') return `an ssh key of ${resource.user}`
   return addressOf(resource)
     .replace(/^path:/, '')
@@ -140,12 +140,12 @@ function describeScript(resource: ScriptResource): string {
   const location = resource.phase === 'before' ? 'before everything else' : 'after everything else'
   const mode = resource.interpreter.posix ? ' (POSIX mode)' : ''
   const { program, flags = [] } = resource.interpreter
-  return `script of ${lines} lines ${location}, by ${[program, ...flags].join(' ')}${mode}, once for this context`
+  return `script of ${lines} lines ${location}, run by ${[program, ...flags].join(' ')}${mode}, once for this context`
 }
 
 function restarts({ restartOn, reloadOn = [] }: ServiceResource): string {
-  const restart = restartOn.length === 0 ? '' : `, again when ${restartOn.join(' or ')} changed`
-  return reloadOn.length === 0 ? restart : `${restart}, reloaded when ${reloadOn.join(' or ')} changed`
+  const restart = restartOn.length === 0 ? '' : `, restarted when ${restartOn.join(' or ')} changes`
+  return reloadOn.length === 0 ? restart : `${restart}, reloaded when ${reloadOn.join(' or ')} changes`
 }
 
 function ownership(owner: Ownership): string {

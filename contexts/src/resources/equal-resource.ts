@@ -1,7 +1,7 @@
 import { Secret } from '@muster/protocol/secret.ts'
 import type { Resource } from './resource.ts'
 
-/** Whether two resources ask for the same, whoever asks. */
+/** Whether two resources are equal, ignoring their origin. */
 export function isEqualResource(left: Resource, right: Resource): boolean {
   return isEqual(withoutOrigin(left), withoutOrigin(right))
 }

@@ -10,15 +10,15 @@ export interface InstanceFacts {
   readonly architecture: string
   /** `ID` and `VERSION_ID` of os-release, empty when unknown. */
   readonly os: { readonly id: string; readonly version: string; readonly name: string }
-  /** Address that the machine uses towards the outside, if any. */
+  /** The machine's source address for outbound traffic, if any. */
   readonly address: string | undefined
-  /** Names of the accounts that the machine has; undefined when that is not known. */
+  /** Names of the machine's accounts. Undefined if unknown. */
   readonly accounts?: readonly string[]
   /** Metadata of this instance from its cloud or hypervisor. */
   readonly metadata: InstanceMetadata
 }
 
-/** Meta data of the cloud or hypervisor; every field may be missing. */
+/** Instance metadata from the cloud or hypervisor. Any field may be missing. */
 export interface InstanceMetadata {
   readonly instanceId?: string
   readonly localHostname?: string

@@ -1,12 +1,12 @@
 import type { Secret } from '@muster/protocol/secret.ts'
 
 const MASK = '••••••'
-/** Ends a shortened text, see `shorten`. */
+/** The ellipsis that `shorten` appends. */
 const CUT = '…'
-/** A shorter beginning gives nothing away, and ordinary words end with it. */
+/** Minimum length of a secret's prefix that is masked. Shorter ones reveal nothing and match ordinary words. */
 const MIN_BEGINNING = 4
 
-/** A text for people without these secrets, and without the beginning of one at a place where the text was shortened. */
+/** Masks secrets in a text, including the prefix of a secret that was truncated. */
 export function hideSecrets(text: string, secrets: readonly Secret[]): string {
   return secrets.reduce((shown, secret) => {
     const value = secret.reveal()

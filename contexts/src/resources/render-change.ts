@@ -13,17 +13,17 @@ export const CHANGE_SIGN: Readonly<Record<ChangeAction, string>> = {
 
 const UNDO_NOTE: Readonly<Record<Undo, string>> = {
   exact: '',
-  'best-effort': ' (undone as well as possible)',
+  'best-effort': ' (best-effort undo)',
   none: ' (cannot be undone)',
 }
 
-/** Choices of `renderChanges`. */
+/** Options for `renderChanges`. */
 export interface RenderOptions {
-  /** Also list what is already as wanted. @default false */
+  /** Also list unchanged resources. @default false */
   readonly isComplete?: boolean
 }
 
-/** One change as one line and its notes below it, indented; without a final line end. */
+/** Renders a change as one line followed by its indented notes, without a trailing newline. */
 export function renderChange(change: Change): string {
   const note = change.action === 'none' ? '' : UNDO_NOTE[change.undo]
   const lines = [`${CHANGE_SIGN[change.action]} ${printable(change.summary)}${note}`]
@@ -32,15 +32,15 @@ export function renderChange(change: Change): string {
 }
 
 /**
- * All changes as text for a terminal or a page: one line each, notes below, a summary last; ends with LF.
- * Shows only what `summary` and `notes` say, so secrets stay masked.
+ * Renders changes for a terminal or page: one line each with its notes, then a summary and a final LF. Only `summary`
+ * and `notes` are shown, so secrets stay masked.
  */
 export function renderChanges(changes: readonly Change[], options: RenderOptions = {}): string {
   const shown = changes.filter((change) => options.isComplete === true || change.action !== 'none')
   return `${[...shown.map(renderChange), summarizeChanges(changes)].join('\n')}\n`
 }
 
-/** The numbers in one sentence. */
+/** Summarizes the counts in one sentence. */
 function summarizeChanges(changes: readonly Change[]): string {
   const counts = countChanges(changes)
   const parts = [
@@ -48,7 +48,7 @@ function summarizeChanges(changes: readonly Change[]): string {
     `${counts.update} to change`,
     `${counts.remove} to remove`,
     `${counts.run} to run`,
-    `${counts.none} as wanted`,
+    `${counts.none} unchanged`,
   ]
   return `${parts.join(', ')}.`
 }

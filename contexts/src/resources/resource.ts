@@ -4,8 +4,8 @@ import type { Span } from '../userdata/text.ts'
 import type { TextEdit } from './text-edit.ts'
 
 /**
- * One thing that a machine shall have: a closed union, so that the executor, the renderer and the reader of a plan
- * know every kind. Paths are absolute on the machine. A plan is an ordered list of these.
+ * One piece of a machine's desired state. A plan is an ordered list of these. The union is closed, so that the executor
+ * and renderers handle every kind. Paths are absolute paths on the machine.
  */
 export type Resource =
   | FileResource
@@ -23,10 +23,10 @@ export type Resource =
   | CommandResource
   | ScriptResource
 
-/** How exactly the executor can take a resource back: bytes and modes, as well as it can, or not at all. */
+/** How reliably the executor can undo a resource: exactly (bytes and modes), best effort, or not at all. */
 export type Undo = 'exact' | 'best-effort' | 'none'
 
-/** Source of a resource: the plugin (or `script`), and the place in the context. */
+/** Source of a resource: the plugin (or `script`) and its span in the context. */
 export interface Origin {
   readonly plugin: string
   readonly span?: Span
@@ -34,7 +34,7 @@ export interface Origin {
 
 interface Common {
   readonly origin: Origin
-  /** Secrets of the cluster that may stand in its texts: no description shows them. @default none */
+  /** Secrets that may occur in the resource's text, and that descriptions mask. @default none */
   readonly secrets?: readonly Secret[]
 }
 
@@ -42,24 +42,24 @@ interface Common {
 export interface Ownership {
   readonly user?: string
   readonly group?: string
-  /** The account comes with the program that the file is for, not with a person. @default false */
+  /** Whether the account is created by a package, rather than belonging to a person. @default false */
   readonly isOfProgram?: boolean
 }
 
-/** A whole file with its content; missing parents are made 0755 root. */
+/** A whole file with its content. Missing parent folders are created as root with mode 0755. */
 export interface FileResource extends Common {
   readonly kind: 'file'
-  /** With `uidOf`, the text `{uid}` in it stands for the numeric id of that account, known on the machine only. */
+  /** If `uidOf` is set, `{uid}` in the path is replaced on the machine with that account's UID. */
   readonly path: string
   readonly uidOf?: string
-  /** With `copyOf` that of another file of the machine; without that one there is a warning, and no file. */
+  /** `copyOf` copies another file on the machine. If that file is missing, the resource is skipped with a warning. */
   readonly content: Uint8Array | Secret | { readonly copyOf: string }
   /** Permission bits, for example 0o644. */
   readonly mode: number
   readonly owner: Ownership
 }
 
-/** Lines to set, remove or add in a file that has other owners too; missing parents are made 0755 root. */
+/** Line edits to a file that is not fully managed. Missing parent folders are created as root with mode 0755. */
 export interface EditResource extends Common {
   readonly kind: 'edit'
   readonly path: string
@@ -70,7 +70,7 @@ export interface EditResource extends Common {
   readonly mode: number
 }
 
-/** A directory; missing parents are made 0755 root. */
+/** A directory. Missing parent folders are created as root with mode 0755. */
 export interface DirectoryResource extends Common {
   readonly kind: 'directory'
   readonly path: string
@@ -96,12 +96,12 @@ export interface GroupResource extends Common {
 export interface UserResource extends Common {
   readonly kind: 'user'
   readonly name: string
-  /** Primary group, planned before or present. */
+  /** Primary group. It must already exist or be planned earlier. */
   readonly group: string
   readonly shell: string
-  /** Groups joined when the account is made, where they exist (the first user's `wheel`, `docker`, `sudo`). */
+  /** Groups to join on creation, if they exist (`wheel`, `docker` and `sudo` for the first user). */
   readonly groupsWhenCreated: readonly string[]
-  /** Groups joined always, where they exist. */
+  /** Groups that the account always belongs to, if they exist. */
   readonly groups: readonly string[]
 }
 
@@ -113,8 +113,8 @@ export interface PasswordResource extends Common {
 }
 
 /**
- * `plain` is hashed on the machine, `hash` is stored as it is (any modular crypt format), `locked` sets no usable
- * password, `generated` draws one on the machine once, when the account has none, and never shows it.
+ * `plain` is hashed on the machine · `hash` is stored as is (any modular crypt format) · `locked` disables the password
+ * · `generated` sets a random password, never shown, if the account has none.
  */
 export type PasswordValue =
   | { readonly form: 'plain'; readonly secret: Secret }
@@ -122,7 +122,7 @@ export type PasswordValue =
   | { readonly form: 'generated' }
   | { readonly form: 'locked' }
 
-/** One public key in an account's `authorized_keys`; `key` is one line without its end. */
+/** One public key in an account's `authorized_keys`. `key` is a single line without a line ending. */
 export interface SshKeyResource extends Common {
   readonly kind: 'ssh-key'
   readonly user: string
@@ -130,34 +130,34 @@ export interface SshKeyResource extends Common {
 }
 
 /**
- * A service that is enabled and (on the running system) started. `unit` without `.service`.
- * A unit that does not exist is a warning of the report, as the old agent went on too.
+ * A service that is enabled and, on a running system, started. `unit` omits `.service`. A missing unit is only a
+ * warning, as in the legacy agent.
  */
 export interface ServiceResource extends Common {
   readonly kind: 'service'
   readonly unit: string
-  /** Started again when one of these paths changed in the same apply. */
+  /** The service restarts if one of these paths changed in the same apply. */
   readonly restartOn: readonly string[]
-  /** Reads its configuration again, and goes on with its work, when only one of these paths changed. @default none */
+  /** The service reloads instead of restarting if only these paths changed. @default none */
   readonly reloadOn?: readonly string[]
-  /** `skip`: a machine without it is as wanted, and there is no warning. @default 'tell' */
+  /** `skip` suppresses the warning if the unit does not exist. @default 'warn' */
   readonly whenMissing?: 'warn' | 'skip'
 }
 
-/** The name of the machine, now and after a reboot. */
+/** The host name, set immediately and persisted across reboots. */
 export interface HostnameResource extends Common {
   readonly kind: 'hostname'
   readonly name: string
 }
 
-/** A swap file; `sizeMiB` is computed in the plan from the facts. Missing parents are made 0755 root. */
+/** A swap file. `sizeMiB` is computed during planning. Missing parent folders are created as root with mode 0755. */
 export interface SwapResource extends Common {
   readonly kind: 'swap'
   readonly path: string
   readonly sizeMiB: number
 }
 
-/** A kernel parameter, now and after a reboot. */
+/** A kernel parameter, set immediately and persisted across reboots. */
 export interface SysctlResource extends Common {
   readonly kind: 'sysctl'
   readonly key: string
@@ -165,8 +165,8 @@ export interface SysctlResource extends Common {
 }
 
 /**
- * A program run as `argv` without a shell. It must say how to know that it is done: `creates` (a path that exists
- * afterwards) or `oncePer: 'context'` (run once for each context digest). `runAs` an account, otherwise root.
+ * A program to run without a shell, as `runAs` or root. `completion` makes it idempotent: `creates` names a path that
+ * exists afterward, and `oncePer: 'context'` runs it once per context digest.
  */
 export interface CommandResource extends Common {
   readonly kind: 'command'
@@ -175,21 +175,21 @@ export interface CommandResource extends Common {
   readonly runAs?: string
   readonly completion: { readonly creates: string } | { readonly oncePer: 'context' }
   readonly timeoutSeconds: number
-  /** A failure is reported and the apply goes on (legacy behavior of scripts and post-script commands). */
+  /** `continue` reports a failure and proceeds, as the legacy agent did for scripts and commands. */
   readonly onFailure: 'abort' | 'continue'
 }
 
-/** The leading script of a context: opaque, run once for each context digest and the values put into it. */
+/** The leading script of a context. It is opaque, and runs once per context digest and set of substituted values. */
 export interface ScriptResource extends Common {
   readonly kind: 'script'
   readonly phase: 'before' | 'after'
-  /** Tells the scripts of one phase apart, from 1. @default 1 */
+  /** Distinguishes scripts of the same phase, starting at 1. @default 1 */
   readonly number?: number
-  /** Full text with its first line; a Secret, since people write tokens into scripts. */
+  /** Full text including the `#!` line. It is a Secret because scripts often contain tokens. */
   readonly text: Secret
-  /** SHA-256 of the text, hex: the identity under which the run is journalled. */
+  /** SHA-256 of the text in hex, which identifies the run in the journal. */
   readonly digest: string
-  /** Values of the cluster stand in the text: it runs again when they change. @default false */
+  /** Whether the text contains substituted values. If so, it runs again when they change. @default false */
   readonly hasPlaceholders?: boolean
   readonly interpreter: Interpreter
   readonly timeoutSeconds: number
@@ -200,8 +200,8 @@ export interface ScriptResource extends Common {
 export type ResourceKind = Resource['kind']
 
 /**
- * Identity of a resource: two plugins that want different things at one address are in conflict.
- * Edits of one file are merged instead, and conflict per edited key (see `TextEdit`).
+ * Returns the identity of a resource. Different resources at the same address conflict. Edits of one file are merged
+ * instead, and conflict per key (see `TextEdit`).
  */
 export function addressOf(resource: Resource): string {
   switch (resource.kind) {
@@ -231,7 +231,7 @@ export function addressOf(resource: Resource): string {
   }
 }
 
-/** The undo that each kind promises; the executor may do less on a given machine and then says so. */
+/** The best undo for each kind. The executor reports if it can do less on a given machine. */
 export const UNDO_BY_KIND: Readonly<Record<ResourceKind, Undo>> = {
   file: 'exact',
   edit: 'exact',

@@ -1,13 +1,13 @@
 import type { TextEdit } from './text-edit.ts'
 
-/** Characters that no shell gives a meaning to; a value of these needs no quotes. */
+/** Matches values that need no quoting in any shell. */
 const PLAIN = /^[A-Za-z0-9_./:@%+,=-]+$/
 
 /**
- * A value for the right side of `KEY=` in a file that a shell may read: as it is when nothing in it is special,
- * otherwise in double quotes with `\`, `$`, backquote and `"` escaped.
+ * Quotes the value of a `KEY=` line in a shell-sourced file. Plain values are unchanged; others get double quotes, with
+ * `\`, `$`, backquote and `"` escaped.
  *
- * Double quotes, not single ones, since the old readers of these files drop `"` and put it back around the value.
+ * It uses double quotes because the legacy readers of these files strip `"` and add it back around the value.
  */
 export function quoteForShell(value: string): string {
   if (PLAIN.test(value)) return value

@@ -1,62 +1,62 @@
 /**
- * Record of an edit, with which it can be taken out again even after other changes to the text.
- * Lines that the edit brought may be secret: they are known by their marks alone.
+ * Record of an edit, which allows reverting it even after other changes to the text. Added lines may be secret, so only
+ * their hashes are stored.
  */
 export interface TextChange {
-  /** From the top down. */
+  /** In text order. */
   readonly ranges: readonly ChangedRange[]
-  /** Number of lines before, when the last of them had no line end; undefined when it had one. */
+  /** The original line count, if the original text did not end with a newline. */
   readonly openEndAfter?: number
 }
 
-/** Lines next to each other that were replaced, added or removed. */
+/** A run of adjacent lines that were replaced, added or removed. */
 export interface ChangedRange {
   /** Number of the first changed line in the text after the edit, from 0. */
   readonly at: number
-  /** Mark of the line above it in the text after the edit, or null at the top. */
+  /** Hash of the preceding line in the edited text, or null at the top. */
   readonly above: string | null
-  /** Marks of the lines that the edit brought. */
+  /** Hashes of the added lines. */
   readonly added: readonly string[]
-  /** Lines that stood there before. */
+  /** The original lines. */
   readonly removed: readonly string[]
 }
 
-/** Gives a line a short name that does not tell what is in it. */
-export type ChangeLine = (line: string) => string
+/** Hashes a line to a short ID that does not reveal its content. */
+export type LineHasher = (line: string) => string
 
-/** How far lines that both texts have are looked for after a difference; beyond, the rest counts as one difference. */
+/** Number of lines to search for a common line after a difference. Beyond it, the rest counts as one difference. */
 const MAX_SPREAD = 200
 
-/** A text after a change was taken out. An empty text stands for a missing file. */
-export function compareTexts(before: string, after: string, marker: ChangeLine): TextChange {
+/** Records the difference between two texts. An empty text stands for a missing file. */
+export function compareTexts(before: string, after: string, hash: LineHasher): TextChange {
   const [from, to] = [linesOf(before), linesOf(after)]
   const ranges = differences(from, to).map(({ at, removed, added }) => ({
     at,
-    above: at === 0 ? null : marker(to[at - 1] ?? ''),
-    added: added.map(marker),
+    above: at === 0 ? null : hash(to[at - 1] ?? ''),
+    added: added.map(hash),
     removed,
   }))
   const isOpen = hasOpenEnd(before) && !hasOpenEnd(after)
   return isOpen ? { ranges, openEndAfter: from.length } : { ranges }
 }
 
-/** A text without a change, and whether all of the change was found in it. */
-export interface TakenOut {
+/** A text with a change reverted, and whether the whole change was found. */
+export interface RevertResult {
   readonly text: string
   readonly isWhole: boolean
 }
 
-/** Takes a change out of a text: its lines go, those that it had replaced come back, and all others stay. */
-export function takeOut(text: string, change: TextChange, marker: ChangeLine): TakenOut {
-  let lines: readonly MarkedLine[] = linesOf(text).map((line) => ({ line, marker: marker(line) }))
+/** Reverts a change: removes its added lines, restores the lines that it replaced, and keeps all others. */
+export function revertTextChange(text: string, change: TextChange, hash: LineHasher): RevertResult {
+  let lines: readonly HashedLine[] = linesOf(text).map((line) => ({ line, hash: hash(line) }))
   let isWhole = true
-  for (const location of change.ranges.toReversed()) {
-    const removed = location.removed.map((line) => ({ line, marker: marker(line) }))
-    const start = locationOf(lines, location)
+  for (const range of change.ranges.toReversed()) {
+    const removed = range.removed.map((line) => ({ line, hash: hash(line) }))
+    const start = findRange(lines, range)
     if (start === undefined) {
       isWhole = false
-      lines = withoutLeftovers(lines, location, removed)
-    } else lines = [...lines.slice(0, start), ...removed, ...lines.slice(start + location.added.length)]
+      lines = withoutLeftovers(lines, range, removed)
+    } else lines = [...lines.slice(0, start), ...removed, ...lines.slice(start + range.added.length)]
   }
   const joined = lines.map(({ line }) => line).join('\n')
   const isOpen = lines.length === 0 || hasOpenEnd(text) || (isWhole && lines.length === change.openEndAfter)
@@ -67,30 +67,30 @@ function hasOpenEnd(text: string): boolean {
   return text !== '' && !text.endsWith('\n')
 }
 
-interface MarkedLine {
+interface HashedLine {
   readonly line: string
-  readonly marker: string
+  readonly hash: string
 }
 
-function locationOf(lines: readonly MarkedLine[], { at, above, added }: ChangedRange): number | undefined {
+function findRange(lines: readonly HashedLine[], { at, above, added }: ChangedRange): number | undefined {
   return added.length === 0
-    ? nearest(lines.length + 1, at, (index) => (lines[index - 1]?.marker ?? null) === above)
-    : nearest(lines.length, at, (index) => added.every((marker, offset) => lines[index + offset]?.marker === marker))
+    ? nearest(lines.length + 1, at, (index) => (lines[index - 1]?.hash ?? null) === above)
+    : nearest(lines.length, at, (index) => added.every((hash, offset) => lines[index + offset]?.hash === hash))
 }
 
-/** Other lines were written between those of an edit, or some were changed: the remaining ones are removed. */
+/** Removes what remains of an edit whose lines were since changed or interleaved with others. */
 function withoutLeftovers(
-  lines: readonly MarkedLine[],
+  lines: readonly HashedLine[],
   { added }: ChangedRange,
-  removed: readonly MarkedLine[],
-): readonly MarkedLine[] {
+  removed: readonly HashedLine[],
+): readonly HashedLine[] {
   const ours = new Set(added)
-  const first = lines.findIndex((line) => ours.has(line.marker))
+  const first = lines.findIndex((line) => ours.has(line.hash))
   if (first === -1) return lines
-  return [...lines.slice(0, first), ...removed, ...lines.slice(first).filter((line) => !ours.has(line.marker))]
+  return [...lines.slice(0, first), ...removed, ...lines.slice(first).filter((line) => !ours.has(line.hash))]
 }
 
-/** The number from 0 that fits and is nearest to `desired`. */
+/** Returns the matching index that is closest to `desired`. */
 function nearest(count: number, desired: number, fits: (index: number) => boolean): number | undefined {
   for (let distance = 0; distance <= Math.max(desired, count); distance += 1) {
     for (const index of distance === 0 ? [desired] : [desired - distance, desired + distance]) {
@@ -134,13 +134,15 @@ function differences(from: readonly string[], to: readonly string[]): readonly D
   return found
 }
 
-/** Lines that replace the same number of others are separate differences: one may be changed later and the next not. */
+/**
+ * Splits a one-for-one replacement into single lines, so that each can be reverted even if another was changed later.
+ */
 function eachLine(at: number, removed: readonly string[], added: readonly string[]): readonly Difference[] {
   if (removed.length !== added.length) return [{ at, removed, added }]
   return removed.map((line, index) => ({ at: at + index, removed: [line], added: added.slice(index, index + 1) }))
 }
 
-/** How many lines to pass on each side until both go on alike; the fewest in all. */
+/** Returns the smallest numbers of lines to skip on each side until the texts match again. */
 function nextCommon(from: readonly string[], to: readonly string[]): readonly [number, number] | undefined {
   for (let total = 1; total < from.length + to.length; total += 1) {
     for (let down = Math.max(0, total - to.length + 1); down <= Math.min(total, from.length - 1); down += 1) {

@@ -1,10 +1,10 @@
 import type { TextEdit } from './text-edit.ts'
 
 /**
- * The text after all edits, in their order. Without anything to change it is the same text, byte for byte; otherwise it
- * ends with LF. An empty text stands for a missing file.
+ * Applies edits in order. If nothing changes, the text is returned byte for byte; otherwise it ends with LF. An empty
+ * text stands for a missing file.
  *
- * Each edit is idempotent, so a second run changes nothing unless two edits of one list contradict each other.
+ * Each edit is idempotent, so a second run changes nothing unless two of the edits contradict each other.
  */
 export function applyTextEdits(text: string, edits: readonly TextEdit[]): string {
   const before = text === '' ? [] : (text.endsWith('\n') ? text.slice(0, -1) : text).split('\n')

@@ -1,14 +1,13 @@
 /**
- * A change to the lines of a text file that can be repeated without effect: applying it twice equals once.
+ * An idempotent change to the lines of a text file.
  *
- * - `set`: the line `KEY<separator>VALUE`, with an exact match of the key; the first such line is replaced, further
- *   ones are removed, and without any it is appended. `value: undefined` removes the key. `isSecret` masks the value
- *   wherever the edit is shown.
- * - `first-line`: this line is the first of the file, and nowhere else.
- * - `line`: this line occurs; appended when missing.
- * - `remove-matching`: no line matches this regular expression (source text, no flags).
- * - `replace-first`: the first line that matches becomes `line`, further matching ones are commented out with `# `;
- *   without any, `line` is appended. A line equal to `line` counts as the first match.
+ * - `set`: sets the line `KEY<separator>VALUE`, matching the key exactly. The first match is replaced and later ones
+ * are removed; without a match, the line is appended. `value: undefined` removes the key. `isSecret` masks the value.
+ * - `first-line`: makes this the first line, and removes other copies of it.
+ * - `line`: appends this line if it is missing.
+ * - `remove-matching`: removes lines that match a regular expression (source text, no flags).
+ * - `replace-first`: replaces the first matching line with `line`, and comments out later matches with `# `. Without a
+ * match, `line` is appended. A line equal to `line` counts as the first match.
  */
 export type TextEdit =
   | {

@@ -15,12 +15,12 @@ import {
 import type { KeySchema, PluginSchema } from './schema.ts'
 import { readSshPublicKey } from './ssh-public-key.ts'
 
-/** Longest value that a message repeats. */
+/** Maximum length of a value quoted in a message. */
 const MAX_QUOTED = 60
 
 /**
- * Problems that a schema alone can find: unknown keys, missing ones, keys without effect, values that are not of their
- * type, control characters, endless lists. An empty value is always fine: it means "nothing".
+ * Validates a section against its schema: unknown, missing and obsolete keys, wrong types, control characters and
+ * overlong lists. An empty value is always valid and means "unset".
  */
 export function checkSection(section: Section, schema: PluginSchema): readonly Diagnostic[] {
   const problems = createProblemList()
@@ -68,27 +68,27 @@ function checkOption(option: Option, key: KeySchema, problems: ProblemList): voi
   problems.add('invalid-value', option.valueSpan, `${value} is not ${expected}`, hint ?? exampleOf(key))
 }
 
-/** Control characters; a tab is a blank like others. */
+/** Matches control characters other than tab. */
 const CONTROL = /(?!\t)\p{Cc}/u
 const NO_CONTROL = 'text without control characters'
 
-/** Each entry by itself, so that one of them does not stand for all. */
+/** Validates each entry separately, so that one invalid entry does not discard the whole list. */
 function checkList(option: Option, type: ListType, problems: ProblemList): void {
   const entries = splitEntries(option, type)
   const tooMany = entries.find(({ index }) => index >= MAX_ENTRIES)
   if (tooMany !== undefined) {
     const rest = { start: tooMany.span.start, end: option.valueSpan.end }
-    problems.add('invalid-value', rest, `A list has at most ${MAX_ENTRIES} entries, this one has more`)
+    problems.add('invalid-value', rest, `The list has more than ${MAX_ENTRIES} entries`)
   }
   if (type !== 'environment' && type !== 'icons' && entries.length > option.value.split(',').length) {
-    problems.add('list-blanks', option.valueSpan, 'Entries are separated by blanks, which count as commas')
+    problems.add('list-blanks', option.valueSpan, 'Entries are separated by spaces, which are treated as commas')
   }
   for (const { text, span } of entries) {
-    if (CONTROL.test(text)) problems.add('invalid-value', span, `The entry is not ${NO_CONTROL}`)
+    if (CONTROL.test(text)) problems.add('invalid-value', span, `The entry contains control characters`)
   }
 }
 
-/** The expected form of a single value; undefined when the value has it. */
+/** Describes the expected form of a value. Returns undefined if the value is valid. */
 function expectation(value: string, key: KeySchema): string | undefined {
   switch (key.type) {
     case 'boolean':

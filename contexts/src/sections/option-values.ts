@@ -2,13 +2,13 @@ import type { Option, Section } from '../userdata/ini/ini.ts'
 import { type Span, spanWithin, trimBlank } from '../userdata/text.ts'
 import type { KeySchema, PluginSchema } from './schema.ts'
 
-/** Most entries of one list option. */
+/** Maximum number of entries in a list option. */
 export const MAX_ENTRIES = 1000
 
-/** One entry of a list, with its own place. */
+/** One entry of a list, with its span. */
 export interface Entry {
   readonly text: string
-  /** Its place in the list as written, from 0. */
+  /** Index in the list as written. */
   readonly index: number
   readonly span: Span
 }
@@ -16,7 +16,7 @@ export interface Entry {
 const TRUE = /^(?:on|yes|true|1)$/i
 const FALSE = /^(?:off|no|false|0)$/i
 
-/** Option of a key under any of its spellings; of several, the one that stands last in the text. */
+/** Finds an option by key or alias. If there are several, the last one in the text wins. */
 export function findOption(section: Section | undefined, schema: KeySchema): Option | undefined {
   let found: Option | undefined
   for (const name of [schema.key, ...(schema.aliases ?? [])]) {
@@ -27,7 +27,7 @@ export function findOption(section: Section | undefined, schema: KeySchema): Opt
   return found
 }
 
-/** Reads options by the keys of one schema; an unknown key is a bug. */
+/** Returns a lookup function for a schema's keys. It throws for a key that is not in the schema. */
 export function optionFinder(section: Section | undefined, schema: PluginSchema): (key: string) => Option | undefined {
   return (key) => {
     const found = schema.keys.find((one) => one.key === key)
@@ -36,13 +36,13 @@ export function optionFinder(section: Section | undefined, schema: PluginSchema)
   }
 }
 
-/** @returns undefined for what is neither on nor off */
+/** Parses on/off and their synonyms. Returns undefined for anything else. */
 export function parseBoolean(value: string): boolean | undefined {
   if (TRUE.test(value)) return true
   return FALSE.test(value) ? false : undefined
 }
 
-/** @returns undefined for what is no decimal integer that a number holds exactly */
+/** Parses a decimal integer of up to 15 digits. Returns undefined for anything else. */
 export function parseInteger(value: string): number | undefined {
   if (!/^[+-]?\d{1,15}$/.test(value)) return undefined
   return Number(value)
@@ -52,8 +52,8 @@ export function parseInteger(value: string): number | undefined {
 export type ListType = 'list' | 'users' | 'environment' | 'icons' | 'repositories' | 'ssh-keys'
 
 /**
- * Separators of the entries. Blanks separate too where no entry holds any; in lists whose entries may, only when
- * what follows begins like an entry.
+ * Entry separators by list type. Whitespace also separates entries, but in lists whose entries may contain it, only if
+ * the following text looks like a new entry.
  */
 const SEPARATORS: Readonly<Record<ListType, RegExp>> = {
   list: /[\s,;]+/g,
@@ -69,7 +69,9 @@ export function listTypeOf({ type }: KeySchema): ListType | undefined {
   return type in SEPARATORS ? (type as ListType) : undefined
 }
 
-/** Entries between separators, trimmed; empty ones do not count, those left out do. Of an endless list not many. */
+/**
+ * Splits a list into trimmed entries. Empty entries get no index; left-out ones keep theirs. Stops after `MAX_ENTRIES`.
+ */
 export function splitEntries(option: Option | undefined, type: ListType): readonly Entry[] {
   if (option === undefined) return []
   const { value, valueSpan, leftOut = [] } = option
@@ -96,7 +98,7 @@ function* piecesOf(value: string, separator: RegExp): Generator<{ readonly from:
   yield { from, to: value.length }
 }
 
-/** The value without one pair of double quotes around it; the readers of the old files dropped them. */
+/** Strips one pair of surrounding double quotes, as the legacy readers did. */
 export function unquote(value: string): string {
   return value.length >= 2 && value.startsWith('"') && value.endsWith('"') ? value.slice(1, -1) : value
 }

@@ -1,24 +1,24 @@
 /**
- * Keys that a section may have. One table gives decoding, unknown-key warnings, the form in the editor, completion and
- * the reference page, so that they cannot disagree.
+ * The keys of a section. Decoding, unknown-key warnings, the editor's form, completion and the reference page all
+ * derive from it, so they cannot disagree.
  */
 export interface PluginSchema {
   readonly description: string
-  /** Where forms ask for its keys. @default services */
+  /** Form group for its keys. @default services */
   readonly purpose?: Purpose
   readonly keys: readonly KeySchema[]
 }
 
-/** What a setting is about, for the person who makes it. */
+/** The form group that a setting belongs to. */
 export type Purpose = 'people' | 'software' | 'desktop' | 'services' | 'network' | 'boot'
 
 /** One key of a section. */
 export interface KeySchema {
-  /** Lower case, as the reader gives it. */
+  /** Lowercase, as returned by the parser. */
   readonly key: string
   /** Name of its field in forms. @default the key */
   readonly label?: string
-  /** @default that of the section */
+  /** @default the purpose of the section */
   readonly purpose?: Purpose
   /** Other spellings that mean the same. */
   readonly aliases?: readonly string[]
@@ -42,17 +42,17 @@ export interface KeySchema {
   readonly maximum?: number
   readonly default?: string
   readonly isSecret?: boolean
-  /** The section is of no use without it. */
+  /** Whether the section is left out if this key is missing. */
   readonly isRequired?: boolean
-  /** Accepted without effect since this version; a note says why. */
+  /** Set if the key is accepted but has no effect. The text explains why. */
   readonly ignored?: string
-  /** The replacement for an ignored key. With it, the ignored key is an error, since something is missing. */
+  /** What to use instead of an ignored key. If set, using the key is an error. */
   readonly instead?: string
   readonly description: string
   readonly example?: string
 }
 
-/** The key of this name, or of this other spelling. */
+/** Finds a key by name or alias. */
 export function findKey(name: string, schema: PluginSchema): KeySchema | undefined {
   return schema.keys.find(({ key, aliases }) => key === name || aliases?.includes(name) === true)
 }

@@ -10,14 +10,14 @@ const TYPES: ReadonlySet<string> = new Set([
   'sk-ecdsa-sha2-nistp256@openssh.com',
 ])
 
-/** Longest line of a key; RSA keys of 16384 bits have 2800 characters. */
+/** Maximum length of a key line. A 16384-bit RSA key has 2800 characters. */
 const MAX_LENGTH = 8192
 
 /**
- * One line `TYPE BASE64 [COMMENT]` of an OpenSSH public key whose material names the same type; without options, since
- * those give rights that the cloud has not to give.
+ * Validates an OpenSSH public key line, `TYPE BASE64 [COMMENT]`, whose key material has the same type. Options are
+ * rejected, because the cloud must not be able to grant extra rights through them.
  *
- * @returns the line trimmed, or undefined
+ * @returns the trimmed line, or undefined if it is invalid
  */
 export function readSshPublicKey(text: string): string | undefined {
   const line = text.trim()

@@ -4,7 +4,7 @@ import { formatDeprecation } from '../../src/market/notices.ts'
 test('what its owner has written and what to take instead are sentences of their own', () => {
   const successor = { id: `ctx_${'0'.repeat(26)}`, owner: 'alice', name: 'atlas-25' }
   expect(formatDeprecation({ reason: 'ATLAS has left this release', successor })).toBe(
-    'ATLAS has left this release. Take alice/atlas-25 instead.',
+    'ATLAS has left this release. Use alice/atlas-25 instead.',
   )
   expect(formatDeprecation({ reason: 'It is old.' })).toBe('It is old.')
 })

@@ -101,7 +101,7 @@ describe('a value that the cluster does not tell yet', () => {
 
   test('of a service that the definition lacks names the one that was meant', () => {
     const { diagnostics } = planWith(SQUID, cluster({ 'service.heat.address': '1.2.3.4' }))
-    expect(diagnostics[0]?.hint).toMatch(/has no such thing.*"service\.heat\.address"/)
+    expect(diagnostics[0]?.hint).toMatch(/does not contain this name.*"service\.heat\.address"/)
   })
 
   test('does not keep the machine from joining: that part is planned', () => {
@@ -182,7 +182,7 @@ describe('a secret of the cluster', () => {
   })
 
   test('is waited for by its name', () => {
-    expect(planWith(CERNVM, cluster({})).waitingFor).toEqual(['secret pool of the cluster'])
+    expect(planWith(CERNVM, cluster({})).waitingFor).toEqual(['cluster secret pool'])
   })
 })
 

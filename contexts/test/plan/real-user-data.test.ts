@@ -255,8 +255,8 @@ describe('a text that holds no context', () => {
     ['{"users": ["mia"]}\n', 'a JSON document'],
     ['<!DOCTYPE html>\n<html><body>502</body></html>\n', 'a web page'],
     ['<powershell>\nGet-Date\n</powershell>\n', 'a Windows script'],
-    [`${KEY}\n`, 'an ssh key'],
-    ['echo hello\n', 'no context'],
+    [`${KEY}\n`, 'an SSH key'],
+    ['echo hello\n', 'not a context'],
   ])('is refused with one message that says what it is: %j', async (text, what) => {
     const { plan, diagnostics } = await planned(text)
     expect(plan).toBeUndefined()

@@ -9,7 +9,7 @@ const TYPE_NAMES: Readonly<Record<KeySchema['type'], string>> = {
   text: 'text',
   boolean: '`on` or `off` (also `yes`, `true`, `1`, `no`, `false`, `0`)',
   integer: 'whole number',
-  choice: 'one of a list',
+  choice: 'one of the listed values',
   list: 'list, separated by commas',
   users: 'list of `NAME:GROUP:PASSWORD`, separated by commas',
   environment: 'list of `NAME=VALUE`, separated by commas',
@@ -31,9 +31,9 @@ export function renderPluginReference(): string {
   return [
     '# Plugins and their options',
     '',
-    'Each section of a context is read by the plugin of that name. Options are `KEY=VALUE`, one in a line. Plugins run in the order of this page.',
+    'Each section of a context is read by the plugin with the same name. Options are `KEY=VALUE`, one per line. Plugins run in the order listed here.',
     '',
-    `## \`[amiconfig]\`: Selection of plugins\n\n${renderSchema(SELECTION_SCHEMA)}`,
+    `## \`[amiconfig]\`: Plugin selection\n\n${renderSchema(SELECTION_SCHEMA)}`,
     ...plugins,
     renderBootKeys(),
     '',
@@ -52,7 +52,7 @@ function renderKey(key: KeySchema): string {
   if (key.default !== undefined) facts.push(`- Default: \`${key.default}\``)
   if (key.example !== undefined) facts.push(`- Example: \`${key.key}=${key.example}\``)
   if (key.isRequired === true) facts.push('- Required')
-  if (key.isSecret === true) facts.push('- Secret: never shown in plans, messages and logs')
+  if (key.isSecret === true) facts.push('- Secret: never shown in plans, messages or logs')
   if (key.ignored !== undefined)
     return `\n### \`${key.key}\`${aliases}\n\n${key.description} Ignored: ${key.ignored}.${instead}\n`
   return `\n### \`${key.key}\`${aliases}\n\n${key.description}\n\n${facts.join('\n')}\n`
@@ -69,7 +69,7 @@ function renderBootKeys(): string {
   return [
     '## `[ucernvm-begin]` … `[ucernvm-end]`: Boot loader',
     '',
-    'Settings for the boot loader of CernVM images, which reads them itself; other images ignore them. They are recorded and checked here, and never run as shell. Keys are compared without case.',
+    'Settings for the boot loader of CernVM images, which reads them directly. Other images ignore them. Muster validates and records them, but never runs them as shell code. Keys are case-insensitive.',
     '',
     '| key | value | effect |',
     '| --- | --- | --- |',
@@ -85,9 +85,9 @@ export function renderDiagnosticReference(): string {
     .toSorted(([left], [right]) => (left < right ? -1 : 1))
     .map(([code, { severity, meaning }]) => `| \`${code}\` | ${severity} | ${meaning} |`)
   return [
-    '# Diagnostics of contexts',
+    '# Context diagnostics',
     '',
-    'All problems of a context are reported at once, each as `FILE:LINE:COLUMN: severity[code]: message`, usually with a hint. An `error` means that what it points at is left out; everything else is used, unless the table says otherwise. A `warning` is about something that is used, or was never of use, but probably not as meant. An `info` is good to know. With `--strict` an error or a warning means that nothing is done.',
+    'Muster reports all problems in a context together, each as `FILE:LINE:COLUMN: severity[code]: message`, usually with a hint. An `error` means that the affected part is left out; the rest is still applied unless the table says otherwise. A `warning` points to a likely mistake. An `info` needs no action. With `--strict`, any error or warning means that nothing is applied.',
     '',
     '| code | severity | meaning |',
     '| --- | --- | --- |',

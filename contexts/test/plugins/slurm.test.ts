@@ -46,7 +46,7 @@ describe('slurm', () => {
 
   it('says where Slurm is not installed, as far as that is known', () => {
     const missing = planText(HEAD, { accounts: ['root', 'munge'] }).diagnostics
-    expect(missing).toMatchObject([{ code: 'account-missing', hint: expect.stringContaining('install that') }])
+    expect(missing).toMatchObject([{ code: 'account-missing', hint: expect.stringContaining('Install that') }])
     expect(planText(HEAD, { accounts: ['root', 'munge', 'slurm'] }).codes).toEqual([])
   })
 

@@ -33,7 +33,7 @@ describe('rootsshkeys', () => {
     const planned = keysOf([...bad, '', ED25519])
     expect(planned.of('ssh-key')).toHaveLength(1)
     expect(planned.diagnostics).toMatchObject([
-      { code: 'ssh-key-invalid', message: expect.stringMatching(/^7 of the keys/) },
+      { code: 'ssh-key-invalid', message: expect.stringMatching(/^7 of the root keys/) },
     ])
   })
 

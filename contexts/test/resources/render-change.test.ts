@@ -44,9 +44,9 @@ describe('rendered changes', () => {
         '+ system group wheel',
         '~ password of alice: ••••••',
         '    needs root',
-        '- service squid enabled and started (undone as well as possible)',
+        '- service squid enabled and started (best-effort undo)',
         '> command /bin/echo "a b" "" as alice, once for this context (cannot be undone)',
-        '1 to create, 1 to change, 1 to remove, 1 to run, 1 as wanted.',
+        '1 to create, 1 to change, 1 to remove, 1 to run, 1 unchanged.',
         '',
       ].join('\n'),
     )
@@ -89,7 +89,7 @@ describe('a described resource', () => {
         mode: 0o644,
         origin,
       },
-      'edit /f (if it exists): A=1, B=••••••, without C, first line "x", line "y", no line like ^z, line "Q" in place of the old one',
+      'edit /f (if it exists): A=1, B=••••••, without C, first line "x", line "y", remove lines matching ^z, line "Q" replacing the old one',
     ],
     [
       { kind: 'directory', path: '/d', mode: 0o755, owner: { user: 'a', group: 'b' }, origin },
@@ -107,7 +107,7 @@ describe('a described resource', () => {
         groupsWhenCreated: ['wheel'],
         origin,
       },
-      'user u (group g; shell /bin/sh; also in users; when created in wheel)',
+      'user u (group g; shell /bin/sh; also in users; added to wheel on creation)',
     ],
     [PASSWORD, 'password of alice: ••••••'],
     [
@@ -116,7 +116,7 @@ describe('a described resource', () => {
     ],
     [
       { kind: 'password', user: 'u', password: { form: 'generated' }, origin },
-      'password of u: random and never shown, unless the account has one',
+      'password of u: random and never shown, unless one is already set',
     ],
     [{ kind: 'password', user: 'u', password: { form: 'locked' }, origin }, 'password of u: locked'],
     [
@@ -125,11 +125,11 @@ describe('a described resource', () => {
     ],
     [
       { kind: 'service', unit: 's', restartOn: ['/a', '/b'], origin },
-      'service s enabled and started, again when /a or /b changed',
+      'service s enabled and started, restarted when /a or /b changes',
     ],
     [
       { kind: 'service', unit: 's', restartOn: [], reloadOn: ['/c'], origin },
-      'service s enabled and started, reloaded when /c changed',
+      'service s enabled and started, reloaded when /c changes',
     ],
     [{ kind: 'hostname', name: 'h', origin }, 'host name h'],
     [{ kind: 'swap', path: '/s', sizeMiB: 4096, origin }, 'swap file /s (4096 MiB)'],
@@ -145,7 +145,7 @@ describe('a described resource', () => {
         onFailure: 'continue',
         origin,
       },
-      'script of 2 lines before everything else, by /bin/bash (POSIX mode), once for this context',
+      'script of 2 lines before everything else, run by /bin/bash (POSIX mode), once for this context',
     ],
   ]
   for (const [resource, text] of rows) {

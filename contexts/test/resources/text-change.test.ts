@@ -1,11 +1,11 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { digestText } from '../../src/context/digest.ts'
-import { compareTexts, takeOut } from '../../src/resources/text-change.ts'
+import { compareTexts, revertTextChange } from '../../src/resources/text-change.ts'
 import type { TextEdit } from '../../src/resources/text-edit.ts'
 import { applyTextEdits } from '../../src/resources/text-edit-apply.ts'
 
-const marker = (line: string) => digestText(`salt ${line}`).slice(0, 16)
+const hash = (line: string) => digestText(`salt ${line}`).slice(0, 16)
 
 const line = fc.constantFrom('', 'A=1', 'A=2', ' A = 3', 'B=1', 'x', 'y', '# A=1')
 const text = fc
@@ -32,7 +32,10 @@ describe('edits of a text', () => {
     fc.assert(
       fc.property(text, fc.array(edit, { maxLength: 4 }), (before, edits) => {
         const after = applyTextEdits(before, edits)
-        expect(takeOut(after, compareTexts(before, after, marker), marker)).toEqual({ text: before, isWhole: true })
+        expect(revertTextChange(after, compareTexts(before, after, hash), hash)).toEqual({
+          text: before,
+          isWhole: true,
+        })
       }),
       { numRuns: 2000, seed: 10 },
     )
@@ -45,7 +48,7 @@ describe('edits of a text', () => {
   ]
   const before = 'top\nA=1\nB=1\nend\n'
   const after = applyTextEdits(before, settings)
-  const change = compareTexts(before, after, marker)
+  const change = compareTexts(before, after, hash)
 
   test.each([
     ['lines of others above and below stay', `new\n${after}last\n`, 'new\ntop\nA=1\nB=1\nend\nlast\n', true],
@@ -59,10 +62,10 @@ describe('edits of a text', () => {
     ['lines that were moved are found', `ours\n${after.replace('ours\n', '')}`, before, true],
     ['nothing comes back into an emptied file', '', '', false],
   ])('%s', (_, now, desired, isWhole) => {
-    expect(takeOut(now, change, marker)).toEqual({ text: desired, isWhole })
+    expect(revertTextChange(now, change, hash)).toEqual({ text: desired, isWhole })
   })
 
   test('do not tell the lines that they brought', () => {
-    expect(JSON.stringify(compareTexts('a\n', 'a\npassword=secret\n', marker))).not.toContain('secret')
+    expect(JSON.stringify(compareTexts('a\n', 'a\npassword=secret\n', hash))).not.toContain('secret')
   })
 })

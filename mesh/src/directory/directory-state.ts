@@ -9,7 +9,7 @@ export interface Instance {
   readonly service: string
   readonly version: Version
   readonly payload: ServicePayload
-  /** Of the owner. Two owners with the same slot are the old and the new machine. */
+  /** The owner's slot. Two owners with the same slot are a machine and its replacement. */
   readonly slot: SlotGeneration | undefined
   readonly lastSeenAt: number
 }

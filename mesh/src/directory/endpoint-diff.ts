@@ -1,19 +1,19 @@
 import type { Endpoint } from './resolve.ts'
 
-/** Change of the answers for one service; ages do not count. */
+/** A change in the endpoints of one service, ignoring ages. */
 export interface EndpointDiff {
   readonly service: string
   readonly added: readonly Endpoint[]
   readonly removed: readonly Endpoint[]
   /** Same owner, but another address, port or state. */
   readonly changed: readonly Endpoint[]
-  /** The best answer, which programs use, has another owner or address. */
+  /** Whether the best endpoint, which programs use, has a new address or ports. */
   readonly isFirstChanged: boolean
-  /** The new answers, best first. */
+  /** The new endpoints, best first. */
   readonly endpoints: readonly Endpoint[]
 }
 
-/** Difference between two lists of answers; undefined when they are equal except for ages. */
+/** Compares two endpoint lists. Returns undefined if they are equal except for ages. */
 export function diffEndpoints(
   service: string,
   before: readonly Endpoint[],

@@ -33,8 +33,8 @@ export type DirectoryEvent =
   | { readonly type: 'tick' }
 
 /**
- * Updates the directory, as a pure function; `resolve` reads it. Old answers stay until newer ones arrive: an address
- * that may be wrong is worth more to a program than none.
+ * Applies an event to the directory. Pure; `resolve` reads the result. Old endpoints stay until newer records arrive,
+ * because a possibly stale address is more useful than none.
  *
  * @param now - monotonic milliseconds
  */

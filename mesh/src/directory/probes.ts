@@ -5,7 +5,7 @@ import { type Step, withEntry } from '../state-machine.ts'
 export type ProbeSpec =
   /** The port accepts a connection. */
   | { readonly type: 'tcp'; readonly address: string; readonly port: number }
-  /** A GET request is answered with a status below 400. */
+  /** A GET request returns a status below 400. */
   | { readonly type: 'http'; readonly address: string; readonly port: number; readonly path: string }
   /** The program exits with 0; no shell. */
   | { readonly type: 'command'; readonly argv: readonly string[] }
@@ -32,9 +32,9 @@ export interface ProbeRun {
 /** Settings of the schedule. */
 export interface ProbeOptions {
   readonly intervalMs: number
-  /** After a failure: short enough that the directory's `failures` fall within its window. */
+  /** Interval after a failure. It must be short enough for the directory's `failures` to fall within its window. */
   readonly failedIntervalMs: number
-  /** After a pass while the target is not `passing` yet: a service that just came up is found soon. */
+  /** Interval after a pass while the target is not `passing` yet, so that a new service is detected quickly. */
   readonly confirmIntervalMs: number
   readonly timeoutMs: number
   /** Consecutive passes that make a target `passing`. */

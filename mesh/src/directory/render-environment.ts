@@ -1,17 +1,17 @@
 import type { Endpoint } from './resolve.ts'
 
-/** Limit of services in the file. */
+/** Maximum number of services in the file. */
 const MAX_RENDERED_SERVICES = 256
 /** Characters of an address that are safe in a file which shells read. */
 const ADDRESS = /^[A-Za-z0-9.:_-]{1,64}$/
 
-/** Services with their answers, best first. */
+/** Services with their endpoints, best first. */
 export type ServiceList = readonly { readonly service: string; readonly endpoints: readonly Endpoint[] }[]
 
 /**
- * Renders the best answer of each service as an environment file: `MUSTER_SERVICE_NAME_ADDRESS`, and for each port
- * `MUSTER_SERVICE_NAME_PORTNAME=host:port`. Names are in capitals, with `_` for `-`. Values need no quotes: addresses
- * with unsafe characters are left out.
+ * Renders the best endpoint of each service as an environment file: `MUSTER_SERVICE_NAME_ADDRESS`, and
+ * `MUSTER_SERVICE_NAME_PORTNAME=host:port` for each port. Names are uppercased, with `_` for `-`. Values need no
+ * quotes, because addresses with unsafe characters are skipped.
  */
 export function renderEnvironment(services: ServiceList): string {
   const lines: string[] = []

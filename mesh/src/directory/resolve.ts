@@ -23,9 +23,9 @@ export interface Endpoint {
 }
 
 /**
- * Instances of a service, best first: reachable before doubtful ones and those that take no new work, the same cloud
- * before others, near before far. Equal ones are ordered by a hash of both names, so that members spread over them and
- * each keeps its choice. Members that left and machines whose slot has been refilled are not included.
+ * Returns the endpoints of a service, best first: healthy before suspect or draining, same cloud before others, near
+ * before far. Ties are broken by a hash of both peers' names, which spreads the load and keeps each member's choice
+ * stable. Members that left and replaced machines are excluded.
  */
 export function resolve(state: DirectoryState, service: string, now: number): readonly Endpoint[] {
   const found: { readonly respond: Endpoint; readonly rank: readonly number[] }[] = []

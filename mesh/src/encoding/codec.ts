@@ -137,6 +137,6 @@ function checked<T>(accepts: (value: unknown) => value is T): Codec<T> {
 
 function malformed(): MeshError {
   return new MeshError('malformed', 'A field is missing, of the wrong type or out of bounds', {
-    hint: 'The other side runs another version, or a faulty or hostile program.',
+    hint: 'The peer may run a different version, or be faulty or malicious.',
   })
 }

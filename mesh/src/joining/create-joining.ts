@@ -27,7 +27,7 @@ import {
 } from './request-certificate.ts'
 import { mergeRevocations, restoreCredentials } from './restore-credentials.ts'
 
-/** Longest sleep between two looks at the wall clock, which may jump. */
+/** Maximum sleep before the wall clock is checked again, because it may jump. */
 const MAX_SLEEP_MS = 60_000
 
 /** Dependencies of `createJoining`. */
@@ -50,13 +50,13 @@ interface JoiningProgress {
   credentials: Credentials | undefined
   /** The newest known definition; older ones from issuers are ignored. */
   definition: SignedDefinition | undefined
-  /** Issuers tried since the last answer; selects the next one. */
+  /** Number of failed attempts since the last response. It selects the next issuer. */
   tries: number
 }
 
 /**
- * Joins a cluster and stays in it. With a stored certificate that is still valid the node is a member at once, without
- * the network. New credentials are stored before they are announced; then the token is deleted.
+ * Joins a cluster and stays in it. With a stored certificate that is still valid the node is a member immediately,
+ * without the network. New credentials are stored before they are announced; then the token is deleted.
  */
 export async function createJoining(deps: JoiningDeps): Promise<Joining> {
   const { clock, random, identity, trust, log, storage } = deps
@@ -65,7 +65,7 @@ export async function createJoining(deps: JoiningDeps): Promise<Joining> {
   const credentials = restored.outcome === 'restored' ? restored.credentials : undefined
   const cause = restored.outcome === 'restored' ? {} : { cause: restored.cause }
   const token = deps.token ?? storage.token()
-  // Without a certificate a used token is sent again: the issuer repeats its answer to the same key for a while.
+  // Without a certificate, a used token is sent again: the issuer accepts a retry from the same key for a while.
   const hasToken = token !== undefined && (credentials === undefined || !storage.isTokenUsed(token))
   const start = { validity: credentials?.membership, hasToken, ...cause }
   const { state, effects } = startJoining(start, clock.now(), random.fraction())
@@ -178,6 +178,6 @@ async function saveCredentials(
 
 function newerOf(known: SignedDefinition | undefined, incoming: SignedDefinition): SignedDefinition {
   if (known === undefined || incoming.version > known.version) return incoming
-  // The same version with another content is an error that people must see; an older version is only late.
+  // The same version with different content is an error that must be reported. An older version is merely stale.
   return incoming.version === known.version ? newerDefinition(known, incoming) : known
 }

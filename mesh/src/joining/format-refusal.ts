@@ -4,7 +4,7 @@ const NEW_TOKEN = 'Give the machine a new join token.'
 
 /** Explanations of refusals, with a next step. Causes without a text are shown by name. */
 const TEXTS: Partial<Readonly<Record<RefusalCause, string>>> = {
-  'bad-proof': 'The answer does not match the request. Check the issuer in the [muster] section.',
+  'bad-proof': 'The response does not match the request. Check the issuer in the [muster] section.',
   'certificate-expired': `The certificate expired too long ago, or its slot no longer exists. ${NEW_TOKEN}`,
   'certificate-forged': `The certificate was not issued by this cluster. ${NEW_TOKEN}`,
   'certificate-not-yet-valid': 'The certificate is not valid yet. Check the clocks of both machines.',
@@ -15,23 +15,23 @@ const TEXTS: Partial<Readonly<Record<RefusalCause, string>>> = {
   'definition-forged': 'The definition is not signed by the coordinator in the [muster] section. Check its PeerId.',
   'definition-other-cluster':
     'The definition belongs to another cluster. Check the cluster id in the [muster] section.',
-  'duplicate-slot': 'Another machine already fills this slot. This one is not needed.',
+  'duplicate-slot': 'Another machine already has this slot, so this one is not needed.',
   'issuer-unknown':
-    'The definition does not allow this issuer to admit members. The issuer may not have the newest definition yet.',
-  'no-certificate': `There is neither a certificate nor a join token. ${NEW_TOKEN}`,
+    'The definition does not allow this issuer to admit members. The issuer may not have the latest definition yet.',
+  'no-certificate': `This machine has no certificate and no join token. ${NEW_TOKEN}`,
   'not-approved': 'The issuer does not know this machine yet.',
-  'rate-limited': 'This machine has asked too often; the issuer limits its requests.',
+  'rate-limited': "The issuer is rate limiting this machine's requests.",
   'slot-superseded': 'This machine was considered lost and has been replaced. It is no longer needed.',
-  'token-expired': `The join token has expired; it is valid for 60 minutes. ${NEW_TOKEN}`,
+  'token-expired': `The join token has expired (tokens are valid for 60 minutes). ${NEW_TOKEN}`,
   'token-other-cluster': 'The join token belongs to another cluster. Check the cluster id in the [muster] section.',
   'token-unknown': `The issuer does not know this join token, or has replaced it with a newer one. ${NEW_TOKEN}`,
-  'token-used': `Another machine has used this join token, or this one used it long ago. ${NEW_TOKEN}`,
-  'try-later': 'The issuer cannot answer right now.',
-  'version-mismatch': 'This machine and the issuer speak different versions. Update the older of both programs.',
-  'wrong-role': 'The definition no longer has this service, or gives it another role.',
+  'token-used': `This join token was already used. ${NEW_TOKEN}`,
+  'try-later': 'The issuer is temporarily unavailable.',
+  'version-mismatch': 'This machine and the issuer use different protocol versions. Update the older one.',
+  'wrong-role': 'The definition no longer has this service, or assigns it a different role.',
 }
 
-/** One line for people that explains a refusal. */
+/** Formats a refusal as a one-line message with a next step. */
 export function formatRefusal(cause: RefusalCause): string {
   return TEXTS[cause] ?? `The issuer refused this machine: ${cause}.`
 }

@@ -4,8 +4,8 @@ import type { FrameProtocol, FrameStream } from '../transport/streams.ts'
 import { MAX_JOIN_REQUEST_BYTES, MAX_JOIN_RESPONSE_BYTES } from '../trust/join-messages.ts'
 
 /**
- * Protocol for joining and renewing: one frame asks, the answer takes as many frames as it needs, then the stream is
- * closed. Frames are small because strangers send them.
+ * Protocol for joining and renewing: a one-frame request, a multi-frame response, then the stream closes. Frames are
+ * small because unauthenticated peers can send them.
  */
 export const JOIN_PROTOCOL: FrameProtocol = {
   name: '/muster/join/1',
@@ -15,7 +15,7 @@ export const JOIN_PROTOCOL: FrameProtocol = {
   isOpenToNonMembers: true,
 }
 
-/** Sends a request and receives the answer. @throws {MeshError} unreachable, too-large, malformed */
+/** Sends a request and receives the response. @throws {MeshError} unreachable, too-large, malformed */
 export function exchangeJoin(stream: FrameStream, request: Uint8Array): Promise<Uint8Array> {
   return exchangeFrames(stream, request, MAX_JOIN_RESPONSE_BYTES)
 }
@@ -34,7 +34,7 @@ export async function receiveJoinRequest(stream: FrameStream): Promise<Uint8Arra
   return request
 }
 
-/** @throws {MeshError} unreachable - the other side did not wait for the answer */
+/** @throws {MeshError} unreachable - the other side did not wait for the response */
 export function sendJoinResponse(stream: FrameStream, response: Uint8Array): Promise<void> {
   return respondInFrames(stream, response, JOIN_PROTOCOL.maxFrameBytes)
 }

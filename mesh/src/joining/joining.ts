@@ -12,10 +12,10 @@ export interface IssuerAddress {
 }
 
 /**
- * State of joining. `problem` is one line for people about a current problem.
+ * Join status. `problem` is a one-line message about a current problem.
  *
- * `joining` no certificate yet · `member` · `lapsed` the certificate has expired; renewal is still tried · `refused`
- * for good
+ * `joining` no certificate yet · `member` · `lapsed` the certificate has expired, and renewal is being retried ·
+ * `refused` permanently
  */
 export type JoiningPhase =
   | { readonly phase: 'joining'; readonly problem: string | undefined }
@@ -38,13 +38,13 @@ export interface Joining {
   /** The newest credentials; undefined before the first join. They may have expired: see `phase`. */
   credentials(): Credentials | undefined
   /**
-   * Reports a newer definition from another source: its agents are asked for renewals from now on.
+   * Accepts a newer definition from another source. Renewals go to its agents from now on.
    *
    * @throws {MeshError} bad-certificate - as `newerDefinition`
    */
   acceptDefinition(definition: SignedDefinition): void
-  /** Calls the listener when phase or credentials change. @returns stops */
+  /** Calls the listener when phase or credentials change. @returns unsubscribes */
   onChange(listener: () => void): () => void
-  /** Joins and renews until it is stopped. Ready at once; keeps running when refused for good. */
+  /** Joins and renews until it is stopped. It is ready immediately, and keeps running after a permanent refusal. */
   readonly service: Service
 }

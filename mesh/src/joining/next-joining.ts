@@ -7,9 +7,9 @@ import { formatRefusal } from './format-refusal.ts'
 import type { JoiningPhase } from './joining.ts'
 
 const FIRST_RETRY_MS = 2000
-/** Short, as a booting machine may wait for an agent that restarts. */
+/** Maximum retry delay. It is short because a booting machine may be waiting for an agent to restart. */
 const MAX_RETRY_MS = 60_000
-/** Upper limit of all waits, whatever an issuer or the clock says. */
+/** Upper limit for any wait, regardless of the issuer's response or clock jumps. */
 export const MAX_WAIT_MS = 60 * 60_000
 
 /** Causes for which the same token will never be accepted. */
@@ -30,15 +30,13 @@ export type Validity = Pick<Membership, 'issuedAt' | 'expiresAt'>
  * State of joining and staying in a cluster.
  *
  * ```
- *            ┌─────later─────┐
- *            ▼               │
- * start ► waiting ──time──► asking ──admitted──► holding ──► (renewal, see trust/renewal.ts)
- *   │        ▲               │  ▲                 │  │
- *   │        │ refused for good │ token left      │  │ refused for good
- *   │        │               ▼  └─────────────────┘  ▼
- *   └─certificate kept──► holding (expired one)    ended
+ * start ──token──► requesting ──admitted──► certified ──► (renewal, see trust/renewal.ts)
+ * start ──stored certificate──► certified
+ * requesting ──failed──► waiting ──time──► requesting
+ * requesting ──permanently refused──► ended, or certified if an expired certificate can be renewed
+ * certified ──permanently refused──► ended, or requesting if a token is left
  * ```
- * `problem` is one line for people about a current problem.
+ * `problem` is a one-line message about a current problem.
  */
 export type JoiningState =
   | {
@@ -58,7 +56,7 @@ export type JoiningState =
   | {
       readonly phase: 'certified'
       readonly renewal: RenewalState
-      /** A token is left in case the renewal is refused for good. */
+      /** Whether a token remains as a fallback if the renewal is permanently refused. */
       readonly hasToken: boolean
       readonly problem: string | undefined
     }
@@ -78,7 +76,7 @@ export type JoiningStep = Step<JoiningState, JoiningEffect>
 
 /** Start values of joining. */
 export interface JoiningStart {
-  /** Of the stored certificate. */
+  /** Validity of the stored certificate. */
   readonly validity: Validity | undefined
   readonly hasToken: boolean
   /** Reason why a stored certificate cannot be used. @default no-certificate */
@@ -86,9 +84,10 @@ export interface JoiningStart {
 }
 
 /**
- * The first step. A node with a valid certificate is a member without asking; an expired one is tried after the token.
+ * Returns the first step. A node with a valid certificate is a member without any request. With an expired one, the
+ * token is tried first, then a renewal.
  *
- * @param fraction - a draw from 0 up to 1, for the spread of renewals
+ * @param fraction - a random number in [0, 1), for jitter
  */
 export function startJoining(start: JoiningStart, now: number, fraction: number): JoiningStep {
   const { validity, hasToken, cause = 'no-certificate' } = start
@@ -97,7 +96,7 @@ export function startJoining(start: JoiningStart, now: number, fraction: number)
   return afterRenewal(certified(validity, hasToken, fraction), { type: 'time' }, now, fraction)
 }
 
-/** The next step. @param fraction - a draw from 0 up to 1, for spread and backoff */
+/** Returns the next step. @param fraction - a random number in [0, 1), for jitter */
 export function nextJoining(state: JoiningState, event: JoiningEvent, now: number, fraction: number): JoiningStep {
   switch (state.phase) {
     case 'ended':
@@ -174,7 +173,7 @@ function problemAfter(before: Certified, event: JoiningEvent): string | undefine
   return event.type === 'refused' ? formatRefusal(event.cause) : before.problem
 }
 
-/** An issuer may ask for a longer wait than the backoff. */
+/** Honors an issuer's retry-after if it is longer than the backoff. */
 function postponed(renewal: RenewalState, event: JoiningEvent, now: number): RenewalState {
   if (renewal.phase !== 'waiting' || event.type !== 'refused' || event.retryAfterMs === undefined) return renewal
   return { ...renewal, retryAt: Math.max(renewal.retryAt, now + Math.min(event.retryAfterMs, MAX_WAIT_MS)) }

@@ -35,13 +35,13 @@ export type JoinCredential =
   | { readonly kind: 'join'; readonly token: Secret }
   | { readonly kind: 'renew'; readonly certificate: string }
 
-/** Result of asking. `failed` may succeed later; `problem` is one line for people. */
+/** Result of a certificate request. `failed` can be retried; `problem` is a one-line message. */
 export type CertificateResult =
   | { readonly type: 'joined'; readonly joined: Joined }
   | { readonly type: 'failed'; readonly problem: string }
   | { readonly type: 'refused'; readonly cause: RefusalCause; readonly retryAfterMs?: number }
 
-/** Asks one issuer once. @throws `signal.reason` - when aborted */
+/** Sends one join or renewal request to one issuer. @throws `signal.reason` - when aborted */
 export async function requestCertificate(
   issuer: IssuerAddress,
   right: JoinCredential,
@@ -95,7 +95,7 @@ function formatIssuerError(issuer: IssuerAddress, error: MeshError): string {
   const who = `The issuer ${issuer.peer}${where}`
   const hint = error.hint === undefined ? '' : ` ${error.hint}`
   if (error.code === 'unreachable') return `${who} cannot be reached: ${error.message}.${hint}`
-  return `The answer of the issuer ${issuer.peer} is not valid: ${error.message}.${hint}`
+  return `Invalid response from the issuer ${issuer.peer}: ${error.message}.${hint}`
 }
 
 /**

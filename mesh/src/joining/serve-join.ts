@@ -10,11 +10,11 @@ import type { PeerId } from '../trust/membership.ts'
 import type { RefusalCause, RefusalCounter } from '../trust/refusals.ts'
 import { JOIN_PROTOCOL, receiveJoinRequest, sendJoinResponse } from './join-protocol.ts'
 
-/** Requests of one peer: a machine asks once, and again when the answer was lost. */
+/** Rate limit per peer. A machine sends one request, and retries only if the response was lost. */
 const PEER_RATE: Rate = { perSecond: 0.2, burst: 10 }
 const RETRY_AFTER_MS = 10_000
-/** Parallel conversations; each waits for the disk, and perhaps for the cloud. */
-const MAX_CONVERSATIONS = 512
+/** Maximum number of concurrent join requests. Each waits for the disk, and possibly for the cloud. */
+const MAX_CONCURRENT_REQUESTS = 512
 
 /** Dependencies of `serveJoin`. */
 export interface ServeJoinDeps {
@@ -25,11 +25,11 @@ export interface ServeJoinDeps {
   readonly refusals: RefusalCounter
 }
 
-/** Answers join requests of strangers and renewals of members, and counts refusals. */
+/** Serves join requests from new machines and renewals from members, and counts refusals. */
 export function serveJoin(streams: Pick<Streams, 'serve'>, deps: ServeJoinDeps): void {
   const { issuer, clock, log, refusals } = deps
   const isWithinRate = createPeerRates(clock, PEER_RATE)
-  let conversations = 0
+  let inFlight = 0
 
   const respondTo = async (request: Uint8Array, peer: PeerId): Promise<Uint8Array> => {
     const refuse = (cause: RefusalCause) => {
@@ -37,22 +37,22 @@ export function serveJoin(streams: Pick<Streams, 'serve'>, deps: ServeJoinDeps):
       return encodeJoinResponse({ outcome: 'refused', cause, retryAfterMs: RETRY_AFTER_MS })
     }
     if (!isWithinRate(peer)) return refuse('rate-limited')
-    if (conversations > MAX_CONVERSATIONS) return refuse('try-later')
+    if (inFlight > MAX_CONCURRENT_REQUESTS) return refuse('try-later')
     return issuer.respond(request, peer)
   }
 
   streams.serve(JOIN_PROTOCOL, async (stream) => {
-    conversations += 1
+    inFlight += 1
     try {
       const request = await receiveJoinRequest(stream)
       if (request === undefined) return
       await sendJoinResponse(stream, await respondTo(request, stream.peer))
     } catch (error) {
       // Errors of the peer or the connection are expected; others are bugs.
-      if (!(error instanceof MeshError)) log.error({ error, peer: stream.peer }, 'cannot answer a join request')
+      if (!(error instanceof MeshError)) log.error({ error, peer: stream.peer }, 'failed to handle a join request')
       throw error
     } finally {
-      conversations -= 1
+      inFlight -= 1
     }
   })
 }

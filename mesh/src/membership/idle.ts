@@ -32,7 +32,7 @@ export function idleUntil(state: MemberState, { wall, monotonic }: Times): numbe
   )
 }
 
-/** Cached, as every tick asks and the directory seldom changes. */
+/** Cached, because every tick needs it and the directory rarely changes. */
 function directoryIdleUntil(state: MemberState): number {
   const { directory, directoryIdle } = state
   if (directoryIdle?.of === directory) return directoryIdle.until

@@ -70,7 +70,7 @@ function introduce(state: MemberState, peer: PeerId, at: Times, effects: MemberE
   publish(state, at, effects)
 }
 
-/** Asks a new neighbor for more peers while there are too few connections. */
+/** Requests more peers from a new neighbor while there are too few connections. */
 function requestPeers(state: MemberState, peer: PeerId, effects: MemberEffect[]): void {
   if (state.dialing.connected.size >= state.dialing.options.target) return
   const id = state.requests.open({ type: 'peers' })

@@ -10,11 +10,11 @@ import type { DetectorEffect } from './failure-detector/detector-events.ts'
 
 /** Requests between members, besides the exchange of records. */
 export type MeshRequest =
-  /** Asks for a sign of life. `suspected`: the version of the receiver that is under suspicion, for it to refute. */
+  /** Liveness probe. `suspected` is the receiver's version that is under suspicion, so that it can refute. */
   | { readonly type: 'probe'; readonly suspected: Version | undefined }
-  /** Asks the receiver to probe a third member. */
+  /** Requests that the receiver probe a third member. */
   | { readonly type: 'indirect-probe'; readonly peer: PeerId }
-  /** Asks for peers to connect with. */
+  /** Requests peers to connect to. */
   | { readonly type: 'peers' }
 
 export type MeshResponse =
@@ -23,7 +23,7 @@ export type MeshResponse =
   /** At most `MAX_EXCHANGED_PEERS`. */
   | { readonly type: 'peers'; readonly peers: readonly Pick<RememberedPeer, 'peer' | 'addresses'>[] }
 
-/** Peers in one answer. */
+/** Maximum number of peers in one response. */
 export const MAX_EXCHANGED_PEERS = 16
 
 /** Both clocks at one moment. Only the wall clock may jump. */
@@ -44,7 +44,7 @@ export type MemberEvent =
   | TransportEvent<MeshRequest, MeshResponse, SignedRecord>
   /** Records from a sync with a peer, verified but not stored; see also `Member.take`. */
   | { readonly type: 'synced'; readonly records: readonly { readonly signed: SignedRecord; readonly topic: Topic }[] }
-  /** Publishes a statement, and repeats it until it is withdrawn. */
+  /** Publishes a statement and refreshes it periodically. */
   | { readonly type: 'state'; readonly statement: MemberStatement }
   | { readonly type: 'used'; readonly owner: PeerId; readonly service: string; readonly isOk: boolean }
   | { readonly type: 'measured'; readonly peer: PeerId; readonly rttMs: number }

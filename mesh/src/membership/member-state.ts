@@ -24,7 +24,7 @@ import type { MemberEffect, MemberIdentity, MemberStatement, Times } from './mem
 import { createPendingRequests, type PendingRequests } from './pending-requests.ts'
 import { type SyncSchedule, startSyncSchedule } from './sync-schedule.ts'
 
-/** Minimum interval between refutations that say nothing new. Two suspicions leave 3 s to refute. */
+/** Minimum interval between refutations of an already refuted version. Two suspicions leave 3 s to refute. */
 const REFUTE_INTERVAL_MS = 2_000
 
 /** Dependencies of a member. */
@@ -184,7 +184,7 @@ function onStatus(
 /** Publishes a statement from now on. */
 export function addStatement(state: MemberState, statement: MemberStatement, at: Times): void {
   state.own = nextStatement(state.own, statement, at.wall)
-  // The own service is in the own directory too.
+  // This member's own service is also listed in its directory.
   if (statement.kind !== 'service') return
   const version = { bootId: state.own.bootId, sequence: state.own.sequence }
   const { subject: service, payload } = statement

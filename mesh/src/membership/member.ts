@@ -62,7 +62,7 @@ export interface Taken {
   readonly effects: readonly MemberEffect[]
 }
 
-/** Longest time between ticks; the failure detector takes five missing ones for a pause of the process. */
+/** Maximum time between ticks. The failure detector treats five missed ticks as a process pause. */
 export const TICK_MS = 1_000
 
 const NOTHING: readonly MemberEffect[] = []
@@ -114,7 +114,7 @@ export function createMember(deps: MemberDeps, at: Times): Member {
   }
 }
 
-/** Cached, as every event asks and its sources seldom change. @returns anything after `limit` when it is later */
+/** Cached, because every event needs it and its inputs rarely change. @returns any time after `limit` if it is later */
 function detectorWakeAt(state: MemberState, limit: number): number {
   const { detector, wake } = state
   const calmTill = detectorIdleUntil(detector) ?? Number.NEGATIVE_INFINITY

@@ -1,12 +1,12 @@
 import type { PeerId } from '../trust/membership.ts'
 
-/** Subject of a request that awaits its answer. */
+/** Subject of a request that awaits its response. */
 export type PendingRequest =
   | { readonly type: 'probe'; readonly peer: PeerId; readonly probe: number }
   | { readonly type: 'indirect-probe'; readonly peer: PeerId; readonly probe: number }
   | { readonly type: 'peers' }
 
-/** Requests that await an answer. Above `MAX_REQUESTS` the oldest is dropped and its answer ignored. */
+/** Requests that await a response. Above `MAX_REQUESTS` the oldest is dropped and its response ignored. */
 export interface PendingRequests {
   /** @returns the id to send with the request */
   open(about: PendingRequest): number

@@ -9,7 +9,7 @@ import { MAX_EXCHANGED_PEERS, type MeshRequest, type MeshResponse } from './memb
 const MEMBER_VERSION = 1
 /** Longest multiaddr in a message. */
 export const MAX_ADDRESS_BYTES = 256
-/** Largest request or answer: `MAX_EXCHANGED_PEERS` with all their addresses. */
+/** Largest request or response: `MAX_EXCHANGED_PEERS` with all their addresses. */
 export const MAX_MEMBER_BYTES = 40 * 1024
 
 const probe = struct({
@@ -52,7 +52,7 @@ export function decodeRequest(encoded: Uint8Array): MeshRequest {
   }
 }
 
-/** Encodes an answer: CBOR array of version, type and body. @throws {MeshError} malformed - outside the bounds */
+/** Encodes a response: CBOR array of version, type and body. @throws {MeshError} malformed - outside the bounds */
 export function encodeResponse(response: MeshResponse): Uint8Array {
   switch (response.type) {
     case 'here':
@@ -75,15 +75,15 @@ export function decodeResponse(encoded: Uint8Array): MeshResponse {
     case 2:
       return { type: 'peers', ...peers.decode(body) }
     default:
-      throw refusal('version-mismatch', 'Unknown type of answer')
+      throw refusal('version-mismatch', 'Unknown type of response')
   }
 }
 
 function open(encoded: Uint8Array): { readonly type: unknown; readonly body: unknown } {
   const parts = decodeCanonical(encoded, MAX_MEMBER_BYTES)
-  if (!Array.isArray(parts)) throw refusal('malformed', 'Not a message of a member')
+  if (!Array.isArray(parts)) throw refusal('malformed', 'Not a member protocol message')
   const [version, type, body]: readonly unknown[] = parts
   if (version !== MEMBER_VERSION)
-    throw refusal('version-mismatch', `Unsupported version; this program speaks ${MEMBER_VERSION}`)
+    throw refusal('version-mismatch', `Unsupported protocol version; this program supports version ${MEMBER_VERSION}`)
   return { type, body }
 }

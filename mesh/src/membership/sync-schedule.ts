@@ -10,9 +10,11 @@ export interface SyncSchedule {
 
 /** Interval after the start, and after a sync that brought records which gossip had missed. */
 const MIN_INTERVAL_MS = 10_000
-/** Interval while gossip misses nothing. At twice this pace, syncs are a tenth of what an idle member receives. */
+/**
+ * Sync interval while gossip misses nothing. At twice this rate, syncs would be a tenth of an idle member's traffic.
+ */
 const MAX_INTERVAL_MS = 120_000
-/** Gossip crosses a mesh in a second; a record that is older when a sync brings it was missed. */
+/** Age above which a record received by sync counts as missed by gossip, which crosses a mesh in about a second. */
 const MISSED_MS = 10_000
 
 /** Schedule of a member that has just started: it knows little, and gossip brings only new records. */
@@ -25,7 +27,7 @@ export function afterSync({ waitMs }: SyncSchedule, self: PeerId, now: number): 
   return { dueAt: now + jittered(waitMs, 0.2, self, now), waitMs: Math.min(MAX_INTERVAL_MS, 2 * waitMs) }
 }
 
-/** A new record that a sync brought should have come by gossip before. */
+/** Whether a new record from a sync should already have arrived by gossip. */
 export function isMissed({ issuedAt }: { readonly issuedAt: number }, wall: number): boolean {
   return wall - issuedAt > MISSED_MS
 }

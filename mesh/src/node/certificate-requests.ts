@@ -2,14 +2,14 @@ import type { Clock } from '@muster/runtime/time/clock.ts'
 import { MAX_CERTIFICATES_PER_MESSAGE } from '../records/sync-messages.ts'
 import type { PeerId } from '../trust/membership.ts'
 
-/** Owners whose certificates are awaited, in all requests together. */
+/** Maximum number of certificates being fetched, across all requests. */
 const MAX_WAITING = 512
 /** Time to gather owners into one request. */
 const BATCH_WINDOW_MS = 20
 
 /** Requests certificates of unknown owners from the neighbors that pass on their records. */
 export interface CertificateRequests {
-  /** @returns true when the neighbor has answered; the certificates it had are then admitted */
+  /** @returns true if the neighbor responded; the certificates that it had are then admitted */
   request(from: PeerId, owner: PeerId): Promise<boolean>
 }
 
@@ -19,8 +19,9 @@ interface Batch {
 }
 
 /**
- * @param fetch - asks one neighbor and admits the certificates in its answer; resolves false, never rejects, without an
- *   answer
+ * Creates the batching certificate fetcher.
+ *
+ * @param fetch - requests certificates from one neighbor and admits them; never rejects, and resolves false on failure
  */
 export function createCertificateRequests(
   clock: Pick<Clock, 'sleep'>,

@@ -60,7 +60,7 @@ function attach(node: NodeState) {
       await fetchCertificates(node, link.streams, from, owners)
       return true
     } catch (error) {
-      if (!(error instanceof MeshError)) log.error({ error }, 'request for certificates failed')
+      if (!(error instanceof MeshError)) log.error({ error }, 'certificate request failed')
       return false
     }
   })

@@ -62,7 +62,7 @@ export function perform(node: NodeState, effect: MemberEffect): void {
       node.deps.storage.saveRemembered(effect.peers).catch((error: unknown) => {
         node.deps.log.warn(
           { error },
-          'cannot store the list of peers; after a restart the rendezvous points are dialed',
+          'cannot save the peer list; only rendezvous points will be dialed after a restart',
         )
       })
       return
@@ -83,14 +83,14 @@ function reportNotice(node: NodeState, effect: Notice): void {
       const { peer, from, to } = effect
       if (to === 'suspect') node.monitor.counts.suspicions += 1
       if (from === 'suspect' && to === 'alive') node.monitor.counts.refutations += 1
-      node.monitor.trace(to ?? 'forgotten', `was ${from ?? 'not known'}`, { peer })
+      node.monitor.trace(to ?? 'forgotten', `was ${from ?? 'unknown'}`, { peer })
       break
     }
     case 'isolated':
-      node.monitor.trace('isolated', `${effect.lost} of ${effect.of} members in cloud ${effect.cloud} look lost`)
+      node.monitor.trace('isolated', `${effect.lost} of ${effect.of} members in cloud ${effect.cloud} appear lost`)
       node.deps.log.warn(
         { cloud: effect.cloud, lost: effect.lost, of: effect.of },
-        'many members look lost at once; this machine is probably isolated, so none is declared gone',
+        'many members appear lost at once; this machine is probably isolated, so none is declared gone',
       )
       break
     case 'recovered':
@@ -105,7 +105,7 @@ function reportNotice(node: NodeState, effect: Notice): void {
 function describe({ difference }: Extract<MemberEffect, { type: 'endpoints-changed' }>): string {
   const { service, endpoints, added, removed, isFirstChanged } = difference
   const first = endpoints[0]
-  const where = first === undefined ? 'nowhere' : `${first.address}, ${endpoints.length} in all`
-  const counts = `${added.length} more, ${removed.length} fewer`
+  const where = first === undefined ? 'nowhere' : `${first.address}, ${endpoints.length} in total`
+  const counts = `${added.length} added, ${removed.length} removed`
   return `${service}: ${isFirstChanged ? 'now at' : 'still at'} ${where} (${counts})`
 }

@@ -52,9 +52,9 @@ export function subscribeAll(node: NodeState): void {
 }
 
 /**
- * Versions of the signed documents here, with the own certificate and records that the peer has not received.
+ * Builds an announcement: this node's document versions, plus its certificate and records if the peer lacks them.
  *
- * @param isWhole - include all own records, received or not
+ * @param isWhole - include all of this node's records, even if already delivered
  */
 export function announcementFor(node: NodeState, peer: PeerId, isWhole: boolean): Announcement {
   const roster = rosterOf(node)

@@ -5,8 +5,8 @@ import { acceptRevocations, rosterOf } from './documents.ts'
 import type { NodeState } from './node-state.ts'
 
 /**
- * Peers on the list of an issuer; the oldest go first. Their certificates end within a day, and the list goes to all members
- * with each change.
+ * Maximum length of an issuer's revocation list; the oldest entries are dropped. Their certificates expire within a
+ * day, and every change sends the whole list to all members.
  */
 const MAX_LISTED = 1000
 

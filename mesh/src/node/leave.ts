@@ -8,7 +8,7 @@ import { isMember } from './phase.ts'
 import type { NodeServices } from './run-node.ts'
 import { exchangeAnnouncements } from './sync.ts'
 
-/** Neighbors that are notified one by one, in case the published departure is lost. */
+/** Number of neighbors that are notified directly, in case the gossiped departure is lost. */
 const NOTIFIED_PEERS = 3
 const NOTIFY_TIMEOUT_MS = 2_000
 

@@ -15,9 +15,9 @@ import type { Identity } from '../trust/identity.ts'
 import type { Issuer, IssuerDeps } from '../trust/issuer.ts'
 import type { PeerId } from '../trust/membership.ts'
 
-/** Way into the cluster. */
+/** How a node is admitted to the cluster. */
 export type NodeAdmission =
-  /** With a token of the issuer; later with the stored certificate. */
+  /** Joins with a token from the issuer, and uses the stored certificate afterward. */
   | {
       readonly kind: 'join'
       readonly issuer: PeerId
@@ -48,7 +48,7 @@ export interface MeshNodeDeps {
   readonly admission: NodeAdmission
   /** Peers to dial first and in every round, besides those in the definition. */
   readonly rendezvous: readonly Pick<RememberedPeer, 'peer' | 'addresses'>[]
-  /** Name and version for people, at most 24 bytes. */
+  /** Display name and version of the program, at most 24 bytes. */
   readonly program: string
   /** IP address at which programs of other machines reach this one, if any. Called again when addresses change. */
   readonly userAddress: () => string | undefined
@@ -61,10 +61,10 @@ export interface MeshNodeDeps {
 /** A node of one cluster. */
 export interface MeshNode {
   readonly mesh: Mesh
-  /** Ready once it runs, not only once it is a member: see `mesh.phase()`. Leaves the cluster when it ends. */
+  /** Becomes ready as soon as it runs, even before joining; see `mesh.phase()`. Leaves the cluster when it stops. */
   readonly service: Service
   readonly programs: ProgramRequests
-  /** Only with `deps.issuer`, from the moment the service is ready. */
+  /** Returns the issuer once the service is ready. Undefined without `deps.issuer`. */
   readonly issuer: () => Issuer | undefined
   /** Sets the state in this member's presence record. @default ready */
   setState(state: PresencePayload['state']): void
@@ -78,10 +78,10 @@ export interface MeshNode {
   /** The cloud confirms that the machine of this member is deleted. */
   confirmGone(peer: PeerId): void
   /**
-   * Revokes a member that this node has admitted, for good: all members forget its records at once, and those who join later
-   * never hear of it.
+   * Permanently revokes a member that this node admitted. All members drop its records immediately, and later members
+   * never see them.
    *
-   * @throws {MeshError} try-later - this node knows no definition yet; {StorageError} as `acceptRevocations`
+   * @throws {MeshError} try-later - this node has no definition yet; {StorageError} as `acceptRevocations`
    */
   expel(peer: PeerId): Promise<void>
   /**

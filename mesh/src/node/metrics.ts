@@ -39,8 +39,8 @@ export function meshMetrics(
   const gauge = metric('gauge')
   const counter = metric('counter')
   return [
-    gauge('is_member', 'Whether this machine is a member now.', isMember ? 1 : 0),
-    gauge('members', 'Members by status, as seen from here.', by('status', Object.entries(counts.members))),
+    gauge('is_member', 'Whether this machine is currently a member.', isMember ? 1 : 0),
+    gauge('members', 'Members by status, as seen by this machine.', by('status', Object.entries(counts.members))),
     gauge('connections', 'Open connections to other members.', counts.connectionsNow),
     gauge('records', 'Stored records.', counts.recordsNow),
     counter('records_received_total', 'Records received by gossip.', counts.recordsReceived),
@@ -51,8 +51,8 @@ export function meshMetrics(
     ),
     counter('syncs_total', 'Completed syncs with other members.', counts.syncs),
     counter('sync_failures_total', 'Failed syncs with other members.', counts.syncFailures),
-    counter('dials_total', 'Attempts to connect.', counts.dials),
-    counter('dial_failures_total', 'Failed attempts to connect.', counts.dialFailures),
+    counter('dials_total', 'Connection attempts.', counts.dials),
+    counter('dial_failures_total', 'Failed connection attempts.', counts.dialFailures),
     counter('suspicions_total', 'Members that became suspected.', counts.suspicions),
     counter('refutations_total', 'Suspected members that proved to be alive.', counts.refutations),
     counter('received_bytes_total', 'Bytes received from the network.', counts.traffic.receivedBytes),

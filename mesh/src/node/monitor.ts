@@ -5,7 +5,7 @@ import { MeshError } from '../mesh-error.ts'
 import type { PeerId } from '../trust/membership.ts'
 import { causeOf, createRefusalCounter, type RefusalCounter } from '../trust/refusals.ts'
 
-/** Changes within this time are announced together. */
+/** Window in which changes are batched into one notification. */
 const CHANGE_DELAY_MS = 100
 const MAX_TRACE_ENTRIES = 500
 const MAX_TRACE_CHARS = 200
@@ -36,11 +36,11 @@ export interface NodeMonitor {
   trace(event: string, text: string, about?: Pick<TraceEntry, 'peer' | 'kind'>): void
   /** The newest entries of the trace, oldest first. */
   entries(): readonly TraceEntry[]
-  /** @returns stops */
+  /** @returns unsubscribes */
   onTrace(listener: (entry: TraceEntry) => void): () => void
-  /** Announces soon that phase, members or answers have changed. */
+  /** Schedules a notification that the phase, members or endpoints have changed. */
   changed(): void
-  /** @returns stops */
+  /** @returns unsubscribes */
   onChange(listener: () => void): () => void
 }
 

@@ -21,7 +21,7 @@ export interface PeerConnection {
 /** Everything that this node publishes about itself. */
 export interface OwnStatus {
   state: PresencePayload['state']
-  /** Result of the probes of the own service. */
+  /** Result of the probes of this node's service. */
   health: ServicePayload['health']
 }
 

@@ -5,7 +5,9 @@ import type { NodeState } from './node-state.ts'
 import { ownMembership } from './phase.ts'
 
 const PROBE_INTERVAL_MS = 10_000
-/** Probing itself costs the other members nothing, and a service that starts is found within seconds. */
+/**
+ * Probe interval after a failure. It is short because local probes are cheap, so a starting service is found quickly.
+ */
 const FAILED_PROBE_INTERVAL_MS = 2_000
 const LOOPBACK = '127.0.0.1'
 
@@ -18,8 +20,8 @@ export function ownService(node: NodeState): DefinedService | undefined {
 }
 
 /**
- * Probes the ports of the own service, first at loopback, then at the machine's address for programs that listen only
- * there.
+ * Probes the ports of this node's service: on loopback first, then on the machine's address for programs that only
+ * listen there.
  *
  * @param onHealth - called after each result
  */
@@ -50,7 +52,7 @@ export function addressOf(node: NodeState): string | undefined {
   return userAddress() ?? listened.find((address) => !isLoopback(address)) ?? listened[0]
 }
 
-/** Probes of the own service. */
+/** Returns the probe targets for this node's service. */
 export function ownTargets(node: NodeState): readonly ProbeTarget[] {
   const ports = ownService(node)?.provides ?? []
   return ports.flatMap((port) => {

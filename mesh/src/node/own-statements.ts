@@ -22,7 +22,7 @@ export function createOwnStatements(node: NodeState): OwnStatements {
       dispatch(node, { type: 'state', statement })
     } catch (error) {
       if (!(error instanceof MeshError)) throw error
-      node.deps.log.error({ error, kind: statement.kind }, 'cannot publish a statement')
+      node.deps.log.error({ error, kind: statement.kind }, 'cannot publish a record')
     }
   }
   return {

@@ -2,7 +2,7 @@ import type { RefusalCause } from '../trust/refusals.ts'
 import { dispatch } from './dispatch.ts'
 import type { NodeState } from './node-state.ts'
 
-/** Causes that end a membership for good; all records of such a peer are dropped. */
+/** Causes that end a membership permanently; all records of such a peer are dropped. */
 const EXPELLED: ReadonlySet<RefusalCause> = new Set<RefusalCause>([
   'certificate-revoked',
   'issuer-unknown',

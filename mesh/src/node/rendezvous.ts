@@ -36,7 +36,7 @@ export function rendezvousOf(node: NodeState, definition: SignedDefinition): Dia
   return [...merged].map(([peer, addresses]) => ({ peer, addresses: [...addresses] }))
 }
 
-/** Demand owners that one worker connects to; a cluster has one or two. */
+/** Maximum number of demand owners that a worker connects to. A cluster has one or two. */
 const MAX_DEMAND_OWNERS = 4
 
 /**

@@ -116,7 +116,7 @@ export async function openIssuer(node: NodeState, link: ClusterLink): Promise<Is
 
 function joiningDeps(node: NodeState, { link }: NodeServices) {
   const { clock, random, log, identity, trust, storage, admission } = node.deps
-  if (admission.kind !== 'join') throw new TypeError('this node does not join by an issuer')
+  if (admission.kind !== 'join') throw new TypeError('this node does not join through an issuer')
   const { issuer: peer, addresses, token, instance } = admission
   const issuer = { peer, addresses }
   const shared = { clock, random, log, identity, trust, storage, streams: link.streams, issuer, token }

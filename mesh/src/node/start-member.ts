@@ -20,7 +20,7 @@ export async function openNamedRoster(node: NodeState, token: string): Promise<v
   node.roster = await rosterFrom(node, await newest(node, given, kept.definition), kept.revocations)
   await storage.saveDocuments({ definition: node.roster.definition().token })
   if (membershipOf(node, identity.peer) === undefined) {
-    node.deps.log.error({ cluster: trust.cluster }, "the definition does not name this node's key")
+    node.deps.log.error({ cluster: trust.cluster }, "the definition does not list this node's key")
   }
 }
 

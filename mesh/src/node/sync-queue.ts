@@ -3,9 +3,9 @@ import type { PeerId } from '../trust/membership.ts'
 /** `announcement` signed documents and own records · `all` also the records of shared topics */
 export type SyncScope = 'announcement' | 'all'
 
-/** Peers that wait for an exchange. */
+/** Maximum number of peers waiting for a sync. */
 const MAX_WAITING = 256
-/** Parallel exchanges; two, so that a slow peer does not block the others. */
+/** Maximum number of concurrent syncs. With two, one slow peer does not block the others. */
 const MAX_RUNNING = 2
 
 /** Queue of peers to sync with; each peer is in it at most once. */

@@ -43,10 +43,10 @@ const SYNC_PROTOCOL: FrameProtocol = {
   deadlineMs: 20_000,
   maxPerPeer: 4,
 }
-/** Messages of one side in one exchange: enough for a snapshot of a full store. */
+/** Maximum number of messages per side in one exchange. It fits a snapshot of a full store. */
 const MAX_MESSAGES = 256
 
-/** Answers exchanges that other members start. */
+/** Serves syncs that other members start. */
 export function serveSync(node: NodeState, streams: Streams): void {
   streams.serve(SYNC_PROTOCOL, (stream) =>
     guarded(node, stream, async () => {
@@ -82,7 +82,7 @@ export async function fetchCertificates(
 }
 
 /**
- * Exchanges news with a peer. When it resolves, the peer has received everything.
+ * Exchanges announcements with a peer. Resolves once the peer has received everything.
  *
  * @param isWhole - as `announcementFor`
  * @throws {MeshError} as `syncWith`
@@ -106,9 +106,9 @@ export async function exchangeAnnouncements(
         await stream.receive()
         recordDelivery(node, peer)
         return
-      } else throw refusal('malformed', 'The exchange of news ended early')
+      } else throw refusal('malformed', 'The announcement exchange ended early')
     }
-    throw refusal('too-large', `The exchange of news exceeded ${MAX_MESSAGES} messages`)
+    throw refusal('too-large', `The announcement exchange exceeded ${MAX_MESSAGES} messages`)
   })
 }
 
@@ -136,7 +136,7 @@ async function applyDocument(node: NodeState, { kind, token }: SyncDocument, pee
     await (kind === 'definition' ? acceptDefinition(node, token) : acceptRevocations(node, token))
   } catch (error) {
     if (!(error instanceof StorageError)) return countRefusal(node.monitor, error, peer)
-    node.deps.log.error({ error, kind }, 'cannot store a signed document of the cluster')
+    node.deps.log.error({ error, kind }, 'cannot save a signed cluster document')
   }
 }
 

@@ -18,7 +18,7 @@ export async function validateGossip(
   node.monitor.counts.recordsReceived += 1
   const first = acceptRecord(node, bytes, { topic, isCertificateRequested: false }, from)
   if (first?.verdict !== 'fetch-certificate') return verdictOf(first)
-  // The neighbor may be busy, or the certificate on its way: neither is to blame.
+  // The neighbor may be busy, or the certificate may still be in transit, so the sender is not penalized.
   if (!(await requests.request(from, first.owner))) {
     node.monitor.refusals.count('no-certificate', { peer: from })
     return { verdict: 'ignore' }

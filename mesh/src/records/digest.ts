@@ -4,20 +4,20 @@ import { equalBytes } from '../encoding/cbor.ts'
 import type { SignedRecord } from './record.ts'
 import { compareVersions, recordKey, type Version } from './version.ts'
 
-/** Bytes of a bucket, of a record's key and of its print (a shortened SHA-256). */
+/** Size of a bucket, a key hash and a record fingerprint (a truncated SHA-256). */
 export const FINGERPRINT_BYTES = 8
-/** Buckets of a digest; a power of two. */
+/** Minimum number of buckets in a digest. The count is always a power of two. */
 export const MIN_BUCKETS = 8
 export const MAX_BUCKETS = 1024
-/** Records per bucket. Few, so that one difference costs few summaries. */
+/** Target number of records per bucket. It is small so that one difference needs few summaries. */
 const RECORDS_PER_BUCKET = 4
-/** Records that one answer lists or carries; the rest follows in the next exchange. */
+/** Maximum number of summaries per response. The rest follow in the next exchange. */
 export const MAX_SUMMARIES = 4096
 export const MAX_RECORDS_PER_MESSAGE = 256
 
 /** Fingerprint of a set of records: equal sets have equal digests. */
 export interface Digest {
-  /** For each bucket the exclusive or of the prints of its records. */
+  /** For each bucket, the XOR of its records' fingerprints. */
   readonly buckets: readonly Uint8Array[]
 }
 
@@ -37,7 +37,7 @@ export interface Summaries {
   readonly entries: readonly Summary[]
 }
 
-/** Answer to the other side's summaries. */
+/** Response to the other side's summaries. */
 export interface Difference {
   /** Records that the other side lacks or has in an older version. */
   readonly records: readonly Uint8Array[]
@@ -69,7 +69,7 @@ export function digestOf(set: RecordSet, bucketCount: number = bucketCountFor(se
   return { buckets }
 }
 
-/** Answers a digest with the records in the buckets that differ; without buckets when the sets are equal. */
+/** Summarizes the records in the buckets that differ from a peer's digest. Returns no buckets if the sets are equal. */
 export function summariesFor(set: RecordSet, theirs: Digest): Summaries {
   const bucketCount = theirs.buckets.length
   const ours = digestOf(set, bucketCount)
@@ -91,8 +91,8 @@ export function summariesFor(set: RecordSet, theirs: Digest): Summaries {
 }
 
 /**
- * Answers summaries with the records that the other side lacks and the keys that this side lacks. If not all records
- * fit, the newest go first.
+ * Compares a peer's summaries with this set. Returns the records that the peer lacks and the keys that this side lacks.
+ * If not all records fit, the newest are sent first.
  */
 export function differenceTo(set: RecordSet, theirs: Summaries): Difference {
   const differing = new Set(theirs.buckets)
@@ -114,7 +114,7 @@ export function differenceTo(set: RecordSet, theirs: Summaries): Difference {
   return { records: firstOf(records), missing: missing.slice(0, MAX_RECORDS_PER_MESSAGE) }
 }
 
-/** Records that the other side has asked for. */
+/** Returns the records that the peer requested. */
 export function requestedRecords(set: RecordSet, missing: readonly Uint8Array[]): readonly Uint8Array[] {
   const keys = new Set(missing.slice(0, MAX_RECORDS_PER_MESSAGE).map(keyOf))
   return firstOf(set.filter((signed) => keys.has(keyOf(fingerprintsOf(signed).keyHash))))

@@ -5,9 +5,9 @@ import { PAYLOADS, type Payload } from './payloads.ts'
 import { DEFAULT_REFRESH, type MeshRecord, type RecordKind, type RefreshPolicy } from './record.ts'
 import { recordKey } from './version.ts'
 
-/** Faster changes of one statement are published together. */
+/** Minimum interval between publications of one statement. Faster changes are coalesced. */
 const MIN_PUBLISH_INTERVAL_MS = 1000
-/** Share by which refresh intervals vary, so that members do not publish in step. */
+/** Fraction by which refresh intervals vary, so that members do not publish in lockstep. */
 const REFRESH_JITTER = 0.2
 
 /** One statement of this member. */
@@ -25,7 +25,7 @@ export interface OwnRecords {
   readonly owner: PeerId
   readonly bootId: number
   readonly refresh: RefreshPolicy
-  /** Of the next record. */
+  /** Sequence number of the next record. */
   readonly sequence: number
   readonly statements: ReadonlyMap<string, Statement>
   /** No statement is due from `from` (inclusive) to `until` (exclusive). */
@@ -50,14 +50,14 @@ export function nextBootId(now: number, last: number | undefined): number {
   return last === undefined ? now : Math.max(now, last + 1)
 }
 
-/** State without statements. @param pace - of all kinds except suspicions */
+/** Returns the initial state, without statements. @param refresh - for all kinds except suspicions */
 export function startOwnRecords(owner: PeerId, bootId: number, refresh: RefreshPolicy = DEFAULT_REFRESH): OwnRecords {
   return { owner, bootId, refresh, sequence: 0, statements: new Map(), quiet: NOTHING_STATED }
 }
 
 /**
- * Publishes a statement in place of the one with the same kind and subject. An equal one changes nothing; a change is
- * due at once, or `MIN_PUBLISH_INTERVAL_MS` after the last publication.
+ * Adds a statement or replaces the one with the same kind and subject. An equal statement changes nothing. A change is
+ * due immediately, but no sooner than `MIN_PUBLISH_INTERVAL_MS` after the last publication.
  *
  * @throws {MeshError} malformed - the payload is outside the bounds of its kind
  */
@@ -92,9 +92,9 @@ export function nextRefresh(own: OwnRecords, now: number): OwnRecords {
 }
 
 /**
- * Records to sign and publish now.
+ * Returns the records to sign and publish now.
  *
- * @param fraction - draws from 0 up to 1, for the jitter of the next refresh
+ * @param fraction - returns a random number in [0, 1), for refresh jitter
  */
 export function nextPublication(
   own: OwnRecords,

@@ -1,9 +1,9 @@
 import { type Codec, type Decoded, field, listOf, oneOf, optional, struct, text, uint } from '../encoding/codec.ts'
 import type { RecordKind } from './record.ts'
 
-/** Bytes of a name: a DNS label. */
+/** Maximum length of a name, which is a DNS label. */
 const MAX_NAME_BYTES = 63
-/** Addresses in one record; a node with more publishes the most reachable ones. */
+/** Maximum number of addresses per record. A node with more publishes the most reachable ones. */
 export const MAX_ADDRESSES = 4
 const MAX_PORT = 65_535
 
@@ -30,7 +30,7 @@ const service = struct({
   /** IP address or host name. */
   address: field(1, text(64)),
   ports: field(2, listOf(port, 8)),
-  /** Result of the last functional probe; a change is published at once. */
+  /** Result of the last functional probe; a change is published immediately. */
   health: field(3, oneOf(['unknown', 'passing', 'failing'])),
   // Key 4 was the time of that probe.
 })
@@ -43,7 +43,7 @@ const suspicion = struct({
   sequence: field(2, uint()),
 })
 
-/** This member has left on purpose. */
+/** This member has left deliberately. */
 const departure = struct({ reason: field(0, oneOf(['stopped', 'drained', 'evicted', 'superseded'])) })
 
 /** Codecs of the payloads by kind: the published schema, field numbers included. */

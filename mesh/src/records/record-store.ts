@@ -14,7 +14,9 @@ export interface RecordStoreLimits {
   readonly maxPerOwner: number
   /** Known owners. @default 10,000 */
   readonly maxOwners: number
-  /** New records of one owner. @default 1 a second, 48 at once: enough to refresh all records of an owner */
+  /**
+   * Rate limit for one owner's records. @default 1 per second, with a burst of 48: enough to refresh all its records
+   */
   readonly rate: Rate
   /** Time for which an owner's versions are kept after its last record. @default 24 h, the longest absence of a node */
   readonly floorMs: number
@@ -28,7 +30,7 @@ export const DEFAULT_STORE_LIMITS: RecordStoreLimits = {
   floorMs: 24 * 60 * 60_000,
 }
 
-/** Result of offering a record. */
+/** Result of inserting a record. */
 export type InsertResult =
   | {
       readonly outcome: 'accepted'
@@ -43,8 +45,8 @@ export type InsertResult =
   | { readonly outcome: 'refused'; readonly cause: RefusalCause }
 
 /**
- * The newest record of each owner, kind and subject. Stores that receive the same records hold the same ones, whatever
- * the order and number of copies, except for limits and expiry. Signatures and roles are checked before.
+ * Stores the newest record for each owner, kind and subject. Stores that receive the same records converge regardless
+ * of order and duplicates, except for limits and expiry. Signatures and roles must be checked first.
  */
 export interface RecordStore {
   /** Result of `insert` without its limits. Needs no signature check, so call it before one. */
@@ -177,7 +179,7 @@ function forgetOwners(owners: Map<PeerId, Owner>, before: number): void {
   for (const [peer, owner] of owners) if (isOver(owner)) owners.delete(peer)
 }
 
-/** Makes room by removing the owner without live records that was silent for longest. */
+/** Frees capacity by removing the longest-silent owner that has no live records. */
 function evictQuietestOwner(owners: Map<PeerId, Owner>): boolean {
   const quiet = [...owners].filter(([, { records }]) => records.liveCount === 0)
   const [first] = quiet.sort(([, a], [, b]) => a.records.lastSeenAt - b.records.lastSeenAt)

@@ -1,10 +1,10 @@
 import type { PeerId } from '../trust/membership.ts'
 
 /**
- * Kinds of records. `role-rules.ts` says which role may publish which kind.
+ * Record kinds. `role-rules.ts` defines which role may publish which kind.
  *
- * `presence` the member is here, with its addresses · `service` a fixed service and its health · `suspicion`
- * another member is unreachable · `departure` the member has left on purpose
+ * `presence` the member's state and addresses · `service` a fixed service and its health · `suspicion` another member
+ * is unreachable · `departure` the member left gracefully
  */
 export type RecordKind = 'presence' | 'service' | 'suspicion' | 'departure'
 
@@ -16,7 +16,7 @@ export interface MeshRecord {
   readonly owner: PeerId
   /** Epoch milliseconds at which the owner's process started; a restart outdates all its earlier records. */
   readonly bootId: number
-  /** Counts up with each record of the owner since its start. */
+  /** Increases with each record since the owner's process started. */
   readonly sequence: number
   readonly kind: RecordKind
   /** Subject within the kind: a service name, a suspected PeerId, or empty. */
@@ -25,7 +25,7 @@ export interface MeshRecord {
   readonly issuedAt: number
   /** Lifetime after the record was received, unless it is refreshed. */
   readonly ttlMs: number
-  /** By kind; see `payloads.ts`. */
+  /** Depends on the kind; see `payloads.ts`. */
   readonly payload: unknown
 }
 
@@ -45,11 +45,11 @@ export interface RefreshPolicy {
 
 export const DEFAULT_TTL_MS = 90_000
 export const REFRESH_INTERVAL_MS = 30_000
-/** For topics with few subscribers, and for suspicions; it takes three lost refreshes for a record to expire. */
+/** Refresh policy for suspicions and topics with few subscribers. A record expires after three lost refreshes. */
 export const DEFAULT_REFRESH: RefreshPolicy = { ttlMs: DEFAULT_TTL_MS, refreshMs: REFRESH_INTERVAL_MS }
 /**
- * For the topic that all members follow. Each refresh reaches each member once per neighbor, which is most of the
- * traffic of an idle worker. Deaths are found by suspicions, not by expiry, and changes are published at once. A refresh
- * that is lost comes with the next sync, before the record expires.
+ * Refresh policy for the topic that all members follow. It is slow because each refresh reaches every member once per
+ * neighbor, which dominates an idle worker's traffic. Failures are detected by suspicions rather than expiry, changes
+ * are published immediately, and a lost refresh arrives with the next sync.
  */
 export const DIRECTORY_REFRESH: RefreshPolicy = { ttlMs: 600_000, refreshMs: 300_000 }

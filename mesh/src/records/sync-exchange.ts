@@ -16,11 +16,11 @@ import type { Topic } from './topics.ts'
 export interface SyncSource {
   /** The live records of a topic. */
   readonly recordsOf: (topic: Topic) => RecordSet
-  /** The certificate of a member, if one is held. */
+  /** Returns a member's certificate, if known. */
   readonly certificateOf: (peer: PeerId) => string | undefined
 }
 
-/** State of an exchange: `idle` answers; the others wait for the next message of the other side. */
+/** State of an exchange. `idle` waits for an opening message; the others wait for the peer's next message. */
 export type SyncState =
   | { readonly phase: 'idle' }
   | { readonly phase: 'awaiting-summaries'; readonly topic: Topic }
@@ -61,8 +61,8 @@ export function startCertificateRequest(peers: readonly PeerId[]): SyncStep {
  * next one.
  *
  * ```
- * wants-summaries ──summaries──► wants-records ──records (last)──► done
- * idle ──digest──► wants-difference ──difference──► done
+ * awaiting-summaries ──summaries──► awaiting-records ──records (last)──► done
+ * idle ──digest──► awaiting-difference ──difference──► done
  * idle ──snapshot-request, certificate-request──► done
  * ```
  *

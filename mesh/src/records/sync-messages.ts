@@ -20,15 +20,15 @@ import type { Topic } from './topics.ts'
 
 /** Version of `/muster/sync/1`; others are refused. */
 const SYNC_VERSION = 1
-/** Certificates in one message; with 256 records it still fits the limit. */
+/** Maximum number of certificates per message. Together with 256 records, it fits the size limit. */
 export const MAX_CERTIFICATES_PER_MESSAGE = 128
-/** Largest message: a revocation list of full length. */
+/** Maximum message size. It fits a full revocation list. */
 export const MAX_SYNC_BYTES = 576 * 1024
-/** Issuers in one `announcement`: more than a definition can name. */
+/** Maximum number of issuers per announcement. It covers all that a definition can list. */
 const MAX_ISSUERS = 513
 /** Largest definition or revocation list. */
 const MAX_DOCUMENT_BYTES = 512 * 1024
-/** Records in one `announcement`: the most that one owner may have. */
+/** Maximum number of records per announcement. It covers all records of one owner. */
 export const MAX_OWN_RECORDS = 32
 
 /** Versions of the signed documents that a node has, and its own certificate and records. */
@@ -50,10 +50,11 @@ export interface SyncDocument {
 }
 
 /**
- * A message of a sync exchange. One side starts with `digest` (periodic) or `snapshot-request` (after joining or a
- * network split). `summaries` answers a digest, `difference` answers summaries, `records` answers a difference or a
- * snapshot request. `certificate-request` asks for certificates of unknown owners; `records` without records answers
- * it. `announcement` starts an exchange of definition and revocations: each side sends the `document`s that the other lacks.
+ * A message in a sync exchange. One side opens with `digest` (periodic) or `snapshot-request` (after joining or a
+ * network split). The response to `digest` is `summaries`, to `summaries` is `difference`, and to `difference` or
+ * `snapshot-request` is `records`. `certificate-request` fetches the certificates of unknown owners, and gets `records`
+ * without records. `announcement` opens an exchange of the definition and revocation lists, in which each side sends
+ * the `document`s that the other lacks.
  */
 export type SyncMessage =
   | { readonly type: 'digest'; readonly topic: Topic; readonly digest: Digest }
@@ -142,7 +143,7 @@ export function decodeSyncMessage(encoded: Uint8Array): SyncMessage {
   if (!Array.isArray(parts)) throw refusal('malformed', 'Not a sync message')
   const [version, type, body]: readonly unknown[] = parts
   if (version !== SYNC_VERSION)
-    throw refusal('version-mismatch', `Unsupported sync version; this program speaks ${SYNC_VERSION}`)
+    throw refusal('version-mismatch', `Unsupported sync version; this program supports version ${SYNC_VERSION}`)
   switch (type) {
     case 0:
       return { type: 'digest', ...checkedDigest(digest.decode(body)) }

@@ -20,8 +20,8 @@ export interface RecordContext {
 
 /**
  * Result of validating a record. `accept` stored; pass it on · `ignore` do not pass it on; the sender is not to blame ·
- * `reject` do not pass it on and lower the sender's score · `request` the sender for the owner's certificate, then validate
- * again with `isCertificateRequested`
+ * `reject` do not pass it on and lower the sender's score · `fetch-certificate` request the owner's certificate, then
+ * validate again with `isCertificateRequested`
  */
 export type Verdict =
   | { readonly verdict: 'accept'; readonly stored: StoredRecord; readonly isContradiction: boolean }
@@ -33,12 +33,12 @@ export type Verdict =
 export interface Arrival {
   /** Name of the gossipsub topic; undefined for a record from a sync exchange. */
   readonly topic?: string
-  /** The sender was already asked for the owner's certificate. */
+  /** Whether the owner's certificate was already requested from the sender. */
   readonly isCertificateRequested: boolean
   readonly now: number
 }
 
-/** Causes for which an honest sender is not to blame: its clock, its revocation list or its program may differ. */
+/** Causes for which the sender is not penalized, because an honest peer's clock, revocations or version may differ. */
 const BLAMELESS: ReadonlySet<RefusalCause> = new Set<RefusalCause>([
   'certificate-revoked',
   'definition-stale',

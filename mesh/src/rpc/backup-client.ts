@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { decodeJson, encodeJson } from '@muster/protocol/encoding/json.ts'
-import type { ClusterSlot } from '@muster/protocol/wire/clusters.ts'
-import { type Backup, type BackupRequest, BackupResponse, CHUNK_BYTES } from '@muster/protocol/wire/kept-copies.ts'
+import { type Backup, type BackupRequest, BackupResponse, CHUNK_BYTES } from '@muster/protocol/wire/clusters/backups.ts'
+import type { ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
 import { MeshError } from '../mesh-error.ts'
 import type { PeerId } from '../trust/membership.ts'
 import { BACKUP_PROTOCOL, type ProgramRequests } from './program-requests.ts'
@@ -9,12 +9,12 @@ import { BACKUP_PROTOCOL, type ProgramRequests } from './program-requests.ts'
 type ResponseOf<Type extends BackupResponse['type']> = Extract<BackupResponse, { readonly type: Type }>
 
 /**
- * Gives copies of kept folders to a cloud agent, and gets them from one.
+ * Uploads backups to a cloud agent and downloads them from one.
  *
- * All of it throws {MeshError} unreachable, refused, malformed; the reason of the signal.
+ * All methods throw {MeshError} unreachable, refused or malformed, or the signal's reason.
  */
 export interface BackupClient {
-  /** Resolves when the copy is on the agent's disk. */
+  /** Uploads a backup. Resolves once it is on the agent's disk. */
   store(agent: PeerId, copy: Backup, sealed: Uint8Array, signal: AbortSignal): Promise<void>
   newest(
     agent: PeerId,
@@ -22,15 +22,15 @@ export interface BackupClient {
     except: readonly string[],
     signal: AbortSignal,
   ): Promise<ResponseOf<'newest'>>
-  /** The sealed bytes, as their digest says. */
+  /** Downloads the encrypted backup and verifies its digest. */
   read(agent: PeerId, slot: ClusterSlot, copy: Backup, signal: AbortSignal): Promise<Uint8Array>
   report(agent: PeerId, text: string, isProblem: boolean, signal: AbortSignal): Promise<void>
 }
 
-/** Answers in a row that bring a transfer no further. */
+/** Maximum number of consecutive responses without progress before an upload fails. */
 const MAX_SAME_OFFSET = 3
 
-/** Over the streams of a cluster. */
+/** Creates a backup client on top of a cluster's program requests. */
 export function createBackupClient(programs: Pick<ProgramRequests, 'send'>): BackupClient {
   const send = async <Type extends BackupRequest['type']>(
     agent: PeerId,
@@ -41,7 +41,7 @@ export function createBackupClient(programs: Pick<ProgramRequests, 'send'>): Bac
     const response = decodeJson(BackupResponse, await programs.send(agent, BACKUP_PROTOCOL, request, signal))
     const isFitting = (one: BackupResponse): one is ResponseOf<Type> => one.type === message.type
     if (response !== undefined && isFitting(response)) return response
-    throw new MeshError('malformed', 'The answer of the cloud agent is none about a copy')
+    throw new MeshError('malformed', 'The cloud agent sent an invalid backup response')
   }
   return {
     async store(agent, copy, sealed, signal) {
@@ -50,7 +50,7 @@ export function createBackupClient(programs: Pick<ProgramRequests, 'send'>): Bac
         const piece = Buffer.from(sealed.subarray(offset, offset + CHUNK_BYTES)).toString('base64url')
         const next = (await send(agent, { type: 'store', copy, offset, piece }, signal)).offset
         repeated = next > offset ? 0 : repeated + 1
-        if (repeated > MAX_SAME_OFFSET) throw new MeshError('refused', 'The cloud agent does not take the copy')
+        if (repeated > MAX_SAME_OFFSET) throw new MeshError('refused', 'The cloud agent did not accept the backup')
         offset = next
       }
     },
@@ -75,5 +75,5 @@ export function createBackupClient(programs: Pick<ProgramRequests, 'send'>): Bac
 }
 
 function changed(): MeshError {
-  return new MeshError('malformed', 'The cloud agent sends another copy than it has named')
+  return new MeshError('malformed', 'The backup from the cloud agent does not match its size or digest')
 }

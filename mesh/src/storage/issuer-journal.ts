@@ -12,11 +12,11 @@ import type { IssuerJournal } from '../trust/token-registry.ts'
 import { readPrivateFile, withStorageErrors, writePrivateFile } from './private-file.ts'
 import { damaged, StorageError } from './storage-error.ts'
 
-/** Largest journal, about 150,000 lines. Beyond it, no more tokens are issued until members leave. */
+/** Maximum journal size, about 150,000 lines. Beyond it, no tokens are issued until members leave. */
 const MAX_JOURNAL_BYTES = 64 * 1024 * 1024
 /** Journals of up to this many lines are not compacted. */
 export const MIN_LINES_TO_COMPACT = 1000
-/** Time for which expired tokens are kept: a clock that is ahead for a while must not void valid ones. */
+/** Retention of expired tokens, so that a clock that is temporarily ahead does not invalidate valid ones. */
 const KEEP_EXPIRED_MS = 24 * 60 * 60_000
 
 /** Dependencies of `createIssuerJournal`. */
@@ -71,7 +71,7 @@ export function createIssuerJournal(path: string, deps: IssuerJournalDeps): Issu
       return await compact()
     } catch (error) {
       if (error instanceof StorageError && error.code === 'damaged') throw error
-      deps.log.warn({ error, path }, 'cannot compact the journal of join tokens; it keeps growing')
+      deps.log.warn({ error, path }, 'cannot compact the join token journal; it will keep growing')
       return { ...(await reopen()).fileState, rewriteAt: 2 * known.lines }
     }
   }
@@ -106,10 +106,10 @@ async function readJournal(path: string): Promise<ReadJournal> {
   const entries: TokenEntry[] = []
   for (const value of values) {
     const entry = decodeTokenEntry(value)
-    if (entry === undefined) throw damagedJournal(path, 'a line is not of this version')
+    if (entry === undefined) throw damagedJournal(path, 'a line has an unsupported format')
     entries.push(entry)
   }
-  if (isDamaged) throw damagedJournal(path, 'the checksum of a line is wrong')
+  if (isDamaged) throw damagedJournal(path, 'a line has the wrong checksum')
   const text = encodeAll(entries)
   return { entries, text, isWhole: bytes !== undefined && text === found }
 }
@@ -136,14 +136,14 @@ async function appendSynced(path: string, line: Uint8Array, expectedBytes: numbe
 
 async function assertLength(file: FileHandle, path: string, expectedBytes: number): Promise<void> {
   const { size } = await file.stat()
-  if (size !== expectedBytes) throw damagedJournal(path, 'another program writes it')
+  if (size !== expectedBytes) throw damagedJournal(path, 'another program is writing to it')
 }
 
 function damagedJournal(path: string, problem: string): StorageError {
   return damaged(
     path,
     problem,
-    'Stop other programs that write it, then restore it from a backup: without it, used join tokens would be valid again. If there is no backup, remove it together with all machines that are still booting.',
+    'Stop any other program that writes to it, then restore it from a backup; otherwise used join tokens would become valid again. If you have no backup, delete the file and all machines that are still booting.',
   )
 }
 

@@ -38,8 +38,8 @@ import {
 
 const SEED_BYTES = 32
 const NEW_KEY = 'Restore it from a backup, or remove the folder and give the machine a new join token.'
-const NEW_CERTIFICATE = 'Remove it and give the machine a new join token: it then joins again.'
-const NEW_DEFINITION = 'Remove it: the next renewal brings a new one.'
+const NEW_CERTIFICATE = 'Delete the file and give the machine a new join token so that it can rejoin.'
+const NEW_DEFINITION = 'Delete the file. The next certificate renewal restores it.'
 
 /** Dependencies of `openMeshStorage`. */
 export interface MeshStorageDeps {
@@ -175,7 +175,7 @@ async function readOptional<T>(folder: string, reading: Reading<T>, log: Log): P
   } catch (error) {
     if (!(error instanceof StorageError) || error.code !== 'damaged') throw error
     log.warn({ error, path }, 'renamed a damaged file; continuing without it')
-    await withStorageErrors(path, 'set aside', () => rename(path, `${path}.damaged`))
+    await withStorageErrors(path, 'renamed', () => rename(path, `${path}.damaged`))
     return undefined
   }
 }

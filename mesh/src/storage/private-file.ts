@@ -3,7 +3,9 @@ import * as privateFile from '@muster/runtime/files/private-file.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { damaged, StorageError, unsafe, unusable } from './storage-error.ts'
 
-/** Creates a folder that only its owner may enter. @throws {StorageError} unsafe - a link, or another user's; unusable */
+/**
+ * Creates a folder that only its owner may enter. @throws {StorageError} unsafe - a link, or another user's; unusable
+ */
 export async function openPrivateFolder(path: string): Promise<void> {
   await withStorageErrors(path, 'used', () => privateFile.openPrivateFolder(path))
 }
@@ -46,6 +48,6 @@ export async function withStorageErrors<T>(path: string, verb: string, act: () =
     if (cause instanceof StorageError) throw cause
     if (!(cause instanceof privateFile.PrivateFileError)) throw unusable(path, verb, cause)
     if (cause.code === 'unsafe') throw unsafe(path, cause.message)
-    throw damaged(path, cause.message, `Look at ${path}; nothing of this size was written there.`)
+    throw damaged(path, cause.message, `Inspect ${path}; Muster never writes a file of this size there.`)
   }
 }

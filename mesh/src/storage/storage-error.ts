@@ -15,9 +15,9 @@ export class StorageError extends CodedError<StorageErrorCode> {}
 const HINTS: Readonly<Record<string, string>> = {
   EACCES: 'Run as the owner of the folder.',
   EPERM: 'Run as the owner of the folder.',
-  EROFS: 'The file system is read-only; give a writable state directory.',
+  EROFS: 'The file system is read-only; use a writable state directory.',
   ENOSPC: 'The disk is full; free some space.',
-  EDQUOT: 'The quota of the disk is used up; free some space.',
+  EDQUOT: 'The disk quota is exceeded; free some space.',
 }
 
 /** Creates the error for a failed system call. @param verb - for example `written` */
@@ -37,7 +37,7 @@ export function damaged(path: string, problem: string, hint: string): StorageErr
 
 /** Creates the error for a file that another user may have put there. */
 export function unsafe(path: string, problem: string): StorageError {
-  return new StorageError('unsafe', `${path} is not used: ${problem}`, {
+  return new StorageError('unsafe', `Refusing to use ${path}: ${problem}`, {
     hint: `Find out who created ${path}, and remove it if it is not needed.`,
     details: { path },
   })

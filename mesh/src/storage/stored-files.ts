@@ -27,9 +27,9 @@ export const MAX_BYTES = {
   usedTokens: 4096,
 } as const
 
-/** Peers that are remembered at most. */
+/** Maximum number of remembered peers. */
 export const MAX_REMEMBERED = 512
-/** Hashes of used tokens that are remembered at most. */
+/** Maximum number of stored hashes of used tokens. */
 export const MAX_USED_TOKENS = 16
 const MAX_ADDRESS_CHARS = 256
 const SEED_BYTES = 32

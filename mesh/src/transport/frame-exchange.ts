@@ -2,11 +2,11 @@ import { MeshError } from '../mesh-error.ts'
 import type { FrameStream } from './streams.ts'
 
 /*
- * One request in one frame, and an answer in as many as it needs, up to the end of the stream. So a protocol that is open
- * to non-members can have small frames and long answers.
+ * The request is one frame, and the response is all frames up to the end of the stream. This lets a protocol that is
+ * open to non-members combine small frames with large responses.
  */
 
-/** Sends a request and receives the answer. @throws {MeshError} unreachable, too-large, malformed */
+/** Sends a request and receives the response. @throws {MeshError} unreachable, too-large, malformed */
 export async function exchangeFrames(
   stream: FrameStream,
   request: Uint8Array,
@@ -20,15 +20,15 @@ export async function exchangeFrames(
     length += piece.length
     if (piece.length === 0 || length > maxResponseBytes) {
       stream.reset()
-      throw new MeshError('too-large', `The answer has an empty frame or more than ${maxResponseBytes} bytes`)
+      throw new MeshError('too-large', `The response has an empty frame or exceeds ${maxResponseBytes} bytes`)
     }
     pieces.push(piece)
   }
-  if (length === 0) throw new MeshError('unreachable', 'The other side closed the connection without an answer')
+  if (length === 0) throw new MeshError('unreachable', 'The peer closed the connection without a response')
   return Uint8Array.from(Buffer.concat(pieces))
 }
 
-/** @throws {MeshError} unreachable - the other side did not wait for the answer */
+/** @throws {MeshError} unreachable - the other side did not wait for the response */
 export async function respondInFrames(stream: FrameStream, response: Uint8Array, maxFrameBytes: number): Promise<void> {
   for (let start = 0; start < response.length; start += maxFrameBytes) {
     await stream.send(response.subarray(start, start + maxFrameBytes))

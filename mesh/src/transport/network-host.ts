@@ -8,7 +8,7 @@ import type { Transport, TransportEvent } from './transport.ts'
 export interface Hello {
   /** Compact JWS; members that the definition names need none. */
   readonly certificate?: string
-  /** Version of the newest known definition: a peer with an older one asks for it. */
+  /** Version of the newest known definition. A peer with an older one fetches it. */
   readonly definitionVersion: number
 }
 
@@ -33,7 +33,7 @@ export type GossipVerdict =
   | { readonly verdict: 'accept'; readonly message: SignedRecord }
   | { readonly verdict: 'ignore' | 'reject' }
 
-/** Transport of a member: its requests and answers, and records on topics. */
+/** Transport of a member: its requests and responses, and records on topics. */
 export type MemberTransport = Transport<MeshRequest, MeshResponse, SignedRecord>
 export type MemberTransportEvent = TransportEvent<MeshRequest, MeshResponse, SignedRecord>
 
@@ -83,7 +83,7 @@ export interface NetworkHost {
   /**
    * Joins a cluster. `handle` receives the events of its transport, one after the other.
    *
-   * @param tenant - owner of the cluster on a shared host; each tenant may only dial a few peers at once
+   * @param tenant - owner of the cluster on a shared host; each tenant may only dial a few peers immediately
    */
   attach(
     cluster: string,
@@ -105,7 +105,9 @@ export interface NetworkHostOptions {
   readonly isMulticastEnabled: boolean
   /** Relays traffic between peers that cannot reach each other. */
   readonly isRelay: boolean
-  /** Multiaddrs with `/p2p/` of relays through which this node can be reached; a function when they are learned later. */
+  /**
+   * Multiaddrs with `/p2p/` of relays through which this node can be reached; a function when they are learned later.
+   */
   readonly relays: readonly string[] | (() => readonly string[])
   /**
    * The host dials addresses from untrusted parties: private networks are excluded unless the host is part of them.

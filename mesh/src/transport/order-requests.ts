@@ -9,12 +9,12 @@ import { resetOnAbort } from './reset-on-abort.ts'
 import type { FrameProtocol } from './streams.ts'
 
 /*
- * Owners of clusters speak with cloud agents while the coordinator is away. They are members of no cluster, so their
- * requests are no matter of one: both ends open the protocol in a name of its own, in which nobody is a member.
+ * Cluster owners contact cloud agents directly while the coordinator is down. Owners are not members of any cluster, so
+ * both ends attach the protocol to a pseudo-cluster that has no members.
  */
 
 const NAME = 'orders'
-/** Requests come from strangers and are small; a long answer takes several frames. */
+/** Protocol for orders. Frames are small because requests come from non-members; a response may span several. */
 const PROTOCOL: FrameProtocol = {
   name: '/muster/order/1',
   maxFrameBytes: 64 * 1024,
@@ -22,20 +22,20 @@ const PROTOCOL: FrameProtocol = {
   maxPerPeer: 2,
   isOpenToNonMembers: true,
 }
-/** Several clouds of 2000 machines each. */
+/** Maximum response size. It fits several clouds of 2000 machines each. */
 const MAX_RESPONSE_BYTES = 16 * 1024 * 1024
-/** Requests of one peer: a command asks a few times, or watches every other second. */
+/** Rate limit per peer. A CLI command sends a few requests, or polls every two seconds. */
 const PEER_RATE: Rate = { perSecond: 2, burst: 20 }
-/** Requests that are answered at the same time. */
+/** Maximum number of concurrent requests. */
 const MAX_REQUESTS = 32
 
-/** Longest request in bytes. */
+/** Maximum size of a request. */
 export const MAX_ORDER_BYTES = PROTOCOL.maxFrameBytes
 
 const NO_MEMBERS: AdmissionGate = {
   hello: () => undefined,
   async admit() {
-    throw new MeshError('refused', 'Nobody is a member here')
+    throw new MeshError('refused', 'The order protocol has no members')
   },
   isAdmitted: () => false,
   receive: async () => ({ verdict: 'ignore' }),
@@ -44,10 +44,10 @@ const NO_MEMBERS: AdmissionGate = {
 /** Sends requests to cloud agents. */
 export interface OrderClient {
   /**
-   * Asks an agent; its answer is from whoever has the key of this PeerId.
+   * Sends a request to an agent. The connection authenticates the response as coming from this PeerId.
    *
-   * @param addresses - multiaddrs at which it may be reached
-   * @throws {MeshError} unreachable, too-large; the reason of the signal
+   * @param addresses - multiaddrs of the agent
+   * @throws {MeshError} unreachable, too-large; the signal's reason
    */
   send(peer: PeerId, addresses: readonly string[], request: Uint8Array, signal: AbortSignal): Promise<Uint8Array>
 }
@@ -64,10 +64,9 @@ export function createOrderClient(host: Pick<NetworkHost, 'attach'>): OrderClien
 }
 
 /**
- * Answers requests of owners until the host stops. A peer that asks too often, and everybody while there is too much to do,
- * is cut off without an answer.
+ * Serves owners' orders until the host stops. Requests over the rate or concurrency limit get no response.
  *
- * @param answer - has to check who asks by what the request says; when it rejects, there is no answer
+ * @param handler - must authenticate the sender from the request itself; if it rejects, no response is sent
  */
 export function serveOrders(
   host: Pick<NetworkHost, 'attach'>,

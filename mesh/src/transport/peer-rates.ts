@@ -2,7 +2,7 @@ import { createRateLimit, type Rate } from '@muster/runtime/async/token-bucket.t
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { PeerId } from '../trust/membership.ts'
 
-/** Peers with a rate limit; beyond, the one that was silent for longest is forgotten. */
+/** Maximum number of tracked peers. Beyond it, the least recently seen one is dropped. */
 const MAX_PEERS = 4096
 
 /** Counts the requests of each peer against a rate; false for those beyond it. */
@@ -10,7 +10,7 @@ export function createPeerRates(clock: Pick<Clock, 'monotonic'>, rate: Rate): (p
   const limits = new Map<PeerId, () => boolean>()
   return (peer) => {
     const isWithinRate = limits.get(peer) ?? createRateLimit(clock, rate)
-    // Removed and added again, the first of the map is the one that was not heard for longest.
+    // Reinsert the peer, so that the map stays in least-recently-seen order.
     limits.delete(peer)
     limits.set(peer, isWithinRate)
     const [oldest] = limits.keys()

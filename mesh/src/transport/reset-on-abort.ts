@@ -1,9 +1,9 @@
 import type { FrameStream } from './streams.ts'
 
 /**
- * Runs an exchange on a stream, which is reset when the exchange fails or nobody waits for it any more.
+ * Runs an exchange on a stream, and resets the stream if the exchange fails or is aborted.
  *
- * @throws the reason of the signal; what the exchange rejects with
+ * @throws the signal's reason; errors of the exchange
  */
 export async function resetOnAbort<Result>(
   stream: FrameStream,

@@ -8,9 +8,9 @@ export interface FrameStream {
   /** PeerId proven by the connection. */
   readonly peer: PeerId
   /**
-   * Resolves when there is room for the next frame, so that a sender is never faster than the receiver.
+   * Resolves when the stream can take the next frame, which applies backpressure to the sender.
    *
-   * @throws {MeshError} unreachable - the stream has ended; too-large - above the limit of the protocol
+   * @throws {MeshError} unreachable - the stream has ended; too-large - over the protocol's limit
    */
   send(frame: Uint8Array): Promise<void>
   /**
@@ -31,7 +31,7 @@ export interface FrameProtocol {
   /** For example `/muster/sync/1`. */
   readonly name: string
   readonly maxFrameBytes: number
-  /** Longest life of a stream. */
+  /** Maximum lifetime of a stream. */
   readonly deadlineMs: number
   /** Concurrent streams of one peer; further ones are reset. */
   readonly maxPerPeer: number

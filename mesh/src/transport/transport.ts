@@ -5,7 +5,7 @@ export type TransportEvent<Request, Response, Message> =
   /** The first connection with mutual admission is open, whichever side dialed. */
   | { readonly type: 'connected'; readonly peer: PeerId }
   /**
-   * The last such connection has closed; `isGraceful` when one end did so on purpose. Exactly one follows each
+   * The last such connection has closed; `isGraceful` when one end did so deliberately. Exactly one follows each
    * `connected`.
    */
   | { readonly type: 'disconnected'; readonly peer: PeerId; readonly isGraceful: boolean }
@@ -28,9 +28,9 @@ export type TransportEvent<Request, Response, Message> =
 /**
  * The network as one member uses it; implemented with libp2p and by the simulator.
  *
- * Calls return at once and never throw for failures of the network; events report the outcome. Requests are reliable
- * while the connection is open, but two requests may overtake each other. Messages on topics are best effort: they can
- * be lost, delayed, duplicated and reordered, and the publisher does not receive its own.
+ * Calls return immediately and never throw for failures of the network; events report the outcome. Requests are
+ * reliable while the connection is open, but two requests may overtake each other. Messages on topics are best effort:
+ * they can be lost, delayed, duplicated and reordered, and the publisher does not receive its own.
  */
 export interface Transport<Request, Response, Message> {
   readonly self: PeerId

@@ -8,7 +8,7 @@ import { isRevoked, type RevocationLists } from './revocation.ts'
 import { ClusterId, Counter, Label, PeerIdText, ROLES, Seconds } from './schemas.ts'
 
 const CERTIFICATE_VERSION = 1
-/** A certificate has about 600 characters. */
+/** Maximum size of a certificate. A typical one has about 600 characters. */
 export const MAX_CERTIFICATE_BYTES = 2048
 
 const Claims = Type.Object({
@@ -70,7 +70,8 @@ export async function verifyCertificate(token: string, context: CertificateConte
 }
 
 /**
- * Checks what may change during the life of a certificate: definition, revocations, time. Cheap enough for each use.
+ * Checks what may change during the lifetime of a certificate: definition, revocations, time. Cheap enough for each
+ * use.
  *
  * @throws {MeshError} bad-certificate, wrong-role - as `verifyCertificate`
  */
@@ -79,7 +80,7 @@ export function checkMembership(member: Membership, context: CertificateContext)
   const role = roleOf(context.definition, member.slot.service)
   if (role !== member.role) {
     throw refusal('wrong-role', `The certificate gives ${member.slot.service} the role ${member.role}`, {
-      hint: 'The definition gives it another role, or no longer has this service.',
+      hint: 'The definition assigns it a different role, or no longer has this service.',
     })
   }
   checkTime(member, context)
@@ -104,7 +105,7 @@ function checkTime(member: Membership, { now, expiredForMs = 0 }: CertificateCon
   }
   if (member.issuedAt > now + MAX_CLOCK_SKEW_MS) {
     throw refusal('certificate-not-yet-valid', 'The certificate is not valid yet', {
-      hint: 'Compare the clocks of both machines.',
+      hint: 'Check the clocks of both machines.',
     })
   }
   if (member.expiresAt + MAX_CLOCK_SKEW_MS + expiredForMs <= now) {

@@ -1,3 +1,4 @@
+import { ServiceKind, ServiceProbe } from '@muster/protocol/wire/clusters/clusters.ts'
 import { Type } from 'typebox'
 import type { Identity } from './identity.ts'
 import { type DocumentKind, verifyClaims } from './jws.ts'
@@ -7,7 +8,7 @@ import { ClusterId, Counter, Label, MAX_LABEL_CHARS, PeerIdText, Seconds } from 
 
 /** Version of the document; others are refused. */
 const DOCUMENT_VERSION = 1
-/** Names that a user's services may not have: the slots of agents and coordinator use them. */
+/** Service names that are reserved for the slots of agents and the coordinator. */
 const RESERVED_NAMES: readonly string[] = ['cloud-agent', 'coordinator']
 
 const Address = Type.String({ minLength: 1, maxLength: 256, pattern: '^[^\\s\\u0000-\\u001f]+$' })
@@ -18,26 +19,14 @@ const Cloud = Type.Object({
     maxItems: 8,
   }),
 })
-/** Health check for a port of a service. A command runs in the VM, without a shell. */
-const Probe = Type.Union([
-  Type.Object({ type: Type.Literal('tcp') }),
-  Type.Object({
-    type: Type.Literal('http'),
-    path: Type.String({ minLength: 1, maxLength: 256, pattern: '^/[!-~]*$' }),
-  }),
-  Type.Object({
-    type: Type.Literal('command'),
-    command: Type.Array(Type.String({ minLength: 1, maxLength: 1024 }), { minItems: 1, maxItems: 32 }),
-  }),
-])
 const ProvidedPort = Type.Object({
   name: Label,
   port: Type.Integer({ minimum: 1, maximum: 65_535 }),
-  probe: Type.Optional(Probe),
+  probe: Type.Optional(ServiceProbe),
 })
 const Service = Type.Object({
   name: Label,
-  kind: Type.Union([Type.Literal('singleton'), Type.Literal('per-cloud'), Type.Literal('scalable')]),
+  kind: ServiceKind,
   /** Whether its members request workers. */
   ownsDemand: Type.Boolean(),
   /** Ports on which its members listen; left out for a service that others do not use. */
@@ -73,7 +62,7 @@ export type DefinedService = Type.Static<typeof Service>
 export interface SignedDefinition {
   readonly cluster: string
   readonly name: string
-  /** Counts up with each publication. */
+  /** Increases with each new definition. */
   readonly version: number
   /** Epoch milliseconds. */
   readonly issuedAt: number
@@ -91,7 +80,7 @@ export type DefinitionContent = Omit<SignedDefinition, 'coordinator' | 'token'>
 /**
  * Signs a definition with the coordinator's key.
  *
- * @throws {MeshError} malformed - a duplicate name, a peer in two places, or a reserved name
+ * @throws {MeshError} malformed - a duplicate name or peer, or a reserved name
  */
 export async function signDefinition(content: DefinitionContent, coordinator: Identity): Promise<SignedDefinition> {
   const { issuedAt, ...rest } = content
@@ -128,17 +117,17 @@ export async function verifyDefinition(token: string, trust: Trust): Promise<Sig
 }
 
 /**
- * Returns the offered definition if it is not older, so that all members end up with the highest version.
+ * Returns `incoming` unless it is older, so that all members converge on the highest version.
  *
  * @throws {MeshError} stale-record - `incoming` is older
- * @throws {MeshError} bad-certificate - the same version with another content: the coordinator's key signed twice
+ * @throws {MeshError} bad-certificate - the coordinator's key signed different content with the same version
  */
 export function newerDefinition(current: SignedDefinition, incoming: SignedDefinition): SignedDefinition {
   if (incoming.version < current.version)
     throw refusal('definition-stale', 'The definition is older than the known one')
   if (incoming.version === current.version && incoming.token !== current.token) {
     throw refusal('definition-conflict', `Two different definitions have version ${incoming.version}`, {
-      hint: 'Publish the definition again; look for a second coordinator with the same key.',
+      hint: 'Save the definition again, and check whether a second coordinator uses the same key.',
     })
   }
   return incoming

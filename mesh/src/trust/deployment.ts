@@ -17,7 +17,9 @@ const Machines = Type.Object({
   /** Ids of flavor and image at the cloud. */
   flavor: Id,
   image: Id,
-  /** When the one machine of a service has left this cloud; see `clusters/src/failover/one-machine.ts`. */
+  /**
+   * Set when a singleton service has failed over away from this cloud; see `clusters/src/failover/single-instance.ts`.
+   */
   leftIn: Type.Optional(Counter),
   isLost: Type.Optional(Type.Boolean()),
 })
@@ -25,29 +27,32 @@ const Slot = Type.Object({ service: Label, cloud: Label, slot: Counter, generati
 const Claims = Type.Object({
   v: Type.Literal(DOCUMENT_VERSION),
   cluster: ClusterId,
-  /** Account that owns the cluster, and its name: cloud agents know who may use their cloud. */
+  /** ID and login of the account that owns the cluster. Cloud agents check them against their allowed users. */
   owner: Type.String({ minLength: 1, maxLength: 40 }),
   login: Type.String({ minLength: 1, maxLength: 40 }),
-  /** Groups of the owner with which clouds of the cluster are shared. Left out when there are none. */
+  /** The owner's groups with which the cluster's clouds are shared. Omitted if empty. */
   groups: Type.Optional(Type.Array(Type.String({ minLength: 1, maxLength: 400 }), { maxItems: 200 })),
-  /** Counts up with each change. */
+  /** Increases with each change. */
   revision: Counter,
   iat: Seconds,
-  /** Of the definition that belongs to it. */
+  /** Version of the corresponding definition. */
   definition: Counter,
-  /** Its machines end, and nothing of it is to be left. */
+  /** Whether the cluster is being deleted, with all its machines. */
   isEnding: Type.Boolean(),
   machines: Type.Array(Machines, { maxItems: 4096 }),
-  /** Machines that take no new work and stay, until they are resumed. Left out when there are none. */
+  /** Machines that accept no new work but keep running until they are resumed. Omitted if empty. */
   drained: Type.Optional(Type.Array(Slot, { maxItems: 4096 })),
-  /** No machine is started; those that run stay. Left out when it is not so. */
+  /** Whether new launches are paused. Running machines are not affected. Omitted if false. */
   isPaused: Type.Optional(Type.Boolean()),
   leaving: Type.Optional(Type.Array(Label, { maxItems: 64 })),
-  /** The cloud where workers of a queue start first. */
+  /** The cloud in which a queue's workers are launched first. */
   destination: Type.Optional(Label),
   /** SHA-256 in hex of the sealed contexts and secrets. */
   bundle: Type.Optional(Digest),
-  /** Who may give orders for the owner, as one of his clients has signed it; see `protocol/src/orders/keyring.ts`. */
+  /**
+   * Keys that may sign orders for the owner, signed by one of the owner's clients; see
+   * `protocol/src/orders/keyring.ts`.
+   */
   keyring: Type.Optional(Type.String({ maxLength: 40_000 })),
 })
 const KIND: DocumentKind<typeof Claims> = {
@@ -70,9 +75,10 @@ export function signDeployment({ issuedAt, ...rest }: SignedDeployment, coordina
 }
 
 /**
- * Verifies a deployment, on whichever way it came.
+ * Verifies a deployment, regardless of how it was delivered.
  *
- * @throws {MeshError} bad-signature - not signed by the coordinator; refused - of another cluster; too-large, malformed
+ * @throws {MeshError} bad-signature - not signed by the coordinator; refused - for another cluster; too-large,
+ * malformed
  */
 export async function verifyDeployment(token: string, trust: Trust): Promise<SignedDeployment> {
   const { v: _, iat, ...claims } = await verifyClaims(KIND, token, trust.coordinator)

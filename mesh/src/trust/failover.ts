@@ -1,8 +1,11 @@
 import { type Identity, signedBytes, verifySignature } from './identity.ts'
 
-/** The word of a cloud agent that another cloud has a machine now; see `clusters/src/failover/hand-overs.ts`. */
+/**
+ * A cloud agent's signed statement that a singleton has failed over to another cloud; see
+ * `clusters/src/failover/failovers.ts`.
+ */
 export interface SignedFailover {
-  /** PeerId of the agent. Whether it had the machine is for the reader to find out. */
+  /** PeerId of the signing agent. The receiver must check that this agent had the singleton. */
   readonly by: string
   readonly service: string
   readonly cloud: string
@@ -13,7 +16,7 @@ export interface SignedFailover {
 
 const PURPOSE = 'muster-hand-over-1'
 
-/** Signs a hand-over in a cluster. */
+/** Signs a failover for a cluster. */
 export function signFailover(
   cluster: string,
   content: Pick<SignedFailover, 'service' | 'cloud' | 'generation'>,
@@ -23,7 +26,7 @@ export function signFailover(
   return { by: agent.peer, ...content, signature }
 }
 
-/** Whether a hand-over is as its agent has signed it for this cluster. */
+/** Whether a failover has a valid signature from its agent for this cluster. */
 export function isFailoverSigned(cluster: string, failover: SignedFailover): boolean {
   return verifySignature(failover.by, Buffer.from(failover.signature, 'base64url'), bytesOf(cluster, failover))
 }

@@ -8,7 +8,7 @@ import { peerIdOf } from './peer-id.ts'
 import { createVerifier, type VerifySignature } from './verifier.ts'
 
 const SEED_BYTES = 32
-/** What stands before the seed of an Ed25519 key in PKCS #8 (RFC 8410, section 7). */
+/** The PKCS #8 header that precedes an Ed25519 seed (RFC 8410, section 7). */
 const PKCS8_PREFIX = Buffer.from('302e020100300506032b657004220420', 'hex')
 
 /** A node's key pair; the secret key never leaves it. */
@@ -27,7 +27,7 @@ export interface Identity {
  * @throws {MeshError} malformed - not 32 bytes
  */
 export function createIdentity(seed: Uint8Array): Identity {
-  if (seed.length !== SEED_BYTES) throw new MeshError('malformed', 'The seed of an Ed25519 key has 32 bytes')
+  if (seed.length !== SEED_BYTES) throw new MeshError('malformed', 'An Ed25519 seed must be 32 bytes')
   const secret = createPrivateKey({ key: Buffer.concat([PKCS8_PREFIX, seed]), format: 'der', type: 'pkcs8' })
   const { x = '' } = createPublicKey(secret).export({ format: 'jwk' })
   return {

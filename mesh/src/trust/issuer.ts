@@ -35,11 +35,11 @@ import type { RevocationLists } from './revocation.ts'
 import { type IssuerJournal, openTokenRegistry, type TokenRegistry } from './token-registry.ts'
 import type { VerifySignature } from './verifier.ts'
 
-/** Concurrent join requests; the peers of further ones are asked to try again. */
+/** Maximum number of concurrent join requests. Further ones are refused with `try-later`. */
 const MAX_IN_FLIGHT = 1000
 const RETRY_AFTER_MS = 5000
 
-/** A peer that asks for a slot, as passed to `approve`. */
+/** A peer that requests a slot, as passed to `approve`. */
 export interface Applicant {
   readonly peer: PeerId
   readonly role: Role
@@ -62,8 +62,9 @@ export interface IssuerDeps {
   readonly definition: () => SignedDefinition
   readonly revocations: () => RevocationLists
   /**
-   * An additional check: a cloud agent looks for the applicant in its list of instances. @returns the reason for a
-   * refusal, or undefined to admit
+   * An additional admission check. A cloud agent verifies that the applicant is one of its instances.
+   *
+   * @returns the reason for a refusal, or undefined to admit
    */
   readonly approve?: (applicant: Applicant) => Promise<RefusalCause | undefined>
 }
@@ -73,13 +74,14 @@ export interface Issuer {
   /**
    * Issues a token for a slot, valid for 60 minutes. Unused tokens for the same slot become void.
    *
-   * @throws {MeshError} refused - the slot is held in this or a later generation
+   * @throws {MeshError} refused - the slot is taken in this or a later generation
    * @throws {MeshError} wrong-role - the definition has no such service
    * @throws {MeshError} bad-certificate - this issuer may not admit members in that cloud
    */
   readonly issueToken: (slot: Slot) => Promise<Secret>
   /**
-   * Answers an encoded request; a refusal is also an answer. The use of a token is durable before its peer is admitted.
+   * Handles an encoded request and returns the encoded response, which may be a refusal. A token's use is durable
+   * before its peer is admitted.
    *
    * @param remote - PeerId proven by the connection
    */
@@ -120,7 +122,7 @@ export async function createIssuer(deps: IssuerDeps): Promise<Issuer> {
   }
 }
 
-/** Slow checks run concurrently; only changes of the ledger run one after the other. */
+/** Slow checks run concurrently; only changes to the token table are serialized. */
 async function grantOf(join: JoinRequest, registry: TokenRegistry, deps: IssuerDeps): Promise<Grant> {
   const { peer, cluster, instance } = join
   if (join.kind === 'renew') {
@@ -164,10 +166,10 @@ function refuse(error: MeshError, peer: PeerId, refusals: RefusalCounter): JoinR
 
 function checkRequest(encoded: Uint8Array, remote: PeerId, { identity, verify, definition }: IssuerDeps): JoinRequest {
   const join = decodeJoinRequest(encoded)
-  if (join.peer !== remote) throw refusal('wrong-peer', 'The join request names another peer than its connection')
+  if (join.peer !== remote) throw refusal('wrong-peer', 'The peer in the join request does not match the connection')
   if (join.cluster !== definition().cluster)
     throw refusal('token-other-cluster', 'The join request is for another cluster')
-  if (!isProven(join, identity.peer, verify)) throw refusal('bad-proof', 'The join request does not prove its key')
+  if (!isProven(join, identity.peer, verify)) throw refusal('bad-proof', 'The join request has an invalid signature')
   return join
 }
 

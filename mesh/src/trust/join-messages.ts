@@ -15,7 +15,7 @@ import type { VerifySignature } from './verifier.ts'
 export const JOIN_VERSIONS = { min: 1, max: 1 } as const
 /** Largest request. */
 export const MAX_JOIN_REQUEST_BYTES = 4096
-/** Largest answer; it contains a certificate, the definition and revocation lists. */
+/** Largest response; it contains a certificate, the definition and revocation lists. */
 export const MAX_JOIN_RESPONSE_BYTES = 1024 * 1024
 export const JOIN_NONCE_BYTES = 16
 
@@ -28,7 +28,7 @@ const request = struct({
   cluster: field(1, text(64)),
   peer: field(2, peerIdCodec),
   nonce: field(3, bytes(JOIN_NONCE_BYTES)),
-  /** The credential shown: a join token, or the certificate to renew. */
+  /** The type of credential: a join token, or the certificate to renew. */
   kind: field(4, oneOf(['join', 'renew'])),
   right: field(5, text(MAX_CERTIFICATE_BYTES)),
   proof: field(6, bytes(64)),
@@ -50,7 +50,7 @@ const refused = struct({
 /** A request to join a cluster or to renew a certificate. */
 export type JoinRequest = Decoded<typeof request>
 
-/** The issuer's answer. */
+/** The issuer's response. */
 export type JoinResponse =
   | ({ readonly outcome: 'admitted' } & Decoded<typeof admitted>)
   | { readonly outcome: 'refused'; readonly cause: RefusalCause; readonly retryAfterMs?: number }
@@ -58,7 +58,7 @@ export type JoinResponse =
 /** Content of a join request, before it is signed. */
 export interface JoinRequestInput {
   readonly cluster: string
-  /** Issuer that is asked; the request is invalid at any other. */
+  /** The target issuer. The request is invalid at any other. */
   readonly issuer: PeerId
   readonly kind: 'join' | 'renew'
   /** The join token or the certificate. */
@@ -96,7 +96,7 @@ export function decodeJoinRequest(encoded: Uint8Array): JoinRequest {
   if (min > JOIN_VERSIONS.max || max < JOIN_VERSIONS.min) {
     throw refusal(
       'version-mismatch',
-      `The peer supports join versions ${min} to ${max}, this program ${JOIN_VERSIONS.min} to ${JOIN_VERSIONS.max}`,
+      `The peer supports join versions ${min} to ${max}, but this program supports ${JOIN_VERSIONS.min} to ${JOIN_VERSIONS.max}`,
       {
         hint: 'Update the older program.',
       },
@@ -113,23 +113,23 @@ export function encodeJoinResponse(response: JoinResponse): Uint8Array {
     response.outcome === 'admitted' ? [0, admitted.encode(response)] : [1, encodeRefusal(response)],
   )
   if (encoded.length > MAX_JOIN_RESPONSE_BYTES)
-    throw refusal('too-large', `The join answer exceeds ${MAX_JOIN_RESPONSE_BYTES} bytes`)
+    throw refusal('too-large', `The join response exceeds ${MAX_JOIN_RESPONSE_BYTES} bytes`)
   return encoded
 }
 
 /** @throws {MeshError} too-large, malformed, version-mismatch */
 export function decodeJoinResponse(encoded: Uint8Array): JoinResponse {
   const value = decodeCanonical(encoded, MAX_JOIN_RESPONSE_BYTES)
-  if (!Array.isArray(value)) throw refusal('malformed', 'Not a join answer')
+  if (!Array.isArray(value)) throw refusal('malformed', 'Not a join response')
   const [type, body]: readonly unknown[] = value
   if (type === 0) {
     const response = admitted.decode(body)
     if (response.version < JOIN_VERSIONS.min || response.version > JOIN_VERSIONS.max) {
-      throw refusal('version-mismatch', `The issuer answered with join version ${response.version}`)
+      throw refusal('version-mismatch', `The issuer responded with join version ${response.version}`)
     }
     return { outcome: 'admitted', ...response }
   }
-  if (type !== 1) throw refusal('malformed', 'Not a join answer')
+  if (type !== 1) throw refusal('malformed', 'Not a join response')
   const { cause, ...rest } = refused.decode(body)
   // A newer issuer may send a cause that is unknown here; it still is a refusal.
   return { outcome: 'refused', cause: REFUSAL_CAUSES[cause] ?? 'not-approved', ...rest }
@@ -144,10 +144,10 @@ export interface Joined {
 }
 
 /**
- * Verifies an answer with the whole chain, from the coordinator's key down to this peer's certificate.
+ * Verifies a response with the whole chain, from the coordinator's key down to this peer's certificate.
  *
  * @throws {MeshError} refused, bad-token, … - the issuer refused; `details.cause` has the reason
- * @throws {MeshError} bad-signature, bad-certificate - the chain is invalid, or the answer belongs to another request
+ * @throws {MeshError} bad-signature, bad-certificate - the chain is invalid, or the response belongs to another request
  */
 export async function verifyJoinResponse(
   response: JoinResponse,
@@ -157,7 +157,7 @@ export async function verifyJoinResponse(
     throw refusal(response.cause, `The issuer refused to admit this machine: ${response.cause}`)
   }
   if (!equalBytes(response.nonce, expected.nonce))
-    throw refusal('bad-proof', 'The answer belongs to another join request')
+    throw refusal('bad-proof', 'The response belongs to another join request')
   const definition = await verifyDefinition(response.definition, expected.trust)
   let revocations = NO_REVOCATIONS
   for (const token of response.revocations) {

@@ -10,9 +10,9 @@ import { slotKey } from './roster.ts'
 const TOKEN_BYTES = 32
 /** Length of a token: 256 bits in base64url. */
 export const TOKEN_CHARS = 43
-/** Machines can take 20 minutes and more to boot. */
+/** Lifetime of a join token. Machines can take more than 20 minutes to boot. */
 export const TOKEN_TTL_MS = 60 * 60_000
-/** Time after the use of a token in which its user can ask again, as the answer may have been lost. */
+/** Time after a token's first use in which the same peer may retry, in case the response was lost. */
 const RETRY_WINDOW_MS = 15 * 60_000
 
 /** A token that fills one slot once. The issuer only stores its hash. */
@@ -44,14 +44,14 @@ export interface TokenTable {
   readonly holders: ReadonlyMap<string, string>
 }
 
-/** A token that a peer shows to join a cluster. */
+/** A token that a peer presents to join a cluster. */
 export interface PresentedToken {
   readonly token: string
   readonly cluster: string
   readonly peer: PeerId
 }
 
-/** Decision on a shown token. */
+/** Decision on a presented token. */
 export type TokenDecision =
   | { readonly decision: 'first-use'; readonly token: TokenState; readonly entry: TokenEntry }
   | { readonly decision: 'repeat'; readonly token: TokenState }
@@ -67,14 +67,14 @@ export function hashToken(token: string): string {
   return bytesToHex(sha256(utf8ToBytes(token)))
 }
 
-/** Returns the ledger after one more line. A second use of a token changes nothing: the first one counts. */
+/** Applies one journal entry to the table. Only the first use of a token counts. */
 export function nextTokenTable(table: TokenTable, entry: TokenEntry): TokenTable {
   const next = { tokens: new Map(table.tokens), holders: new Map(table.holders) }
   addEntry(next, entry)
   return next
 }
 
-/** Computes the ledger of a whole journal. */
+/** Builds the token table from a whole journal. */
 export function tokenTableOf(entries: readonly TokenEntry[]): TokenTable {
   const table: MutableTokenTable = { tokens: new Map(), holders: new Map() }
   for (const entry of entries) addEntry(table, entry)
@@ -120,8 +120,8 @@ export function openTokensOf(table: TokenTable, slot: Slot): readonly TokenState
 }
 
 /**
- * Decides on a shown token. The first use binds it to the peer's key. The same peer may show it again, as its answer
- * may have been lost.
+ * Decides whether to accept a token. The first use binds it to the peer's key. The same peer may present it again, in
+ * case the response was lost.
  */
 export function decideToken(table: TokenTable, presented: PresentedToken, now: number): TokenDecision {
   const hash = hashToken(presented.token)

@@ -33,15 +33,14 @@ export interface Membership {
   readonly expiresAt: number
 }
 
-/** Life of a certificate; it is renewed after two thirds. */
+/** Lifetime of a certificate. It is renewed after two thirds of it. */
 export const CERTIFICATE_TTL_MS = 24 * 60 * 60_000
 /**
- * Largest accepted difference between two clocks. Machines that reach no time server are often a minute or two off. A larger
- * value lets the records of a dead member look fresh for longer to one that has just started.
+ * Largest accepted difference between two clocks. Machines that reach no time server are often a minute or two off. A
+ * larger value lets the records of a dead member look fresh for longer to one that has just started.
  */
 export const MAX_CLOCK_SKEW_MS = 150_000
 /**
- * Time after its expiry in which a certificate can still be renewed, by a member that was offline and still holds its
- * slot.
+ * Time after expiry in which a certificate can still be renewed, by a member that was offline and still has its slot.
  */
 export const RENEWAL_GRACE_MS = 7 * 24 * 60 * 60_000

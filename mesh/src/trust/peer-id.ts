@@ -4,15 +4,17 @@ import { bytes, type Codec, mapped } from '../encoding/codec.ts'
 import { MeshError } from '../mesh-error.ts'
 import type { PeerId } from './membership.ts'
 
-/** Identity multihash (0x00) of 36 bytes: a protobuf public key of type Ed25519 with 32 bytes. @see libp2p peer-ids.md */
+/**
+ * Identity multihash (0x00) of 36 bytes: a protobuf public key of type Ed25519 with 32 bytes. @see libp2p peer-ids.md
+ */
 const PREFIX = Uint8Array.of(0x00, 0x24, 0x08, 0x01, 0x12, 0x20)
 const PUBLIC_KEY_BYTES = 32
-/** An Ed25519 PeerId has 52 characters and begins with `12D3Koo`. */
+/** Length of an Ed25519 PeerId, which starts with `12D3Koo`. */
 const MAX_CHARS = 52
 
 /** Returns the PeerId of an Ed25519 public key of 32 bytes. @throws {MeshError} malformed - another length */
 export function peerIdOf(publicKey: Uint8Array): PeerId {
-  if (publicKey.length !== PUBLIC_KEY_BYTES) throw new MeshError('malformed', 'An Ed25519 public key has 32 bytes')
+  if (publicKey.length !== PUBLIC_KEY_BYTES) throw new MeshError('malformed', 'An Ed25519 public key must be 32 bytes')
   const multihash = new Uint8Array(PREFIX.length + PUBLIC_KEY_BYTES)
   multihash.set(PREFIX)
   multihash.set(publicKey, PREFIX.length)

@@ -2,9 +2,9 @@ import { backoffMs, withJitter } from '@muster/protocol/time/backoff.ts'
 import type { Membership } from './membership.ts'
 import type { RefusalCause } from './refusals.ts'
 
-/** Share of a certificate's life after which it is renewed. */
+/** Fraction of a certificate's lifetime after which it is renewed. */
 const RENEW_AFTER = 2 / 3
-/** Jitter as a share of the life, so that machines that booted together do not renew together. */
+/** Jitter as a fraction of the lifetime, so that machines that booted together do not renew together. */
 const SPREAD = 0.1
 const FIRST_RETRY_MS = 5000
 const MAX_RETRY_MS = 10 * 60_000
@@ -20,15 +20,14 @@ const FINAL: ReadonlySet<RefusalCause> = new Set<RefusalCause>([
 type Term = Pick<Membership, 'issuedAt' | 'expiresAt'>
 
 /**
- * State of the renewal of the own certificate.
+ * State of the renewal of this node's certificate.
  *
  * ```
- * resting ──2/3 of the life──► asking ──renewed──► resting
- *                              │  ▲ └──refused for good──► ended
- *                       failed ▼  │ later
- *                              waiting
+ * idle ──2/3 of the lifetime──► requesting ──renewed──► idle
+ * requesting ──failed──► waiting ──time──► requesting
+ * requesting ──permanently refused──► ended
  * ```
- * `hasLapsed`: the certificate has expired. Requests go on, as the issuer also renews expired certificates for a while.
+ * `hasLapsed`: the certificate has expired. Requests continue, as the issuer also renews expired certificates for a while.
  */
 export type RenewalState =
   | { readonly phase: 'idle'; readonly expiresAt: number; readonly renewAt: number }
@@ -49,7 +48,10 @@ export type RenewalEvent =
   | { readonly type: 'failed' }
   | { readonly type: 'refused'; readonly cause: RefusalCause }
 
-/** `request` ask the issuer · `lapsed` the membership has expired · `restored` it is valid again · `ended` for good */
+/**
+ * `request` send a renewal request · `lapsed` the membership has expired · `restored` it is valid again · `ended`
+ * renewal was permanently refused
+ */
 export type RenewalEffect = 'request' | 'lapsed' | 'restored' | 'ended'
 
 /** The new state and the effects to perform. */

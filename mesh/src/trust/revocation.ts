@@ -7,7 +7,7 @@ import { refusal } from './refusals.ts'
 import { ClusterId, Counter, PeerIdText, Seconds } from './schemas.ts'
 
 const LIST_VERSION = 1
-/** Peers on one list at most. */
+/** Maximum number of peers per list. */
 export const MAX_REVOKED = 5000
 const MAX_LIST_BYTES = 512 * 1024
 
@@ -78,9 +78,9 @@ export async function verifyRevocations(token: string, definition: SignedDefinit
 }
 
 /**
- * Returns the book with a list added. The highest version of each issuer wins, in any order of arrival.
+ * Adds a revocation list. Each issuer's highest version wins, regardless of arrival order.
  *
- * @throws {MeshError} stale-record - the book has the same or a newer version of this issuer
+ * @throws {MeshError} stale-record - the same or a newer version from this issuer is already known
  */
 export function addRevocations(lists: RevocationLists, list: RevocationList): RevocationLists {
   const known = lists.get(list.issuer)

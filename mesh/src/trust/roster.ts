@@ -5,7 +5,7 @@ import type { Membership, PeerId, Slot } from './membership.ts'
 import { causeOf, type RefusalCause, refusal } from './refusals.ts'
 import { addRevocations, NO_REVOCATIONS, type RevocationLists, verifyRevocations } from './revocation.ts'
 
-/** Certificates that are kept at most: several times the members of a cluster of 1000. */
+/** Maximum number of stored certificates: several times a 1000-member cluster. */
 const MAX_MEMBERS = 10_000
 
 /** Known members of a cluster, with the documents that admit them. */
@@ -94,7 +94,10 @@ export function createRoster(start: SignedDefinition, maxMembers: number = MAX_M
   }
 }
 
-/** A cluster has one queue, in whichever cloud it is: who had it before is fenced off everywhere. */
+/**
+ * Returns the key under which older generations are fenced. A cluster has one head across all clouds, so its key omits
+ * the cloud.
+ */
 function fencingKeyOf({ role, slot }: Membership): string {
   return role === 'demand-owner' ? slot.service : slotKey(slot)
 }

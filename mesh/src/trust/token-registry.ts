@@ -27,7 +27,7 @@ export interface TokenRegistry {
   /**
    * Adds a token and voids the unused ones for its slot.
    *
-   * @throws {MeshError} refused - the slot is held in this or a later generation, or the journal cannot be written
+   * @throws {MeshError} refused - the slot is taken in this or a later generation, or the journal cannot be written
    */
   readonly issue: (token: IssuedToken) => Promise<void>
   /** Checks a token without using it. @throws {MeshError} bad-token, refused */
@@ -51,7 +51,7 @@ export async function openTokenRegistry(journal: IssuerJournal): Promise<TokenRe
     try {
       await journal.append(entry)
     } catch (cause) {
-      throw refusal('try-later', 'Cannot write the journal of join tokens', { cause })
+      throw refusal('try-later', 'Cannot write the join token journal', { cause })
     }
     table = nextTokenTable(table, entry)
   }

@@ -6,15 +6,16 @@ import { publicKeyOf } from './peer-id.ts'
 /** Whether `signature` is `peer`'s signature of `message`. Never throws; returns false for malformed input. */
 export type VerifySignature = (peer: PeerId, signature: Uint8Array, message: Uint8Array) => boolean
 
-/** Decoded keys that are kept: the members of a large cluster. */
+/** Size of the cache of decoded keys. It fits the members of a large cluster. */
 const MAX_KEYS = 2000
 const SIGNATURE_BYTES = 64
 
 /**
- * Verifies strictly by RFC 8032: neither weak keys nor mixed encodings are accepted. Node's library does the work, as the agent
- * interprets its JavaScript and checks every record of its cluster. That library takes any key, so each is examined once here.
+ * Creates a verifier that follows RFC 8032 strictly, rejecting weak keys and non-canonical encodings. Node's native
+ * crypto checks the signatures, because the agent runs without a JIT and verifies every record. Node accepts any key,
+ * so each key is validated once here.
  *
- * @param maxKeys - decoded keys that are kept. @default 2000
+ * @param maxKeys - size of the key cache. @default 2000
  */
 export function createVerifier(maxKeys: number = MAX_KEYS): VerifySignature {
   const keys = new Map<PeerId, KeyObject | undefined>()

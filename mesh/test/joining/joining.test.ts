@@ -63,7 +63,7 @@ describe('a machine with a join token', () => {
     const world = await createJoinWorld({ approve: async () => (isBusy ? 'try-later' : undefined) })
     const machine = await startMachine(world, { token: await world.agent.newToken() })
     await reached(machine, hasProblem)
-    expect(machine.joining.phase()).toEqual({ phase: 'joining', problem: 'The issuer cannot answer right now.' })
+    expect(machine.joining.phase()).toEqual({ phase: 'joining', problem: 'The issuer is temporarily unavailable.' })
     isBusy = false
     await pass(world, 4000)
     expect(machine.joining.phase().phase).toBe('joining')
@@ -119,7 +119,7 @@ describe('a machine with a join token', () => {
       identity: identityOf(32),
     })
     await reached(late, hasProblem)
-    expect(late.joining.phase().problem).toMatch(/not valid yet.*Compare the clocks/)
+    expect(late.joining.phase().problem).toMatch(/not valid yet.*Check the clocks/)
   })
 })
 

@@ -115,7 +115,7 @@ describe('an issuer among strangers', () => {
     })
     const machine = await startMachine(world, { token: await world.agent.newToken() })
     await reached(machine, hasProblem)
-    expect(machine.joining.phase().problem).toBe('The issuer cannot answer right now.')
+    expect(machine.joining.phase().problem).toBe('The issuer is temporarily unavailable.')
     isBroken = false
     await world.clock.advance(10_000)
     await reached(machine, isMember)
@@ -142,16 +142,16 @@ describe('an issuer among strangers', () => {
 describe('a machine at a hostile issuer', () => {
   const endpoints: readonly (readonly [string, (stream: FrameStream) => Promise<void>, RegExp])[] = [
     ['nonsense', async (stream) => stream.send(Uint8Array.of(1, 2, 3)), /is not valid/],
-    ['nothing', async () => undefined, /without an answer/],
+    ['nothing', async () => undefined, /without a response/],
     [
       'more than it may',
       async (stream) => {
         const piece = new Uint8Array(JOIN_PROTOCOL.maxFrameBytes)
         for (let sent = 0; sent <= MAX_JOIN_RESPONSE_BYTES; sent += piece.length) await stream.send(piece)
       },
-      /is not valid: The answer has an empty frame or more than/,
+      /Invalid response from the issuer \S+: The response has an empty frame or exceeds/,
     ],
-    ['an endless row of empty frames', async (stream) => sendEmptyFrames(stream), /The answer has an empty frame/],
+    ['an endless row of empty frames', async (stream) => sendEmptyFrames(stream), /The response has an empty frame/],
   ]
   test.each(endpoints)('that answers with %s keeps its token and says what is wrong', async (_, response, problem) => {
     const world = await createJoinWorld()

@@ -1,11 +1,11 @@
-/** Wakes everything that waits for a change; a ring that nothing waits for is lost. */
+/** Wakes all tasks that are waiting for a change. A notification is lost if nothing is waiting. */
 export interface Notifier {
   notify(): void
-  /** Resolves at the next ring; rejects with the signal's reason when aborted. */
+  /** Resolves at the next notification. Rejects with the signal's reason when aborted. */
   next(signal: AbortSignal): Promise<void>
 }
 
-/** A bell for any number of listeners; those that give up are removed, so that none gather over the months. */
+/** Creates a notifier. Aborted listeners are removed, so they do not leak. */
 export function createNotifier(): Notifier {
   const listeners = new Set<() => void>()
   return {

@@ -1,9 +1,9 @@
-/** A first-in first-out queue that never holds more than its capacity. */
+/** A FIFO queue with a fixed capacity. */
 export interface BoundedQueue<T> {
-  /** Adds an item; false when the queue is full, and the item is not taken. */
+  /** Adds an item. Returns false if the queue is full. */
   push(item: T): boolean
   /**
-   * The oldest item, as soon as there is one. Several takers are served in order.
+   * Removes the oldest item, waiting for one if necessary. Waiting consumers are served in order.
    *
    * @throws `signal.reason` when aborted while waiting
    */
@@ -11,7 +11,7 @@ export interface BoundedQueue<T> {
   readonly size: number
 }
 
-/** @param options.capacity - items held at most, 1 or more */
+/** Creates an empty queue. @param options.capacity - maximum number of items, at least 1 */
 export function createBoundedQueue<T>(options: { readonly capacity: number }): BoundedQueue<T> {
   const items: T[] = []
   const takers: ((item: T) => void)[] = []

@@ -1,20 +1,20 @@
 import { type Clock, timeoutSignal } from '../time/clock.ts'
 import type { Notifier } from './notifier.ts'
 
-/** When a task is done again. */
+/** Options for `runOnNotify`. */
 export interface RunOnNotifyOptions {
   readonly notifier: Notifier
-  /** Longest time without a ring until the task is done all the same. */
+  /** Maximum time between runs if there is no notification. */
   readonly intervalMs: number
   readonly clock: Clock
   readonly signal: AbortSignal
 }
 
 /**
- * Does a task at once, and again after each ring, until the signal aborts. A ring during the task leads to another one, so
- * that the task always sees the newest state.
+ * Runs a task immediately and after each notification, until the signal aborts. A notification during a run triggers
+ * another run, so the task always sees the latest state.
  *
- * @throws what the task throws, unless aborted meanwhile
+ * @throws errors of the task, unless the signal has aborted
  */
 export async function runOnNotify(
   task: () => Promise<void> | void,
@@ -23,7 +23,7 @@ export async function runOnNotify(
   while (!signal.aborted) {
     const pause = timeoutSignal(clock, intervalMs, signal)
     try {
-      // Listening begins before the task, so that nothing is missed.
+      // Subscribe before running the task, so that no notification is missed.
       const notified = notifier.next(pause.signal).catch(() => undefined)
       await task()
       await notified

@@ -1,4 +1,4 @@
-/** When a waiting task is not wanted any more. */
+/** The condition that cancels a task in `runUnless`. */
 export interface Unless {
   readonly isOver: () => boolean
   /** Resolves when `isOver` may have changed; rejects when its signal aborts. */
@@ -7,9 +7,9 @@ export interface Unless {
 }
 
 /**
- * Runs a task that waits, a long poll for example, and aborts it as soon as `isOver`: that is no failure.
+ * Runs a waiting task, such as a long poll, and cancels it without an error as soon as `isOver` is true.
  *
- * @throws as the task does; the signal's reason when that aborts
+ * @throws errors of the task; the signal's reason when aborted
  */
 export async function runUnless(
   task: (signal: AbortSignal) => Promise<void>,
@@ -19,7 +19,7 @@ export async function runUnless(
   const either = AbortSignal.any([signal, over.signal])
   const watch = async () => {
     while (!isOver()) await changed(either)
-    over.abort(new DOMException('there is news', 'AbortError'))
+    over.abort(new DOMException('the task is no longer needed', 'AbortError'))
   }
   const watched = watch().catch(() => undefined)
   try {
@@ -27,7 +27,7 @@ export async function runUnless(
   } catch (error) {
     if (!over.signal.aborted) throw error
   } finally {
-    over.abort(new DOMException('it is done', 'AbortError'))
+    over.abort(new DOMException('the task has finished', 'AbortError'))
     await watched
   }
 }

@@ -1,6 +1,6 @@
-/** Tasks that run beside each other until a signal aborts. */
+/** Tasks that run concurrently until a signal aborts. */
 export interface TaskGroup {
-  /** Starts a task. A rejection after the abort is expected, and no failure. */
+  /** Starts a task. Rejections after the abort are ignored. */
   start(task: (signal: AbortSignal) => Promise<void>): void
   /** Rejects with the first failure; never resolves. */
   readonly failure: Promise<never>
@@ -8,7 +8,7 @@ export interface TaskGroup {
   settled(): Promise<void>
 }
 
-/** A group whose tasks get `signal`. */
+/** Creates a group whose tasks receive `signal`. */
 export function createTaskGroup(signal: AbortSignal): TaskGroup {
   const running = new Set<Promise<void>>()
   const failed = Promise.withResolvers<never>()

@@ -1,15 +1,15 @@
 import type { ExitCode } from '../lifecycle/exit.ts'
 
-/** Streams and facts of the process, brought by the entry file. */
+/** The process's streams and signals, provided by the entry file. */
 export interface CommandIo {
   readonly input: NodeJS.ReadStream
   readonly output: NodeJS.WriteStream
   readonly errors: NodeJS.WriteStream
-  /** Ends what runs when the person or the system asks for it. */
+  /** Aborts on the first stop signal from the user or the system. */
   readonly signal: AbortSignal
-  /** The same asked a second time: nothing is waited for any more. */
+  /** Aborts on the second stop signal, to exit without waiting. */
   readonly now: AbortSignal
-  /** Keeps the exit code of the process. */
+  /** Sets the exit code of the process. */
   setExitCode(code: ExitCode): void
 }
 
@@ -18,7 +18,7 @@ export function print(io: CommandIo, line: string): void {
   io.output.write(`${line}\n`)
 }
 
-/** Writes a value as JSON to standard output: stable output for programs. */
+/** Writes a value as JSON to standard output, for scripts. */
 export function printJson(io: CommandIo, value: unknown): void {
   io.output.write(`${JSON.stringify(value, undefined, 2)}\n`)
 }

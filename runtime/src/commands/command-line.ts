@@ -7,11 +7,11 @@ export interface CommandLine<Io extends CommandIo> {
   readonly name: string
   readonly description: string
   readonly version: string
-  /** In the order of the help. Each is loaded when its turn comes: loading all takes longer than most run. */
+  /** Commands in help order. Each is loaded lazily, because loading all of them takes longer than most take to run. */
   readonly commands: ReadonlyMap<string, () => Promise<(program: Command, io: Io) => void>>
 }
 
-/** Runs one command line to its end; the exit code goes to `io`. */
+/** Parses and runs a command line, and sets the exit code on `io`. */
 export async function runCommandLine<Io extends CommandIo>(
   line: CommandLine<Io>,
   io: Io,
@@ -25,7 +25,7 @@ export async function runCommandLine<Io extends CommandIo>(
   }
 }
 
-/** With the command that is asked for, or all of them for help and for what is no command. */
+/** Registers only the requested command, or all of them for help and unknown commands. */
 async function createProgram<Io extends CommandIo>(
   { name, description, version, commands }: CommandLine<Io>,
   io: Io,
@@ -34,7 +34,7 @@ async function createProgram<Io extends CommandIo>(
   const program = new Command(name)
     .description(description)
     .version(version)
-    .showHelpAfterError(`(${name} --help shows the commands)`)
+    .showHelpAfterError(`(run ${name} --help to list the commands)`)
   const load = commands.get(requested ?? '')
   const loaders = load === undefined ? [...commands.values()] : [load]
   for (const register of await Promise.all(loaders.map((one) => one()))) register(program, io)

@@ -3,7 +3,7 @@ import { parse } from 'ini'
 import { systemCode } from '../files/system-error.ts'
 import { ConfigError } from './config-error.ts'
 
-/** How the text of one key becomes a value: an error message (a string in `problem`) or the value. */
+/** Parses the text of one key into a value, or returns an error message in `problem`. */
 export type FieldDecoder<T> = (text: string) => { readonly value: T } | { readonly problem: string }
 
 /** One key of a configuration file; without a default it is required. */
@@ -28,7 +28,7 @@ export const flag: FieldDecoder<boolean> = (value) => {
   return { problem: 'must be true or false' }
 }
 
-/** A whole number within limits. */
+/** Accepts an integer within a range. */
 export function integer(minimum: number, maximum: number): FieldDecoder<number> {
   return (value) => {
     const number = /^-?\d{1,15}$/.test(value) ? Number(value) : Number.NaN
@@ -37,7 +37,7 @@ export function integer(minimum: number, maximum: number): FieldDecoder<number> 
   }
 }
 
-/** One of a few words. */
+/** Accepts one of the given choices. */
 export function oneOf<const T extends string>(...choices: readonly T[]): FieldDecoder<T> {
   return (value) => {
     const found = choices.find((choice) => choice === value)
@@ -55,9 +55,9 @@ export async function loadConfig<F extends Fields>(path: string, fields: F): Pro
 }
 
 /**
- * The text of a configuration file.
+ * Reads a configuration file.
  *
- * @param isOptional - a file that is missing is empty
+ * @param isOptional - treat a missing file as empty
  * @throws {ConfigError} unreadable
  */
 export async function readConfigText(path: string, isOptional = false): Promise<string> {
@@ -67,12 +67,12 @@ export async function readConfigText(path: string, isOptional = false): Promise<
     if (isOptional && systemCode(cause) === 'ENOENT') return ''
     throw new ConfigError('unreadable', `${path} cannot be read (${systemCode(cause) ?? 'error'})`, {
       cause,
-      hint: 'Check that the file exists and that this user may read it.',
+      hint: 'Check that the file exists and that this user can read it.',
     })
   }
 }
 
-/** The same for text that was read already; `path` is for messages. */
+/** Like `loadConfig`, for text that was already read. `path` is only used in messages. */
 export function decodeConfigText<F extends Fields>(content: string, path: string, fields: F): ConfigOf<F> {
   const given = flatten(parse(content))
   const problems: string[] = []
@@ -94,18 +94,18 @@ export function decodeConfigText<F extends Fields>(content: string, path: string
   }
   if (problems.length > 0) {
     throw new ConfigError(hasInvalid ? 'invalid' : 'missing', problems.join('\n'), {
-      hint: `Correct ${path}; known keys are ${Object.keys(fields).join(', ')}.`,
+      hint: `Fix ${path}. Valid keys are ${Object.keys(fields).join(', ')}.`,
     })
   }
   return Object.freeze(result) as ConfigOf<F>
 }
 
-/** Fields as keys of a section. */
+/** Prefixes field names with a section name. */
 export function sectionFields(section: string, fields: Fields): Fields {
   return Object.fromEntries(Object.entries(fields).map(([key, field]) => [`${section}.${key}`, field]))
 }
 
-/** What a file that was decoded with `sectionFields` has in that section, by the keys of `fields`. */
+/** Extracts one section's values from a file that was decoded with `sectionFields`. */
 export function sectionValues<F extends Fields>(
   section: string,
   fields: F,
@@ -114,7 +114,7 @@ export function sectionValues<F extends Fields>(
   return Object.fromEntries(Object.keys(fields).map((key) => [key, file[`${section}.${key}`]])) as ConfigOf<F>
 }
 
-/** The text of one key, before it is known which others there may be; undefined when it is missing. */
+/** Reads one raw value without validating the file. Returns undefined if the key is missing. */
 export function valueIn(content: string, key: string): string | undefined {
   return flatten(parse(content)).get(key)
 }
@@ -126,7 +126,7 @@ export function sectionNames(content: string, kind: string): readonly string[] {
   )
 }
 
-/** Keys as `section.key` with their texts; the library gives booleans and nested objects too. */
+/** Flattens the parser's nested objects and booleans into `section.key` strings. */
 function flatten(tree: object, prefix = ''): ReadonlyMap<string, string> {
   const flat = new Map<string, string>()
   for (const [key, value] of Object.entries(tree)) {
@@ -138,13 +138,15 @@ function flatten(tree: object, prefix = ''): ReadonlyMap<string, string> {
   return flat
 }
 
-/** `file:line:column` of a key or its value: the library keeps no positions, so it is given each line below its section. */
+/**
+ * Locates a key or its value as `file:line:column`. The parser keeps no positions, so each line is parsed separately.
+ */
 function where(path: string, content: string, key: string, part: 'key' | 'value'): string {
   let section = ''
   let found = path
   for (const [index, line] of content.split('\n').entries()) {
     if (/^\[.*\]\s*$/.test(line)) section = line
-    // Of a key that is given twice, the last value counts.
+    // If a key is repeated, the last value wins.
     else if (flatten(parse(`${section}\n${line}`)).has(key)) {
       const before = (part === 'value' ? /^[^=]*=[ \t]*/.exec(line) : null) ?? /^\s*/.exec(line)
       found = `${path}:${index + 1}:${(before?.[0].length ?? 0) + 1}`

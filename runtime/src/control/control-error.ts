@@ -1,13 +1,12 @@
 /**
- * Why a daemon did not answer.
+ * Why a request to a daemon failed.
  *
- * `no-daemon` none listens at the socket · `not-permitted` it answers its own user only · `busy` it has too many clients ·
- * `other-version` it speaks another version of the protocol, or does not know the question · `cut-off` it ended before
- * its answer did
+ * `no-daemon` nothing listens on the socket · `not-permitted` the socket belongs to another user · `busy` too many
+ * clients · `other-version` another protocol version, or an unsupported request · `cut-off` the response was incomplete
  */
 export type ControlErrorCode = 'no-daemon' | 'not-permitted' | 'busy' | 'other-version' | 'cut-off'
 
-/** A daemon that did not answer. */
+/** A request to a daemon failed without a complete response. */
 export class ControlError extends Error {
   readonly code: ControlErrorCode
 
@@ -18,7 +17,7 @@ export class ControlError extends Error {
   }
 }
 
-/** A question that the daemon understood and refused. Its handler throws it, and the client throws it again. */
+/** The daemon understood a request and refused it. Thrown by the handler, and rethrown in the client. */
 export class Refusal extends Error {
   /** One of the daemon's own codes. */
   readonly code: string

@@ -7,20 +7,20 @@ import { retry } from '../time/retry.ts'
 import { listenAtSocket } from './control-socket.ts'
 import { type ControlConnectionOptions, rejectClient, serveClient } from './serve-client.ts'
 
-/** Clients at once; further ones are turned away. */
+/** Maximum number of concurrent clients. Further ones are rejected. */
 const MAX_CLIENTS = 64
 const LISTEN_BACKOFF = { baseMs: 1_000, maxMs: 60_000 }
 
-/** How a daemon answers at its control socket. */
+/** Options for `createControlService`. */
 export interface ControlServiceOptions extends ControlConnectionOptions {
   readonly random: Random
-  /** Path of the socket; its directory is made if it is missing. */
+  /** Path of the socket. Its directory is created if it is missing. */
   readonly socket: string
 }
 
 /**
- * Answers commands of this machine at a socket that only the daemon's user may use. When the socket cannot be made, the
- * daemon runs without it, logs that once, and tries again. At the end, answers in progress are stopped and ended first.
+ * Serves local commands on a Unix socket that only the daemon's user can access. If the socket cannot be created, the
+ * daemon keeps running, logs it once, and retries. On shutdown, requests in progress are aborted and awaited.
  */
 export function createControlService(options: ControlServiceOptions): Service {
   return {
@@ -35,7 +35,7 @@ export function createControlService(options: ControlServiceOptions): Service {
           void connection.finally(() => connections.delete(connection))
         })
         const remove = await listenAtSocket(server, options.socket)
-        server.on('error', (error) => options.log.warn({ error }, 'cannot accept a client at the control socket'))
+        server.on('error', (error) => options.log.warn({ error }, 'cannot accept a client on the control socket'))
         return { server, remove }
       }
       const { server, remove } = await untilOpen(open, options, { signal, ready })

@@ -13,15 +13,15 @@ import {
 import { connect, type Server, type Socket } from 'node:net'
 import { basename, dirname, join } from 'node:path'
 
-/** Makes a directory below `/run`, which all users may read; an existing one stays as it is. */
+/** Creates a world-readable runtime directory. An existing one is left unchanged. */
 export function prepareRuntimeDirectory(path: string): void {
-  // The mode is set once more, since the daemon's umask may be strict.
+  // Set the mode again, because the daemon's umask may be strict.
   if (mkdirSync(path, { recursive: true, mode: 0o755 }) !== undefined) chmodSync(path, 0o755)
 }
 
 /*
- * The kernel takes at most 107 bytes for the path of a socket, and a root may lie deeper than that. So a socket is
- * named through an open handle of its directory.
+ * Socket paths are limited to 107 bytes, and the root may be nested deeper than that, so sockets are addressed through
+ * an open handle of their directory.
  */
 function openDirectory(path: string) {
   const handle = openSync(path, constants.O_RDONLY | constants.O_DIRECTORY)
@@ -29,10 +29,10 @@ function openDirectory(path: string) {
 }
 
 /**
- * Lets a server listen at a socket that only its owner may use. The socket is made in a closed directory and moved to its
- * place, so that others cannot connect at any moment. It replaces the socket of a killed daemon.
+ * Listens on a socket that only its owner can use. The socket is created in a private directory and then moved, so
+ * other users can never connect. A stale socket is replaced.
  *
- * @returns removes the socket, unless another daemon has replaced it
+ * @returns a function that removes the socket, unless another daemon has replaced it
  */
 export async function listenAtSocket(server: Server, path: string): Promise<() => void> {
   const name = basename(path)
@@ -53,7 +53,7 @@ export async function listenAtSocket(server: Server, path: string): Promise<() =
   }
   const own = lstatSync(path).ino
   return () => {
-    // The handle lives as long as the server, which removes what it has made by this name.
+    // The handle must outlive the server, which unlinks its socket through this path.
     directory.close()
     if (lstatSync(path, { throwIfNoEntry: false })?.ino === own) rmSync(path, { force: true })
   }

@@ -4,8 +4,7 @@ import { StringDecoder } from 'node:string_decoder'
 const NEWLINE = 0x0a
 
 /**
- * Reads the first line of a client and drops all after it. Undefined when the client ends before its line does, or the
- * line is too long.
+ * Reads a client's first line and discards the rest. Returns undefined if the line is incomplete or too long.
  *
  * @throws the signal's reason
  */
@@ -33,9 +32,9 @@ export function readFirstLine(socket: Socket, maxBytes: number, signal: AbortSig
 }
 
 /**
- * Lines of a peer until it closes; drops a last one without a line end.
+ * Yields lines until the peer closes. An unterminated last line is dropped.
  *
- * @throws {RangeError} a line above `maxChars`; what the socket throws
+ * @throws {RangeError} a line exceeds `maxChars`; socket errors
  */
 export async function* readLines(socket: Socket, maxChars: number): AsyncGenerator<string, void, undefined> {
   const decoder = new StringDecoder('utf8')
@@ -43,7 +42,7 @@ export async function* readLines(socket: Socket, maxChars: number): AsyncGenerat
   for await (const bytes of socket) {
     const parts = (pending + decoder.write(bytes as Buffer)).split('\n')
     pending = parts.pop() ?? ''
-    if (pending.length > maxChars) throw new RangeError(`a line above ${maxChars} characters`)
+    if (pending.length > maxChars) throw new RangeError(`line exceeds ${maxChars} characters`)
     yield* parts
   }
 }

@@ -1,35 +1,35 @@
 /*
- * A client connects, sends one line, and reads lines until the daemon closes. Each line is an object in JSON:
+ * A client connects, sends one line, and reads lines until the daemon closes. Each line is a JSON object:
  *
  *   client   {"v":1,"command":"services",…}
- *   daemon   {"v":1,"type":"services",…}                                      once or more often
- *            {"v":1,"type":"refused","code":"…","message":"…","hint":"…"}     in place of an answer, or after a part of it
+ *   daemon   {"v":1,"type":"services",…}                                      one or more
+ *            {"v":1,"type":"refused","code":"…","message":"…","hint":"…"}     instead of a response, or after part of one
  *
- * `v`, `command`, `type` and refusals stay as they are in all versions, so that each version can say that it is another.
+ * `v`, `command`, `type` and refusals are the same in all versions, so that a version mismatch can be reported.
  */
 
-/** A question; its other keys belong to the daemon. */
+/** A request. Its other keys are defined by the daemon. */
 export interface ControlRequest {
   readonly command: string
 }
 
-/** A message of the daemon; its other keys belong to the daemon. */
+/** A response message. Its other keys are defined by the daemon. */
 export interface ControlResponse {
   readonly type: string
 }
 
-/** An object that was read from a line, with keys still to be checked. */
+/** A parsed line whose keys are not validated yet. */
 export type Fields = Readonly<Record<string, unknown>>
 
-/** Codes of refusals by the protocol; all others belong to the daemon. */
+/** Refusal codes of the protocol itself. All others are defined by the daemon. */
 export const REFUSED = { malformed: 'malformed', otherVersion: 'other-version', busy: 'busy' } as const
 
-/** One line. */
+/** Encodes a message as one line. */
 export function encodeLine(version: number, message: ControlRequest | ControlResponse): string {
   return `${JSON.stringify({ v: version, ...message })}\n`
 }
 
-/** Undefined for a line that is not an object in JSON. */
+/** Parses a line. Returns undefined if it is not a JSON object. */
 export function decodeLine(line: string): Fields | undefined {
   try {
     const value: unknown = JSON.parse(line)

@@ -5,27 +5,27 @@ import { connectToSocket } from './control-socket.ts'
 import { readLines } from './lines.ts'
 import { type ControlRequest, type ControlResponse, decodeLine, encodeLine, type Fields, REFUSED } from './protocol.ts'
 
-/** Longest message that a client takes: a cluster of some thousands of members. */
+/** Maximum length of a response message. It fits a cluster with thousands of members. */
 const MAX_MESSAGE_CHARS = 8 * 1024 * 1024
 
-/** How a daemon is asked. */
+/** Options for `requestDaemon`. */
 export interface DaemonRequestOptions<A extends ControlResponse> {
-  /** Path of its socket. */
+  /** Path of the daemon's control socket. */
   readonly socket: string
-  /** Version of the protocol that the client speaks. */
+  /** The client's protocol version. */
   readonly version: number
-  /** Checks a message; undefined when it is not an answer to the question. */
+  /** Validates a message. Returns undefined if it is not a valid response. */
   readonly decode: (message: Fields) => A | undefined
-  /** Whether the answer ends with this message. */
+  /** Whether this message is the last of the response. */
   readonly isLast: (response: A) => boolean
-  /** Ends the connection at once. */
+  /** Closes the connection immediately. */
   readonly signal: AbortSignal
-  /** Tells the daemon to stop; its messages until the last one are still read. @default never */
+  /** Signals the daemon to stop. Its remaining messages are still read. @default never */
   readonly stop?: AbortSignal
 }
 
 /**
- * Asks a daemon one question and yields its messages.
+ * Sends one request to a daemon and yields the response messages.
  *
  * @throws {ControlError} see its codes; {Refusal} the daemon refused; the signal's reason when aborted
  */
@@ -50,14 +50,14 @@ export async function* requestDaemon<A extends ControlResponse>(
   } catch (error) {
     signal.throwIfAborted()
     if (error instanceof ControlError || error instanceof Refusal) throw error
-    throw new ControlError('cut-off', 'the connection broke in the middle of an answer', error)
+    throw new ControlError('cut-off', 'the connection was lost during the response', error)
   } finally {
     signal.removeEventListener('abort', onAbort)
     stop?.removeEventListener('abort', onStop)
     socket.destroy()
   }
   signal.throwIfAborted()
-  throw new ControlError('cut-off', 'the connection ended before the answer did')
+  throw new ControlError('cut-off', 'the connection closed before the response was complete')
 }
 
 async function connect({
@@ -70,11 +70,11 @@ async function connect({
     signal.throwIfAborted()
     const code = systemCode(cause)
     if (code === 'EACCES' || code === 'EPERM') {
-      throw new ControlError('not-permitted', `${socket} may be used by its owner only`, cause)
+      throw new ControlError('not-permitted', `only the owner of ${socket} can use it`, cause)
     }
-    // The queue of a daemon that does not accept connections is full.
-    if (code === 'EAGAIN') throw new ControlError('busy', `too many clients wait at ${socket}`, cause)
-    throw new ControlError('no-daemon', `no daemon listens at ${socket}`, cause)
+    // The daemon is not accepting connections, and its backlog is full.
+    if (code === 'EAGAIN') throw new ControlError('busy', `too many clients are waiting on ${socket}`, cause)
+    throw new ControlError('no-daemon', `no daemon is listening on ${socket}`, cause)
   }
 }
 
@@ -82,17 +82,17 @@ function parseResponse<A extends ControlResponse>(line: string, { version, decod
   const message = decodeLine(line)
   if (message?.['type'] === 'refused') throw refusalIn(message)
   if (message === undefined || message['v'] !== version) {
-    throw new ControlError('other-version', `it does not speak version ${version} of the protocol`)
+    throw new ControlError('other-version', `it does not support protocol version ${version}`)
   }
   const response = decode(message)
-  if (response === undefined) throw new ControlError('other-version', 'its answer has an unknown format')
+  if (response === undefined) throw new ControlError('other-version', 'its response has an unknown format')
   return response
 }
 
 function refusalIn({ code, message, hint }: Fields): ControlError | Refusal {
-  const text = typeof message === 'string' ? message : 'it gave no reason'
+  const text = typeof message === 'string' ? message : 'no reason given'
   if (code === REFUSED.busy) return new ControlError('busy', text)
-  // This client's questions are well formed, so the daemon knows them in another form.
+  // This client's requests are well formed, so the daemon must expect another format.
   if (code === REFUSED.malformed || code === REFUSED.otherVersion) return new ControlError('other-version', text)
   return new Refusal(typeof code === 'string' ? code : 'internal', text, typeof hint === 'string' ? hint : undefined)
 }

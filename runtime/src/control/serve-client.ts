@@ -6,57 +6,57 @@ import { Refusal } from './control-error.ts'
 import { readFirstLine } from './lines.ts'
 import { type ControlRequest, type ControlResponse, decodeLine, encodeLine, type Fields, REFUSED } from './protocol.ts'
 
-/** Time for a client to send its question. */
+/** Timeout for a client to send its request. */
 const REQUEST_TIMEOUT_MS = 5_000
-/** Time for a client to make room for the next message; a slower one is cut off. */
+/** Timeout for a client to read a message. Slower clients are disconnected. */
 const READ_TIMEOUT_MS = 30_000
 
-const INTERNAL = new Refusal('internal', 'the question failed', 'Look at the log of the daemon.')
+const INTERNAL = new Refusal('internal', 'the request failed', "Check the daemon's log.")
 
-/** A client that waits for its answer. */
+/** A client that is waiting for a response. */
 export interface ControlClient {
-  /** Aborts when the client has gone or the daemon stops. The answer may still be ended by a last message. */
+  /** Aborts when the client disconnects or the daemon stops. A final message may still be sent. */
   readonly signal: AbortSignal
-  /** Resolves when there is room for the next message; rejects when the client has gone. */
+  /** Resolves when the socket can take the next message. Rejects if the client has disconnected. */
   send(message: ControlResponse): Promise<void>
 }
 
-/** How a daemon talks with its clients. */
+/** Options for serving control socket clients. */
 export interface ControlConnectionOptions {
   readonly clock: Clock
   readonly log: Log
   /** Version of the protocol. */
   readonly version: number
-  /** Name and version of the daemon, for clients that speak another version of the protocol. */
+  /** Name and version of the daemon, shown to clients with another protocol version. */
   readonly program: string
-  /** Longest question, in bytes. */
+  /** Maximum size of a request. */
   readonly maxRequestBytes: number
   /**
-   * Answers a question; false when the daemon does not know it.
+   * Handles a request. Returns false if the daemon does not support it.
    *
    * @throws {Refusal} sent to the client
    */
   readonly handle: (request: ControlRequest & Fields, client: ControlClient) => Promise<boolean>
 }
 
-/** Talks with one client to its end. Never rejects. @param stop - aborts when the daemon stops */
+/** Serves one client until the connection closes. Never rejects. @param stop - aborts when the daemon stops */
 export async function serveClient(socket: Socket, stop: AbortSignal, options: ControlConnectionOptions): Promise<void> {
   const closed = new AbortController()
   socket.on('error', () => socket.destroy())
-  socket.once('close', () => closed.abort(new DOMException('the client has gone', 'AbortError')))
+  socket.once('close', () => closed.abort(new DOMException('the client disconnected', 'AbortError')))
   const client = clientAt(socket, { closed: closed.signal, stop, options })
   await handleRequest(socket, client, options).catch(() => {
-    // The client has gone: no one is left to answer.
+    // The client has disconnected, so there is nobody to respond to.
   })
   await close(socket, options.clock)
 }
 
-/** Refuses a client whatever its question is. Never rejects. */
+/** Rejects a client as busy without parsing its request. Never rejects. */
 export async function rejectClient(socket: Socket, { clock, version }: ControlConnectionOptions): Promise<void> {
   socket.on('error', () => socket.destroy())
-  // A socket that is closed with its question unread breaks the connection, and the client never sees why.
+  // Closing a socket with unread data resets the connection, and the client would never see the refusal.
   socket.resume()
-  socket.write(encodeLine(version, refused(REFUSED.busy, 'too many clients ask at once')))
+  socket.write(encodeLine(version, refused(REFUSED.busy, 'too many concurrent clients')))
   await close(socket, clock)
 }
 
@@ -67,10 +67,11 @@ function clientAt(
   const { closed, stop, options } = scope
   const left = new AbortController()
   let hasResponse = false
-  // A client may end its side after the question, as `nc` does, and still gets the first message. Later than that, a
-  // client that ends its side has gone: a killed one looks the same.
+  // A client may half-close after its request, as `nc` does, and still gets the first message. After that, a half-close
+  // counts as a disconnect, because it is indistinguishable from a killed client.
   const leave = () => {
-    if (hasResponse && socket.readableEnded) left.abort(new DOMException('the client has left', 'AbortError'))
+    if (hasResponse && socket.readableEnded)
+      left.abort(new DOMException('the client closed the connection', 'AbortError'))
   }
   socket.once('end', leave)
   return {
@@ -87,18 +88,18 @@ function clientAt(
 async function handleRequest(socket: Socket, client: ControlClient, options: ControlConnectionOptions): Promise<void> {
   const { version, program } = options
   const request = await readRequest(socket, client.signal, options)
-  if (request === undefined) return client.send(refused(REFUSED.malformed, `no question of version ${version}`))
+  if (request === undefined)
+    return client.send(refused(REFUSED.malformed, `not a valid request for protocol version ${version}`))
   if (request['v'] !== version) {
-    return client.send(refused(REFUSED.otherVersion, `${program} speaks version ${version} of the protocol`))
+    return client.send(refused(REFUSED.otherVersion, `${program} uses protocol version ${version}`))
   }
   try {
     const isKnown = await options.handle(request, client)
-    if (!isKnown)
-      await client.send(refused(REFUSED.otherVersion, `${program} does not know this question, or not in this form`))
+    if (!isKnown) await client.send(refused(REFUSED.otherVersion, `${program} does not support this request`))
   } catch (error) {
     if (!(error instanceof Refusal)) {
       client.signal.throwIfAborted()
-      options.log.error({ error, command: request.command }, 'cannot answer a question at the control socket')
+      options.log.error({ error, command: request.command }, 'control socket request failed')
     }
     const { code, message, hint } = error instanceof Refusal ? error : INTERNAL
     await client.send(refused(code, message, hint))
@@ -136,7 +137,7 @@ async function drained(socket: Socket, clock: Clock, closed: AbortSignal): Promi
   }
 }
 
-/** Lets the client read what was sent, within its time. */
+/** Closes the socket after the client has read everything, or after a timeout. */
 async function close(socket: Socket, clock: Clock): Promise<void> {
   if (socket.closed) return
   const deadline = timeoutSignal(clock, READ_TIMEOUT_MS)

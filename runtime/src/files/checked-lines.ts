@@ -2,17 +2,17 @@ import { crc32 } from 'node:zlib'
 
 const CHECKSUM_CHARS = 8
 
-/** One value as a line of a log: checksum, space, JSON. */
+/** Encodes a value as a log line: checksum, space, JSON. */
 export function encodeLine(value: unknown): string {
   const json = JSON.stringify(value)
   return `${checksumOf(json)} ${json}\n`
 }
 
-/** Values of a log text, and its damage. */
+/** The values in a log, and whether it is damaged. */
 export interface DecodedLines {
-  /** As JSON gives them. A checksum proves no origin, so callers check their shape. */
+  /** Unvalidated JSON values. A checksum does not authenticate them, so callers must check their shape. */
   readonly values: readonly unknown[]
-  /** The last line is cut or damaged: its write was never confirmed. */
+  /** The last line is truncated or damaged, which means that its write was never confirmed. */
   readonly isTorn: boolean
   /** A line before the last is damaged: the disk or another program has changed it. */
   readonly isDamaged: boolean

@@ -6,19 +6,18 @@ import { systemCode } from './system-error.ts'
 const TEMPORARY = /^\.[0-9a-f-]{36}\.new$/
 
 /**
- * Replaces a file by another with this content, mode 0600, so that after a crash either the old or the new one is there,
- * whole. The directory is made (0700) when it is missing.
+ * Atomically and durably replaces a file, with mode 0600. A missing directory is created with mode 0700.
  *
- * @throws the error of the system
+ * @throws system errors
  */
 export async function replaceFile(path: string, content: string | Uint8Array): Promise<void> {
   await writeAtomically(path, content, (temporary) => rename(temporary, path))
 }
 
 /**
- * As `replaceFile`, but only if the path is free: of several callers at once, one succeeds.
+ * Like `replaceFile`, but fails if the file exists. Of several concurrent callers, exactly one succeeds.
  *
- * @throws the error of the system; EEXIST - the path is taken
+ * @throws system errors; EEXIST - the file exists
  */
 export async function createFile(path: string, content: string | Uint8Array): Promise<void> {
   await writeAtomically(path, content, async (temporary) => {
@@ -27,7 +26,7 @@ export async function createFile(path: string, content: string | Uint8Array): Pr
   })
 }
 
-/** Removes a file for good; a missing one is fine, and so is a missing directory. @throws the error of the system */
+/** Durably deletes a file. A missing file or directory is not an error. @throws system errors */
 export async function removeFile(path: string): Promise<void> {
   try {
     await rm(path, { force: true })
@@ -37,14 +36,14 @@ export async function removeFile(path: string): Promise<void> {
   }
 }
 
-/** Removes half-written files that a crash has left in a directory. @throws the error of the system */
+/** Deletes temporary files that a crash left in a directory. @throws system errors */
 export async function clearTemporaryFiles(directory: string): Promise<void> {
   for (const name of await readdir(directory)) {
     if (TEMPORARY.test(name)) await rm(join(directory, name), { force: true })
   }
 }
 
-/** Makes the names in a directory, or the content of a file, durable. @throws the error of the system */
+/** Calls fsync on a file or directory. @throws system errors */
 export async function syncPath(path: string): Promise<void> {
   const directory = await open(path, 'r')
   try {

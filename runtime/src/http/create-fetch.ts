@@ -1,6 +1,6 @@
 import type { ClientRequest, IncomingMessage, RequestOptions } from 'node:http'
 
-/** The part of the options of `fetch` that is used. */
+/** The supported subset of the `fetch` options. */
 export interface FetchOptions {
   readonly method: string
   readonly headers: Readonly<Record<string, string>>
@@ -8,17 +8,17 @@ export interface FetchOptions {
   readonly signal?: AbortSignal
 }
 
-/** A connection without any data for this long is closed, as `fetch` does; callers have limits of their own. */
+/** Idle timeout of a connection, as in the global `fetch`. Callers set their own overall timeouts. */
 const IDLE_TIMEOUT_MS = 300_000
-/** Answers that never have a body. */
+/** Status codes whose responses never have a body. */
 const NO_BODY = new Set([204, 205, 304])
 
 type Send = (url: URL, options: RequestOptions, onResponse: (response: IncomingMessage) => void) => ClientRequest
 
 /**
- * The part of `fetch` that the API client uses (`Fetch` in `contexts`), over Node's own client. The global `fetch` costs a
- * waiting daemon 15 MB, most of it for a parser in WebAssembly. Follows no redirection, decompresses nothing (and says so
- * to the server), and uses the connections and proxies that Node keeps for the process.
+ * Implements the subset of `fetch` that the API client needs, on Node's HTTP client. The global `fetch` adds 15 MB to
+ * an idle daemon, mostly for a WebAssembly parser. This one follows no redirects, uses no compression, and shares
+ * Node's global connection pool and proxy settings.
  */
 export function createFetch() {
   return async (url: string, init: FetchOptions) => {
@@ -29,7 +29,7 @@ export function createFetch() {
   }
 }
 
-/** TLS is loaded by machines that use it: it costs some megabytes too. */
+/** Loads the HTTP module lazily, because TLS also takes several megabytes. */
 async function senderFor({ protocol }: URL): Promise<Send> {
   switch (protocol) {
     case 'http:':
@@ -41,13 +41,13 @@ async function senderFor({ protocol }: URL): Promise<Send> {
   }
 }
 
-/** Resolves with the head of the answer. */
+/** Sends the request and resolves once the response headers arrive. */
 function exchange(send: Send, url: URL, { method, headers, body, signal }: FetchOptions): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     const options = { method, headers, timeout: IDLE_TIMEOUT_MS, ...(signal === undefined ? {} : { signal }) }
     const request = send(url, options, resolve)
     request.on('timeout', () => request.destroy(silence()))
-    // The error of an abort is one of Node's own; callers know theirs.
+    // On abort, reject with the caller's reason instead of Node's own error.
     request.on('error', (error) => reject(signal?.aborted === true ? signal.reason : error))
     request.end(body)
   })
@@ -60,7 +60,7 @@ function silence(): Error {
 function toResponse(message: IncomingMessage, signal: AbortSignal | undefined) {
   const status = message.statusCode ?? 0
   const isEmpty = NO_BODY.has(status) || message.headers['content-length'] === '0'
-  // The connection is used again only when all was read.
+  // The connection is only reused once the body has been consumed.
   if (isEmpty) message.resume()
   return {
     ok: status >= 200 && status < 300,

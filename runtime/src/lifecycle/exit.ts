@@ -13,7 +13,7 @@ export const EXIT = {
   tryAgain: 75,
   notPermitted: 77,
   badConfig: 78,
-  /** Start it again: it will be another version. */
+  /** Restart the program, which has been updated. */
   startAgain: 79,
 } as const
 

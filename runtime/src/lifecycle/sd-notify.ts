@@ -6,12 +6,12 @@ import type { Log } from '../logging/log.ts'
 import type { Clock } from '../time/clock.ts'
 
 /*
- * systemd listens on a datagram socket of the Unix domain, which Node cannot open. Its own program `systemd-notify`
- * does it for us: it is part of every systemd, and the unit allows it with NotifyAccess=all. A missing program is no
- * failure, since containers pass on the environment variable without it.
+ * systemd listens on a Unix datagram socket, which Node cannot open, so messages go through `systemd-notify`. It ships
+ * with systemd, and the unit allows it with NotifyAccess=all. A missing program is not an error, because containers may
+ * inherit the environment variable without it.
  */
 
-/** The socket and the watchdog, as systemd hands them over in the environment. */
+/** The socket and watchdog settings that systemd passes in the environment. */
 export interface NotifyEnvironment {
   /** `NOTIFY_SOCKET`; undefined without systemd. */
   readonly socket: string | undefined
@@ -22,9 +22,9 @@ export interface NotifyEnvironment {
 /** A message to systemd. */
 export type Notice = 'READY=1' | 'STOPPING=1' | 'WATCHDOG=1' | `STATUS=${string}`
 
-/** Sends the state of the service to systemd; does nothing where there is none. */
+/** Reports the service's state to systemd. Does nothing without systemd. */
 export interface SystemdNotifier {
-  /** Never fails: a service that runs matters more than its messages. */
+  /** Never rejects, because a failed notification must not stop the service. */
   notify(...notices: readonly Notice[]): Promise<void>
 }
 
@@ -35,7 +35,7 @@ const TIMEOUT_MS = 5_000
 export interface SystemdNotifierDeps {
   readonly log: Log
   readonly environment: NotifyEnvironment
-  /** Where `systemd-notify` may be. @default where distributions have it */
+  /** Candidate paths of `systemd-notify`. @default the usual locations */
   readonly programs?: readonly string[]
 }
 
@@ -80,8 +80,8 @@ interface Pause {
 }
 
 /**
- * Last of the services: says READY when all others are ready, the status when it changes, and feeds the watchdog at
- * a third of its time as long as this process comes round to it.
+ * Creates the service that runs last. It reports READY once all others are ready, reports status changes, and pings the
+ * watchdog at a third of its timeout for as long as the process is responsive.
  */
 export function createNotifyService(deps: NotifyServiceDeps): Service {
   const { clock, notifier, environment } = deps
@@ -146,7 +146,7 @@ function run(
   return new Promise((resolve) => {
     const child = spawn(path, args, { env, stdio: 'ignore', timeout: TIMEOUT_MS })
     child.once('error', (error) => resolve(error.message))
-    child.once('exit', (code, signal) => resolve(code === 0 ? undefined : `ended with ${code ?? signal}`))
+    child.once('exit', (code, signal) => resolve(code === 0 ? undefined : `exited with ${code ?? signal}`))
   })
 }
 

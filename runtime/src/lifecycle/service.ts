@@ -4,15 +4,15 @@ import { type Clock, timeoutSignal } from '../time/clock.ts'
 
 /** Arguments of a running service. */
 export interface ServiceScope {
-  /** Aborts when the service shall end. */
+  /** Aborts when the service must stop. */
   readonly signal: AbortSignal
-  /** To be called once when the service can be used; the next service starts then. */
+  /** Call this once the service is usable. The next service then starts. */
   ready(): void
 }
 
 /**
- * One long-running part of a daemon. `run` resolves when it has ended because of its signal, and rejects when it
- * failed. Services before it in the list are ready while it runs; those after it have ended before its signal aborts.
+ * One long-running part of a daemon. `run` resolves after its signal aborts, and rejects on failure. Earlier services
+ * in the list are ready while it runs, and later ones have stopped before its signal aborts.
  */
 export interface Service {
   readonly name: string
@@ -21,9 +21,9 @@ export interface Service {
 
 /** Dependencies and limits of a group of services. */
 export interface RunServicesOptions {
-  /** Aborts to end all. */
+  /** Aborts to stop all services. */
   readonly signal: AbortSignal
-  /** How long each service may take to end before it is named in the log and left behind. */
+  /** Timeout for each service to stop. After it, the service is logged and abandoned. */
   readonly stopTimeoutMs: number
   readonly clock: Clock
   readonly log: Log
@@ -39,11 +39,10 @@ interface Running {
 type Ending = { readonly kind: 'ended' } | { readonly kind: 'failed'; readonly error: unknown }
 
 /**
- * Runs services in order, each after the one before is ready, until the signal aborts or one of them ends by itself;
- * then ends them in reverse order.
+ * Starts services in order, each once the previous one is ready. When the signal aborts or a service exits, stops them
+ * in reverse order.
  *
- * @throws the first failure, after the others have been stopped. A service that ends without being asked and without
- * an error counts as a failure.
+ * @throws the first failure, after the others have stopped. An unexpected clean exit counts as a failure.
  */
 export async function runServices(services: readonly Service[], options: RunServicesOptions): Promise<void> {
   const running: Running[] = []
@@ -68,14 +67,14 @@ export async function runServices(services: readonly Service[], options: RunServ
   if (firstFailure !== undefined) throw firstFailure.error
 }
 
-/** Starts one service; `ready` resolves when it is ready, has ended, or all shall stop. */
+/** Starts one service. `ready` resolves when it is ready, when it exits, or on shutdown. */
 function start(service: Service, stopAll: AbortSignal, fail: (error: unknown) => void) {
   const stopper = new AbortController()
   const becameReady = Promise.withResolvers<void>()
   const run = async () => service.run({ signal: stopper.signal, ready: () => becameReady.resolve() })
   const ended = run().then(
     (): Ending => {
-      if (!stopper.signal.aborted) fail(new Error(`service ${service.name} ended by itself`))
+      if (!stopper.signal.aborted) fail(new Error(`service ${service.name} stopped unexpectedly`))
       return { kind: 'ended' }
     },
     (error: unknown): Ending => {
@@ -89,10 +88,10 @@ function start(service: Service, stopAll: AbortSignal, fail: (error: unknown) =>
 }
 
 async function stop(entry: Running, options: RunServicesOptions): Promise<void> {
-  entry.stop.abort(new DOMException(`${entry.name} is asked to stop`, 'AbortError'))
+  entry.stop.abort(new DOMException(`${entry.name} is stopping`, 'AbortError'))
   const deadline = timeoutSignal(options.clock, options.stopTimeoutMs)
   const outcome = await Promise.race([entry.ended, aborted(deadline.signal).then(() => 'late' as const)])
   deadline.cancel()
-  if (outcome === 'late') options.log.error({ service: entry.name }, 'service did not stop in time and is left behind')
+  if (outcome === 'late') options.log.error({ service: entry.name }, 'service did not stop in time; abandoning it')
   else options.log.debug({ service: entry.name }, 'service stopped')
 }

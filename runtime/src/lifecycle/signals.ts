@@ -1,4 +1,4 @@
-/** Requests of the operating system to a daemon. */
+/** Shutdown signals from the operating system. */
 export interface StopSignals {
   /** SIGTERM or SIGINT: finish the work in progress, then end. */
   readonly drain: AbortSignal
@@ -11,7 +11,7 @@ export function stopSignals(): StopSignals {
   const drain = new AbortController()
   const now = new AbortController()
   const onSignal = (signal: NodeJS.Signals) => {
-    const reason = new DOMException(`asked to stop by ${signal}`, 'AbortError')
+    const reason = new DOMException(`received ${signal}`, 'AbortError')
     if (drain.signal.aborted) now.abort(reason)
     else drain.abort(reason)
   }

@@ -15,23 +15,23 @@ export interface StateLock {
   release(): Promise<void>
 }
 
-/** The lock cannot be taken, as the program `flock` does not work here. */
+/** The lock cannot be acquired because the `flock` program is missing or failed. */
 export class NoFlockError extends Error {
   readonly code = 'no-flock'
   readonly hint = 'Install util-linux (flock) on this machine.'
 
   constructor(cause: unknown) {
-    super('the lock cannot be taken: the program flock does not work here', { cause })
+    super('cannot acquire the lock: the flock program is missing or failed', { cause })
     this.name = 'NoFlockError'
   }
 }
 
-/** How to take a lock. */
+/** Options for `takeStateLock`. */
 export interface StateLockOptions {
   /** Name of its file in the state directory. */
   readonly file: string
   readonly waitSeconds: number
-  /** The holder's command, shown to the next process that wants the lock. */
+  /** The holder's command, shown to the next process that tries to acquire the lock. */
   readonly command: string
   /** Epoch milliseconds. */
   readonly now: number
@@ -40,16 +40,15 @@ export interface StateLockOptions {
   /** Called once before waiting for another holder. */
   readonly onWait?: ((holder: string) => void) | undefined
   readonly signal?: AbortSignal | undefined
-  /** Makes the error for a lock that another process keeps. */
+  /** Creates the error to throw if another process has the lock. */
   readonly lockedError: (holder: string) => Error
 }
 
 /**
- * Takes a lock of a state directory. The kernel holds it (flock(2), by the distribution's `flock` program on a file
- * handle of this process), so it ends with this process however that ends, and a lock of a dead one is free at once;
- * the file's content only names the holder.
+ * Locks a state directory with flock(2), by running `flock` on a file handle of this process. The kernel releases the
+ * lock however the process exits, so it is never stale. The file's content only identifies the holder.
  *
- * @throws what `lockedError` makes; {NoFlockError}; the signal's reason; the error of the system
+ * @throws the result of `lockedError`; {NoFlockError}; the signal's reason; system errors
  */
 export async function takeStateLock(stateDirectory: string, options: StateLockOptions): Promise<StateLock> {
   const path = join(stateDirectory, options.file)
@@ -75,7 +74,7 @@ export async function takeStateLock(stateDirectory: string, options: StateLockOp
   }
 }
 
-/** The process that holds the lock now; undefined when it is free. A dead holder does not count. Reads only. */
+/** Returns the process that has the lock, or undefined if it is free or the holder is dead. Read-only. */
 export async function readHolder(path: string): Promise<LockHolder | undefined> {
   try {
     const value = JSON.parse(await readFile(path, 'utf8')) as LockHolder
@@ -85,7 +84,7 @@ export async function readHolder(path: string): Promise<LockHolder | undefined> 
   }
 }
 
-/** A holder in words. */
+/** Describes a lock holder for messages. */
 export function describeHolder(holder: LockHolder | undefined): string {
   return holder === undefined ? 'another process' : `process ${holder.pid} (${holder.command})`
 }
@@ -112,7 +111,7 @@ function flock(file: FileHandle, seconds: number, options: StateLockOptions): Pr
     child.once('exit', (code) => {
       if (code === 0) resolve(true)
       else if (code === 1) resolve(false)
-      // Ended by a signal; after an abort the error has come first.
+      // Killed by a signal. If that was an abort, the error handler has already rejected.
       else reject(new NoFlockError(undefined))
     })
   })

@@ -1,6 +1,6 @@
 import type { DestinationStream } from 'pino'
 
-/** Turns pino's JSON lines into lines for eyes: time, level, message, then the fields as key=value. */
+/** Formats pino's JSON lines for humans: time, level, message, then the fields as key=value. */
 export function humanStream(destination: DestinationStream): DestinationStream {
   return { write: (line) => destination.write(humanLine(line)) }
 }

@@ -1,4 +1,4 @@
-/** Field names that are masked wherever they stand, up to three levels deep. */
+/** Field names whose values are masked, up to three levels deep. */
 export const SECRET_FIELDS = [
   'pin',
   'secret',
@@ -26,8 +26,8 @@ const MASK = '••••••'
 const DEPTH = 3
 
 /**
- * Fields of a log line with known secret names masked. The given object stays as it is, and is returned when nothing in
- * it is masked, which is nearly always: a line is written for every request.
+ * Masks known secret fields without modifying the input. Returns the same object if nothing is masked, to avoid an
+ * allocation for every request log line.
  */
 export function maskSecrets(fields: Record<string, unknown>): Record<string, unknown> {
   return maskEntries(fields, (name, value) =>

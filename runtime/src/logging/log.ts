@@ -3,12 +3,12 @@ import { isoTime } from '../time/iso-time.ts'
 import { humanStream } from './log-human.ts'
 import { maskSecrets } from './log-secrets.ts'
 
-/** Facts of one log line; secrets do not belong here, and known secret names are masked all the same. */
+/** Structured fields of a log line. Never pass secrets; known secret names are masked as a safety net. */
 export type LogFields = Readonly<Record<string, unknown>>
 
 /**
- * Structured log. Levels by who must act: `error` an operator now, `warn` an operator some day, `info` nobody (state
- * changes worth knowing), `debug` a developer.
+ * Structured logger. Levels indicate who must act: `error` an operator now, `warn` an operator eventually, `info`
+ * nobody (notable state changes), `debug` a developer.
  */
 export interface Log {
   debug(fields: LogFields, message: string): void
@@ -21,7 +21,7 @@ export interface Log {
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error' | 'silent'
 
-/** How a log is written; `human` is for eyes, `json` (one object a line) for machines. */
+/** Log settings. `human` is for terminals, and `json` writes one object per line. */
 export interface LogOptions {
   readonly level: LogLevel
   readonly format: 'json' | 'human'
@@ -51,18 +51,18 @@ function logOf(logger: Logger): Log {
     info: (fields, message) => logger.info(fields, message),
     warn: (fields, message) => logger.warn(fields, message),
     error: (fields, message) => logger.error(fields, message),
-    // pino's formatter of fields leaves out those of a child.
+    // pino's formatter is not applied to child bindings, so mask them here.
     child: (fields) => logOf(logger.child(maskSecrets({ ...fields }))),
   }
 }
 
-/** A cause may be a word as well. */
+/** Serializes errors. Other values pass through, because a cause can also be a string. */
 function serializeError(error: unknown): unknown {
   if (!(error instanceof Error)) return error
   return maskSecrets({ ...pino.stdSerializers.err(error) })
 }
 
-/** Says nothing; for tests and libraries. */
+/** A logger that discards everything, for tests and libraries. */
 export const silentLog: Log = {
   debug: () => undefined,
   info: () => undefined,

@@ -1,14 +1,14 @@
 import { readFile } from 'node:fs/promises'
 import { systemCode } from '../files/system-error.ts'
 
-/** Tells a process from a later one with its number. */
+/** Identifies a process even if its PID is later reused. */
 export interface ProcessIdentity {
   readonly pid: number
   /** When it started, in ticks since boot. */
   readonly startTicks: string
 }
 
-/** The identity of a running process; undefined when there is none with this number, or when it is a zombie. */
+/** Returns the identity of a running process, or undefined if it does not exist or is a zombie. */
 export async function identifyProcess(pid: number): Promise<ProcessIdentity | undefined> {
   try {
     const text = await readFile(`/proc/${pid}/stat`, 'utf8')
@@ -22,7 +22,7 @@ export async function identifyProcess(pid: number): Promise<ProcessIdentity | un
   }
 }
 
-/** Whether that very process still runs. */
+/** Whether this exact process is still running. */
 export async function isRunning({ pid, startTicks }: ProcessIdentity): Promise<boolean> {
   return (await identifyProcess(pid))?.startTicks === startTicks
 }

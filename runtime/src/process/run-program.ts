@@ -2,9 +2,9 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { systemCode } from '../files/system-error.ts'
 import { type Clock, timeoutSignal } from '../time/clock.ts'
 
-/** How long a process group has to end after SIGTERM before SIGKILL. */
+/** Grace period between SIGTERM and SIGKILL. */
 const GRACE_MS = 5_000
-/** Output of a tool that is kept for its error message. */
+/** Default number of output bytes to keep for error messages. */
 const DEFAULT_OUTPUT_LIMIT = 64 * 1024
 
 /** A program to run, without a shell. */
@@ -19,13 +19,13 @@ export interface ProgramRequest {
   readonly directory?: string
   /** Bytes of standard output and error kept, together; the rest is counted and dropped. @default 64 KiB */
   readonly outputLimit?: number
-  /** Its abort ends the program as the time limit does. */
+  /** Aborting stops the program in the same way as the timeout. */
   readonly signal?: AbortSignal | undefined
 }
 
 /** How a program ended. */
 export interface ProgramResult {
-  /** Undefined when a signal ended it, or when it could not be started. */
+  /** Undefined if the program was killed by a signal or could not be started. */
   readonly exitCode: number | undefined
   readonly isTimedOut: boolean
   /** Why it could not be started, as the system's code (`ENOENT`). */
@@ -36,9 +36,9 @@ export interface ProgramResult {
 }
 
 /**
- * Runs a program in a session of its own. At its time limit (or abort) the whole process group gets SIGTERM, and
- * SIGKILL 5 s later; when this process exits, SIGKILL at once. Resolves when the program has ended and its output is
- * closed, or, if something that it left behind keeps the output open, soon after its end.
+ * Runs a program in its own session. On timeout or abort, its process group gets SIGTERM, then SIGKILL 5 s later; if
+ * this process exits, it gets SIGKILL immediately. Resolves once the program has exited and its output is closed, or
+ * shortly after the exit if a leftover child keeps the output open.
  */
 export async function runProgram(request: ProgramRequest): Promise<ProgramResult> {
   const { clock } = request
@@ -56,7 +56,7 @@ export async function runProgram(request: ProgramRequest): Promise<ProgramResult
   const stop = () => void endGroup(child, clock, stopping.signal)
   deadline.signal.addEventListener('abort', stop, { once: true })
   if (deadline.signal.aborted) stop()
-  // Other processes of the group would go on, beside the next process that recovers the machine.
+  // Otherwise the group would keep running while the next process recovers the machine.
   const onExit = () => killGroup(child, 'SIGKILL')
   process.once('exit', onExit)
   child.stdin.on('error', () => undefined)
@@ -75,7 +75,7 @@ interface ProgramEnd {
   readonly startError: string | undefined
 }
 
-/** How long output of something left behind is waited for after the program's end. */
+/** How long to wait for output from leftover children after the program exits. */
 const TAIL_MS = 500
 
 function ended(child: ChildProcess, clock: Clock): Promise<ProgramEnd> {
@@ -108,7 +108,7 @@ async function endGroup(child: ChildProcess, clock: Clock, stopped: AbortSignal)
   try {
     await clock.sleep(GRACE_MS, stopped)
   } catch {
-    // It has ended; what it left in its group ends too.
+    // The program has exited. Kill whatever remains of its group.
   }
   killGroup(child, 'SIGKILL')
 }

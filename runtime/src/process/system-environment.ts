@@ -1,4 +1,4 @@
-/** Search path of programs that a context runs, as root has it at a login. */
+/** `PATH` for programs that a context runs, as in a root login shell. */
 export const SYSTEM_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
 
 /** Account that a program runs as. */
@@ -12,7 +12,7 @@ export interface ProgramAccount {
   readonly groups: readonly number[]
 }
 
-/** The superuser, who is there on every machine. */
+/** The root account, which exists on every machine. */
 export const ROOT_ACCOUNT: ProgramAccount = {
   name: 'root',
   uid: 0,
@@ -22,7 +22,10 @@ export const ROOT_ACCOUNT: ProgramAccount = {
   groups: [],
 }
 
-/** A clean environment: nothing of the agent's own, which may hold tokens, reaches a context's programs. */
+/**
+ * Returns a clean environment, so that the agent's own variables, which may contain tokens, never reach a context's
+ * programs.
+ */
 export function environmentFor(account: ProgramAccount): Readonly<Record<string, string>> {
   const { name, home, shell } = account
   return { PATH: SYSTEM_PATH, HOME: home, USER: name, LOGNAME: name, SHELL: shell, LANG: 'C.UTF-8' }

@@ -3,8 +3,8 @@ import type { Clock } from '../time/clock.ts'
 /** A clock that stands still until `advance` is called. Wall and monotonic time move together. */
 export interface VirtualClock extends Clock {
   /**
-   * Moves time forward, waking each sleeper at its moment in order of time, then of arrival; what a woken sleeper
-   * starts runs before the next one wakes.
+   * Advances time, waking sleepers in order of due time and then of arrival. Work that a sleeper starts runs before the
+   * next one wakes.
    */
   advance(ms: number): Promise<void>
   /** Moves the wall clock alone, as an administrator or NTP would. */
@@ -19,14 +19,14 @@ interface Sleeper {
   readonly wake: () => void
 }
 
-/** Lets every promise that is ready now run, and what these make ready, without real time passing. */
+/** Runs all ready promises and their follow-ups, without real time passing. */
 async function settleAll(): Promise<void> {
   for (let turn = 0; turn < 20; turn++) await new Promise<void>((resolve) => setImmediate(resolve))
 }
 
 /**
- * The same for programs that wait for this clock and each other only, not for files, sockets or other threads: forty times as
- * fast. Node's next tick comes when no promise is ready any more, if it is asked for while they run.
+ * A settle function that is 40 times faster, for code that only awaits this clock and other promises (no files, sockets
+ * or threads). A `nextTick` scheduled from a promise job fires once the microtask queue is empty.
  */
 export async function settlePromises(): Promise<void> {
   await undefined

@@ -1,8 +1,8 @@
-/** Time as the programs see it: the only way to ask for it or to wait, so that tests can own it. */
+/** The only way for programs to read the time or wait, so that tests can control it. */
 export interface Clock {
   /** Epoch milliseconds of the wall clock; may jump. */
   now(): number
-  /** Milliseconds since some start; never goes back. For durations. */
+  /** Monotonic milliseconds since an arbitrary start. Use it for durations. */
   monotonic(): number
   /**
    * Resolves after `ms` milliseconds.
@@ -13,10 +13,10 @@ export interface Clock {
   sleep(ms: number, signal?: AbortSignal): Promise<void>
 }
 
-/** Longest wait that node's timers take, 2^31 - 1 ms; longer sleeps are made of pieces. */
+/** Maximum delay of a Node timer, 2^31 - 1 ms. Longer sleeps are split. */
 const MAX_TIMER_MS = 2_147_483_647
 
-/** The clock of the machine. */
+/** The real system clock. */
 export const systemClock: Clock = {
   now: () => Date.now(),
   // `performance` would load nine modules of Node for this number alone.
@@ -32,7 +32,10 @@ export const systemClock: Clock = {
   },
 }
 
-/** Most waits are deadlines that are cancelled: node's own promise makes an error with a stack for each, which costs. */
+/**
+ * Avoids `timers/promises`, which creates an expensive Error for each abort. Most waits are deadlines that get
+ * canceled.
+ */
 function timer(ms: number, signal: AbortSignal | undefined): Promise<void> {
   return new Promise((resolve, reject) => {
     const onAbort = () => {
@@ -47,7 +50,7 @@ function timer(ms: number, signal: AbortSignal | undefined): Promise<void> {
   })
 }
 
-/** Reason with which the timer of a cancelled deadline ends; it is never seen. */
+/** Internal abort reason of a canceled deadline. Callers never see it. */
 const CANCELLED = new DOMException('the deadline was cancelled', 'AbortError')
 
 /** A deadline that can be cancelled. */
@@ -59,8 +62,8 @@ export interface Deadline {
 }
 
 /**
- * Makes a signal that aborts after `ms`, or with `parent`, whichever comes first. Its timer ends with either, or else it would
- * keep the process alive.
+ * Returns a signal that aborts after `ms` or with `parent`, whichever comes first. The timer is cleared in both cases,
+ * so it does not keep the process alive.
  */
 export function timeoutSignal(clock: Clock, ms: number, parent?: AbortSignal): Deadline {
   const expired = new AbortController()
@@ -71,7 +74,7 @@ export function timeoutSignal(clock: Clock, ms: number, parent?: AbortSignal): D
   clock
     .sleep(ms, ended.signal)
     .then(
-      () => expired.abort(new DOMException(`no answer within ${ms} ms`, 'TimeoutError')),
+      () => expired.abort(new DOMException(`timed out after ${ms} ms`, 'TimeoutError')),
       () => undefined,
     )
     .finally(() => parent?.removeEventListener('abort', cancel))

@@ -1,6 +1,6 @@
 /**
- * A time as `Date.prototype.toISOString` writes it, for the years 0 to 9999. That one loads the tables of time zones,
- * which UTC does not need: 3 MB of a program that otherwise waits.
+ * Formats a time like `Date.prototype.toISOString`, for the years 0 to 9999. The built-in loads time zone tables, which
+ * add 3 MB to an idle daemon.
  *
  * @param epochMs - milliseconds since 1970
  */

@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto'
 
-/** Randomness as the programs see it; tests seed it. */
+/** The source of randomness for programs. Tests inject a seeded one. */
 export interface Random {
   /** @param length - bytes, 0 or more */
   bytes(length: number): Uint8Array<ArrayBuffer>
-  /** An integer from 0 to `below - 1`, each as likely. @param below - 1 to 2^32 */
+  /** Returns a uniformly distributed integer from 0 to `below - 1`. @param below - 1 to 2^32 */
   integer(below: number): number
   /** A number from 0 up to, not including, 1. */
   fraction(): number
@@ -12,7 +12,7 @@ export interface Random {
 
 const UINT32 = 2 ** 32
 
-/** Builds the three forms on a source of 32-bit integers; rejects the remainder so that no value is favored. */
+/** Builds a `Random` from a source of 32-bit integers, using rejection sampling to avoid modulo bias. */
 function fromUint32(next: () => number, bytes: (length: number) => Uint8Array<ArrayBuffer>): Random {
   return {
     bytes,
@@ -31,7 +31,7 @@ function secureBytes(length: number): Uint8Array<ArrayBuffer> {
   return new Uint8Array(randomBytes(length))
 }
 
-/** Cryptographic randomness of the machine. */
+/** Cryptographically secure randomness. */
 export const systemRandom: Random = fromUint32(() => randomBytes(4).readUInt32LE(0), secureBytes)
 
 /**

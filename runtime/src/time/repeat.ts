@@ -1,11 +1,11 @@
 import type { Clock } from './clock.ts'
 import type { Random } from './random.ts'
 
-/** How a task is repeated. */
+/** Options for `repeat`. */
 export interface RepeatOptions {
   /** From the end of one run to the start of the next, so that runs never overlap. */
   readonly intervalMs: number
-  /** Part of `intervalMs` by which each wait is moved up or down, 0 to 1. */
+  /** Random variation of each wait, as a fraction of `intervalMs` from 0 to 1. */
   readonly jitter: number
   readonly clock: Clock
   readonly random: Random
@@ -13,9 +13,9 @@ export interface RepeatOptions {
 }
 
 /**
- * Runs a task again and again until the signal aborts; the first run is at once. Resolves after the abort.
+ * Runs a task immediately and then periodically, until the signal aborts.
  *
- * @throws what the task throws, unless aborted meanwhile
+ * @throws errors of the task, unless the signal has aborted
  */
 export async function repeat(task: (signal: AbortSignal) => Promise<void>, options: RepeatOptions): Promise<void> {
   const { signal, intervalMs, jitter, clock, random } = options

@@ -2,20 +2,20 @@ import { backoffMs, withJitter } from '@muster/protocol/time/backoff.ts'
 import type { Clock } from './clock.ts'
 import type { Random } from './random.ts'
 
-/** Waiting times that double from `baseMs` to `maxMs`. */
+/** Exponential backoff that doubles from `baseMs` up to `maxMs`. */
 export interface Backoff {
   readonly baseMs: number
   readonly maxMs: number
 }
 
-/** How a task is repeated after failures. */
+/** Options for `retry`. */
 export interface RetryOptions extends Backoff {
-  /** Tries in all, 1 or more; Infinity for no limit. */
+  /** Total number of attempts, at least 1. Use Infinity for no limit. */
   readonly attempts: number
   readonly clock: Clock
   readonly random: Random
   readonly signal: AbortSignal
-  /** Whether another try can help. @default always */
+  /** Whether an error is worth retrying. @default always */
   readonly isRetryable?: (error: unknown) => boolean
   /** Called before each wait. */
   readonly onRetry?: (error: unknown, waitMs: number) => void
@@ -33,7 +33,7 @@ export function retryDelayMs(attempt: number, backoff: Backoff, random: Random):
 /**
  * Runs a task until it succeeds.
  *
- * @throws the last error when the tries are used up or it is not retryable; `signal.reason` when aborted
+ * @throws the last error if attempts run out or it is not retryable; `signal.reason` when aborted
  */
 export async function retry<T>(
   task: (attempt: number, signal: AbortSignal) => Promise<T>,

@@ -87,7 +87,7 @@ describe('runServices', () => {
   test('a service that ends by itself is a failure', async () => {
     const { options } = setup()
     const brief: Service = { name: 'brief', run: async ({ ready }) => ready() }
-    await expect(runServices([brief], options)).rejects.toThrow('service brief ended by itself')
+    await expect(runServices([brief], options)).rejects.toThrow('service brief stopped unexpectedly')
   })
 
   test('a service that throws synchronously is a failure too', async () => {

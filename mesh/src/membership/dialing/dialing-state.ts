@@ -36,15 +36,12 @@ export function freshCandidate(
 
 /** Settings of dialing. */
 export interface DialingOptions {
-  /** Connections that this member keeps up by itself. More cost memory and CPU; fewer make a thin mesh. */
+  /** Target number of connections. More cost memory and CPU; fewer make the mesh sparse. */
   readonly target: number
-  /** Parallel dials; each costs CPU at both ends. */
+  /** Maximum number of concurrent dials. Each costs CPU at both ends. */
   readonly maxDials: number
   readonly roundMs: number
-  /**
-   * Lost peers that each round dials regardless of their backoff; also the number of relayed peers it dials for a
-   * direct way.
-   */
+  /** Number of lost peers that each round dials regardless of backoff, and of relayed peers that it dials directly. */
   readonly roundPeers: number
   readonly backoff: Backoff
   readonly keepMs: number
@@ -53,10 +50,10 @@ export interface DialingOptions {
   readonly persistMs: number
 }
 
-/** Addresses kept for one peer. */
+/** Maximum number of addresses stored per peer. */
 export const MAX_ADDRESSES = 8
 
-/** Two halves of a split cluster find each other within a round or two. */
+/** Default settings. With these, the halves of a split cluster reconnect within one or two rounds. */
 export const DEFAULT_DIALING_OPTIONS: DialingOptions = {
   target: 8,
   maxDials: 4,

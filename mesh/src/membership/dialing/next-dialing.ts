@@ -18,12 +18,12 @@ export type DialingEvent =
   | { readonly type: 'learned'; readonly peer: PeerId; readonly addresses: readonly string[] }
   | { readonly type: 'connected'; readonly peer: PeerId }
   | { readonly type: 'disconnected'; readonly peer: PeerId }
-  /** The way to a connected peer has changed: through a relay, or direct. */
+  /** The route to a connected peer has changed between relayed and direct. */
   | { readonly type: 'routed'; readonly peer: PeerId; readonly isRelayed: boolean }
   | { readonly type: 'dial-failed'; readonly peer: PeerId }
   /** New list of rendezvous points; former ones stay as remembered peers. */
   | { readonly type: 'redefined'; readonly rendezvous: DialingStart['rendezvous'] }
-  /** The peer left on purpose, or its machine is deleted. */
+  /** The peer left deliberately, or its machine is deleted. */
   | { readonly type: 'forgotten'; readonly peer: PeerId }
   /** About once a second. */
   | { readonly type: 'tick' }
@@ -37,9 +37,9 @@ export type DialingEffect =
 type DialingStep = Step<DialingState, DialingEffect>
 
 /**
- * Decides which peers to dial, as a pure function. With too few connections it dials peers whose backoff is over. Each
- * round it also dials all rendezvous points and a few lost peers, so that the halves of a split cluster find each other
- * again; and relayed peers, because a direct way is better and the relay may go.
+ * Decides which peers to dial. Pure. With too few connections, it dials peers whose backoff has expired. Each round
+ * also dials all rendezvous points and a few lost peers, so that a split cluster reconnects, and tries to upgrade
+ * relayed connections, because the relay may disappear.
  *
  * @param now - epoch milliseconds
  */
@@ -120,7 +120,7 @@ function onDisconnected(state: DialingState, peer: PeerId, now: number): Dialing
   const retryAt = now + jittered(state.options.backoff.baseMs, 0.5, state.self, peer, state.rounds)
   return {
     ...next,
-    // Failures until now were attempts to find a direct way.
+    // Earlier failures were attempts to upgrade to a direct connection.
     candidates: withEntry(state.candidates, peer, { ...known, lastSeenAt: now, isLost: true, failures: 0, retryAt }),
   }
 }
@@ -189,7 +189,7 @@ function isRoundDue({ nextRoundAt, options }: DialingState, now: number): boolea
   return now >= nextRoundAt || nextRoundAt - now > 2 * options.roundMs
 }
 
-/** Wanted connections that are neither open nor being dialed. */
+/** Number of connections below the target that are not already being dialed. */
 function missingConnections({ options, connected, dialing }: DialingState): number {
   return options.target - connected.size - dialing.size
 }
@@ -212,7 +212,7 @@ function onTick(state: DialingState, now: number): DialingStep {
   return { state: saved.state, effects: [...dialed.effects, ...saved.effects] }
 }
 
-/** Begins a round: drops old peers and sets the time of the next one, with jitter against rounds in step. */
+/** Starts a round: drops old peers and schedules the next round, with jitter so that members do not synchronize. */
 function beginRound(state: DialingState, now: number): DialingState {
   const { keepMs, roundMs } = state.options
   let { candidates } = state

@@ -9,9 +9,8 @@ export function seenAt({ connected, roundAt }: DialingState, { peer, lastSeenAt 
 }
 
 /**
- * Chooses peers to name to a member with too few connections, at random for each requester. Only the half that was
- * learned last takes part: otherwise the first members of a cluster would be named to all later ones and get several
- * times their share of connections.
+ * Picks peers to share with a member that has too few connections, randomly per requester. Only the most recently
+ * learned half is used. Otherwise the first members would be shared with all later ones and get too many connections.
  */
 export function peersToShare(
   state: DialingState,

@@ -16,9 +16,11 @@ export type DetectorEvent =
   /** A member announces that it leaves. */
   | { readonly type: 'departed'; readonly peer: PeerId; readonly version: Version }
   | { readonly type: 'connected'; readonly peer: PeerId }
-  /** `isGraceful`: one end closed the connection on purpose, so it says nothing about the member's health. */
+  /** `isGraceful`: one end closed the connection deliberately, so it is no evidence about the member's health. */
   | { readonly type: 'disconnected'; readonly peer: PeerId; readonly isGraceful: boolean }
-  /** A member suspects another one, maybe this one. `isLive`: said just now, not in a record that a sync brought. */
+  /**
+   * A member suspects another one, possibly this one. `isLive`: it arrived by gossip just now, rather than by a sync.
+   */
   | {
       readonly type: 'suspected'
       readonly from: PeerId
@@ -28,14 +30,14 @@ export type DetectorEvent =
     }
   | { readonly type: 'probe-succeeded'; readonly peer: PeerId; readonly probe: number }
   | { readonly type: 'probe-failed'; readonly peer: PeerId; readonly probe: number }
-  /** Result of an indirect probe; undefined when the proxy itself did not answer. */
+  /** Result of an indirect probe; undefined when the proxy itself did not respond. */
   | {
       readonly type: 'indirect-probe-result'
       readonly peer: PeerId
       readonly probe: number
       readonly isReachable: boolean | undefined
     }
-  /** A member asks this one to probe a third (the `ping-req` of SWIM). */
+  /** A member requests that this one probe a third (SWIM's `ping-req`). */
   | {
       readonly type: 'indirect-probe-requested'
       readonly requester: PeerId
@@ -50,7 +52,8 @@ export type DetectorEvent =
 /** Output of the failure detector. */
 export type DetectorEffect =
   /**
-   * Reach the member on its connection or a new one within `timeoutMs`. `suspected` goes along, so that it can refute.
+   * Probe the member on an existing or new connection within `timeoutMs`. `suspected` is included so that it can
+   * refute.
    */
   | {
       readonly type: 'probe'
@@ -84,9 +87,7 @@ export type DetectorEffect =
       readonly from: MemberStatus | undefined
       readonly to: MemberStatus | undefined
     }
-  /**
-   * So many members of a cloud look lost that this node is probably the isolated one; it declares none of them gone.
-   */
+  /** So many members of a cloud appear lost that this node is probably isolated. It declares none of them gone. */
   | { readonly type: 'isolated'; readonly cloud: string; readonly lost: number; readonly of: number }
   | { readonly type: 'recovered'; readonly cloud: string }
   /** This process was paused; conclusions from the silence meanwhile are dropped. */

@@ -1,7 +1,7 @@
 import type { PeerId } from '../../trust/membership.ts'
 import type { DetectorState, Idle, PeerState } from './detector-state.ts'
 
-/** Rounding a third of a lifetime must not end the idle time too late. */
+/** Safety margin, so that rounding never makes the idle period end too late. */
 const ROUNDING_MS = 1
 
 /** Time before which ticks change nothing; undefined when the next one may. */

@@ -13,22 +13,22 @@ export type MemberStatus = 'alive' | 'suspect' | 'gone' | 'left'
 
 /** An attempt to reach a member, directly and through other members (proxies). */
 export interface Probe {
-  /** Answers to older probes are ignored. */
+  /** Responses to older probes are ignored. */
   readonly id: number
-  /** Counts up when no proxy answered and others are tried. */
+  /** Incremented when no proxy responded and others are tried. */
   readonly attempt: number
   /** Begun while the member was suspected: a failure confirms the suspicion. */
   readonly isVerification: boolean
   readonly deadline: number
   readonly isDirectOpen: boolean
   readonly openProxies: number
-  /** Proxies that answered and could not reach the member either. */
+  /** Number of proxies that responded but could not reach the member either. */
   readonly confirmations: number
   /** Members that wait for the result of this probe. */
   readonly requesters: readonly ProbeRequester[]
 }
 
-/** A member that asked this one to probe a third. */
+/** A member that requested an indirect probe from this one. */
 export interface ProbeRequester {
   readonly peer: PeerId
   /** The requester's number of its request. */
@@ -46,15 +46,13 @@ export interface PeerState {
   readonly isFollowed: boolean
   readonly hasLeft: boolean
   readonly probe: Probe | undefined
-  /** By the member that suspects it; this node may be one of them. */
+  /** Suspicions by the suspecting member, which may be this node. */
   readonly suspicions: ReadonlyMap<PeerId, Suspicion>
   /** This node probed it after the first suspicion, without success. */
   readonly hasFailedVerification: boolean
   /** Time of the next probe after one without a clear result; undefined when none is due. */
   readonly reprobeAt: number | undefined
-  /**
-   * It was unreachable and answered again. Its next record shows whether it was alive all the time or has restarted.
-   */
+  /** Whether it was unreachable and then responded. Its next record shows whether it stayed alive or restarted. */
   readonly hasReturned: boolean
   readonly status: MemberStatus
   readonly statusSince: number
@@ -85,7 +83,7 @@ export interface DetectorOptions {
 /** State of the failure detector. Times are monotonic milliseconds. */
 export interface DetectorState {
   readonly self: PeerId
-  /** The cloud of this node. While most of it looks lost, no member is declared gone. */
+  /** The cloud of this node. While most of it appears lost, no member is declared gone. */
   readonly cloud: string
   readonly options: DetectorOptions
   readonly peers: ReadonlyMap<PeerId, PeerState>
@@ -95,15 +93,15 @@ export interface DetectorState {
   /** Number of the last probe. */
   readonly probeCount: number
   /**
-   * Lifeguard's local health score, 0 to `maxHealthScore`. It rises when a member that this node could not reach proves
-   * to be alive: then the own network or machine is slow, and all timeouts grow.
+   * Lifeguard's local health score, 0 to `maxHealthScore`. It rises when an unreachable member turns out to be alive,
+   * which suggests that this node or its network is slow. All timeouts grow with it.
    */
   readonly healthScore: number
   /** Time at which `healthScore` falls by one. */
   readonly healthRecoversAt: number
   /** Time of the last event. */
   readonly lastEventAt: number
-  /** Clouds of which so many members look lost that this node is probably isolated from them. */
+  /** Clouds of which so many members appear lost that this node is probably isolated from them. */
   readonly isolatedFrom: ReadonlySet<string>
   /**
    * Lets ticks skip the check of all members while all are healthy. Valid for exactly these members and connections.
@@ -118,29 +116,29 @@ export interface Idle {
   readonly until: number
 }
 
-/** Suspicions kept for one member; more change nothing. */
+/** Maximum number of suspicions stored per member. More would have no effect. */
 export const MAX_SUSPICIONS = 8
-/** Forwarded probes under way; further requests get no answer. */
+/** Maximum number of forwarded probes in flight. Further requests get no response. */
 export const MAX_FORWARDED_PROBES = 64
-/** Members that one member can suspect at once, so that a hostile one cannot suspect the whole cluster. */
+/** Maximum number of members that one member can suspect at a time, so that a hostile one cannot suspect them all. */
 export const MAX_SUSPECTS_PER_MEMBER = 32
 
-/** A dead process is noticed in 2 s and a silent host in 10 s, both without a false `gone`. */
+/** Default settings. They detect a dead process in 2 s and a silent host in 10 s, without false positives. */
 export const DEFAULT_DETECTOR_OPTIONS: DetectorOptions = {
   // Two suspicions leave 3 s to refute, three 1.8 s, four 1 s; in less than 1 s a refutation cannot cross the mesh.
   suspicion: { minMs: 1_000, maxMs: 5_000, expectedConfirmations: 3 },
-  // Long enough for three retransmissions. Longer delays the detection of a silent host, shorter suspects a busy one.
+  // Allows three retransmissions. A longer timeout delays detecting a silent host; a shorter one suspects busy hosts.
   probeTimeoutMs: 1_500,
-  // The proxy's own probe, and the way there and back.
+  // Covers the proxy's own probe plus the round trip to the proxy.
   indirectProbeTimeoutMs: 3_000,
-  // The time that two suspicions leave, so it delays nothing; at 25 % packet loss one handshake of 25 takes longer.
+  // Equals the time to refute two suspicions, so it adds no delay. At 25% packet loss, 1 in 25 handshakes takes longer.
   verificationTimeoutMs: 3_000,
   // Each node verifies a lone suspicion after this time to twice this time. By then a refutation has crossed the mesh,
   // and the first node that fails to reach the member confirms the suspicion for all others.
   loneSuspicionMs: 5_000,
   proxies: 2,
   maxAttempts: 3,
-  // After a network split, members on the other side still look connected; a ping later they do not.
+  // After a network split, members on the other side appear connected until the next ping fails.
   reprobeMs: 10_000,
   // With fewer suspicions this node probes for itself: the members that suspect may be the isolated ones.
   trustedSuspicions: 4,

@@ -68,7 +68,7 @@ export function updateStatus(state: DetectorState, id: PeerId, now: number): Det
   }
 }
 
-/** Too many members of that cloud, or of the own one, look lost. */
+/** Whether too many members of that cloud, or of this node's cloud, appear lost. */
 function isIsolatedFrom(state: DetectorState, cloud: string, now: number): boolean {
   if (state.isolatedFrom.has(cloud) || state.isolatedFrom.has(state.cloud)) return true
   const counts = countLost(state, now)
@@ -92,8 +92,8 @@ interface Count {
 
 /**
  * Checks for each cloud whether this node is isolated from it, before any member is declared gone: more than
- * `isolationShare` and more than `isolationCount` of its members look lost within one window. Members that were silent
- * for two thirds of their lifetime count as lost, so that isolation is noticed before the first record expires.
+ * `isolationShare` and more than `isolationCount` of its members appear lost within one window. Members that were
+ * silent for two thirds of their lifetime count as lost, so that isolation is noticed before the first record expires.
  */
 export function checkIsolation(state: DetectorState, now: number): DetectorStep {
   const isolatedFrom = new Set<string>()

@@ -29,7 +29,7 @@ type DetectorStep = Step<DetectorState, DetectorEffect>
 
 /**
  * The failure detector: SWIM with the extensions of Lifeguard, as a pure function. Events about unknown members and
- * answers to old probes change nothing.
+ * responses to old probes change nothing.
  *
  * @param now - monotonic milliseconds. After a step of `pauseMs` or more this process was paused; conclusions from the
  *   silence meanwhile are dropped before the event is handled.
@@ -185,7 +185,7 @@ function onSuspected(state: DetectorState, event: DetectorEventOf<'suspected'>, 
   const suspicions = withEntry(peer.suspicions, from, { about: newest, lastSeenAt: now })
   const next = updateStatus({ ...state, peers: withEntry(state.peers, id, { ...peer, suspicions }) }, id, now)
   if (!state.connected.has(id)) return next
-  // A node connected with the suspect probes at once: it either clears the suspect or confirms the suspicion.
+  // A node connected with the suspect probes immediately: it either clears the suspect or confirms the suspicion.
   const probed = startProbe(next.state, id, now)
   return { state: probed.state, effects: [...next.effects, ...probed.effects] }
 }

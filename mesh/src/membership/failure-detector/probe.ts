@@ -23,8 +23,8 @@ export function startProbe(state: DetectorState, id: PeerId, now: number, attemp
 }
 
 /**
- * Probes a suspected member before it is declared gone, so that this node need not rely on others. When only one member
- * suspects it, proxies are asked too: they show whether this node itself is isolated.
+ * Probes a suspected member before it is declared gone, so that this node does not rely on others. If only one member
+ * suspects it, proxies probe too, which reveals whether this node is isolated.
  */
 export function startVerification(state: DetectorState, id: PeerId, now: number): DetectorStep {
   const peer = state.peers.get(id)
@@ -33,7 +33,7 @@ export function startVerification(state: DetectorState, id: PeerId, now: number)
   return openProbe(state, id, peer, proxies, [], 0, now)
 }
 
-/** Probes on behalf of another member: directly only, as the requester asks proxies itself. */
+/** Probes on behalf of another member. The probe is direct only, because the requester picks its own proxies. */
 export function forwardProbe(
   state: DetectorState,
   event: DetectorEventOf<'indirect-probe-requested'>,
@@ -48,8 +48,8 @@ export function forwardProbe(
   if (isKnownLost && probe === undefined) return { state, effects: probeResponses([requester], false) }
   if (probe === undefined) return openProbe(state, event.peer, peer, [], [requester], 0, now)
   if (!probe.isDirectOpen) {
-    // The direct probe has failed already. Without this answer, two nodes that lost the same member would wait for each
-    // other.
+    // The direct probe has failed already. Without this response, two nodes that lost the same member would wait for
+    // each other.
     const confirmed = { ...probe, confirmations: probe.confirmations + 1 }
     return { state: setProbe(state, event.peer, peer, confirmed), effects: probeResponses([requester], false) }
   }
@@ -89,7 +89,7 @@ function openProbe(
   attempt: number,
   now: number,
 ): DetectorStep {
-  // Requesters wait for a normal probe timeout; the longer one of a verification would answer them too late.
+  // Requesters use the normal probe timeout, so the longer verification timeout would respond too late.
   const isVerification = peer.suspicions.size > 0 && requesters.length === 0
   const probeTimeoutMs = scaled(
     state,
@@ -180,7 +180,7 @@ export function onProbeFailed(state: DetectorState, event: DetectorEventOf<'prob
   return { state: next.state, effects: [...responded, ...next.effects] }
 }
 
-/** A proxy reported its result, or did not answer. */
+/** A proxy reported its result, or did not respond. */
 export function onIndirectProbeResult(
   state: DetectorState,
   event: DetectorEventOf<'indirect-probe-result'>,
@@ -207,8 +207,8 @@ export function onProbeOverdue(state: DetectorState, id: PeerId, now: number): D
 }
 
 /**
- * Ends a probe when nothing is open any more. Publishes a suspicion if a proxy could not reach the member either. If no
- * proxy answered, this node may be isolated: it asks others, and probes again later.
+ * Concludes a probe once all results are in. Publishes a suspicion if a proxy could not reach the member either. If no
+ * proxy responded, this node may be isolated, so it tries other proxies and probes again later.
  */
 function concludeWhenClosed(state: DetectorState, id: PeerId, now: number): DetectorStep {
   const peer = state.peers.get(id)

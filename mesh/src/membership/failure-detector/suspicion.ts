@@ -11,9 +11,9 @@ export interface Suspicion {
 
 /** Time that a suspected member has to refute. */
 export interface SuspicionTimes {
-  /** With `expectedConfirmations` or more. Lower: a short pause counts as a death. */
+  /** Timeout with at least `expectedConfirmations`. If it is too low, a short pause counts as a failure. */
   readonly minMs: number
-  /** Without confirmation. Higher: a lone suspicion takes longer. */
+  /** Timeout without any confirmation. */
   readonly maxMs: number
   /** Confirmations, besides the first suspicion, that shorten the time to `minMs`. */
   readonly expectedConfirmations: number

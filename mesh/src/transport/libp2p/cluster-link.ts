@@ -18,7 +18,7 @@ import { createMemberRequests, MEMBER_PROTOCOL, type MemberRequests } from './st
 /** A cluster's link, with the events that the host passes to it. */
 export interface HostLink extends ClusterLink {
   readonly gate: AdmissionGate
-  /** The greeting on a connection has changed. @param isGraceful - one end did so on purpose */
+  /** The greeting on a connection has changed. @param isGraceful - one end did so deliberately */
   changed(session: Session, isGraceful: boolean): void
   /** A connection has closed and was removed from the sessions. */
   closed(session: Session): void
@@ -216,7 +216,7 @@ async function detach(state: LinkState): Promise<void> {
   const { events, ending, sessions, served, cluster, gossip, log } = state
   if (ending.signal.aborted) return
   events.close()
-  ending.abort(new MeshError('unreachable', 'The cluster was left'))
+  ending.abort(new MeshError('unreachable', 'This node left the cluster'))
   const stopped = new Promise<void>((resolve) => state.afterStart(resolve))
     .then(gossip.stop)
     .catch((error: unknown) => log.warn({ cluster, error }, 'gossip did not stop cleanly'))

@@ -45,7 +45,7 @@ export interface Libp2pHostDeps {
  */
 export async function createLibp2pHost(deps: Libp2pHostDeps): Promise<NetworkHost> {
   const { seed, options, clock } = deps
-  if (seed.length !== 32) throw new MeshError('malformed', 'The seed of an Ed25519 key has 32 bytes')
+  if (seed.length !== 32) throw new MeshError('malformed', 'An Ed25519 seed must be 32 bytes')
   const sessions = createSessions()
   const traffic = createTraffic()
   const gater = createHostGater(sessions, traffic, clock)

@@ -80,7 +80,7 @@ export async function startHost(deps: HostDeps): Promise<NetworkHost> {
   if (options.listen.length > 0 && libp2p.getMultiaddrs().length === 0) {
     await libp2p.stop()
     throw new MeshError('unreachable', `Cannot listen on any of ${options.listen.join(', ')}`, {
-      hint: 'Another program may use the port, or this machine does not have the address.',
+      hint: 'The port may be in use, or the address may not belong to this machine.',
     })
   }
   void maintain(state, clock)
@@ -214,7 +214,7 @@ function evictNonMember({ sessions, served }: HostState): void {
   const largest = largestGroup(nonMembers, ({ connection }) => subnetOf(connection.remoteAddr))
   const idle = largest.find((one) => one.connection.direction === 'inbound' && served.countOf(one) === 0)
   const last = idle ?? largest.at(-1)
-  last?.cut('Too many connections of non-members')
+  last?.cut('Too many connections from non-members')
 }
 
 /** The dialing side opens the control stream. A peer that does not support it remains a non-member. */

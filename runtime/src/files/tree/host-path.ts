@@ -1,15 +1,15 @@
 import { closeSync, constants, fstatSync, openSync, type Stats } from 'node:fs'
 
-/** A handle that only names an entry: works without read permission, and wakes no pipe or device (open(2), O_PATH). */
+/** Linux open(2) flag for a path-only handle. It needs no read permission and does not open pipes or devices. */
 const O_PATH = 0o10000000
 
 /**
- * Runs `use` with a path of this machine that names the canonical `path` of the tree below `root`.
+ * Calls `use` with a host path for the canonical `path` inside `root`.
  *
- * Every directory on the way is opened in turn without following links, and the given path goes through the last
- * handle: so a directory that is replaced by a link at this moment cannot lead out of the tree.
+ * Each directory is opened in turn without following symlinks, and the host path goes through the last handle. A
+ * directory that is concurrently replaced with a symlink therefore cannot escape the tree.
  *
- * @throws what the system calls throw; ENOENT or ENOTDIR when the parent does not exist (as a directory)
+ * @throws system errors; ENOENT or ENOTDIR if the parent directory does not exist
  */
 export async function withHostPath<T>(
   root: string,
@@ -24,18 +24,18 @@ export async function withHostPath<T>(
   }
 }
 
-/** An entry of a directory, held open. */
+/** A directory entry with an open handle. */
 export interface OpenEntry {
   readonly stats: Stats
-  /** Names this very entry, even a link, whatever has taken its place since. */
+  /** Refers to this exact entry, even a symlink, and even if its name has since been replaced. */
   readonly path: string
 }
 
 /**
- * Runs `use` with what is at a path of this machine, without following a link: between looking at an entry and changing
- * its owner, others may put a link to any file in its place.
+ * Calls `use` with a handle to the entry at a host path, without following symlinks. This prevents a race in which the
+ * entry is swapped for a symlink between a check and a chown.
  *
- * @throws what open(2) throws
+ * @throws errors of open(2)
  */
 export function withEntry<T>(hostPath: string, use: (entry: OpenEntry) => T): T {
   const handle = openSync(hostPath, O_PATH | constants.O_NOFOLLOW)

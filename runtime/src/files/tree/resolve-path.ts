@@ -1,6 +1,6 @@
-/** As many links as the kernel follows in one path. */
+/** Maximum number of symlinks in one path, as in the kernel. */
 export const MAX_LINKS = 40
-/** Longest path, as the kernel has it. */
+/** Maximum path length, as in the kernel. */
 const MAX_PATH_LENGTH = 4095
 
 /** `not-absolute` also for a NUL or a path that is too long · `link-loop` too many links · `link-refused`. */
@@ -13,8 +13,8 @@ export interface ResolveRules {
   /** Whether a link at the end of the path is followed. */
   readonly followLast: boolean
   /**
-   * Whether the link at a canonical path may be followed; another one is refused on the way, and at the end of the path
-   * kept as the link that it is. @default each may
+   * Whether the symlink at a canonical path may be followed. If not, it is refused in the middle of a path, and left
+   * unresolved at the end. @default always
    */
   readonly mayFollow?: (path: string) => boolean | Promise<boolean>
 }
@@ -23,8 +23,8 @@ export interface ResolveRules {
 export type ResolvedPath = { readonly path: string } | { readonly fault: PathFault; readonly at: string }
 
 /**
- * The canonical path that a path means inside a tree, resolved as in a chroot: absolute links start at the tree's
- * root, and `..` at the root stays there. What does not exist yet is taken as written.
+ * Resolves a path inside a tree as in a chroot: absolute symlinks start at the tree's root, and `..` cannot leave it.
+ * Components that do not exist yet are kept as written.
  */
 export async function resolvePath(path: string, rules: ResolveRules): Promise<ResolvedPath> {
   if (!path.startsWith('/') || path.includes('\0') || path.length > MAX_PATH_LENGTH) {

@@ -7,8 +7,8 @@ const CONTAINER_BRIDGE = /^(docker|podman|cni|lxcbr|lxdbr|cilium_|flannel|cali)|
 export type Interfaces = Readonly<Record<string, readonly NetworkInterfaceInfo[] | undefined>>
 
 /**
- * Selects the own multiaddrs at which other machines can reach this node, best first, without the own PeerId. Addresses
- * that are only valid on this machine are dropped if there are others.
+ * Selects the multiaddrs at which other machines can reach this node, best first, without its PeerId. Machine-local
+ * addresses are dropped if there are others.
  */
 export function reachableAddresses(addresses: readonly string[], interfaces: Interfaces): readonly string[] {
   const all = [...new Set(addresses.map(withoutSelf))]
@@ -30,7 +30,7 @@ function hostOf(address: string): string {
   return address.split('/')[2] ?? ''
 }
 
-/** Removes the own PeerId from the end of `/ip4/…/tcp/…/p2p/SELF` or `/…/p2p/RELAY/p2p-circuit/p2p/SELF`. */
+/** Removes this node's PeerId from the end of `/ip4/…/tcp/…/p2p/SELF` or `/…/p2p/RELAY/p2p-circuit/p2p/SELF`. */
 function withoutSelf(address: string): string {
   return address.replace(/\/p2p\/[^/]+$/, '')
 }

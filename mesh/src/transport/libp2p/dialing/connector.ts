@@ -51,7 +51,7 @@ export function createConnector({ cluster, gate, sessions, dialer }: ConnectorDe
     const refused = sessions.of(peer).filter((one) => one.outcome(cluster) === 'refused')
     await Promise.all(refused.map((one) => one.recheck(cluster)))
   }
-  /** Waits for mutual admission on one of the wanted connections. */
+  /** Waits for mutual admission on one of the matching connections. */
   const greeted = async (peer: PeerId, signal: AbortSignal, matches: (session: Session) => boolean) => {
     for (;;) {
       const admitted = sessions.admitted(peer, cluster)

@@ -3,22 +3,19 @@ import { type MulticastDNSComponents, mdns } from '@libp2p/mdns'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 
-/** A service name of its own, so that other libp2p programs do not answer. */
+/** A dedicated mDNS service name, so that other libp2p programs do not respond. */
 const SERVICE = '_muster._udp.local'
-/** Disables the query loop of libp2p: each member would query at every interval, and all others would answer. */
+/** Query interval that disables libp2p's own loop, in which every member would query and all others would respond. */
 const NEVER_MS = 2 ** 31 - 1
-/** Interval between queries while no member answers. */
+/** Interval between queries while no member responds. */
 const SEARCH_INTERVAL_MS = 20_000
-/** Shortest pause after an answer, whichever member had sent the query; up to twice as long with jitter. */
+/** Minimum pause after a response to any member's query. Jitter extends it by up to 100%. */
 const MIN_QUIET_MS = 5 * 60_000
-/**
- * Additional pause for each member: an answer is a multicast of 770 bytes, so this keeps the traffic at 10 bytes a
- * second.
- */
+/** Pause per known member. Each response is a 770-byte multicast, so this limits the traffic to 10 bytes per second. */
 const QUIET_PER_MEMBER_MS = 77_000
-/** Longest pause: two groups that only share the network segment find each other within this time, or twice that. */
+/** Maximum pause. Two groups that only share a network segment find each other within twice this time. */
 const MAX_QUIET_MS = 2 * 60 * 60_000
-/** Members that are counted at most. */
+/** Maximum number of members that are counted. */
 const MAX_COUNTED = 1_024
 
 /** Dependencies of `queryPeriodically`. */
@@ -26,21 +23,21 @@ export interface QueryDeps {
   readonly clock: Clock
   /** For jitter. */
   readonly random: Pick<Random, 'fraction'>
-  /** Monotonic milliseconds of the last answer to any member's query; undefined before the first. */
+  /** Monotonic milliseconds of the last response to any member's query; undefined before the first. */
   readonly respondedAt: () => number | undefined
-  /** Number of members that have answered so far. */
+  /** Number of members that have responded so far. */
   readonly members: () => number
   readonly query: () => Promise<void>
 }
 
 /**
- * Sends queries until the signal aborts; the caller has sent the first one. Answers to the queries of other members
+ * Sends queries until the signal aborts; the caller has sent the first one. Responses to the queries of other members
  * postpone the next.
  */
 export async function queryPeriodically(deps: QueryDeps, signal: AbortSignal): Promise<void> {
   const { clock, random, respondedAt, query } = deps
   let queriedAt = clock.monotonic()
-  // The first answers may come before this process is a member of its cluster, and be lost.
+  // The first responses may come before this process is a member of its cluster, and be lost.
   const readyAt = queriedAt + SEARCH_INTERVAL_MS
   while (!signal.aborted) {
     const seenAt = respondedAt()
@@ -64,7 +61,7 @@ export interface MdnsDiscovery {
   /** Factory for libp2p, which sends one query at its start. */
   readonly create: (components: MulticastDNSComponents) => PeerDiscovery
   /**
-   * Sends queries from time to time. Answers go to the whole segment, so mostly one member queries for all.
+   * Sends queries from time to time. Responses go to the whole segment, so mostly one member queries for all.
    *
    * @param isRunning - whether libp2p runs
    * @param signal - ends the queries
@@ -72,7 +69,7 @@ export interface MdnsDiscovery {
   run(isRunning: () => boolean, signal: AbortSignal): Promise<void>
 }
 
-/** @param found - called for each answer, also for known peers */
+/** @param found - called for each response, also for known peers */
 export function createMdnsDiscovery(
   { clock, random }: { readonly clock: Clock; readonly random: Random },
   found: (peer: PeerInfo) => void,

@@ -15,11 +15,11 @@ import type { Session } from '../sessions/session.ts'
 import type { Sessions } from '../sessions/sessions.ts'
 import type { Dialer } from './dialer.ts'
 
-/** Reservations at one relay. */
+/** Maximum number of reservations per relay. */
 const MAX_RESERVATIONS = 1_024
-/** Relayed connections of one peer in each direction. */
+/** Maximum number of relayed connections per peer and direction. */
 const MAX_RELAYED_PER_PEER = 256
-/** The same for a non-member, which needs one or two of them to reach an issuer. */
+/** Maximum number of relayed connections for a non-member, which needs one or two to reach an issuer. */
 export const MAX_RELAYED_PER_NON_MEMBER = 4
 const RESERVATION_TTL_MS = 60 * 60_000
 const HOP_TIMEOUT_MS = 10_000

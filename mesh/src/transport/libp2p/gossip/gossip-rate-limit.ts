@@ -4,8 +4,8 @@ import type { Clock } from '@muster/runtime/time/clock.ts'
 import { MeshError } from '../../../mesh-error.ts'
 
 /**
- * Gossip that one neighbor may send, in bytes. All records of a cluster of 1000 are about 1 MiB and arrive within half
- * a minute; gossipsub buffers everything it has not validated yet.
+ * Gossip rate limit per neighbor, in bytes. All records of a 1000-member cluster total about 1 MiB per 30 s. The limit
+ * is needed because gossipsub buffers everything that it has not validated yet.
  */
 export const GOSSIP_RATE: Rate = { perSecond: 1024 * 1024, burst: 8 * 1024 * 1024 }
 

@@ -7,13 +7,13 @@ import { MAX_RECORD_BYTES } from '../../../records/record.ts'
 /** Components of libp2p that gossipsub needs. */
 export type GossipComponents = Parameters<ReturnType<typeof gossipsub>>[0]
 
-/** Gossip streams of one peer at most: one is in use, the others replace it. */
+/** Maximum number of gossip streams per peer. One is in use, and the others are its replacements. */
 const MAX_GOSSIP_STREAMS = 4
-/** Unsent bytes for a slow neighbor at most; beyond that its stream is reset and opened again. */
+/** Maximum unsent bytes for a slow neighbor. Beyond it, the stream is reset and reopened. */
 const MAX_UNSENT_BYTES = 1024 * 1024
 /** Largest packet of messages and control data. */
 const MAX_PACKET_BYTES = 1024 * 1024
-/** Topic names stored for one neighbor at most. */
+/** Maximum size of the topic names stored per neighbor. */
 const MAX_TOPIC_BYTES_PER_PEER = 64 * 1024
 const MESSAGE_ID_BYTES = 16
 
@@ -41,7 +41,7 @@ interface Internals {
   }
 }
 
-/** With the default quantum, a score of rejected messages is never visible. */
+/** Topic score parameters. With the default quantum, the penalty for rejected messages would never take effect. */
 const TOPIC_SCORE = {
   timeInMeshWeight: 0.01,
   timeInMeshQuantum: 1_000,

@@ -91,7 +91,8 @@ export function createGossip(deps: GossipDeps): ClusterGossip {
       ending.abort()
       state.isRunning = false
       // A stream that was closed and not reset stays half open at the other end, which would still use it.
-      for (const { inbound } of bindings.values()) inbound?.abort(new MeshError('unreachable', 'The cluster was left'))
+      for (const { inbound } of bindings.values())
+        inbound?.abort(new MeshError('unreachable', 'This node left the cluster'))
       await stop(router.pubsub)
     },
     subscribe(topic) {

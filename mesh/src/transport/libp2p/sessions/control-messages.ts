@@ -4,16 +4,16 @@ import { MAX_CERTIFICATE_BYTES } from '../../../trust/certificate.ts'
 import { refusal } from '../../../trust/refusals.ts'
 import type { FrameBounds } from '../streams/frame-stream.ts'
 
-/** Length of the random id by which peers tell a restarted process from its predecessor. */
+/** Size of the random process ID with which peers detect a restart. */
 export const PROCESS_BYTES = 8
 const MAX_CLUSTER_BYTES = 64
 
 /**
- * Frames of `/muster/hello/1`, one stream for the life of a connection. Both sides begin with `start`.
+ * Frames of `/muster/hello/1`, a stream that lasts as long as the connection. Both sides first send `start`.
  *
- * `greet` shows the sender's certificate in a cluster (none if the definition names it) · `welcome` the receiver is
+ * `greet` presents the sender's certificate for a cluster (none if the definition lists it) · `welcome` the receiver is
  * admitted · `refused` it is not · `unknown` the sender is not in this cluster · `leave` the sender leaves the cluster
- * · `ping` answered by `pong` with the same number · `bye` the connection is closed on purpose
+ * · `ping` expects a `pong` with the same number · `bye` graceful close
  */
 export type ControlMessage =
   | { readonly type: 'start'; readonly process: Uint8Array }

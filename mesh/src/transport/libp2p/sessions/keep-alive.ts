@@ -14,18 +14,18 @@ import {
  */
 const LONGER_WEIGHT = 1 / 8
 const SHORTER_WEIGHT = 1 / 2
-/** A timer that fires later than this was delayed by this process, so the peer is not to blame. */
+/** Timer delay above which this process counts as stalled, so that the peer is not blamed for the silence. */
 const STALL_MS = 1_000
 
 /** Detects silent peers and measures the round trip. */
 export interface KeepAlive {
   /** Something has arrived from the peer. */
   seen(): void
-  /** The answer to a ping has arrived. */
+  /** The response to a ping has arrived. */
   ponged(number: number): void
   /** Milliseconds since something last arrived. */
   silentMs(): number
-  /** Moving average in milliseconds; undefined before the first answer. */
+  /** Moving average in milliseconds; undefined before the first response. */
   rttMs(): number | undefined
   /** Runs until the signal aborts; resolves false when the peer is gone, true when aborted. */
   run(signal: AbortSignal): Promise<boolean>
@@ -39,14 +39,14 @@ export interface KeepAliveDeps {
 }
 
 /**
- * Creates the keep-alive of one connection. The end that notices silence first sends the ping; the other end has heard
- * something then and stays quiet. So a connection costs one ping in an interval, not two.
+ * Creates the keep-alive for one connection. Whichever end notices silence first sends a ping, which also resets the
+ * other end's timer. A connection therefore costs one ping per interval, not two.
  */
 export function createKeepAlive({ clock, random, ping }: KeepAliveDeps): KeepAlive {
   let lastSeenAt = clock.monotonic()
   let measuredAt = Number.NEGATIVE_INFINITY
   let rttMs: number | undefined
-  /** Latest unanswered ping. Its answer may arrive after the timeout, and then shows how slow the connection is. */
+  /** Latest unanswered ping. Its response may arrive after the timeout, and then shows how slow the connection is. */
   let pendingPing: { readonly number: number; readonly at: number } | undefined
   let count = 0
   const sendPing = () => {

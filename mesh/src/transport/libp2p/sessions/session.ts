@@ -38,7 +38,7 @@ export interface Session {
   leave(cluster: string): void
   /** Starts the control stream; false if there is one already. */
   begin(frames: OpenFrameStream): boolean
-  /** Whether the connection was closed on purpose, by either end. */
+  /** Whether the connection was closed deliberately, by either end. */
   isGraceful(): boolean
   /** Whether the peer has restarted between `other` and this connection. */
   isOtherProcess(other: Session): boolean
@@ -62,7 +62,7 @@ export interface SessionDeps {
   readonly gateOf: (cluster: string) => AdmissionGate | undefined
   /** The peer has sent its process id. */
   readonly started: (session: Session) => void
-  /** The greeting in a cluster has changed; `isGraceful` when one end did so on purpose. */
+  /** The greeting in a cluster has changed; `isGraceful` when one end did so deliberately. */
   readonly changed: (session: Session, cluster: string, isGraceful: boolean) => void
 }
 
@@ -189,7 +189,7 @@ async function runControlStream(
   send(state, { type: 'start', process: deps.process })
   for (const cluster of deps.clusters()) greet(state, cluster)
   void keepAlive.run(ending.signal).then((isAborted) => {
-    if (!isAborted) cut('No answer to a ping')
+    if (!isAborted) cut('Ping timed out')
   })
   try {
     for (let frame = await frames.receive(); frame !== undefined; frame = await frames.receive()) {

@@ -50,7 +50,7 @@ export function createFrameReader(maxFrameBytes: () => number): FrameReader {
         if (size < LENGTH_BYTES) return undefined
         frameLength = new DataView(consume(LENGTH_BYTES).buffer).getUint32(0)
         if (frameLength > maxFrameBytes()) {
-          throw new MeshError('too-large', `A frame of ${frameLength} bytes; at most ${maxFrameBytes()} are read`)
+          throw new MeshError('too-large', `A frame of ${frameLength} bytes exceeds the limit of ${maxFrameBytes()}`)
         }
       }
       if (size < frameLength) return undefined

@@ -12,7 +12,7 @@ import type { MemberTransport, MemberTransportEvent } from '../../network-host.t
 import { resetOnAbort } from '../../reset-on-abort.ts'
 import type { FrameProtocol, FrameStream, Streams } from '../../streams.ts'
 
-/** One request and its answer on each stream. */
+/** Protocol for requests between members, with one request and response per stream. */
 export const MEMBER_PROTOCOL: FrameProtocol = {
   name: '/muster/member/1',
   maxFrameBytes: MAX_MEMBER_BYTES,
@@ -20,9 +20,9 @@ export const MEMBER_PROTOCOL: FrameProtocol = {
   maxPerPeer: 32,
 }
 
-/** Requests and answers of one cluster, see `Transport`. */
+/** Requests and responses of one cluster, see `Transport`. */
 export interface MemberRequests extends Pick<MemberTransport, 'request' | 'respond'> {
-  /** Answers a request that a peer has sent on a stream of `MEMBER_PROTOCOL`. */
+  /** Handles a request on a `MEMBER_PROTOCOL` stream. */
   serve(stream: FrameStream): Promise<void>
 }
 

@@ -3,17 +3,17 @@ import { lstatSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync }
 import { createServer, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { Refusal } from '@muster/runtime/control/control-error.ts'
-import { createControlService } from '@muster/runtime/control/control-service.ts'
-import { connectToSocket } from '@muster/runtime/control/control-socket.ts'
-import type { ControlRequest } from '@muster/runtime/control/protocol.ts'
-import { silentLog } from '@muster/runtime/logging/log.ts'
-import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
-import { type Clock, systemClock } from '@muster/runtime/time/clock.ts'
-import { systemRandom } from '@muster/runtime/time/random.ts'
 import { afterEach, expect, test, vi } from 'vitest'
+import { Refusal } from '../../src/control/control-error.ts'
+import { createControlService } from '../../src/control/control-service.ts'
+import { connectToSocket } from '../../src/control/control-socket.ts'
+import type { ControlRequest } from '../../src/control/protocol.ts'
 import { requestDaemon } from '../../src/control/request-daemon.ts'
 import type { ControlClient, ControlConnectionOptions } from '../../src/control/serve-client.ts'
+import { silentLog } from '../../src/logging/log.ts'
+import { createVirtualClock } from '../../src/testing/virtual-clock.ts'
+import { type Clock, systemClock } from '../../src/time/clock.ts'
+import { systemRandom } from '../../src/time/random.ts'
 
 const never = new AbortController().signal
 const stops: (() => Promise<void> | void)[] = []
@@ -97,7 +97,7 @@ test('a question is answered, whatever pieces it comes in', async () => {
     { v: 3, type: 'echo', command: 'echo', text: 'é'.repeat(300) },
   ])
   const slow = await connectToSocket(socket, never)
-  for (const byte of Buffer.from('{"v":3,"command":"echo","word":"é"}\n')) slow.write(Uint8Array.of(byte))
+  for (const byte of Buffer.from('{"v":3,"command":"echo","text":"é"}\n')) slow.write(Uint8Array.of(byte))
   expect(JSON.parse(await textOf(slow))).toMatchObject({ text: 'é' })
 })
 
@@ -114,7 +114,7 @@ test('a daemon of another version is recognized: by its number, by an unknown qu
   const { socket } = await startDaemon()
   await expect(Array.fromAsync(request(socket, { command: 'echo' }, { version: 4 }))).rejects.toMatchObject({
     code: 'other-version',
-    message: 'daemon 1.2.3 speaks version 3 of the protocol',
+    message: 'daemon 1.2.3 uses protocol version 3',
   })
   await expect(Array.fromAsync(request(socket, { command: 'news' }))).rejects.toMatchObject({ code: 'other-version' })
   const replies = ['{"v":4,"type":"echo"}\n', '{"v":3}\n', 'HTTP/1.1 400 Bad Request\n']

@@ -73,7 +73,7 @@ describe('a sealed context', () => {
     const encrypter = new Encrypter()
     encrypter.addRecipient(await identityToRecipient(await generateIdentity()))
     const sealed = armor.encode(await encrypter.encrypt(TEXT))
-    await expect(openText(sealed, PASSPHRASE)).rejects.toThrowError(/sealed for a key/)
+    await expect(openText(sealed, PASSPHRASE)).rejects.toThrowError(/sealed with a key/)
   })
 
   test('that holds no text is damaged', async () => {

@@ -2,9 +2,9 @@ import { execFileSync } from 'node:child_process'
 import { chmod, chown, mkdtemp, open, rm, stat, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { openPrivateFolder, readPrivateFile } from '@muster/runtime/files/private-file.ts'
-import { namesIn, openRegular, readUpTo } from '@muster/runtime/files/read-file.ts'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { openPrivateFolder, readPrivateFile } from '../../src/files/private-file.ts'
+import { namesIn, openRegular, readUpTo } from '../../src/files/read-file.ts'
 
 let folder: string
 let path: string
