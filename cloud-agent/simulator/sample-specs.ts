@@ -11,9 +11,9 @@ const SIZE = { flavor: 'small', cpus: 1, memoryMiB: 1024 }
 export function headAndWorkers(count: number, specHash: string, spot: SpotSpec | undefined): readonly ServiceSpec[] {
   const common = { specHash, size: SIZE, awaited: 0 }
   return [
-    { ...common, service: 'head', isFixed: true, isSingle: true, count: count === 0 ? 0 : 1, dependsOn: [] },
+    { ...common, service: 'head', isFixed: true, isSingleton: true, count: count === 0 ? 0 : 1, dependsOn: [] },
     {
-      ...{ ...common, service: 'worker', isFixed: false, isSingle: false, count, dependsOn: ['head'] },
+      ...{ ...common, service: 'worker', isFixed: false, isSingleton: false, count, dependsOn: ['head'] },
       ...(spot === undefined ? {} : { spot }),
     },
   ]

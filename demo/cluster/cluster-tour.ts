@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { changesNothing } from '@muster/clusters/planning/deployment-steps.ts'
+import { isNoOp } from '@muster/clusters/planning/deployment-steps.ts'
 import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
@@ -70,7 +70,7 @@ async function change({ api, running, check, write, signal }: TourState): Promis
   const { definition, cluster } = running
   const services = definition.services.map((one) => (one.kind === 'scalable' ? { ...one, max: MAX_WORKERS } : one))
   const draft = await plan(api, { ...definition, services }, signal)
-  check('the plan changes no machines', changesNothing(draft.steps))
+  check('the plan changes no machines', isNoOp(draft.steps))
   await deploy(api, draft, signal)
   const isKnown = async () => {
     const { clouds, revision } = await api.clusters.deployment(cluster.id, { signal })

@@ -51,7 +51,7 @@ const EXCEPTIONS: readonly Exception[] = [
   { name: /^wantedBy$|^wantsLink$/, path: /^vm-agent\//, reason: 'WantedBy= and .wants/ of systemd' },
   { name: /^double$/, path: /^(tests\/rig|vm-agent\/test\/pairing)\//, reason: 'a generator from fast-check' },
   { name: /^(readable|writable)?[hH]ighWaterMark$/, reason: "an option of Node's streams" },
-  { name: /^retired-words$|RetiredWords?/, path: /^tests\/architecture/, reason: 'this rule' },
+  { name: /^retired-words$|RetiredWords?/, path: /^tests\/(architecture|run)/, reason: 'this rule' },
 ]
 
 const REPLACEMENTS = new Map(RETIRED.flatMap(([terms, instead]) => terms.split(' ').map((term) => [term, instead])))

@@ -8,24 +8,24 @@ import { applyBesideCloudInit } from './apply-beside-cloud-init.ts'
 import { autonomy } from './autonomy/autonomy.ts'
 import { bootCost } from './boot-cost.ts'
 import { claimToApplied } from './claim-to-applied.ts'
-import { clouds } from './clouds.ts'
-import { coordinatorRequests } from './coordinator-requests.ts'
+import { clouds } from './cloud-agent/clouds.ts'
+import { coordinatorRequests } from './coordinator/coordinator-requests.ts'
+import { idleCoordinator } from './coordinator/idle-coordinator.ts'
+import { idleMachines } from './coordinator/idle-machines.ts'
+import { pageSizes } from './coordinator/page-sizes.ts'
+import { search } from './coordinator/search.ts'
+import { signIn } from './coordinator/sign-in.ts'
 import { decodeAndPlan } from './decode-and-plan.ts'
-import { idleCoordinator } from './idle-coordinator.ts'
-import { idleMachines } from './idle-machines.ts'
 import { idleWorkers } from './idle-workers.ts'
 import { kills } from './kills.ts'
-import { meshBesideSerf } from './mesh-beside-serf.ts'
-import { meshSimulation } from './mesh-simulation.ts'
-import { meshSoak } from './mesh-soak.ts'
-import { pageSizes } from './page-sizes.ts'
-import { places } from './places.ts'
+import { lifecycle } from './lifecycle.ts'
+import { meshBesideSerf } from './mesh/mesh-beside-serf.ts'
+import { meshSimulation } from './mesh/mesh-simulation.ts'
+import { meshSoak } from './mesh/mesh-soak.ts'
 import { realCluster } from './real-cluster.ts'
 import { type Benchmark, type BenchOptions, type BenchResult, renderResult } from './report.ts'
 import { scaling } from './scaling.ts'
-import { dayApart, meshScenarios, moreScenarios, scenarios } from './scenarios.ts'
-import { search } from './search.ts'
-import { signIn } from './sign-in.ts'
+import { dayApart, meshScenarios, scenarios } from './scenarios.ts'
 
 const BENCHMARKS: readonly Benchmark[] = [
   decodeAndPlan,
@@ -44,9 +44,8 @@ const BENCHMARKS: readonly Benchmark[] = [
   meshSoak,
   idleWorkers,
   kills,
-  places,
+  lifecycle,
   scenarios,
-  moreScenarios,
   dayApart,
   meshScenarios,
   autonomy,
@@ -65,10 +64,10 @@ failed. Run it on a machine with nothing else to do.
   --minutes N   soak: watch for so long, 1 to 10080 (a week); 30 when left out
                 idle-workers: the same; 10 when left out
   --seeds A-B   kills: only these runs, for example 41-50; all 100 when left out
-                scenarios, more-scenarios, day-apart, mesh-scenarios: these seeds; 1-20 when left out
-                places: these seeds; 1-10000 when left out
+                scenarios, day-apart, mesh-scenarios: these seeds; 1-20 when left out
+                lifecycle: these seeds; 1-10000 when left out
                 autonomy: traces with these seeds; 40 new ones when left out
-  --resume      scenarios, more-scenarios, day-apart, mesh-scenarios, places: go on where a run of
+  --resume      scenarios, day-apart, mesh-scenarios, lifecycle: go on where a run of
                 the same seeds was stopped; those that have failed are tried again
 
 ${BENCHMARKS.map(({ name, title }) => `  ${name.padEnd(16)}${title}`).join('\n')}
@@ -94,7 +93,7 @@ function decodeArguments(args: readonly string[]) {
   }
   const seeds = values.seeds === undefined ? undefined : decodeSeeds(values.seeds)
   const { help: isHelp = false, quick: isQuick = false, resume: isResumed = false } = values
-  return { isHelp, isQuick, isResumed, minutes, seeds, wanted: positionals }
+  return { isHelp, isQuick, isResumed, minutes, seeds, selected: positionals }
 }
 
 function decodeSeeds(text: string): NonNullable<BenchOptions['seeds']> {
@@ -103,43 +102,43 @@ function decodeSeeds(text: string): NonNullable<BenchOptions['seeds']> {
   return { first, last }
 }
 
-function optionsOf(asked: ReturnType<typeof decodeArguments>): Omit<BenchOptions, 'signal'> {
-  const { isQuick, isResumed, minutes, seeds } = asked
+function optionsOf(requested: ReturnType<typeof decodeArguments>): Omit<BenchOptions, 'signal'> {
+  const { isQuick, isResumed, minutes, seeds } = requested
   return {
     runs: isQuick ? 3 : 12,
     loadSeconds: isQuick ? 1 : 4,
     isResumed,
     ...(minutes === undefined ? {} : { minutes }),
     ...(seeds === undefined ? {} : { seeds }),
-    say: (line) => console.error(line),
+    report: (line) => console.error(line),
   }
 }
 
 async function main(args: readonly string[]): Promise<number> {
-  let asked: ReturnType<typeof decodeArguments>
+  let requested: ReturnType<typeof decodeArguments>
   try {
-    asked = decodeArguments(args)
+    requested = decodeArguments(args)
   } catch (error) {
     console.error(`${error instanceof Error ? error.message : String(error)}; see npm run bench -- --help`)
     return 64
   }
-  const { isHelp, wanted } = asked
+  const { isHelp, selected: expected } = requested
   if (isHelp) {
     console.log(HELP)
     return 0
   }
-  const unknown = wanted.filter((name) => BENCHMARKS.every((benchmark) => benchmark.name !== name))
+  const unknown = expected.filter((name) => BENCHMARKS.every((benchmark) => benchmark.name !== name))
   if (unknown.length > 0) {
     console.error(`no benchmark ${unknown.join(', ')}; there are: ${BENCHMARKS.map(({ name }) => name).join(', ')}`)
     return 64
   }
-  const options = optionsOf(asked)
+  const options = optionsOf(requested)
   const results: BenchResult[] = []
   const stopped = new AbortController()
   let isGood = true
   for (const benchmark of BENCHMARKS) {
     if (stopped.signal.aborted) break
-    if (wanted.length > 0 && !wanted.includes(benchmark.name)) continue
+    if (expected.length > 0 && !expected.includes(benchmark.name)) continue
     const missing = benchmark.missing()
     if (missing !== undefined) {
       console.log(`${benchmark.title}\nnot run here: ${missing}\n`)
@@ -169,7 +168,7 @@ async function runBenchmark(
   const { signal } = stopped
   if (benchmark.heedsSignal !== true) return benchmark.run({ ...options, signal })
   const stop = () => {
-    options.say(`${benchmark.name}: stopping`)
+    options.report(`${benchmark.name}: stopping`)
     stopped.abort()
   }
   process.once('SIGINT', stop).once('SIGTERM', stop)

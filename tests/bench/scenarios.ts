@@ -1,10 +1,10 @@
-import { farmWith, HONEST, HOUR, MINUTE, submit } from '../simulation/cluster/scenario.ts'
+import { clusterWith, HOUR, MINUTE, RELIABLE, submit } from '../simulation/cluster/scenario.ts'
 import { createSimulatedCluster } from '../simulation/cluster/simulated-cluster.ts'
 import type { Benchmark, BenchOptions, BenchResult } from './report.ts'
 import { runOnAllProcessors } from './seed-workers.ts'
 import { SIMULATIONS } from './simulations.ts'
 
-type ScenarioSet = Exclude<keyof typeof SIMULATIONS, 'places'>
+type ScenarioSet = Exclude<keyof typeof SIMULATIONS, 'lifecycle'>
 
 const FULL_RUNS = 10
 const WORKERS = 200
@@ -18,7 +18,7 @@ export const scenarios: Benchmark = {
   missing: () => undefined,
   async run(options) {
     const { rows, targets, notes } = await runScenarios('scenarios', options)
-    options.say(`scenarios: a day of ${WORKERS} workers`)
+    options.report(`scenarios: a day of ${WORKERS} workers`)
     const daySeconds = await measureDay()
     return {
       name: scenarios.name,
@@ -27,7 +27,7 @@ export const scenarios: Benchmark = {
       targets: [
         ...targets,
         {
-          wish: `a day of ${WORKERS} workers in at most ${MOST_DAY_SECONDS} s of the processor`,
+          goal: `a day of ${WORKERS} workers in at most ${MOST_DAY_SECONDS} s of the processor`,
           measured: daySeconds,
           isMet: daySeconds <= MOST_DAY_SECONDS,
         },
@@ -36,11 +36,6 @@ export const scenarios: Benchmark = {
     }
   },
 }
-
-export const moreScenarios = scenarioBenchmark(
-  'more-scenarios',
-  'The same clusters while they move, lose their heads, or have all faults at once',
-)
 
 export const dayApart = scenarioBenchmark('day-apart', 'The same clusters with a cloud that is cut off for 26 hours')
 
@@ -60,14 +55,14 @@ function scenarioBenchmark(name: ScenarioSet, title: string): Benchmark {
 
 async function runScenarios(
   name: ScenarioSet,
-  { runs, seeds = { first: 1, last: runs < FULL_RUNS ? 2 : 20 }, isResumed, say }: BenchOptions,
+  { runs, seeds = { first: 1, last: runs < FULL_RUNS ? 2 : 20 }, isResumed, report }: BenchOptions,
 ): Promise<Pick<BenchResult, 'rows' | 'targets' | 'notes'>> {
-  const { rows, failures } = await runOnAllProcessors(name, { seeds, isResumed, say })
+  const { rows, failures } = await runOnAllProcessors(name, { seeds, isResumed, report })
   const count = (seeds.last - seeds.first + 1) * SIMULATIONS[name].length
-  const wish = `of ${count} clusters, 0 end otherwise than wanted`
+  const goal = `of ${count} clusters, 0 end otherwise than wanted`
   return {
     rows,
-    targets: [{ wish, measured: failures.length, isMet: failures.length === 0 }],
+    targets: [{ goal, measured: failures.length, isMet: failures.length === 0 }],
     notes: failures.slice(0, 20),
   }
 }
@@ -75,7 +70,12 @@ async function runScenarios(
 /** Seconds that the processor needs for a whole day in which nearly all workers have jobs. */
 async function measureDay(): Promise<number> {
   const travel = { lost: 0, repeated: 0, late: 0 }
-  const cluster = createSimulatedCluster({ seed: 1, definition: farmWith({ max: WORKERS }), lies: HONEST, travel })
+  const cluster = createSimulatedCluster({
+    seed: 1,
+    definition: clusterWith({ max: WORKERS }),
+    faults: RELIABLE,
+    travel,
+  })
   await cluster.run(15 * MINUTE)
   const before = process.cpuUsage()
   for (let hour = 0; hour < 24; hour += 1) {

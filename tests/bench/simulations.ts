@@ -1,6 +1,5 @@
-import { problemsOf } from '@muster/cloud-agent/simulator/troubled-cluster.ts'
-import { dayApart } from '../simulation/cluster/day-apart.ts'
-import { MORE_SCENARIOS } from '../simulation/cluster/more-scenarios.ts'
+import { problemsOf } from '@muster/cloud-agent/simulator/chaos-run.ts'
+import { dayApart } from '../simulation/cluster/network-scenarios.ts'
 import { createRealMesh } from '../simulation/cluster/real-mesh.ts'
 import type { Scenario, Variant } from '../simulation/cluster/scenario.ts'
 import { SCENARIOS } from '../simulation/cluster/scenarios.ts'
@@ -17,11 +16,10 @@ export interface Simulation {
 
 /** By name of the benchmark that runs them. */
 export const SIMULATIONS = {
-  places: [{ name: 'places', title: 'simulated clusters', run: async (seed) => problemsOf(seed) }],
+  lifecycle: [{ name: 'lifecycle', title: 'simulated clusters', run: async (seed) => problemsOf(seed) }],
   scenarios: simulationsOf(SCENARIOS),
-  'more-scenarios': simulationsOf(MORE_SCENARIOS),
   'day-apart': simulationsOf({ dayApart }),
-  'mesh-scenarios': simulationsOf({ ...SCENARIOS, ...MORE_SCENARIOS, dayApart }, { createMesh: createRealMesh }),
+  'mesh-scenarios': simulationsOf({ ...SCENARIOS, dayApart }, { createMesh: createRealMesh }),
 } satisfies Record<string, readonly Simulation[]>
 
 function simulationsOf(scenarios: Record<string, Scenario>, variant: Variant = {}): readonly Simulation[] {

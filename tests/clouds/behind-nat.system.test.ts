@@ -108,19 +108,19 @@ describe.skipIf(labMissing() !== undefined)('a cloud agent behind NAT', () => {
       'the offer of the cloud',
       async () => {
         const cloudId = (await api.clouds.list()).items[0]?.id ?? ''
-        return api.clouds.offer(cloudId).catch(() => undefined)
+        return api.clouds.catalog(cloudId).catch(() => undefined)
       },
       PATIENCE,
     )
 
     await muster('cluster', 'deploy', cli.file('far.yaml', DEFINITION), '--yes')
     const clusterId = (await api.clusters.list()).items[0]?.id ?? ''
-    const look = async () => {
+    const poll = async () => {
       const { clouds } = await api.clusters.deployment(clusterId)
       const [machine] = clouds.flatMap((cloud) => cloud.machines)
       return machine?.context?.state === 'configured' ? machine : undefined
     }
-    const machine = await until('the context of the far machine', look, PATIENCE).catch((error: unknown) => {
+    const machine = await until('the context of the far machine', poll, PATIENCE).catch((error: unknown) => {
       throw new Error(`${agent.stdout()}\n${agent.stderr()}`, { cause: error })
     })
     expect(machine.phase).toBe('joined')

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { isPlaceName } from '@muster/cloud-agent/cloud/place-name.ts'
+import { isInstanceName } from '@muster/cloud-agent/cloud/instance-name.ts'
 import { identifyProcess } from '@muster/runtime/process/process-identity.ts'
 import { type Ended, PROJECT_ROOT, type RunningProgram, runMuster, startMuster } from '../program.ts'
 import { freePort } from '../running/free-port.ts'
@@ -43,7 +43,7 @@ export async function createCloudHere(
   const section = ['[process]', `folder = ${machines}`, `agent_program = ${program}`]
   writeFileSync(config, [...top, ...settings, ...section, ''].join('\n'))
   let agent: RunningProgram | undefined
-  const names = () => readdirSync(machines).filter(isPlaceName)
+  const names = () => readdirSync(machines).filter(isInstanceName)
   const processes = async () => {
     const found = await Promise.all(names().map((name) => runningProcess(join(machines, name, 'instance.json'))))
     return found.filter((pid) => pid !== undefined)

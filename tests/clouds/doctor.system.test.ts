@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type CoordinatorHere, startCoordinatorHere } from '../cli/coordinator-here.ts'
+import { type CoordinatorHere, startCoordinatorHere } from '../cli/harness/in-process-coordinator.ts'
 import { type Person, signUp } from '../running/account.ts'
 import { until } from '../until.ts'
 import { type CloudHere, createCloudHere } from './cloud-agent.ts'
@@ -36,7 +36,10 @@ test(
 
     cloud.start()
     await until('the agent', async () => ((await person.api.clouds.get(id)).isOnline ? true : undefined))
-    expect(await cloud.command('doctor')).toMatchObject({ code: 0, stdout: expect.stringContaining('tries again now') })
+    expect(await cloud.command('doctor')).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining('is retrying failed launches now'),
+    })
     expect(await cloud.command('doctor', '--machine')).toMatchObject({
       code: 1,
       stdout: expect.stringContaining('systemctl stop muster-cloud-agent'),

@@ -28,13 +28,13 @@ test('a head that is lost in a closed cloud comes back in another one, where a w
   expect(await north.processes()).toEqual([])
 
   const [cluster] = (await api.clusters.list({ name: 'farm' })).items
-  const place = async () => {
+  const location = async () => {
     const { machines } = await api.clusters.deployment(cluster?.id ?? '')
     return machines.filter(({ service, count }) => service === 'head' && count > 0).map((one) => one.cloud)
   }
-  await until('the next revision', async () => (await place()).join() === 'south' || undefined, LONG)
+  await until('the next revision', async () => (await location()).join() === 'south' || undefined, LONG)
   const events = await muster('cluster', 'events', 'farm')
-  expect(events).toMatch(/head goes to south, as it does not start here/)
-  expect(events).toMatch(/worker-0 .*it makes room for a service that the cluster needs more: head/)
+  expect(events).toMatch(/head is failing over to south because it cannot start here/)
+  expect(events).toMatch(/worker-0 .*it was preempted for a higher-priority service: head/)
   await muster('cluster', 'delete', 'farm', '--yes')
 }, 600_000)

@@ -21,8 +21,8 @@ test('a cluster of CernVM Online runs on clouds of today, with its head and its 
   const { cli, muster, north, south } = await startTwoClouds(stack)
   const stored = `VM_CONTEXT_UUID=17\nVM_CONTEXT_NAME="Cluster Farm head node"\nEC2_USER_DATA=${base64(HEAD)}\n`
   const out = join(cli.folder, 'imported')
-  const said = await muster('cluster', 'import', cli.file('old.txt', stored), '--cloud', 'north,south', '--out', out)
-  for (const [, command = ''] of said.matchAll(/^ {2}muster (.+)$/gm)) {
+  const output = await muster('cluster', 'import', cli.file('old.txt', stored), '--cloud', 'north,south', '--out', out)
+  for (const [, command = ''] of output.matchAll(/^ {2}muster (.+)$/gm)) {
     await muster(...command.split(' '), ...(command.startsWith('cluster deploy') ? ['--yes'] : []))
   }
   const made = () => [...north.roots(), ...south.roots()].map((root) => madeFor(root))

@@ -25,7 +25,7 @@ test('an agent that has lost its journal keeps its machines', async () => {
   const agent = cloud.start()
   await until('the offer of the cloud', async () => {
     const cloudId = (await api.clouds.list()).items[0]?.id ?? ''
-    return await api.clouds.offer(cloudId).catch(() => undefined)
+    return await api.clouds.catalog(cloudId).catch(() => undefined)
   })
   await muster('cluster', 'deploy', cli.file('farm.yaml', DEFINITION), '--yes')
   const before = await cloud.processes()
@@ -45,7 +45,7 @@ test('an agent that has lost its journal keeps its machines', async () => {
   })
   // The page said that they were ready before as well; the events tell that the agent has reported since.
   await until('their owner to read that they were found again', async () => {
-    const found = (await muster('cluster', 'events', 'farm')).match(/belongs to the cluster again/g) ?? []
+    const found = (await muster('cluster', 'events', 'farm')).match(/adopted back into the cluster/g) ?? []
     return found.length === 3 || undefined
   })
   expect(await muster('cluster', 'show', 'farm')).toMatch(/^worker-1 +here +ready/m)

@@ -21,13 +21,13 @@ test('an agent that has lost its key too replaces the machines, which cannot kno
   const { api, cli, muster } = await createPersonAtTerminal(stack, coordinator.url)
   const cloud = stack.use(await createCloudHere(['silent_seconds = 30']))
   await cloud.enroll(coordinator.url, (await muster('cloud', 'add', 'here')).trim())
-  const hasOffer = () =>
+  const hasCatalog = () =>
     until('the offer of the cloud', async () => {
       const cloudId = (await api.clouds.list()).items[0]?.id ?? ''
-      return await api.clouds.offer(cloudId).catch(() => undefined)
+      return await api.clouds.catalog(cloudId).catch(() => undefined)
     })
   const agent = cloud.start()
-  await hasOffer()
+  await hasCatalog()
   const file = cli.file('farm.yaml', DEFINITION)
   await muster('cluster', 'deploy', file, '--yes')
   const before = await cloud.processes()
@@ -38,7 +38,7 @@ test('an agent that has lost its key too replaces the machines, which cannot kno
   const enrolled = await cloud.enroll(coordinator.url, token)
   expect(enrolled.code, enrolled.stderr).toBe(0)
   cloud.start()
-  await hasOffer()
+  await hasCatalog()
   await muster('cluster', 'deploy', file, '--yes', '--no-wait')
   await until(
     'five new machines, and none of the old ones',

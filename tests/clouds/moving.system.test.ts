@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { MembersMessage } from '@muster/vm-agent/control/questions.ts'
+import type { MembersMessage } from '@muster/vm-agent/control/messages.ts'
 import { expect, test } from 'vitest'
 import { runMuster } from '../program.ts'
 import { until } from '../until.ts'
@@ -41,14 +41,14 @@ test('a cluster moves to another cloud: the old machines go once the new ones wo
   await until('all machines to be in the other cloud', isDone, { timeoutMs: 180_000 })
 
   // Without a queue, a worker that asks to be moved is replaced in its own cloud.
-  const [asking = ''] = south.roots()
-  await until('the worker to ask', async () => (await move(asking)).code === 0 || undefined, LONG)
-  const isReplaced = () => (south.roots().length === 2 && !south.roots().includes(asking)) || undefined
+  const [requester = ''] = south.roots()
+  await until('the worker to ask', async () => (await move(requester)).code === 0 || undefined, LONG)
+  const isReplaced = () => (south.roots().length === 2 && !south.roots().includes(requester)) || undefined
   await until('another machine in its place', isReplaced, LONG)
   await muster('cluster', 'delete', 'farm', '--yes')
 }, 600_000)
 
-test('a worker that asks to be moved goes once another cloud has its replacement, while there is no coordinator', async () => {
+test('a worker that requested a move goes once another cloud has its replacement, while there is no coordinator', async () => {
   await using stack = new AsyncDisposableStack()
   const { coordinator, cli, muster, north, south } = await startTwoClouds(stack)
   const queue = join(cli.folder, 'queue.json')
@@ -65,17 +65,23 @@ test('a worker that asks to be moved goes once another cloud has its replacement
   await until('its assignment', async () => (await statusOf(worker)).includes('assigned:') || undefined, LONG)
   await coordinator.kill()
 
-  expect((await move(head)).stderr).toContain('only workers can ask to be moved')
+  expect((await move(head)).stderr).toContain('only workers can request a move')
   expect((await move(worker, '--cancel')).stdout).toContain('There is no request to withdraw.')
-  expect((await move(worker, '--reason', 'disk errors')).stdout).toMatch(/asks to be moved\..*cluster events farm/s)
+  expect((await move(worker, '--reason', 'disk errors')).stdout).toMatch(
+    /Requested a move of this worker\..*cluster events farm/s,
+  )
   await until('its replacement', () => south.roots().length === 1 || undefined, LONG)
-  await until('the worker to know', async () => (await statusOf(worker)).includes('on its way') || undefined, LONG)
+  await until(
+    'the worker to know',
+    async () => (await statusOf(worker)).includes('replacement is starting') || undefined,
+    LONG,
+  )
   expect(JSON.parse((await move(worker, '--json')).stdout)).toMatchObject({
-    ...{ cluster: 'farm', wasAsking: true },
+    ...{ cluster: 'farm', wasRequested: true },
     move: { reason: 'disk errors', answer: { state: 'replacing' } },
   })
   const status = await statusOf(worker)
-  expect(status).toMatch(/^move: +asked for at .*: disk errors$/m)
+  expect(status).toMatch(/^move: +requested at .*: disk errors$/m)
   expect(status).not.toContain('draining')
   list('worker-0@north', 'worker-0@south')
   await until('the worker to be gone', () => north.roots().length === 1 || undefined, LONG)
@@ -83,9 +89,11 @@ test('a worker that asks to be moved goes once another cloud has its replacement
   await coordinator.start()
   const logged = async () => {
     const log = await muster('cluster', 'events', 'farm')
-    return log.includes('it moves on request') && log.includes('to move on request (worker-0@north)') ? log : undefined
+    return log.includes('it is moving on request') && log.includes('to move on request (worker-0@north)')
+      ? log
+      : undefined
   }
-  expect(await until('the events', logged, LONG)).toMatch(/worker-0.*asks to be moved \("disk errors"\)/)
+  expect(await until('the events', logged, LONG)).toMatch(/worker-0.*requested a move \("disk errors"\)/)
   expect(south.roots()).toHaveLength(1)
   await muster('cluster', 'delete', 'farm', '--yes')
 }, 600_000)

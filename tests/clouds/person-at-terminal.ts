@@ -1,8 +1,8 @@
 import type { ApiClient } from '@muster/protocol/api/client.ts'
-import { ALL_SCOPES } from '@muster/protocol/wire/accounts.ts'
+import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
 import { expect } from 'vitest'
-import { type CommandLine, createCommandLine } from '../cli/command-line.ts'
-import type { EndedHere } from '../cli/here.ts'
+import { type CommandLine, createCommandLine } from '../cli/harness/command-line.ts'
+import type { EndedHere } from '../cli/harness/in-process-cli.ts'
 import { signUp } from '../running/account.ts'
 
 /** A person with an account, whose `muster` is signed in. */

@@ -24,13 +24,13 @@ test('jobs bring workers, first where the head is, then in a cloud that is opene
   const { coordinator, cli, muster, ...clouds } = await startTwoClouds(stack)
 
   const queue = join(cli.folder, 'queue.json')
-  const tell = (report: QueueReport) => writeFileSync(queue, JSON.stringify(report))
-  tell({ waiting: [], machines: [] })
+  const sendReport = (report: QueueReport) => writeFileSync(queue, JSON.stringify(report))
+  sendReport({ waiting: [], machines: [] })
   await muster('cluster', 'deploy', cli.file('farm.yaml', definitionOf(queue)), '--yes')
   expect(await Promise.all([joinedIn(clouds.north), joinedIn(clouds.south)])).toEqual([['head-0', 'squid-0'], []])
   await coordinator.kill()
 
-  tell({ waiting: [{ slots: 1, jobs: 5 }], machines: [] })
+  sendReport({ waiting: [{ slots: 1, jobs: 5 }], machines: [] })
   const workers = await until(
     'three workers, of which one fits beside the head',
     async () => {
@@ -40,7 +40,7 @@ test('jobs bring workers, first where the head is, then in a cloud that is opene
     LONG,
   )
   const idle = Object.entries(workers).flatMap(([cloud, names]) => names.map((name) => `${name}@${cloud}`))
-  tell({ waiting: [], machines: idle.map((name) => ({ name, slots: 2, usedSlots: 0 })) })
+  sendReport({ waiting: [], machines: idle.map((name) => ({ name, slots: 2, usedSlots: 0 })) })
   await until(
     'no worker, and nothing at all in the second cloud',
     () => (clouds.north.roots().length === 2 && clouds.south.roots().length === 0) || undefined,
@@ -57,32 +57,32 @@ test('jobs bring workers, first where the head is, then in a cloud that is opene
     LONG,
   )
   const order = [
-    /opened south: 2 machines found no room in north for \d+ s/,
+    /opened south: no capacity for 2 machines in north for \d+ s/,
     /squid-0@?\S* .*joined/,
-    /the queue needs 2 of worker here instead of 0/,
+    /Scaling worker 0 → 2/,
     /closed south: it had no workers for 10 s/,
   ]
   const south = events.slice(events.search(order[0] ?? ''))
   const found = order.map((pattern) => south.search(pattern))
-  expect(found, events).toEqual(found.filter((place) => place >= 0).toSorted((one, other) => one - other))
+  expect(found, events).toEqual(found.filter((position) => position >= 0).toSorted((one, other) => one - other))
   const shown = await muster('cluster', 'show', 'farm')
-  expect(shown).toContain('For its queue, worker gets 0 machines:\n  no jobs wait')
-  expect(shown).toContain('south: the cluster does not use this cloud now: it had no workers')
+  expect(shown).toContain('worker is scaled to 0 machines for its queue:\n  no jobs are pending')
+  expect(shown).toContain('south: the cluster is not using this cloud: it had no workers')
 
-  const move = async (...words: readonly string[]) =>
-    JSON.parse(await muster('cluster', 'move', 'farm', '--json', ...words))
+  const move = async (...text: readonly string[]) =>
+    JSON.parse(await muster('cluster', 'move', 'farm', '--json', ...text))
   expect(await move('--from', 'north', '--to', 'south')).toMatchObject({ leaving: ['north'], destination: 'south' })
-  tell({ waiting: [{ slots: 1, jobs: 1 }], machines: [] })
+  sendReport({ waiting: [{ slots: 1, jobs: 1 }], machines: [] })
   const isOpened = async () =>
-    /opened south: its owner has moved the workers there/.test(await muster('cluster', 'events', 'farm'))
+    /opened south: the workers were moved to this cloud/.test(await muster('cluster', 'events', 'farm'))
   await until('the cloud that workers were moved to', async () => (await isOpened()) || undefined, LONG)
   const explained = () => muster('cluster', 'explain', 'farm')
-  expect(await explained()).toContain('You have moved the workers to south')
+  expect(await explained()).toContain('You moved the workers to south')
   await move('--from', 'south', '--to', 'north', '--via')
-  const isTurned = async () => (await explained()).includes('You have moved the workers to north') || undefined
+  const isTurned = async () => (await explained()).includes('You moved the workers to north') || undefined
   await until('the coordinator to hear of a move without it', isTurned, LONG)
   await move('--to', 'south')
-  expect(await explained()).not.toContain('You have moved')
+  expect(await explained()).not.toContain('You moved')
   await muster('cluster', 'delete', 'farm', '--yes')
 }, 600_000)
 

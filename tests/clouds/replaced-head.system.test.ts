@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Deployment } from '@muster/protocol/wire/deployments.ts'
+import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { expect, test } from 'vitest'
 import { until } from '../until.ts'
 import { startTwoClouds } from './two-clouds.ts'

@@ -35,7 +35,7 @@ test('somebody else uses a cloud, as much as its owner allows, and neither touch
   cloud.start()
   await until('the cloud to be open', async () => {
     const [found] = (await alice.api.clouds.list()).items
-    return found === undefined ? undefined : await alice.api.clouds.offer(found.id).catch(() => undefined)
+    return found === undefined ? undefined : await alice.api.clouds.catalog(found.id).catch(() => undefined)
   })
 
   const tooMany = await alice.attempt('cluster', 'plan', alice.cli.file('three.yaml', definition(3)))
@@ -58,7 +58,7 @@ test('somebody else uses a cloud, as much as its owner allows, and neither touch
   cloud.start()
   await until('the agent to have heard of it', async () => {
     const shown = await bob.muster('cloud', 'share', 'here')
-    return shown.includes('Only you may use here.') || undefined
+    return shown.includes('Only you can use here.') || undefined
   })
   const refused = await alice.attempt('cluster', 'scale', 'farm', 'worker=1')
   expect([refused.code, cloud.roots().length]).toEqual([expect.any(Number), 3])
@@ -69,7 +69,7 @@ test('somebody else uses a cloud, as much as its owner allows, and neither touch
     expect(await person.muster('cluster', 'console', 'farm', 'worker-0', '--via', address)).not.toBe('')
   }
   const foreign = await bob.attempt('cluster', 'scale', alicesId, 'worker=0', '--via', address)
-  expect([foreign.code, foreign.stderr]).toEqual([expect.any(Number), expect.stringContaining('has no cluster')])
+  expect([foreign.code, foreign.stderr]).toEqual([expect.any(Number), expect.stringContaining('You have no cluster')])
   await bob.muster('cluster', 'scale', 'farm', 'worker=2', '--via', address)
   expect(cloud.roots()).toHaveLength(4)
   for (const person of [alice, bob]) await person.muster('cluster', 'delete', 'farm', '--yes', '--via', address)

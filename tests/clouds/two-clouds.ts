@@ -34,8 +34,8 @@ export async function startTwoClouds(
   const clouds = { north: await startCloud('north'), south: await startCloud('south', southern) }
   await until('the offers of both clouds', async () => {
     const { items } = await api.clouds.list()
-    const offers = await Promise.all(items.map(({ id }) => api.clouds.offer(id).catch(() => undefined)))
-    return offers.every((offer) => offer !== undefined) || undefined
+    const catalogs = await Promise.all(items.map(({ id }) => api.clouds.catalog(id).catch(() => undefined)))
+    return catalogs.every((catalog) => catalog !== undefined) || undefined
   })
   return { coordinator, ...person, ...clouds }
 }

@@ -26,7 +26,7 @@ test('without a queue and a coordinator, a cloud stops starting machines that fi
   cloud.start()
   await until('the offer of the cloud', async () => {
     const { items } = await api.clouds.list()
-    return await api.clouds.offer(items[0]?.id ?? '').catch(() => undefined)
+    return await api.clouds.catalog(items[0]?.id ?? '').catch(() => undefined)
   })
   const joined = async () => {
     const { machines } = JSON.parse((await cloud.command('instances', '--json')).stdout) as {
@@ -44,10 +44,10 @@ test('without a queue and a coordinator, a cloud stops starting machines that fi
 
   await coordinator.start()
   const order = [
-    /1 of pilot here instead of 0: the first machines look for work/,
-    /0 of pilot here instead of 1: a machine ended after \d+ s, so there was no work; none is started for 60 s/,
-    /1 of pilot here instead of 0: .*; one machine looks whether there is some again/,
-    /2 of pilot here instead of 1: there is work: 1 machine had some for 60 s/,
+    /Scaling pilot 0 → 1: the first machines are checking for work/,
+    /Scaling pilot 1 → 0: a machine exited after \d+ s without finding work; pausing launches for 60 s/,
+    /Scaling pilot 0 → 1: .*; launching one machine to check for new work/,
+    /Scaling pilot 1 → 2: work is available: 1 machine stayed busy for 60 s/,
   ]
   const events = await until(
     'the reasons in the log of the cluster',
@@ -60,8 +60,8 @@ test('without a queue and a coordinator, a cloud stops starting machines that fi
   const found = order.map((pattern) => events.search(pattern))
   expect(found, events).toEqual(found.toSorted((one, other) => one - other))
   expect(await muster('cluster', 'show', 'pilots')).toContain(
-    'Without a queue, pilot gets 2 machines:\n  here: there is work',
+    'pilot is scaled to 2 machines (vacuum mode):\n  here: work is available',
   )
-  expect(await muster('cluster', 'explain', 'pilots')).toContain('here: there is work')
+  expect(await muster('cluster', 'explain', 'pilots')).toContain('here: work is available')
   await muster('cluster', 'delete', 'pilots', '--yes')
 }, 900_000)

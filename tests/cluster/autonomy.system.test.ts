@@ -1,5 +1,5 @@
 import { STATE_FOLDER } from '@muster/contexts/plugins/slurm.ts'
-import type { Deployment } from '@muster/protocol/wire/deployments.ts'
+import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { until } from '../until.ts'
@@ -7,7 +7,7 @@ import { type BatchCluster, startBatchCluster } from './batch-cluster.ts'
 import { readBed } from './bed.ts'
 import { queueDefinition } from './definition.ts'
 import { type JobLog, type JobRun, startJobLog } from './job-runs.ts'
-import { type ClusterMachine, instancesOf, lxc, setRoom } from './machines.ts'
+import { type ClusterMachine, instancesOf, lxc, setQuota } from './machines.ts'
 
 /*
  * A cluster that nobody looks after. Its coordinator is killed before the first job comes; workers are killed and
@@ -20,21 +20,21 @@ const JOB_STATE = `${STATE_FOLDER}/job_state`
 /** Those that end while there is no head. */
 const ENDED_ALONE = 6
 /** The head, its cache and four workers: with more, the first cloud is full. */
-const ROOM_IN_A = 6
+const QUOTA_IN_A = 6
 /** All workers but one, the cache, and the head. */
-const ROOM_IN_B = 9
+const QUOTA_IN_B = 9
 /** Slurm writes down what has changed in its queue within 5 seconds: a copy may lack as much. */
 const WRITTEN_AFTER_MS = 6000
 /** What both clouds have for other tests. */
-const USUAL_ROOM = 8
+const USUAL_QUOTA = 8
 /** Of the events, those with the great decisions. */
-const TOLD = [
-  /the queue needs \d+ of worker here instead of 0: jobs wait for \d+ slots/,
-  /opened cloud-b: \d+ machines found no room in cloud-a/,
-  /head goes to cloud-b, as it does not start here: the owner of this cloud allows/,
-  /head-0 +has the folders of the machine before it/,
-  /workers leave cloud-a/,
-  /closed cloud-a: its owner has moved the workers elsewhere/,
+const REPORTED = [
+  /Scaling worker 0 → \d+: pending jobs need \d+ slots/,
+  /opened cloud-b: no capacity for \d+ machines in cloud-a/,
+  /head is failing over to cloud-b because it cannot start here: the owner of this cloud allows/,
+  /head-0 +restored the previous machine's backup/,
+  /workers move out of cloud-a/,
+  /closed cloud-a: the workers were moved out of this cloud/,
 ]
 /** Far more than a quiet machine needs: a slow one is no failure. */
 const LONG = { timeoutMs: 900_000, everyMs: 2000 }
@@ -48,8 +48,8 @@ let headBackAt = 0
 
 beforeAll(async () => {
   const bed = readBed()
-  await setRoom(bed, 'cloud-a', ROOM_IN_A)
-  await setRoom(bed, 'cloud-b', ROOM_IN_B)
+  await setQuota(bed, 'cloud-a', QUOTA_IN_A)
+  await setQuota(bed, 'cloud-b', QUOTA_IN_B)
   batch = await startBatchCluster((line) => process.stdout.write(`${line}\n`))
   jobs = await startJobLog(bed.control.address)
   await batch.publish('spring')
@@ -57,13 +57,13 @@ beforeAll(async () => {
 afterAll(async () => {
   await jobs?.[Symbol.asyncDispose]()
   await batch?.[Symbol.asyncDispose]()
-  for (const cloud of ['cloud-a', 'cloud-b']) await setRoom(readBed(), cloud, USUAL_ROOM)
+  for (const cloud of ['cloud-a', 'cloud-b']) await setQuota(readBed(), cloud, USUAL_QUOTA)
 })
 
 beforeEach(({ onTestFailed }) => {
   onTestFailed(async () => {
-    for (const words of ['events', 'explain', 'show']) {
-      process.stdout.write(`${await batch.muster('cluster', words, 'batch', '--via').catch(String)}\n`)
+    for (const text of ['events', 'explain', 'show']) {
+      process.stdout.write(`${await batch.muster('cluster', text, 'batch', '--via').catch(String)}\n`)
     }
     process.stdout.write(
       `${await batch.onHead('sinfo --Node --long; squeue --all; scontrol show jobs').catch(String)}\n`,
@@ -73,7 +73,7 @@ beforeEach(({ onTestFailed }) => {
 
 test('without jobs there is a head, and no worker', async () => {
   await batch.muster('cluster', 'deploy', batch.file('batch.yaml', queueDefinition()), '--yes')
-  expect((await batch.machines()).map(placeOf).toSorted()).toEqual(['cache in cloud-a', 'head in cloud-a'])
+  expect((await batch.machines()).map(slotOf).toSorted()).toEqual(['cache in cloud-a', 'head in cloud-a'])
   await batch.coordinator.kill()
 })
 
@@ -87,7 +87,7 @@ test('jobs bring workers, and more of them in a second cloud once the first one 
     },
     LONG,
   )
-  expect(workers.filter(({ cloud }) => cloud === 'cloud-a')).toHaveLength(ROOM_IN_A - 2)
+  expect(workers.filter(({ cloud }) => cloud === 'cloud-a')).toHaveLength(QUOTA_IN_A - 2)
 })
 
 test('workers that are killed or frozen are replaced', async () => {
@@ -120,7 +120,7 @@ test('a head that is lost while its cloud is closed comes back in the other one,
   const running = async () => (await batch.onHead('squeue --noheader --states=RUNNING').catch(() => '')) !== ''
   await until('its queue', async () => (await running()) || undefined, LONG)
   headBackAt = systemClock.now()
-  expect((await batch.machines('head')).map(placeOf)).toEqual(['head in cloud-b'])
+  expect((await batch.machines('head')).map(slotOf)).toEqual(['head in cloud-b'])
 })
 
 test('its queue waits for no worker that was lost before it came', async () => {
@@ -143,8 +143,8 @@ test('every job runs to its end, and once, but for those on lost machines and th
   const runs = Map.groupBy(jobs.runs(), ({ job }) => job)
   const ended = [...runs].filter(([, all]) => all.some(({ endedAt }) => endedAt !== undefined)).map(([job]) => job)
   expect(ended.toSorted((one, other) => one - other)).toEqual(Array.from({ length: JOBS }, (_, index) => index + 1))
-  const events = await batch.ask('cluster', 'events', 'batch', '--via')
-  const copiedAt = Date.parse(/folders of the machine before it, as they were at (\S+?Z)/.exec(events)?.[1] ?? '')
+  const events = await batch.musterJson('cluster', 'events', 'batch', '--via')
+  const copiedAt = Date.parse(/previous machine's backup from (\S+?Z)/.exec(events)?.[1] ?? '')
   const isMissed = (at = 0) => at >= copiedAt - WRITTEN_AFTER_MS && at <= headBackAt
   const isExcused = ({ machine, begunAt, endedAt }: JobRun) =>
     lost.has(machine) || isMissed(begunAt) || isMissed(endedAt)
@@ -163,20 +163,20 @@ test('then the workers go, and with them what the first cloud had for them', asy
   )
   const machines = await batch.machines()
   expect(machines.map(({ instance }) => instance).toSorted()).toEqual(left.toSorted())
-  expect(machines.map(placeOf).toSorted()).toEqual(['cache in cloud-b', 'head in cloud-b'])
+  expect(machines.map(slotOf).toSorted()).toEqual(['cache in cloud-b', 'head in cloud-b'])
 })
 
 test('the coordinator tells all of it when it is back', async () => {
   await batch.coordinator.start()
   // Each agent tells what has happened in its cloud.
   const missing = async () => {
-    const log = await batch.ask('cluster', 'events', 'batch')
-    return TOLD.filter((pattern) => !pattern.test(log))
+    const log = await batch.musterJson('cluster', 'events', 'batch')
+    return REPORTED.filter((pattern) => !pattern.test(log))
   }
   await until('all reasons in its log', async () => (await missing()).length === 0 || undefined, LONG)
   const isHead = ({ service, count }: Deployment['machines'][number]) => service === 'head' && count > 0
   const shown = async () =>
-    (JSON.parse(await batch.ask('cluster', 'show', 'batch', '--json')) as { deployment: Deployment }).deployment
+    (JSON.parse(await batch.musterJson('cluster', 'show', 'batch', '--json')) as { deployment: Deployment }).deployment
   await until(
     'the new place of the head',
     async () => (await shown()).machines.find(isHead)?.cloud === 'cloud-b' || undefined,
@@ -186,7 +186,7 @@ test('the coordinator tells all of it when it is back', async () => {
   expect(await instancesOf(readBed())).toEqual([])
 })
 
-function placeOf({ service, cloud }: ClusterMachine): string {
+function slotOf({ service, cloud }: ClusterMachine): string {
   return `${service} in ${cloud}`
 }
 

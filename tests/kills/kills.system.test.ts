@@ -36,14 +36,14 @@ test('then no place is left in the journal; once that is damaged, the agent refu
   await program().stop()
   const path = join(here.folder, 'state', cloudIdOf(here.folder), 'journal.db')
   const journal = openJournal(path)
-  expect(journal.load().places.size).toBe(0)
+  expect(journal.load().records.size).toBe(0)
   journal.close()
   const whole = readFileSync(path)
   writeFileSync(path, whole.fill('X', 4096))
   const ended = await here.command('run')
   expect(ended.code).not.toBe(0)
   expect(ended.stderr).toContain('The journal is damaged')
-  expect(ended.stderr).toContain('Put back a copy of it')
+  expect(ended.stderr).toContain('Restore it from a backup')
 })
 
 test('two agents with one key notice each other, and both say so', async () => {
@@ -58,12 +58,12 @@ test('two agents with one key notice each other, and both say so', async () => {
   writeFileSync(config, text)
   const copy = startMuster('muster-cloud-agent', ['run', '--config', config])
   onTestFinished(async () => void (await copy.stop()))
-  const warning = 'another agent uses the same key'
+  const warning = 'another agent is using the same key'
   const haveBothSaidSo = () => [copy, north.program()].every((one) => (one.stdout() + one.stderr()).includes(warning))
   await until('both to say so', () => haveBothSaidSo() || undefined)
   await until('the owner to see it', async () => {
     const [shown] = (await api.clouds.list({ name: north.name })).items
-    return shown?.report?.trouble.find(({ code }) => code === 'other-agent')
+    return shown?.report?.problems.find(({ code }) => code === 'other-agent')
   })
 }, 300_000)
 

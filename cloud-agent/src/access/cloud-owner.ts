@@ -23,7 +23,7 @@ export interface CloudOwner {
    *
    * @returns whether it was applied
    */
-  applyTransfer(applyTransfer: OwnershipTransfer, targets: TransferTargets): boolean
+  applyTransfer(transfer: OwnershipTransfer, targets: TransferTargets): boolean
 }
 
 /**
@@ -52,9 +52,9 @@ export function openCloudOwner(
   let id = stored?.enrollment === enrollment ? stored.owner : owner
   return {
     id: () => id,
-    applyTransfer({ accessList: pendingTransfer, takeOver }, { keyrings, signedUsers }) {
+    applyTransfer({ accessList, takeOver }, { keyrings, signedUsers }) {
       // Only the latest access list counts, so an old transfer cannot be accepted again.
-      signedUsers.apply(pendingTransfer)
+      signedUsers.apply(accessList)
       const keyring = acceptedKeyring(takeOver, cloudId, signedUsers.pendingTransfer())
       if (keyring === undefined) return false
       // Store the keyring first. If the new owner had no known clients, the coordinator could inject its own.
@@ -74,9 +74,9 @@ function acceptedKeyring(
 ): Keyring | undefined {
   try {
     const accepted = readStatement('take-over', CloudTakeOver, decodeBase64url(takeOver))
-    const isMeant =
+    const matches =
       accepted.value.cloudId === cloudId && isAcceptedBy(accepted, pendingTransfer?.heir, pendingTransfer?.version ?? 0)
-    return isMeant ? accepted.value.keyring : undefined
+    return matches ? accepted.value.keyring : undefined
   } catch (error) {
     if (error instanceof CodedError) return undefined
     throw error

@@ -44,7 +44,7 @@ export interface OwnerKeyrings {
    *
    * @param owners - accounts that currently have a cluster
    */
-  keepFor(owners: ReadonlySet<string>): void
+  prune(owners: ReadonlySet<string>): void
 }
 
 /** A keyring as stored in the journal. */
@@ -57,7 +57,7 @@ type StoredKeyring = Type.Static<typeof StoredKeyring>
 
 const FACT = 'keyring '
 /** Legacy fact name from when the agent stored only one keyring. */
-const FORMER_FACT = 'keyring'
+const LEGACY_FACT = 'keyring'
 
 /**
  * How long a keyring is retained after its account's last cluster, so that the coordinator cannot substitute other
@@ -85,7 +85,7 @@ export function openOwnerKeyrings(
     stored.delete(account)
     received.delete(account)
   }
-  const follow = (known: StoredKeyring, statements: readonly string[]) => {
+  const applyUpdates = (known: StoredKeyring, statements: readonly string[]) => {
     const keyring = applyKeyrings(known.keyring, statements.map(decodeBase64url))
     if (keyring !== known.keyring) save({ ...known, keyring })
   }
@@ -105,7 +105,7 @@ export function openOwnerKeyrings(
       const known = stored.get(owner)
       // If intermediate versions are missing, the coordinator supplies them later.
       if (known === undefined) save({ keyring: first })
-      else follow(known, [statement])
+      else applyUpdates(known, [statement])
     },
     apply(statements) {
       const read = statements.flatMap((statement) => {
@@ -117,7 +117,7 @@ export function openOwnerKeyrings(
         if (!stored.has(account) && account === cloudOwner() && first !== undefined) save({ keyring: first.keyring })
         const known = stored.get(account)
         if (known === undefined) continue
-        follow(
+        applyUpdates(
           known,
           versions.map(({ statement }) => statement),
         )
@@ -128,7 +128,7 @@ export function openOwnerKeyrings(
       received.delete(keyring.accountId)
       save({ keyring })
     },
-    keepFor(owners) {
+    prune(owners) {
       const now = clock.now()
       for (const { keyring, unusedSince } of [...stored.values()]) {
         const isUsed = owners.has(keyring.accountId) || keyring.accountId === cloudOwner()
@@ -137,7 +137,7 @@ export function openOwnerKeyrings(
       }
       const unused = [...stored.values()]
         .filter(({ unusedSince }) => unusedSince !== undefined)
-        .toSorted((item, other) => (other.unusedSince ?? 0) - (item.unusedSince ?? 0))
+        .toSorted((left, right) => (right.unusedSince ?? 0) - (left.unusedSince ?? 0))
       const isOver = ({ unusedSince = 0 }: StoredKeyring, index: number) =>
         index >= MAX_UNUSED || now - unusedSince > RETENTION_MS
       for (const { keyring } of unused.filter(isOver)) forget(keyring.accountId)
@@ -146,10 +146,10 @@ export function openOwnerKeyrings(
 }
 
 function readStored(journal: Pick<Journal, 'factOf' | 'factNames' | 'saveFact' | 'removeFact'>) {
-  const former = decodeJson(Keyring, JSON.stringify(journal.factOf(FORMER_FACT) ?? null))
-  if (former !== undefined) {
-    journal.saveFact(FACT + former.accountId, { keyring: former })
-    journal.removeFact(FORMER_FACT)
+  const previous = decodeJson(Keyring, JSON.stringify(journal.factOf(LEGACY_FACT) ?? null))
+  if (previous !== undefined) {
+    journal.saveFact(FACT + previous.accountId, { keyring: previous })
+    journal.removeFact(LEGACY_FACT)
   }
   const stored = journal.factNames(FACT).flatMap((name) => {
     const item = decodeJson(StoredKeyring, JSON.stringify(journal.factOf(name) ?? null))

@@ -59,18 +59,18 @@ const NOBODY: readonly AllowedAccount[] = []
 /** Loads the signed access list from the journal. */
 export function openSignedUsers({ journal, keyrings, cloudId, owner, log }: SignedUsersDeps): SignedUsers {
   const stored = journal.factOf(FACT)
-  let followed = typeof stored === 'string' ? readList(stored) : undefined
+  let effective = typeof stored === 'string' ? readList(stored) : undefined
   /** The newest list that is not trusted yet. */
   let waiting: { readonly list: SignedList; readonly statement: string } | undefined
   const isTrusted = ({ by, value }: SignedList) =>
     value.accountId === owner() && value.cloudId === cloudId && knowsClient(keyrings.of(owner()), by)
-  const version = () => followed?.value.version ?? 0
+  const version = () => effective?.value.version ?? 0
 
   return {
-    all: () => (followed !== undefined && isTrusted(followed) ? followed.users : NOBODY),
+    all: () => (effective !== undefined && isTrusted(effective) ? effective.users : NOBODY),
     version,
     pendingTransfer() {
-      const { heir, version: received } = followed !== undefined && isTrusted(followed) ? followed.value : {}
+      const { heir, version: received } = effective !== undefined && isTrusted(effective) ? effective.value : {}
       return heir && received !== undefined ? { heir, version: received } : undefined
     },
     latestVersion: () => Math.max(version(), waiting?.list.value.version ?? 0),
@@ -87,9 +87,9 @@ export function openSignedUsers({ journal, keyrings, cloudId, owner, log }: Sign
         return true
       }
       journal.saveFact(FACT, received.statement)
-      followed = received.list
+      effective = received.list
       waiting = undefined
-      log.info({ version: number, users: followed.users.length }, 'applied an access list signed by the owner')
+      log.info({ version: number, users: effective.users.length }, 'applied an access list signed by the owner')
       return true
     },
   }

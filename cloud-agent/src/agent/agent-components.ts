@@ -133,7 +133,7 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
   const notices = openContextNotices(journal)
   const shared = { ...base, deployments, keyrings, signedUsers, scaling, notices, refusals: new Map() }
   const { listIntervalMs, livenessTimeoutMs } = deps.settings
-  const clusterRecords = {
+  const reconcilerDeps = {
     cloud: instanceCache.cloud,
     agent: agentTag,
     listIntervalMs,
@@ -142,22 +142,22 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
   }
   const reconciler = createReconciler({
     ...deps,
-    ...clusterRecords,
+    ...reconcilerDeps,
     hooks: createReconcilerHooks(deps, shared, () => components),
   })
   const assignments = openAssignments(deps, { ...shared, reconciler })
   const clusters = openClusterNodes(deps, { ...shared, reconciler, assignments }, () => components)
   const catalogPoller = openCatalogPoller(deps, { changed, instanceCache, power, reconciler })
-  const consoleOf = createConsoleReader({ ...deps, cloud: instanceCache.cloud, state: reconciler.state })
+  const readConsole = createConsoleReader({ ...deps, cloud: instanceCache.cloud, state: reconciler.state })
   const keyringOf = (cluster: string) => keyrings.of(deployments.all().get(cluster)?.owner ?? '')
-  const consoleDeps = { consoleOf, keyringOf, requireFresh: createReplayGuard(clock) }
+  const consoleDeps = { readConsole, keyringOf, requireFresh: createReplayGuard(clock) }
   const handleConsole = (request: string, signal: AbortSignal) => handleConsoleRequest(request, consoleDeps, signal)
-  const working = { ...shared, reconciler, assignments, clusters, catalogPoller, handleConsole }
+  const core = { ...shared, reconciler, assignments, clusters, catalogPoller, handleConsole }
   const sendToPeer = createPeerClient(clock, clusters)
-  const budgets = createBudgetController({ ...deps, ...working, sendToPeer, deployments: deployments.all })
-  const failoverFence = createFailoverFence({ ...deps, ...working, sendToPeer })
-  const meeting = { ...working, sendToPeer, budgets, failoverFence }
-  const components: AgentComponents = { ...meeting, orderHandler: openOrderHandler(deps, meeting) }
+  const budgets = createBudgetController({ ...deps, ...core, sendToPeer, deployments: deployments.all })
+  const failoverFence = createFailoverFence({ ...deps, ...core, sendToPeer })
+  const allButOrders = { ...core, sendToPeer, budgets, failoverFence }
+  const components: AgentComponents = { ...allButOrders, orderHandler: openOrderHandler(deps, allButOrders) }
   return components
 }
 

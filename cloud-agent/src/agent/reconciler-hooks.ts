@@ -63,8 +63,8 @@ export function createReconcilerHooks(
       const { before, after } = change
       const { services = [], clouds = [] } = deployments.all().get(after.cluster)?.definition ?? {}
       scaling.changeEvicted(after.cluster, (evicted) => withRecordChange(evicted, change, { services, clouds }))
-      scaling.fizzles.learn(change, services, clock.now())
-      scaling.gone.learn(change, services)
+      scaling.fizzles.observe(change, services, clock.now())
+      scaling.gone.observe(change, services)
       if (after.phase === 'gone') forget(after)
       if (after.phase !== before?.phase && QUOTA_CHANGING_PHASES.has(after.phase))
         componentsOf().catalogPoller.refresh()

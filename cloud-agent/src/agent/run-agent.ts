@@ -40,8 +40,8 @@ export async function runAgent(deps: AgentDeps, { notify, signal }: RunOptions):
   const { clock, log } = deps
   const components = await createAgentComponents(deps)
   const { clusters, reconciler, catalogPoller, changed } = components
-  const contact = { isConnected: false }
-  const elsewhere = createRemoteReadiness({ ...components, clock, deployments: components.deployments.all })
+  const connection = { isConnected: false }
+  const remoteReadiness = createRemoteReadiness({ ...components, clock, deployments: components.deployments.all })
   const services: readonly Service[] = [
     createAgentControl({
       ...deps,
@@ -56,18 +56,18 @@ export async function runAgent(deps: AgentDeps, { notify, signal }: RunOptions):
     clusters.service,
     reconciler.service,
     catalogPoller.service,
-    elsewhere.service,
+    remoteReadiness.service,
     components.failoverFence.service,
     createFailoverController({ ...components, clock, identity: deps.keys.identity, limits: components.power.limits }),
     components.budgets.service,
-    createClusterController({ ...components, clock, elsewhere }),
+    createClusterController({ ...components, clock, remoteReadiness }),
     createOrderService({ ...components, clock }),
-    ...createSyncServices(deps, components, contact),
+    ...createSyncServices(deps, components, connection),
     createNotifyService({
       clock,
       notifier: createSystemdNotifier({ log, environment: notify }),
       environment: notify,
-      status: () => statusLine(components, contact.isConnected),
+      status: () => statusLine(components, connection.isConnected),
       changed: changed.next,
     }),
   ]
@@ -82,7 +82,7 @@ async function machinesOf({ reconciler, instanceCache, agentTag }: AgentComponen
 function createSyncServices(
   deps: AgentDeps,
   components: AgentComponents,
-  contact: { isConnected: boolean },
+  connection: { isConnected: boolean },
 ): readonly Service[] {
   const { clock, settings, api } = deps
   const { deployments, events, changed, power, coordinator, refusals } = components
@@ -100,7 +100,7 @@ function createSyncServices(
   }
   let { enrollment } = deps
   const ownApi = () => api.withToken(new Secret(enrollment.agent.token)).clouds
-  const consoleRequests = createConsoleRequests({ ...deps, api: ownApi, response: components.handleConsole })
+  const consoleRequests = createConsoleRequests({ ...deps, api: ownApi, handle: components.handleConsole })
   const exchange = createSyncService({
     ...deps,
     api: ownApi,
@@ -108,19 +108,19 @@ function createSyncServices(
     changed,
     async apply(response, signal) {
       consoleRequests.apply(response.consoleRequests ?? [])
-      await coordinator.learn(signal)
+      await coordinator.refresh(signal)
       power.set(response.isEnabled)
       if (components.notices.apply(response.notices ?? [])) changed.notify()
       const mayPollSoon = checkForDuplicate(response.formerRun)
       return (await applyResponse(response, { ...components, log: deps.log, now })) && mayPollSoon
     },
     onEventsAcknowledged: events.confirm,
-    async onUnknown() {
+    async onTokenRejected() {
       enrollment = await renewedEnrollment(settings.stateFolder, enrollment)
     },
-    onContact(isConnected) {
-      if (contact.isConnected === isConnected) return
-      contact.isConnected = isConnected
+    onConnectionChange(isConnected) {
+      if (connection.isConnected === isConnected) return
+      connection.isConnected = isConnected
       changed.notify()
     },
   })
@@ -158,6 +158,6 @@ async function renewedEnrollment(stateFolder: string, known: Enrollment): Promis
 
 function statusLine({ reconciler, deployments, power }: AgentComponents, isConnected: boolean): string {
   const machines = [...reconciler.state().records.values()].filter(mayExist).length
-  const contact = isConnected ? '' : '; coordinator unreachable'
-  return `${machines} machines in ${deployments.all().size} clusters${power.isOn() ? '' : '; disabled'}${contact}`
+  const connection = isConnected ? '' : '; coordinator unreachable'
+  return `${machines} machines in ${deployments.all().size} clusters${power.isOn() ? '' : '; disabled'}${connection}`
 }

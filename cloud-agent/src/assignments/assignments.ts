@@ -59,7 +59,7 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
   const { clock, changed } = deps
   const statuses = openMachineStatuses(deps.journal)
   let known = new WeakMap<Deployment, Map<string, ServiceAssignment>>()
-  let noticed = deps.notices.all()
+  let cachedNotices = deps.notices.all()
 
   let index = indexMembers(deps.state())
 
@@ -72,8 +72,8 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
 
   /** Cached per service, because thousands of machines may be polling. */
   const serviceOf = (deployment: Deployment, service: string) => {
-    if (noticed !== deps.notices.all()) known = new WeakMap()
-    noticed = deps.notices.all()
+    if (cachedNotices !== deps.notices.all()) known = new WeakMap()
+    cachedNotices = deps.notices.all()
     const services = known.get(deployment) ?? new Map<string, ServiceAssignment>()
     known.set(deployment, services)
     const found = services.get(service) ?? serviceAssignment(deployment, service, deps.notices)
@@ -101,7 +101,7 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     return moveStatus === undefined ? assignment : { ...assignment, moveStatus }
   }
 
-  const listen = (cluster: string, peer: PeerId, request: AssignmentRequest) => {
+  const recordStatus = (cluster: string, peer: PeerId, request: AssignmentRequest) => {
     const record = recordOf(cluster, peer)
     const deployment = deps.deploymentOf(cluster)
     if (record === undefined || deployment === undefined) return
@@ -109,10 +109,10 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     const isCurrent = request.received === working.digest || request.received === draining.digest
     const context = isCurrent ? contextStatus(working, request) : statuses.of(record.name)?.context
     const status = { at: clock.now(), context, summary: request.summary }
-    if (statuses.note(record.name, status)) deps.onStatus(record, status)
+    if (statuses.update(record.name, status)) deps.onStatus(record, status)
     deps.onEviction(record, request.eviction)
     deps.onMove(record, request.move)
-    statuses.keep(deps.state().records)
+    statuses.prune(deps.state().records)
   }
 
   /** Trust `isDrained` only if the machine has the current draining assignment. An older report is stale. */
@@ -129,7 +129,7 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
       const request = decodeJson(AssignmentRequest, bytes)
       if (request === undefined) throw new MeshError('malformed', 'The request is malformed')
       const timeoutMs = assignmentOf(cluster, peer) === undefined ? UNKNOWN_MEMBER_TIMEOUT_MS : request.waitMs
-      listen(cluster, peer, request)
+      recordStatus(cluster, peer, request)
       const deadline = timeoutSignal(clock, timeoutMs, signal)
       let reported: InstanceRecord | undefined
       while (updatesOf(cluster, peer, request) === undefined && !deadline.signal.aborted) {

@@ -17,9 +17,9 @@ export interface MachineStatus {
 export interface MachineStatuses {
   of(record: string): MachineStatus | undefined
   /** Stores a status. @returns whether the context state changed */
-  note(record: string, status: MachineStatus): boolean
+  update(record: string, status: MachineStatus): boolean
   /** Drops the statuses of machines that no longer have a record. */
-  keep(records: { readonly size: number; has(name: string): boolean }): void
+  prune(records: { readonly size: number; has(name: string): boolean }): void
 }
 
 const FACT = 'context '
@@ -36,13 +36,13 @@ export function openMachineStatuses(
   }
   return {
     of: (record) => statuses.get(record),
-    note(record, status) {
+    update(record, status) {
       const hasChanged = JSON.stringify(statuses.get(record)?.context) !== JSON.stringify(status.context)
       statuses.set(record, status)
       if (hasChanged) journal.saveFact(FACT + record, status.context)
       return hasChanged
     },
-    keep(records) {
+    prune(records) {
       if (statuses.size <= records.size) return
       for (const name of statuses.keys()) {
         if (records.has(name)) continue

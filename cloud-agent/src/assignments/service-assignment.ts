@@ -1,5 +1,5 @@
 import { clusterSecret, secretNamesIn } from '@muster/clusters/deploy/cluster-secrets.ts'
-import { fillForService } from '@muster/clusters/deploy/fill-contexts.ts'
+import { renderServiceContext } from '@muster/clusters/deploy/fill-contexts.ts'
 import { digestText } from '@muster/contexts/context/digest.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import type { Assignment } from '@muster/protocol/wire/clusters/assignments.ts'
@@ -23,18 +23,18 @@ export function serviceAssignment(
 ): ServiceAssignment {
   const service = definition.services.find((item) => item.name === name)
   const found = bundle?.contexts.find(({ reference }) => reference === service?.context)
-  if (bundle === undefined) return bothOf({ secrets: {} })
+  if (bundle === undefined) return withVariants({ secrets: {} })
   const seed = new Secret(bundle.seed)
   // The slash makes this name invalid in a context, so no context can obtain the backup key.
   const sealing = clusterSecret(seed, `keep/${name}`).reveal()
   const keep = service?.keep === undefined ? {} : { keep: { folders: service.keep, key: sealing } }
-  if (found === undefined) return bothOf({ secrets: {}, ...keep })
+  if (found === undefined) return withVariants({ secrets: {}, ...keep })
   const { reference: _, ...written } = found
   // The owner's client has already validated the placeholders.
-  const context = { ...written, text: fillForService(written.text, service ?? {}).text ?? written.text }
+  const context = { ...written, text: renderServiceContext(written.text, service ?? {}).text ?? written.text }
   const secrets = secretNamesIn(context.text).map((item) => [item, clusterSecret(seed, item).reveal()] as const)
   const notice = notices.of(context.id, context.version)
-  return bothOf({
+  return withVariants({
     context,
     ...(notice === undefined ? {} : { notice }),
     secrets: Object.fromEntries(secrets),
@@ -42,7 +42,7 @@ export function serviceAssignment(
   })
 }
 
-function bothOf(rest: Omit<Assignment, 'digest' | 'isDraining'>): ServiceAssignment {
+function withVariants(rest: Omit<Assignment, 'digest' | 'isDraining'>): ServiceAssignment {
   const withDigest = (isDraining: boolean): Assignment => {
     const content = { ...rest, isDraining }
     return { digest: digestText(JSON.stringify(content)), ...content }

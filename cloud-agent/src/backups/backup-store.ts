@@ -27,7 +27,7 @@ type Metadata = Static<typeof Metadata>
 /** Number of backups retained per slot. */
 const RETAINED_BACKUPS = 2
 const ARRIVING = 'arriving'
-const MAX_HEAD_BYTES = 4096
+const MAX_METADATA_BYTES = 4096
 
 /** Opens the store for one slot. @param folder - used only for this slot, and created on the first upload */
 export function openBackupStore(folder: string): BackupStore {
@@ -112,7 +112,7 @@ export function openBackupStore(folder: string): BackupStore {
 }
 
 async function readMetadata(path: string): Promise<Metadata | undefined> {
-  const text = await readPrivateFile(path, MAX_HEAD_BYTES)
+  const text = await readPrivateFile(path, MAX_METADATA_BYTES)
   return text === undefined ? undefined : decodeJson(Metadata, text)
 }
 

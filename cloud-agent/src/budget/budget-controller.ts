@@ -73,12 +73,12 @@ export function createBudgetController(deps: BudgetControllerDeps): BudgetContro
    */
   const fetchPeerCosts = async (deployment: Deployment, since: string, signal: AbortSignal): Promise<boolean> => {
     const { cluster, definition, cloud } = deployment
-    const recordOf = (name: string) => definition.clouds.findIndex((item) => item.name === name)
+    const positionOf = (name: string) => definition.clouds.findIndex((item) => item.name === name)
     const responded = await Promise.all(
       peerAgentsOf(deployment).map(async (peerAgent) => {
         const response = await sendToPeer(cluster, peerAgent, { type: 'costs', since }, signal)
         if (response !== undefined) peerReports.set(keyOf(cluster, peerAgent), response.days)
-        return response !== undefined && recordOf(peerAgent.cloud) < recordOf(cloud)
+        return response !== undefined && positionOf(peerAgent.cloud) < positionOf(cloud)
       }),
     )
     return !responded.includes(true)

@@ -70,9 +70,11 @@ export function createCatalogPoller(deps: CatalogPollerDeps): CatalogPoller {
   let last: { readonly catalog: CloudCatalog; readonly requestedAt: number } | undefined
   let problem: CatalogProblem | undefined
 
-  const keepFlavors = () => {
+  const saveFlavors = () => {
     const sizes = (last?.catalog.flavors ?? []).map(({ id, cpus, memoryMiB, price, spotPrice }) => ({
-      ...{ flavor: id, cpus, memoryMiB },
+      flavor: id,
+      cpus,
+      memoryMiB,
       ...withoutUndefined({ price, spotPrice }),
     }))
     if (JSON.stringify(sizes) === JSON.stringify(flavors)) return
@@ -95,7 +97,7 @@ export function createCatalogPoller(deps: CatalogPollerDeps): CatalogPoller {
         deps.onRepaired()
       }
       problem = undefined
-      keepFlavors()
+      saveFlavors()
     } catch (error) {
       signal.throwIfAborted()
       if (problem === undefined) log.warn({ error }, 'flavor and image listing failed; retrying')
@@ -126,12 +128,12 @@ export function createCatalogPoller(deps: CatalogPollerDeps): CatalogPoller {
       name: 'catalog',
       async run({ signal, ready }) {
         ready()
-        const turn = async () => {
+        const runOnce = async () => {
           await read(signal)
           await clock.sleep(MIN_INTERVAL_MS, signal)
           if (problem !== undefined) refreshRequested.notify()
         }
-        await runOnNotify(turn, { notifier: refreshRequested, intervalMs: POLL_INTERVAL_MS, clock, signal })
+        await runOnNotify(runOnce, { notifier: refreshRequested, intervalMs: POLL_INTERVAL_MS, clock, signal })
       },
     },
   }

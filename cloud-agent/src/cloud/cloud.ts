@@ -23,7 +23,7 @@ export interface Cloud {
    */
   create(request: CreateRequest, signal: AbortSignal): Promise<string>
   /** Finds the instances with these tags. After a lost create response there may be none, one or several. */
-  find(record: InstanceTags, reservation: Reservation | undefined, signal: AbortSignal): Promise<readonly Instance[]>
+  find(tags: InstanceTags, reservation: Reservation | undefined, signal: AbortSignal): Promise<readonly Instance[]>
   /**
    * Gets one instance by ID. Undefined means that the cloud confirms it does not exist; absence from a list never
    * proves that.
@@ -40,7 +40,7 @@ export interface Cloud {
    * Deletes the other resources created for these tags (ports, addresses, disks, seed images). Called once the
    * instances are gone.
    */
-  release(record: InstanceTags, reservation: Reservation | undefined, signal: AbortSignal): Promise<void>
+  release(tags: InstanceTags, reservation: Reservation | undefined, signal: AbortSignal): Promise<void>
   /** Returns the last lines of an instance's console, or undefined if the cloud has none. */
   console(id: string, signal: AbortSignal): Promise<string | undefined>
 }

@@ -12,7 +12,7 @@ import type { RequireFresh } from './replay-guard.ts'
 
 /** Dependencies of `handleConsoleRequest`. */
 export interface ConsoleHandlerDeps {
-  readonly consoleOf: ReadConsole
+  readonly readConsole: ReadConsole
   /** The keyring of a cluster's owner, or undefined if the cluster or the keyring is unknown. */
   keyringOf(cluster: string): Keyring | undefined
   readonly requireFresh: RequireFresh
@@ -50,7 +50,7 @@ function read(request: string): Statement<ConsoleQuery> | undefined {
 
 async function responseFor(
   statement: Statement<ConsoleQuery>,
-  { consoleOf, keyringOf, requireFresh }: ConsoleHandlerDeps,
+  { readConsole, keyringOf, requireFresh }: ConsoleHandlerDeps,
   signal: AbortSignal,
 ): Promise<ConsoleResponse> {
   const { by, value } = statement
@@ -60,5 +60,5 @@ async function responseFor(
     })
   }
   requireFresh(statement)
-  return { type: 'console', text: await consoleOf(value.cluster, value.machine, signal) }
+  return { type: 'console', text: await readConsole(value.cluster, value.machine, signal) }
 }

@@ -22,11 +22,11 @@ export interface ConsoleRequestsDeps {
   /** Returns a client authenticated as this agent. */
   api(): Pick<CloudsApi, 'sendConsoleResponse'>
   /** @returns the sealed response, or undefined if the request is malformed */
-  response(request: string, signal: AbortSignal): Promise<string | undefined>
+  handle(request: string, signal: AbortSignal): Promise<string | undefined>
 }
 
 /** Creates the service for console requests that the coordinator relays. */
-export function createConsoleRequests({ log, api, response: handle }: ConsoleRequestsDeps): ConsoleRequests {
+export function createConsoleRequests({ log, api, handle }: ConsoleRequestsDeps): ConsoleRequests {
   const inFlight = new Set<string>()
   let tasks: TaskGroup | undefined
 
@@ -53,7 +53,7 @@ export function createConsoleRequests({ log, api, response: handle }: ConsoleReq
       }
     },
     service: {
-      name: 'questions',
+      name: 'console requests',
       async run({ signal, ready }) {
         const group = createTaskGroup(signal)
         tasks = group

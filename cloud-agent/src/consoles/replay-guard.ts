@@ -12,7 +12,7 @@ export type RequireFresh = (request: Statement<ConsoleQuery>) => void
  * Window in which a repeat is not a replay. The coordinator redelivers a request for up to ten seconds until it gets a
  * response.
  */
-const REPEAT_MS = 15_000
+const REDELIVERY_WINDOW_MS = 15_000
 const MAX_REMEMBERED = 10_000
 
 /**
@@ -37,7 +37,7 @@ export function createReplayGuard(clock: Pick<Clock, 'now' | 'monotonic'>): Requ
     const key = [by, cluster, machine.service, machine.cloud, machine.slot, machine.generation, validUntil].join(' ')
     const { firstAt = clock.monotonic() } = seen.get(key) ?? {}
     seen.set(key, { firstAt, validUntil })
-    if (clock.monotonic() - firstAt > REPEAT_MS) {
+    if (clock.monotonic() - firstAt > REDELIVERY_WINDOW_MS) {
       throw new ConsoleError('expired', 'The agent has already handled this request', { hint: 'Try again.' })
     }
   }

@@ -46,7 +46,8 @@ export function createAgentControl(deps: AgentControlDeps): Service {
         client.signal.throwIfAborted()
         throw new Refusal('unavailable', messageOf(error))
       })
-      await client.send({ type: 'instances', ...{ machines } })
+      const response = { type: 'instances', machines }
+      await client.send(response)
       return true
     },
   })

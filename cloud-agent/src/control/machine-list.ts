@@ -33,17 +33,17 @@ export function listMachines(
   agent: string,
 ): readonly ListedMachine[] {
   const own = [...records.values()]
-  const placed = own.map((record): ListedMachine => {
-    const shown = instances.find(({ id, tags }) => id === record.instance || tags?.name === record.name)
+  const recorded = own.map((record): ListedMachine => {
+    const listed = instances.find(({ id, tags }) => id === record.instance || tags?.name === record.name)
     return {
-      kind: record.instance !== undefined && shown === undefined ? 'missing' : 'own',
+      kind: record.instance !== undefined && listed === undefined ? 'missing' : 'own',
       name: record.name,
       cluster: record.cluster,
       machine: machineName(record.slot),
       phase: record.maintenance === undefined ? record.phase : 'maintenance',
       ...(record.instance === undefined ? {} : { instance: record.instance }),
-      ...(shown === undefined ? {} : { state: shown.state }),
-      addresses: [...(shown?.addresses ?? [])],
+      ...(listed === undefined ? {} : { state: listed.state }),
+      addresses: [...(listed?.addresses ?? [])],
     }
   })
   const known = new Set(own.map(({ instance }) => instance))
@@ -54,7 +54,7 @@ export function listMachines(
     const kind = tags.agent !== agent ? 'foreign' : isKnown ? 'surplus' : 'former'
     return [{ kind, name: tags.name, instance: id, state, addresses: [...addresses] }]
   })
-  return [...placed.toSorted(byMachine), ...others.toSorted(byMachine)]
+  return [...recorded.toSorted(byMachine), ...others.toSorted(byMachine)]
 }
 
 function byMachine(left: ListedMachine, right: ListedMachine): number {

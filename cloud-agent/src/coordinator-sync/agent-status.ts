@@ -23,7 +23,7 @@ import type { ClusterNodes } from '../mesh/cluster-nodes.ts'
 import type { Reconciler } from '../reconciler/reconciler.ts'
 import { phaseHere } from '../scaling/overflow-cloud.ts'
 import type { ScalingTargets } from '../scaling/scaling-targets.ts'
-import { problemOf } from './cloud-problems.ts'
+import { cloudProblems } from './cloud-problems.ts'
 import { clusterReport, type ReportFacts } from './cluster-report.ts'
 import { clusterUse } from './cluster-usage.ts'
 import type { AgentStatus } from './next-exchange.ts'
@@ -109,7 +109,7 @@ function cloudReport(sources: StatusSources): CloudReport {
     ...(account === undefined
       ? {}
       : { account: { id: account.id, ...(account.region === undefined ? {} : { region: account.region }) } }),
-    problems: problemOf(state, catalogPoller.problem()),
+    problems: cloudProblems(state, catalogPoller.problem()),
     machines: [...state.records.values()].filter(mayExist).length,
     users: users.report(state, now(), power.limits().userOf),
     ...(signedUsers === undefined ? {} : { access: signedUsers.version() }),

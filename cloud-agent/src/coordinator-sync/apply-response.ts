@@ -14,7 +14,7 @@ export interface ResponseTargets {
   readonly deployments: Pick<Deployments, 'accept' | 'all' | 'forget'>
   readonly reconciler: Pick<Reconciler, 'state'>
   readonly events: Pick<EventLog, 'add'>
-  readonly keyrings: Pick<OwnerKeyrings, 'apply' | 'keepFor' | 'adopt'>
+  readonly keyrings: Pick<OwnerKeyrings, 'apply' | 'prune' | 'adopt'>
   readonly signedUsers: Pick<SignedUsers, 'apply' | 'pendingTransfer'> | undefined
   readonly owner: Pick<CloudOwner, 'applyTransfer'>
   /** Why the latest deployment was rejected, by cluster ID. */
@@ -30,12 +30,12 @@ export interface ResponseTargets {
  */
 export async function applyResponse(response: AgentExchangeResponse, targets: ResponseTargets): Promise<boolean> {
   const { deployments, reconciler, events, refusals, keyrings, signedUsers } = targets
-  const isOwnerKnown = followOwner(response, targets)
+  const isOwnerKnown = applyOwnership(response, targets)
   const isListRead = signedUsers?.apply(response.access) ?? true
-  let isFollowed = isOwnerKnown && isListRead
+  let isApplied = isOwnerKnown && isListRead
   for (const request of response.deployments) {
     const refusal = await deployments.accept(request)
-    isFollowed &&= refusal === undefined
+    isApplied &&= refusal === undefined
     const text = refusal === undefined ? undefined : `Revision ${request.revision} was rejected: ${refusal.message}`
     if (text === undefined) refusals.delete(request.cluster)
     else if (refusals.get(request.cluster) !== text) {
@@ -44,18 +44,18 @@ export async function applyResponse(response: AgentExchangeResponse, targets: Re
     }
   }
   for (const cluster of response.ended) {
-    const isLeft = recordsOf(reconciler.state(), cluster).length > 0
+    const hasRecords = recordsOf(reconciler.state(), cluster).length > 0
     // Keep the deployment while machines remain. Only a signed deployment can terminate them, so they would leak
     // without it.
-    isFollowed &&= !isLeft
-    if (!isLeft) deployments.forget(cluster)
+    isApplied &&= !hasRecords
+    if (!hasRecords) deployments.forget(cluster)
   }
-  keyrings.keepFor(new Set([...deployments.all().values()].map(({ owner }) => owner)))
-  return isFollowed
+  keyrings.prune(new Set([...deployments.all().values()].map(({ owner }) => owner)))
+  return isApplied
 }
 
 /** Applies newer keyrings and any ownership transfer. @returns false if the transfer could not be verified */
-function followOwner(
+function applyOwnership(
   { newOwner, keyrings: newer = [] }: AgentExchangeResponse,
   { keyrings, signedUsers, owner, log }: ResponseTargets,
 ): boolean {

@@ -27,7 +27,7 @@ const ALARMS: Readonly<Record<Alarm['reason'], Pick<CloudProblem, 'message' | 'h
 }
 
 /** Lists the problems that block the agent (alarms, orphans, catalog errors and backoffs), oldest first. */
-export function problemOf(
+export function cloudProblems(
   state: Pick<AgentState, 'alarm' | 'backoffs' | 'deployed' | 'orphans'>,
   catalog: CatalogProblem | undefined,
 ): CloudProblem[] {

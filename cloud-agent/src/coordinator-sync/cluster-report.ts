@@ -34,9 +34,9 @@ export function clusterReport(
 
 function machineReport(record: InstanceRecord, facts: ReportFacts): MachineReport {
   const { slot, phase, maintenance, since, instance, peer, termination } = record
-  const shown = instance === undefined ? [] : (facts.instance(instance)?.addresses ?? [])
+  const cached = instance === undefined ? [] : (facts.instance(instance)?.addresses ?? [])
   // The cached instance often predates its IP assignment, so fall back to the address that the member reported.
-  const addresses = shown.length === 0 && record.address !== undefined ? [record.address] : shown
+  const addresses = cached.length === 0 && record.address !== undefined ? [record.address] : cached
   const context = facts.contextOf(record.name)
   const reason =
     termination === undefined

@@ -50,16 +50,7 @@ const MAX_REPORT_CHARS = 1_500_000
 
 /** Diffs the current status against the acknowledged one. Reports that do not fit are left for the next request. */
 export function nextExchange(status: AgentStatus, confirmed: Confirmed): NextExchange {
-  const {
-    report,
-    catalog,
-    events,
-    received: holding,
-    isEnabled,
-    keyrings = [],
-    amendments = [],
-    failovers = [],
-  } = status
+  const { report, catalog, events, received, isEnabled, keyrings = [], amendments = [], failovers = [] } = status
   const reported = JSON.stringify(report)
   const catalogJson = catalog === undefined ? confirmed.catalog : JSON.stringify(catalog)
   const { clusters, known } = changedReports(status.clusters, confirmed.clusters)
@@ -71,7 +62,10 @@ export function nextExchange(status: AgentStatus, confirmed: Confirmed): NextExc
     body: {
       report,
       ...(hasCatalog ? { catalog } : {}),
-      ...{ clusters, events, received: holding, isEnabled },
+      clusters,
+      events,
+      received,
+      isEnabled,
       ...(costs.days.length === 0 ? {} : { costs: costs.days }),
       ...(hasChanges ? { amendments, failovers } : {}),
       ...(keyrings.length === 0 ? {} : { keyrings }),
@@ -107,7 +101,7 @@ function changedReports(reports: readonly ClusterReport[], confirmed: Confirmed[
 /** Returns the changed daily costs that fit, and the baseline after they are acknowledged. */
 function changedDays(all: readonly ClusterDayCosts[], confirmed: Confirmed['costs']) {
   const texts = all.map((item) => ({
-    one: item,
+    costs: item,
     key: `${item.cluster} ${item.day}`,
     text: JSON.stringify(item.services),
   }))
@@ -117,5 +111,5 @@ function changedDays(all: readonly ClusterDayCosts[], confirmed: Confirmed['cost
     const text = sent.has(item) ? item.text : confirmed.get(item.key)
     return text === undefined ? [] : [[item.key, text] as const]
   })
-  return { days: Array.from(sent, ({ one: item }) => item), known: new Map(known) }
+  return { days: Array.from(sent, ({ costs }) => costs), known: new Map(known) }
 }

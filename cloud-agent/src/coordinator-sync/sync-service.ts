@@ -33,8 +33,8 @@ export interface SyncDeps {
   /** Called when the coordinator has stored all events up to this number. */
   readonly onEventsAcknowledged: (number: number) => void
   /** Called when the coordinator rejects the token. @throws to stop the agent */
-  readonly onUnknown: () => Promise<void>
-  readonly onContact: (isConnected: boolean) => void
+  readonly onTokenRejected: () => Promise<void>
+  readonly onConnectionChange: (isConnected: boolean) => void
 }
 
 /** Minimum interval between updates, so that changes of many machines are batched. */
@@ -73,41 +73,45 @@ export function createSyncService(deps: SyncDeps): Service {
     const response = await deps.api().exchange({ ...next.body, waitMs }, { signal })
     if (failures > 0) log.info({}, 'reconnected to the coordinator')
     failures = 0
-    deps.onContact(true)
-    const isKept = response.isFull !== true
-    if (isKept) confirm(next)
+    deps.onConnectionChange(true)
+    const isStored = response.isFull !== true
+    if (isStored) confirm(next)
     else log.warn({}, "the coordinator's disk is full; retrying later")
-    const isFollowed = await deps.apply(response, signal)
+    const isApplied = await deps.apply(response, signal)
     // An immediate retry would fail in the same way.
-    if (!isKept || !isFollowed) await clock.sleep(COOLDOWN_MS, signal)
+    if (!isStored || !isApplied) await clock.sleep(COOLDOWN_MS, signal)
   }
 
   /** Waits until the coordinator responds or the local status changes. */
   const longPoll = async (next: NextExchange, signal: AbortSignal) => {
-    const gathered = async (either: AbortSignal) => {
-      await changed.next(either)
-      await clock.sleep(DEBOUNCE_MS, either)
+    const nextChange = async (pollSignal: AbortSignal) => {
+      await changed.next(pollSignal)
+      await clock.sleep(DEBOUNCE_MS, pollSignal)
     }
     const isOver = () => nextExchange(deps.status(), confirmed).hasChanged
-    await runUnless((either) => send(next, MAX_EXCHANGE_WAIT_MS, either), { isOver, changed: gathered, signal })
+    await runUnless((pollSignal) => send(next, MAX_EXCHANGE_WAIT_MS, pollSignal), {
+      isOver,
+      changed: nextChange,
+      signal,
+    })
   }
 
   const recover = async (error: unknown, signal: AbortSignal) => {
     if (!(error instanceof ApiError)) throw error
     // Check the code rather than the status, because a proxy may return 401 too.
-    if (error.code === 'not-signed-in') await deps.onUnknown()
+    if (error.code === 'not-signed-in') await deps.onTokenRejected()
     const isFull = error.code === 'too-many-streams'
     if (isFull) return clock.sleep(Math.min(error.retryAfterMs ?? COOLDOWN_MS, MAX_COOLDOWN_MS), signal)
     // The request may not have arrived, and the coordinator may have lost its state, so resend everything.
     confirmed = NOTHING_CONFIRMED
     if (failures === 0) log.warn({ error }, 'coordinator unreachable; retrying')
     failures += 1
-    deps.onContact(false)
+    deps.onConnectionChange(false)
     const waitMs = error.retryAfterMs ?? retryDelayMs(failures - 1, RETRY, random)
     await clock.sleep(Math.min(waitMs, MAX_COOLDOWN_MS), signal)
   }
 
-  const turn = async (signal: AbortSignal) => {
+  const runOnce = async (signal: AbortSignal) => {
     const next = nextExchange(deps.status(), confirmed)
     if (!next.hasChanged) return longPoll(next, signal)
     await send(next, 0, signal)
@@ -115,12 +119,12 @@ export function createSyncService(deps: SyncDeps): Service {
   }
 
   return {
-    name: 'exchange',
+    name: 'coordinator sync',
     async run({ signal, ready }) {
       ready()
       while (!signal.aborted) {
         try {
-          await turn(signal).catch((error: unknown) => {
+          await runOnce(signal).catch((error: unknown) => {
             signal.throwIfAborted()
             return recover(error, signal)
           })

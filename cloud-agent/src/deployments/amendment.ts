@@ -40,9 +40,9 @@ export function amendDeployment(deployment: Deployment, verified: VerifiedAmendm
   const { change } = verified.amendment
   if (change.type === 'end') return { ...deployment, isEnding: true, amendment: verified }
   const { drained, isPaused = deployment.isPaused, leaving, destination } = change
-  const course = leaving === undefined ? {} : { leaving, destination }
+  const migration = leaving === undefined ? {} : { leaving, destination }
   const machines = machinesAfter(deployment, verified.amendment)
-  return { ...deployment, machines, drained, isPaused, ...course, amendment: verified }
+  return { ...deployment, machines, drained, isPaused, ...migration, amendment: verified }
 }
 
 /** Number of the amendment in effect, or 0 if there is none. */

@@ -70,7 +70,7 @@ export interface DeploymentsDeps {
 const Failovers = Type.Array(Failover)
 const FACT = 'deployment '
 const AMENDMENT = 'amendment '
-const FAILOVERS = 'hand-overs '
+const FAILOVERS = 'failovers '
 const REMOVED = 'removed-services '
 
 /** Loads the deployments from the journal and verifies each one again. */
@@ -78,14 +78,14 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
   const { journal, recipient, log } = deps
   /** The deployments as signed by the coordinator. */
   const signed = new Map<string, Deployment>()
-  const followed = new Map<string, Deployment>()
+  const effective = new Map<string, Deployment>()
   let refusals = 0
   const store = (deployment: Deployment, changes: DeploymentChanges) => {
     const changed = effectiveDeployment(deployment, changes)
     signed.set(deployment.cluster, deployment)
-    followed.set(deployment.cluster, changed)
+    effective.set(deployment.cluster, changed)
   }
-  const failoversOf = (cluster: string) => followed.get(cluster)?.failovers ?? []
+  const failoversOf = (cluster: string) => effective.get(cluster)?.failovers ?? []
   const stored = (name: string) => decodeJson(DeploymentRequest, JSON.stringify(journal.factOf(name) ?? null))
   for (const name of journal.factNames(FACT)) {
     const request = stored(name)
@@ -107,7 +107,7 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
   }
 
   return {
-    all: () => followed,
+    all: () => effective,
     rawRequestOf: (cluster) => stored(FACT + cluster),
     async accept(request, from = 'coordinator') {
       const revisionOf = () => signed.get(request.cluster)?.revision ?? 0
@@ -134,7 +134,7 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
     amend(verified) {
       const { cluster, revision, number } = verified.amendment
       const deployment = signed.get(cluster)
-      if (deployment?.revision !== revision || !isNewer(verified, followed.get(cluster)?.amendment)) return false
+      if (deployment?.revision !== revision || !isNewer(verified, effective.get(cluster)?.amendment)) return false
       const changes = { amendment: verified, failovers: failoversOf(cluster) }
       // Dry run, so that an invalid amendment throws before it is persisted.
       effectiveDeployment(deployment, changes)
@@ -153,17 +153,17 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
       if (known.length >= MAX_FAILOVERS) return false
       const failovers = [...known, failover]
       journal.saveFact(FAILOVERS + cluster, failovers)
-      store(deployment, { amendment: followed.get(cluster)?.amendment, failovers })
+      store(deployment, { amendment: effective.get(cluster)?.amendment, failovers })
       log.info({ cluster, service: failover.service, cloud: failover.cloud }, 'applied a failover')
       deps.onChange(cluster)
       return true
     },
     endOverdue(now) {
-      const overdue = [...followed.values()].filter(
+      const overdue = [...effective.values()].filter(
         ({ isEnding, definition }) => !isEnding && isPastEndTime(definition, now),
       )
       for (const deployment of overdue) {
-        followed.set(deployment.cluster, { ...deployment, isEnding: true })
+        effective.set(deployment.cluster, { ...deployment, isEnding: true })
         deps.onChange(deployment.cluster)
       }
       return overdue
@@ -174,7 +174,7 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
       journal.removeFact(FAILOVERS + cluster)
       journal.removeFact(REMOVED + cluster)
       signed.delete(cluster)
-      if (followed.delete(cluster)) deps.onChange(cluster)
+      if (effective.delete(cluster)) deps.onChange(cluster)
     },
     refusals: () => refusals,
   }

@@ -29,19 +29,19 @@ export function desiredStateOf(
   readyIn: (service: string, cloud: string) => number,
 ): DesiredState {
   const { cluster, cloud, definition } = deployment
-  const isLeft = !deployment.isEnding && deployment.leaving.includes(cloud)
+  const isBeingLeft = !deployment.isEnding && deployment.leaving.includes(cloud)
   const services = definition.services.map((service): ServiceSpec => {
     const here = machinesHere(deployment, service.name)
     const flavor = here?.flavor ?? ''
     return {
       service: service.name,
       isFixed: service.kind !== 'scalable',
-      isSingle: service.kind === 'singleton',
+      isSingleton: service.kind === 'singleton',
       // A service with no machines here stays in the list, so its remaining machines terminate after their dependents.
       count: deployment.isEnding ? 0 : (here?.count ?? 0),
       awaited: service.kind === 'scalable' ? awaitedElsewhere(deployment, service.name, readyIn) : 0,
       ...(hasMoved(deployment, service.name) ? { isMoving: !deployment.isEnding } : {}),
-      ...(isLeft && service.kind === 'scalable' ? { isLeaving: true } : {}),
+      ...(isBeingLeft && service.kind === 'scalable' ? { isLeaving: true } : {}),
       firstGeneration: firstGeneration(deployment, service.name),
       dependsOn: service.dependsOn ?? [],
       specHash: here === undefined ? '' : specHashOf(service, here),

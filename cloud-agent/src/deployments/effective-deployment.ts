@@ -25,8 +25,8 @@ export function effectiveDeployment(signed: Deployment, { amendment, failovers }
   // Earlier failovers are applied before the amendment, because an owner who replaced a lost machine had already seen
   // them.
   const isBefore = ({ generation }: Failover) => generation < generationOfMove(signed.revision + 1)
-  const placed = { ...signed, failovers, machines: applyFailovers(signed, failovers.filter(isBefore)) }
-  const amended = amendment === undefined ? placed : amendDeployment(placed, amendment)
+  const failedOver = { ...signed, failovers, machines: applyFailovers(signed, failovers.filter(isBefore)) }
+  const amended = amendment === undefined ? failedOver : amendDeployment(failedOver, amendment)
   const later = failovers.filter((item) => !isBefore(item))
   return later.length === 0 ? amended : { ...amended, machines: applyFailovers(amended, later) }
 }

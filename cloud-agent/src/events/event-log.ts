@@ -70,6 +70,6 @@ export function openEventLog(store: EventStore, onFault: (error: unknown) => voi
 /** Picks the oldest event of the cluster with the most events, so that a noisy cluster cannot evict those of others. */
 function eventToDrop(events: readonly AgentEvent[]): number {
   const [first = [], ...others] = Map.groupBy(events, ({ cluster }) => cluster).values()
-  const most = others.reduce((item, other) => (other.length > item.length ? other : item), first)
-  return most[0]?.number ?? 0
+  const largest = others.reduce((item, other) => (other.length > item.length ? other : item), first)
+  return largest[0]?.number ?? 0
 }

@@ -18,10 +18,16 @@ export function departureStatus(
   const isSame = deployment.revision === revision && amendmentNumberOf(deployment) >= amendment
   const isFollowed = deployment.revision > revision || isSame
   // Do not confirm while there is a later failover that the caller does not know about.
-  const isGiven = deployment.failovers.some((item) => item.service === service && item.generation > generation)
+  const hasUnknownFailover = deployment.failovers.some(
+    (item) => item.service === service && item.generation > generation,
+  )
   // Nothing is certain before the first list, or while a previous agent's machines exist.
   const hasOrphans = mayHaveOrphans(state, cluster)
-  const isThere = recordsOf(state, cluster).some(({ slot }) => slot.service === service)
+  const hasRecord = recordsOf(state, cluster).some(({ slot }) => slot.service === service)
   const isDesired = (machinesHere(deployment, service)?.count ?? 0) > 0
-  return { type: 'left', isFollowed, isLeft: isFollowed && !isDesired && !isThere && !isGiven && !hasOrphans }
+  return {
+    type: 'left',
+    isFollowed,
+    isLeft: isFollowed && !isDesired && !hasRecord && !hasUnknownFailover && !hasOrphans,
+  }
 }

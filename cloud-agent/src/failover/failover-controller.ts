@@ -79,15 +79,15 @@ export function createFailoverController(deps: FailoverControllerDeps): Service 
     const request = { type: 'capacity', service, revision: deployment.revision } as const
     const weightOf = ({ cloud }: PeerAgent) =>
       deployment.definition.clouds.find(({ name }) => name === cloud)?.weight ?? 1
-    let crowded: string | undefined
-    for (const peerAgent of peerAgentsOf(deployment).toSorted((item, other) => weightOf(other) - weightOf(item))) {
+    let preemptingCloud: string | undefined
+    for (const peerAgent of peerAgentsOf(deployment).toSorted((left, right) => weightOf(right) - weightOf(left))) {
       const sendOnce = () => deps.sendToPeer(deployment.cluster, peerAgent, request, signal)
       const response = await requestAfterSync(deployment, peerAgent, sendOnce, deps, signal)
       if (response?.hasCapacity === true) return peerAgent.cloud
-      if (response?.canPreempt === true) crowded ??= peerAgent.cloud
+      if (response?.canPreempt === true) preemptingCloud ??= peerAgent.cloud
     }
     // If workers must be preempted either way, prefer this cloud.
-    return canPreempt(deployment, service, factsNow()) ? undefined : crowded
+    return canPreempt(deployment, service, factsNow()) ? undefined : preemptingCloud
   }
 
   const announce = async ({ cluster, failovers }: Deployment, peerAgent: PeerAgent, signal: AbortSignal) => {
@@ -120,12 +120,12 @@ export function createFailoverController(deps: FailoverControllerDeps): Service 
     name: 'failover',
     async run({ signal, ready }) {
       ready()
-      const turn = async () => {
+      const runOnce = async () => {
         for (const deployment of [...deployments.all().values()]) await poll(deployment, signal)
         forgetEnded()
         await clock.sleep(MIN_INTERVAL_MS, signal)
       }
-      await runOnNotify(turn, { notifier: changed, intervalMs: POLL_INTERVAL_MS, clock, signal })
+      await runOnNotify(runOnce, { notifier: changed, intervalMs: POLL_INTERVAL_MS, clock, signal })
     },
   }
 }

@@ -56,7 +56,7 @@ export function createFailoverFence({
   /** The latest revision for which the old machine is confirmed gone, by service and cloud. */
   const confirmed = (cluster: string) => (journal.factOf(FACT + cluster) ?? {}) as Readonly<Record<string, number>>
   const isConfirmed = (cluster: string, previous: DeployedMachines) =>
-    (confirmed(cluster)[recordOf(previous)] ?? 0) >= (previous.leftIn ?? 0)
+    (confirmed(cluster)[locationKey(previous)] ?? 0) >= (previous.leftIn ?? 0)
 
   const reportUnreachable = ({ cluster, name }: Deployment, { service, cloud }: DeployedMachines) => {
     const key = `${cluster} ${service} ${cloud}`
@@ -79,10 +79,10 @@ export function createFailoverFence({
       if (previous.isLost !== true) reportUnreachable(deployment, previous)
       return
     }
-    silent.delete(`${cluster} ${recordOf(previous)}`)
+    silent.delete(`${cluster} ${locationKey(previous)}`)
     // A newer revision may have moved the service back in the meantime.
     if (!response.isLeft || deployments.all().get(cluster)?.revision !== revision) return
-    journal.saveFact(FACT + cluster, { ...confirmed(cluster), [recordOf(previous)]: revision })
+    journal.saveFact(FACT + cluster, { ...confirmed(cluster), [locationKey(previous)]: revision })
     changed.notify()
   }
 
@@ -102,10 +102,10 @@ export function createFailoverFence({
       return previous && `it may still be running in ${previous.cloud}, whose agent has not confirmed that it is gone`
     },
     service: {
-      name: 'hand-overs',
+      name: 'failover fence',
       async run({ signal, ready }) {
         ready()
-        const turn = async () => {
+        const runOnce = async () => {
           for (const name of journal.factNames(FACT)) {
             if (!deployments.all().has(name.slice(FACT.length))) journal.removeFact(name)
           }
@@ -118,12 +118,12 @@ export function createFailoverFence({
           }
           await clock.sleep(MIN_INTERVAL_MS, signal)
         }
-        await runOnNotify(turn, { notifier: changed, intervalMs: POLL_INTERVAL_MS, clock, signal })
+        await runOnNotify(runOnce, { notifier: changed, intervalMs: POLL_INTERVAL_MS, clock, signal })
       },
     },
   }
 }
 
-function recordOf({ service, cloud }: DeployedMachines): string {
+function locationKey({ service, cloud }: DeployedMachines): string {
   return `${service} ${cloud}`
 }

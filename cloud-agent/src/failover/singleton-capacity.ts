@@ -72,8 +72,8 @@ export function capacityFor(
 
 /** Whether a service's pending machine could launch here, if necessary by preempting workers. */
 export function canPreempt(deployment: Deployment, service: string, facts: CloudFacts): boolean {
-  const isIt = ({ slot, phase }: InstanceRecord) => slot.service === service && phase === 'pending'
-  const record = recordsOf(facts.state, deployment.cluster).find(isIt)
+  const isPendingRecord = ({ slot, phase }: InstanceRecord) => slot.service === service && phase === 'pending'
+  const record = recordsOf(facts.state, deployment.cluster).find(isPendingRecord)
   return record !== undefined && capacityOf(record, deployment, facts) !== 'none'
 }
 

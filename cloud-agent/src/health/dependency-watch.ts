@@ -36,7 +36,7 @@ export function createDependencyWatch() {
       since.set(keyOf(item), known)
       if (known.isReported || now - known.at < GRACE_PERIOD_MS) return []
       known.isReported = true
-      return [`${item.service} cannot start: it depends on ${item.needed.name}, ${whyNot(item.needed)}`]
+      return [`${item.service} cannot start: it depends on ${item.needed.name}, ${whyNotReady(item.needed)}`]
     })
   }
 }
@@ -57,7 +57,7 @@ function blockedServices(
   })
 }
 
-function whyNot({ provides = [] }: ClusterService): string {
+function whyNotReady({ provides = [] }: ClusterService): string {
   const ports = provides.filter(({ probe }) => probe !== undefined).map(({ name, port }) => `${name} (${port})`)
   if (ports.length === 0) return 'whose context has not been applied'
   return `whose port ${ports.join(' or ')} is failing its probe`

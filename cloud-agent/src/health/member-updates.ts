@@ -34,12 +34,12 @@ export function memberUpdates(
   const statusOf = ({ peer = '' }: InstanceRecord) => statuses.get(peer)
   // An agent that sees no other member, not even the coordinator, is itself partitioned.
   const isCutOff = members.every(({ isSelf, status }) => isSelf || status !== 'alive')
-  const missed = records.filter((record) => record.phase === 'joined' && statusOf(record) !== 'alive')
+  const missing = records.filter((record) => record.phase === 'joined' && statusOf(record) !== 'alive')
   const isSuspected = (record: InstanceRecord) => isCutOff || statusOf(record) === 'suspect'
   return {
     updates: members.flatMap((member) => updatesOf(member, bySlot.get(keyOf(member.slot)), { silent, isWorker })),
-    unreachable: missed.filter((record) => !isSuspected(record)).map(({ name }) => name),
-    suspected: missed.filter(isSuspected).map(({ name }) => name),
+    unreachable: missing.filter((record) => !isSuspected(record)).map(({ name }) => name),
+    suspected: missing.filter(isSuspected).map(({ name }) => name),
   }
 }
 

@@ -28,8 +28,8 @@ export function isServiceReady(deployment: Deployment, name: string, facts: Memb
   const desired = total - deployment.drained.filter(isOurs).length
   const isDone = ({ peer }: MemberView) => service.context === undefined || !facts.isUnfinished(peer)
   const working = (service.provides ?? []).some(hasProbe)
-    ? facts.resolve(name).filter((item) => isHere(item) && item.health === 'passing' && isThere(item))
-    : facts.members.filter((item) => item.slot.service === name && isHere(item.slot) && isThere(item) && isDone(item))
+    ? facts.resolve(name).filter((item) => isHere(item) && item.health === 'passing' && isAlive(item))
+    : facts.members.filter((item) => item.slot.service === name && isHere(item.slot) && isAlive(item) && isDone(item))
   return working.length >= Math.max(1, desired)
 }
 
@@ -37,7 +37,7 @@ function hasProbe({ probe }: ProvidedPort): boolean {
   return probe !== undefined
 }
 
-function isThere({ status }: Pick<Endpoint, 'status'>): boolean {
+function isAlive({ status }: Pick<Endpoint, 'status'>): boolean {
   return status === 'alive' || status === 'suspect'
 }
 

@@ -10,7 +10,7 @@ const MAX_GAP_MS = 60_000
  *
  * @returns a function that takes the names of the currently unreachable records and the time in epoch milliseconds
  */
-export function createSilenceWatch(): (missed: Omit<MemberUpdates, 'updates'>, now: number) => SilenceReport {
+export function createSilenceWatch(): (missing: Omit<MemberUpdates, 'updates'>, now: number) => SilenceReport {
   let report: SilenceReport = { silent: new Map(), suspected: new Map() }
   let checkedAt = Number.NEGATIVE_INFINITY
   return ({ unreachable, suspected }, now) => {

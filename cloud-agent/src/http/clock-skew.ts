@@ -2,7 +2,7 @@ import { MINUTE_MS } from '@muster/protocol/time/units.ts'
 import type { CloudResponse } from './cloud-http.ts'
 
 /** Maximum clock skew that clouds tolerate in signatures. */
-const TOLERATED_MS = 5 * 60_000
+const MAX_SKEW_MS = 5 * 60_000
 
 /**
  * Describes the skew between this host's clock and the cloud's, which can make valid credentials fail. Returns
@@ -10,7 +10,7 @@ const TOLERATED_MS = 5 * 60_000
  */
 export function clockSkew({ headers }: Pick<CloudResponse, 'headers'>, now: number): string | undefined {
   const skewMs = now - Date.parse(headers.date ?? '')
-  if (!(Math.abs(skewMs) >= TOLERATED_MS)) return undefined
+  if (!(Math.abs(skewMs) >= MAX_SKEW_MS)) return undefined
   const minutes = Math.round(Math.abs(skewMs) / MINUTE_MS)
   return `this host's clock is ${minutes} minutes ${skewMs > 0 ? 'ahead of' : 'behind'} the cloud's`
 }

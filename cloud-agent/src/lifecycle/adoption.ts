@@ -49,7 +49,7 @@ export interface AdoptedMachines {
 }
 
 /** Extra slots to search. Slots are allocated lowest first, so few lie above the machine count. */
-const MORE_SLOTS = 64
+const EXTRA_SLOTS = 64
 
 /**
  * Recreates the records of orphaned instances. Names are hashes, so it computes the name of every plausible slot and
@@ -64,7 +64,7 @@ export function adoptMachines(
   const generations = new Set([...left.keys()].map((name) => parseInstanceName(name)?.generation ?? 0))
   const records: InstanceRecord[] = []
   for (const { service, count, specHash, size } of left.size === 0 ? [] : services) {
-    for (let slot = 0; slot < 2 * machines.length + count + MORE_SLOTS; slot += 1) {
+    for (let slot = 0; slot < 2 * machines.length + count + EXTRA_SLOTS; slot += 1) {
       for (const generation of generations) {
         const seed = { cluster, slot: { service, cloud, slot, generation }, specHash, size }
         const found = left.get(instanceName(cluster, seed.slot))

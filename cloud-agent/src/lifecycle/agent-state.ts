@@ -207,8 +207,8 @@ function reconcileCluster(
   }
   const others = state.orphans.get(tag)?.machines ?? []
   const affordable = isOverBudget(state, cluster, rules) ? withoutWorkers(event.desired) : event.desired
-  const { desired, updates: displaced } = preemptWorkers(affordable, recordsOf(state, cluster), { ...rules, state })
-  const first = applyUpdates(state, displaced, rules)
+  const { desired, updates: preemptions } = preemptWorkers(affordable, recordsOf(state, cluster), { ...rules, state })
+  const first = applyUpdates(state, preemptions, rules)
   const { added, updates } = diffDesiredState(desired, recordsOf(first.state, cluster), {
     now: rules.now,
     isReady: event.facts.isReady,

@@ -9,8 +9,8 @@ const ALARM_MIN_COUNT = 3
 const ALARM_FRACTION = 0.45
 
 /** Whether so many machines are missing at once that the fault is probably in the agent's view, not in the machines. */
-export function exceedsAlarmThreshold(missed: number, all: number): boolean {
-  return missed > ALARM_MIN_COUNT && missed > all * ALARM_FRACTION
+export function exceedsAlarmThreshold(missing: number, all: number): boolean {
+  return missing > ALARM_MIN_COUNT && missing > all * ALARM_FRACTION
 }
 
 /** Raises an alarm if the credentials belong to a different account than the one that the instances were created in. */

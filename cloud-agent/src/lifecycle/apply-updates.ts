@@ -21,7 +21,7 @@ export function applyUpdates(state: AgentState, updates: readonly RecordUpdate[]
     const before = (copy ?? state.records).get(name)
     if (before === undefined) continue
     const { record, effects: recordEffects } = nextRecord(before, event, rules)
-    backoffs = learn(backoffs, before, record, rules)
+    backoffs = updateBackoffs(backoffs, before, record, rules)
     if (before.instance !== undefined && record.instance === undefined) {
       spending = addCost(spending, rules.limits.userOf(before.cluster).account, before, rules.now)
       costs = addMachine(costs, before, rules.now)
@@ -41,7 +41,7 @@ export function applyUpdates(state: AgentState, updates: readonly RecordUpdate[]
 }
 
 /** Updates the backoffs from one record's transition. */
-function learn(
+function updateBackoffs(
   backoffs: Backoffs,
   before: InstanceRecord,
   after: InstanceRecord,
@@ -60,8 +60,8 @@ function learn(
   const code = termination.reason === 'not-joined' ? 'not-joined' : termination.code
   // No backoff if a machine failed or was evicted after joining. That does not predict the next launch, which is needed
   // immediately.
-  const isTaken = code === 'capacity' && isSpot(before)
-  if (before.peer !== undefined && (code === 'unavailable' || isTaken)) return backoffs
+  const wasEvicted = code === 'capacity' && isSpot(before)
+  if (before.peer !== undefined && (code === 'unavailable' || wasEvicted)) return backoffs
   return code === undefined
     ? backoffs
     : backOffAfter(backoffs, { ...launchKey, code, message: termination.message }, now, randomness)

@@ -30,7 +30,10 @@ export function addIdleTime(
   now: number,
 ): CostsByCluster {
   const services = Array.from(idleMs, ([service, ms]) => ({
-    ...{ service, seconds: 0, unpricedSeconds: 0, money: [] },
+    service,
+    seconds: 0,
+    unpricedSeconds: 0,
+    money: [],
     idleSeconds: Math.round(ms / 1000),
   }))
   return withDays(costs, cluster, [{ day: dayOf(now), services }], now)
@@ -43,8 +46,8 @@ export function clusterCosts(
   records: readonly InstanceRecord[],
   now: number,
 ): readonly DayCosts[] {
-  const former = costs.get(cluster) ?? []
-  return newest([...former, ...costsOfMachines(records, now)], now)
+  const previous = costs.get(cluster) ?? []
+  return newest([...previous, ...costsOfMachines(records, now)], now)
 }
 
 function withDays(costs: CostsByCluster, cluster: string, days: readonly DayCosts[], now: number): CostsByCluster {
@@ -52,7 +55,7 @@ function withDays(costs: CostsByCluster, cluster: string, days: readonly DayCost
 }
 
 function newest(days: readonly DayCosts[], now: number): readonly DayCosts[] {
-  const first = dayOf(firstMoment(now))
+  const first = dayOf(retentionStart(now))
   return sumDays(days.filter(({ day }) => day >= first))
 }
 
@@ -62,7 +65,7 @@ function newest(days: readonly DayCosts[], now: number): readonly DayCosts[] {
  * machines.
  */
 function costsOfMachines(records: readonly InstanceRecord[], now: number): readonly DayCosts[] {
-  const first = firstMoment(now)
+  const first = retentionStart(now)
   const kinds = Map.groupBy(records, (record) => `${record.slot.service} ${JSON.stringify(priceOf(record))}`)
   return Array.from(kinds.values(), (same) => {
     const msByDay = new Map<number, number>()
@@ -89,7 +92,7 @@ function costsOfTime(record: InstanceRecord, ms: number): ServiceCosts {
 }
 
 /** Start of the first day that is retained. */
-function firstMoment(now: number): number {
+function retentionStart(now: number): number {
   return nextDay(now) - MAX_COSTED_DAYS * DAY_MS
 }
 

@@ -26,7 +26,7 @@ export interface ServiceSpec {
    * Whether two must never run at once. An unreachable machine is then replaced only after the cloud confirms that it
    * is gone.
    */
-  readonly isSingle: boolean
+  readonly isSingleton: boolean
   readonly count: number
   /**
    * Number of machines that are not ready yet in other clouds. That many stay here in excess of `count` until they are.
@@ -108,12 +108,13 @@ export function diffDesiredState(
   const named = new Set(desired.services.map(({ service }) => service))
   const dropped = records.filter((record) => !named.has(record.slot.service))
   const changes = desired.services.map((service) => diffService(desired, service, records, facts))
-  const isOther = ({ name, maintenance }: InstanceRecord) => desired.drained.has(name) !== (maintenance !== undefined)
+  const maintenanceDiffers = ({ name, maintenance }: InstanceRecord) =>
+    desired.drained.has(name) !== (maintenance !== undefined)
   return {
     added: changes.flatMap(({ added }) => added),
     updates: [
       ...records
-        .filter((record) => isActive(record) && isOther(record))
+        .filter((record) => isActive(record) && maintenanceDiffers(record))
         .map((record) => maintenanceFor(desired, record)),
       ...dropped.filter(isActive).map((record) => drainFor('scale-down', record)),
       ...changes.flatMap(({ updates }) => updates),
@@ -130,30 +131,30 @@ function diffService(
   const serviceRecords = records.filter(({ slot, phase }) => slot.service === service.service && phase !== 'gone')
   const isDrained = ({ name }: InstanceRecord) => desired.drained.has(name)
   // A drained machine is never considered lost, because its owner may have powered it off.
-  const isMissed = (record: InstanceRecord) => !isDrained(record) && facts.isLost(record)
-  const isReachable = (record: InstanceRecord) => service.isSingle || service.count === 0 || !isMissed(record)
-  const serving = serviceRecords.filter((record) => isActive(record) && isReachable(record))
+  const isMissing = (record: InstanceRecord) => !isDrained(record) && facts.isLost(record)
+  const isReachable = (record: InstanceRecord) => service.isSingleton || service.count === 0 || !isMissing(record)
+  const active = serviceRecords.filter((record) => isActive(record) && isReachable(record))
   // An outdated machine that the owner has drained is replaced only after it is resumed.
   const isCurrent = (record: InstanceRecord) =>
     (record.specHash === service.specHash && desired.retiring?.has(record.name) !== true) || isDrained(record)
-  const current = serving.filter(isCurrent)
-  const outdated = serving.filter((record) => !isCurrent(record))
+  const current = active.filter(isCurrent)
+  const outdated = active.filter((record) => !isCurrent(record))
   const missing = service.count - current.length
   const resumed = serviceRecords
     .filter((record) => canResume(record, service) && isCurrent(record))
     .slice(0, Math.max(0, missing))
   const leaving = serviceRecords.filter(({ termination }) => termination?.reason === 'replaced').length
   const headroom = service.count + surgeOf(service) - current.length - outdated.length - leaving
-  const areNeedsReady = service.dependsOn.every(facts.isReady)
-  const mayStart = areNeedsReady && !(service.isSingle && facts.hasOrphans)
+  const areDependenciesReady = service.dependsOn.every(facts.isReady)
+  const mayStart = areDependenciesReady && !(service.isSingleton && facts.hasOrphans)
   const toLaunch = mayStart ? Math.min(missing - resumed.length, headroom) : 0
   const slots = freeSlots(service, serviceRecords.filter(isReachable), toLaunch)
   const added = newRecords(desired, service, slots, { ...facts, serviceRecords, staying: [...current, ...resumed] })
   const isNeeded = service.count === 0 && service.isMoving !== true && hasDependents(desired, service, records)
   const surplus = isNeeded ? [] : surplusNow(service, current, outdated, isDrained)
   // Cancel pending workers if a dependency has become unready since their records were added.
-  const early = areNeedsReady || service.isFixed ? [] : current.filter(({ phase }) => phase === 'pending')
-  const excess = [...new Set([...surplus, ...early])]
+  const premature = areDependenciesReady || service.isFixed ? [] : current.filter(({ phase }) => phase === 'pending')
+  const excess = [...new Set([...surplus, ...premature])]
   return {
     added,
     updates: [
@@ -196,8 +197,8 @@ function newRecords(
  * one.
  */
 function canResume({ phase, termination, specHash }: InstanceRecord, service: ServiceSpec): boolean {
-  const isSpared = termination?.reason === 'scale-down' || termination?.reason === 'preempted'
-  return phase === 'draining' && isSpared && specHash === service.specHash
+  const isReversible = termination?.reason === 'scale-down' || termination?.reason === 'preempted'
+  return phase === 'draining' && isReversible && specHash === service.specHash
 }
 
 /** Maximum number of machines above the desired count during a rolling update. */

@@ -48,7 +48,7 @@ export const DEFAULT_LIMITS: CloudLimits = {
   suspensionOf: () => undefined,
 }
 
-const ALL = 'the owner of this cloud allows'
+const OWNER_ALLOWS = 'the owner of this cloud allows'
 
 /** Describes the limit that blocks launching this record, or returns undefined if none does. */
 export function limitReached(limits: CloudLimits, usage: Usage, record: InstanceRecord): string | undefined {
@@ -57,7 +57,9 @@ export function limitReached(limits: CloudLimits, usage: Usage, record: Instance
   const { account, allowance } = limits.userOf(record.cluster)
   if (allowance === undefined) return 'the owner of this cloud has revoked your access'
   const own = usage.accounts.get(account) ?? NOTHING_USED
-  const reached = allowanceReached(limits, usage, record, ALL) ?? allowanceReached(allowance, own, record, `${ALL} you`)
+  const reached =
+    allowanceReached(limits, usage, record, OWNER_ALLOWS) ??
+    allowanceReached(allowance, own, record, `${OWNER_ALLOWS} you`)
   if (reached !== undefined) return reached
   return usage.open < limits.maxConcurrentRequests ? undefined : `${usage.open} create requests are already in flight`
 }
@@ -71,7 +73,7 @@ export function hasBudget(limits: CloudLimits, cluster: string): boolean {
 export function budgetSpent(limits: CloudLimits, usage: Usage, cluster: string): string | undefined {
   const { account, allowance = NO_LIMIT } = limits.userOf(cluster)
   const own = usage.accounts.get(account) ?? NOTHING_USED
-  return moneyReached(limits, usage, ALL) ?? moneyReached(allowance, own, `${ALL} you`)
+  return moneyReached(limits, usage, OWNER_ALLOWS) ?? moneyReached(allowance, own, `${OWNER_ALLOWS} you`)
 }
 
 function allowanceReached(

@@ -42,20 +42,20 @@ const DELETE_AFTER_FACTOR = 10 / 3
  */
 export function applySilenceReport(state: AgentState, report: SilenceReport, rules: StateRules): StateStep {
   const { now, livenessTimeoutMs } = rules
-  const wasBlind = state.alarm?.reason === 'many-silent'
-  const isQuiet = report.silent.size + report.suspected.size + state.silent.size === 0 && !wasBlind
+  const wasPartitioned = state.alarm?.reason === 'many-silent'
+  const isQuiet = report.silent.size + report.suspected.size + state.silent.size === 0 && !wasPartitioned
   if (isQuiet) return { state, effects: [], changes: [] }
   // Machines in maintenance are exempt, because their owner may power them off.
   const members = [...state.records.values()].filter(isWorking)
   const lasts = (silence: Silence, name: string, timeoutMs: number) =>
     now - (silence.get(name) ?? Infinity) >= timeoutMs
-  const isMissed = ({ name }: InstanceRecord) =>
+  const isMissing = ({ name }: InstanceRecord) =>
     [report.silent, report.suspected].some((silence) => lasts(silence, name, livenessTimeoutMs * ALARM_AFTER_FRACTION))
   // Adopted machines never connect to an agent with a different key, so they are no evidence of a partition.
   const known = members.filter(({ peer }) => peer !== undefined)
-  const alarm = alarmAfter(state, exceedsAlarmThreshold(known.filter(isMissed).length, known.length), now)
+  const alarm = alarmAfter(state, exceedsAlarmThreshold(known.filter(isMissing).length, known.length), now)
   // Restart the timers after an alarm, because it clears before the last machines have reconnected.
-  const countsFrom = (name: string) => (wasBlind ? now : (state.silent.get(name) ?? 0))
+  const countsFrom = (name: string) => (wasPartitioned ? now : (state.silent.get(name) ?? 0))
   const silent = new Map(Array.from(report.silent, ([name, since]) => [name, Math.max(since, countsFrom(name))]))
   const next = { ...state, silent, alarm }
   if (alarm !== undefined) return { state: next, effects: [], changes: [] }
@@ -79,7 +79,7 @@ export function isLost(
   return alarm === undefined && isWorking(record) && now - (silent.get(record.name) ?? Infinity) >= livenessTimeoutMs
 }
 
-function alarmAfter({ alarm }: AgentState, isBlind: boolean, now: number): AgentState['alarm'] {
-  if (isBlind) return alarm ?? { reason: 'many-silent', since: now }
+function alarmAfter({ alarm }: AgentState, isPartitioned: boolean, now: number): AgentState['alarm'] {
+  if (isPartitioned) return alarm ?? { reason: 'many-silent', since: now }
   return alarm?.reason === 'many-silent' ? undefined : alarm
 }

@@ -34,9 +34,9 @@ export function moneySpent(
   now: number,
 ): readonly Price[] {
   const month = monthOf(now)
-  const former = Array.from(spending, (item) => Object.entries(sumsIn(month, item))).flat()
+  const previous = Array.from(spending, (item) => Object.entries(sumsIn(month, item))).flat()
   const costs = [
-    ...former.map(([currency, amount]) => ({ currency, amount })),
+    ...previous.map(([currency, amount]) => ({ currency, amount })),
     ...Array.from(records, (record) => costOf(record, now)).filter((cost) => cost !== undefined),
   ]
   return Object.entries(costs.reduce(withCost, {})).map(([currency, amount]) => ({ currency, amount }))

@@ -163,8 +163,8 @@ export function nextRecord(record: InstanceRecord, event: RecordEvent, rules: Re
  * Whether a machine with a valid token for this record may join. The instance ID may still be unknown, because a join
  * proves that an ambiguous create succeeded.
  */
-export function mayJoin({ phase, termination, peer }: InstanceRecord, applicant: PeerId): boolean {
-  if (peer !== undefined) return peer === applicant && (phase === 'joined' || phase === 'draining')
+export function mayJoin({ phase, termination, peer }: InstanceRecord, joiningPeer: PeerId): boolean {
+  if (peer !== undefined) return peer === joiningPeer && (phase === 'joined' || phase === 'draining')
   // An adopted record, whose peer ID is not known yet.
   if (phase === 'joined' || phase === 'draining') return true
   return termination === undefined && (phase === 'requested' || phase === 'ambiguous' || phase === 'booting')

@@ -21,7 +21,7 @@ export interface CapacityView {
 /** How long a fixed machine must be pending before it preempts workers. This leaves time for a failover instead. */
 const PREEMPTION_DELAY_MS = 90_000
 /** Drain timeout for preempted workers. Jobs that run longer are requeued elsewhere. */
-const DRAIN_MS = 600_000
+const PREEMPTION_DRAIN_TIMEOUT_MS = 600_000
 /** Maximum number of workers to preempt for one machine. */
 const MAX_PREEMPTED = 8
 
@@ -55,7 +55,7 @@ export function preemptWorkers(
     const drained = leaving.map(({ name }): RecordUpdate => ({ record: name, event: { type: 'drain', termination } }))
     const staying = clusterRecords.filter((item) => isActive(item) && mayExist(item) && !leaving.includes(item))
     const overdue = canStartWithout([], record, view) ? [] : endOverdue(workers, now)
-    return { desired: withoutMore(desired, staying), updates: [...drained, ...overdue] }
+    return { desired: withCappedWorkers(desired, staying), updates: [...drained, ...overdue] }
   }
   return { desired, updates: [] }
 }
@@ -73,10 +73,10 @@ export function workersToPreempt(
   view: CapacityView,
 ): readonly InstanceRecord[] | undefined {
   const existing = workers.filter(mayExist)
-  const going = existing.filter((worker) => !isActive(worker))
+  const terminating = existing.filter((worker) => !isActive(worker))
   const staying = existing.filter(isActive).slice(0, MAX_PREEMPTED)
   const counts = Array.from({ length: staying.length + 1 }, (_, count) => count)
-  const minimum = counts.find((count) => canStartWithout([...going, ...staying.slice(0, count)], record, view))
+  const minimum = counts.find((count) => canStartWithout([...terminating, ...staying.slice(0, count)], record, view))
   return minimum === undefined ? undefined : staying.slice(0, minimum)
 }
 
@@ -114,7 +114,7 @@ function leastUseful(
 }
 
 /** Caps the worker counts, so that pending workers do not take the freed capacity. */
-function withoutMore(desired: DesiredState, staying: readonly InstanceRecord[]): DesiredState {
+function withCappedWorkers(desired: DesiredState, staying: readonly InstanceRecord[]): DesiredState {
   const countOf = (service: string) => staying.filter(({ slot }) => slot.service === service).length
   const services = desired.services.map((item) =>
     item.isFixed ? item : { ...item, count: Math.min(item.count, countOf(item.service)) },
@@ -127,7 +127,7 @@ function endOverdue(workers: readonly InstanceRecord[], now: number): readonly R
   if (workers.some(({ phase }) => phase === 'deleting')) return []
   const [first] = workers
     .filter(({ phase }) => phase === 'draining')
-    .toSorted((item, other) => item.since - other.since)
-  if (first === undefined || now - first.since < DRAIN_MS) return []
+    .toSorted((left, right) => left.since - right.since)
+  if (first === undefined || now - first.since < PREEMPTION_DRAIN_TIMEOUT_MS) return []
   return [{ record: first.name, event: { type: 'end', termination: first.termination ?? terminationOf('preempted') } }]
 }

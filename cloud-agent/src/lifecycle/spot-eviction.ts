@@ -6,7 +6,7 @@ import type { RecordEvent } from './next-record.ts'
  * Assumed duration of an eviction wave. A machine that only got a warning may drain for much longer, so its presence is
  * no signal.
  */
-const WAVE_MS = 600_000
+const EVICTION_WAVE_MS = 600_000
 
 /**
  * Whether an eviction wave is in progress, so that a new spot machine would probably be evicted too.
@@ -15,7 +15,7 @@ const WAVE_MS = 600_000
  */
 export function isEvicting(records: readonly InstanceRecord[], now: number): boolean {
   return records.some(
-    (record) => record.termination?.reason === 'evicted' && isSpot(record) && now - record.since < WAVE_MS,
+    (record) => record.termination?.reason === 'evicted' && isSpot(record) && now - record.since < EVICTION_WAVE_MS,
   )
 }
 

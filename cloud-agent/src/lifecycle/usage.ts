@@ -44,8 +44,8 @@ export function usageOf(
     ...usageOfRecords(existing, [...spending.values()], now),
     accounts: new Map(
       Array.from(accounts, (account) => {
-        const former = spending.get(account)
-        return [account, usageOfRecords(byAccount.get(account) ?? [], former === undefined ? [] : [former], now)]
+        const previous = spending.get(account)
+        return [account, usageOfRecords(byAccount.get(account) ?? [], previous === undefined ? [] : [previous], now)]
       }),
     ),
     open: existing.filter(({ phase }) => phase === 'requested').length,
@@ -57,8 +57,8 @@ export function usageOf(
 export function withLaunch(usage: Usage, record: InstanceRecord, account: string): Usage {
   const own = usage.accounts.get(account) ?? NOTHING_USED
   return {
-    ...oneMore(usage, record),
-    accounts: new Map(usage.accounts).set(account, oneMore(own, record)),
+    ...plusMachine(usage, record),
+    accounts: new Map(usage.accounts).set(account, plusMachine(own, record)),
     open: usage.open + 1,
     inFlight: new Set([...usage.inFlight, ...scopesOf(toLaunchKey(record))]),
   }
@@ -69,7 +69,7 @@ export function toLaunchKey({ cluster, slot, size, capacityType }: InstanceRecor
   return { service: serviceKey(cluster, slot.service), flavor: size.flavor, isSpot: isSpot({ capacityType }) }
 }
 
-function usageOfRecords(records: readonly InstanceRecord[], former: readonly Spending[], now: number): ResourceUsage {
+function usageOfRecords(records: readonly InstanceRecord[], previous: readonly Spending[], now: number): ResourceUsage {
   const sum = (amount: (record: InstanceRecord) => number) =>
     records.reduce((total, record) => total + amount(record), 0)
   return {
@@ -77,11 +77,14 @@ function usageOfRecords(records: readonly InstanceRecord[], former: readonly Spe
     cpus: sum(({ size }) => size.cpus),
     memoryMiB: sum(({ size }) => size.memoryMiB),
     recent: records.filter(({ requestedAt }) => requestedAt !== undefined && now - requestedAt < MINUTE_MS).length,
-    spent: moneySpent(former, records, now),
+    spent: moneySpent(previous, records, now),
   }
 }
 
-function oneMore({ machines, cpus, memoryMiB, recent, spent }: ResourceUsage, { size }: InstanceRecord): ResourceUsage {
+function plusMachine(
+  { machines, cpus, memoryMiB, recent, spent }: ResourceUsage,
+  { size }: InstanceRecord,
+): ResourceUsage {
   return {
     machines: machines + 1,
     cpus: cpus + size.cpus,

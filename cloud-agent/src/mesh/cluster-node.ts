@@ -39,7 +39,7 @@ export interface ClusterNode {
   /** False once the node has stopped or crashed. */
   isRunning(): boolean
   /** Passes a newer definition to the node. @throws {MeshError} */
-  follow(deployment: MeshDocuments): Promise<void>
+  update(deployment: MeshDocuments): Promise<void>
   /** Leaves the mesh gracefully and stops the node. */
   close(): Promise<void>
 }
@@ -75,41 +75,41 @@ export async function openClusterNode(deployment: MeshDocuments, deps: ClusterNo
     },
   })
   const running = runNode(node, log)
-  await running.begun
-  let followed = deployment.signedDefinition
+  await running.started
+  let currentDefinition = deployment.signedDefinition
   return {
     node,
     isRunning: running.isRunning,
-    async follow(latest) {
-      if (latest.signedDefinition === followed) return
+    async update(latest) {
+      if (latest.signedDefinition === currentDefinition) return
       await node.acceptDefinition(latest.signedDefinition)
-      followed = latest.signedDefinition
+      currentDefinition = latest.signedDefinition
     },
     close: running.stop,
   }
 }
 
-/** Starts the node. `begun` rejects if the node fails before it is ready. */
+/** Starts the node. `started` rejects if the node fails before it is ready. */
 function runNode(node: MeshNode, log: Log) {
   const stopper = new AbortController()
-  const begun = Promise.withResolvers<void>()
-  let hasBegun = false
+  const started = Promise.withResolvers<void>()
+  let hasStarted = false
   let isRunning = true
   const ready = () => {
-    hasBegun = true
-    begun.resolve()
+    hasStarted = true
+    started.resolve()
   }
   const ended = node.service
     .run({ signal: stopper.signal, ready })
     .catch((error: unknown) => {
-      if (!hasBegun) begun.reject(error)
+      if (!hasStarted) started.reject(error)
       else if (!stopper.signal.aborted) log.error({ error }, 'mesh node failed; restarting')
     })
     .finally(() => {
       isRunning = false
     })
   return {
-    begun: begun.promise,
+    started: started.promise,
     isRunning: () => isRunning,
     async stop() {
       stopper.abort(new DOMException('the agent is leaving this cluster', 'AbortError'))

@@ -45,13 +45,13 @@ export function createClusterNodes(deps: ClusterNodesDeps): ClusterNodes {
   const nodes = new Map<string, ClusterNode>()
   const problems = new Map<string, string>()
   /** Terminated clusters whose files have not been fully deleted yet. */
-  const left = new Set<string>()
+  const toCleanUp = new Set<string>()
   let host: NetworkHost | undefined
 
-  const follow = async (deployment: Deployment, network: NetworkHost) => {
+  const ensureNode = async (deployment: Deployment, network: NetworkHost) => {
     const { cluster } = deployment
     const known = nodes.get(cluster)
-    if (known?.isRunning() === true) return known.follow(deployment)
+    if (known?.isRunning() === true) return known.update(deployment)
     await known?.close()
     const opened = await openClusterNode(deployment, { ...deps, host: network })
     nodes.set(cluster, opened)
@@ -64,7 +64,7 @@ export function createClusterNodes(deps: ClusterNodesDeps): ClusterNodes {
     await nodes.get(cluster)?.close()
     nodes.delete(cluster)
     await rm(clusterFolder(deps, cluster), { recursive: true, force: true })
-    left.delete(cluster)
+    toCleanUp.delete(cluster)
   }
 
   /** Runs one step for a cluster. A failure is logged and retried later, and does not affect other clusters. */
@@ -80,15 +80,15 @@ export function createClusterNodes(deps: ClusterNodesDeps): ClusterNodes {
   }
 
   /** Reconciles the running nodes with the deployments. */
-  const compare = async (network: NetworkHost) => {
+  const reconcileNodes = async (network: NetworkHost) => {
     const desired = deps.deployments()
-    for (const cluster of nodes.keys()) if (!desired.has(cluster)) left.add(cluster)
-    for (const cluster of left) {
-      if (desired.has(cluster)) left.delete(cluster)
+    for (const cluster of nodes.keys()) if (!desired.has(cluster)) toCleanUp.add(cluster)
+    for (const cluster of toCleanUp) {
+      if (desired.has(cluster)) toCleanUp.delete(cluster)
       else await attempt(cluster, "delete the cluster's files", () => leave(cluster))
     }
     for (const deployment of desired.values()) {
-      await attempt(deployment.cluster, "join the cluster's mesh", () => follow(deployment, network))
+      await attempt(deployment.cluster, "join the cluster's mesh", () => ensureNode(deployment, network))
     }
   }
 
@@ -107,11 +107,11 @@ export function createClusterNodes(deps: ClusterNodesDeps): ClusterNodes {
         const addresses = network.addresses().map((address) => withPeer(address, network.self))
         log.info({ addresses }, 'listening for machines and members')
         try {
-          const turn = async () => {
-            await compare(network)
+          const runOnce = async () => {
+            await reconcileNodes(network)
             ready()
           }
-          await runOnNotify(turn, { notifier: changed, intervalMs: RESYNC_INTERVAL_MS, clock, signal })
+          await runOnNotify(runOnce, { notifier: changed, intervalMs: RESYNC_INTERVAL_MS, clock, signal })
         } finally {
           await Promise.all(Array.from(nodes.values(), ({ close }) => close()))
           host = undefined

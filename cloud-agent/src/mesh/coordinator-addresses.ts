@@ -8,12 +8,12 @@ export interface CoordinatorMesh {
   /** The coordinator's multiaddrs. Until the first refresh, these are the ones stored by the previous run. */
   addresses(): readonly string[]
   /** Fetches the addresses, unless this run already has some. Never throws. */
-  learn(signal: AbortSignal): Promise<void>
+  refresh(signal: AbortSignal): Promise<void>
 }
 
 const FACT = 'coordinator addresses'
 
-/** Loads the stored addresses from the journal. `learn` refreshes them from the coordinator. */
+/** Loads the stored addresses from the journal. `refresh` refreshes them from the coordinator. */
 export function createCoordinatorMesh(
   api: Pick<ApiClient, 'meta'>,
   journal: Pick<Journal, 'factOf' | 'saveFact'>,
@@ -21,16 +21,16 @@ export function createCoordinatorMesh(
 ): CoordinatorMesh {
   const stored = journal.factOf(FACT)
   let addresses: readonly string[] = Array.isArray(stored) ? stored.map(String) : []
-  let isLearned = false
+  let isFetched = false
   return {
     addresses: () => addresses,
-    async learn(signal) {
-      if (isLearned) return
+    async refresh(signal) {
+      if (isFetched) return
       try {
         const { mesh } = await api.meta({ signal })
         addresses = mesh?.addresses ?? []
         // The coordinator opens its mesh port only once it has a cluster.
-        isLearned = addresses.length > 0
+        isFetched = addresses.length > 0
         journal.saveFact(FACT, addresses)
       } catch (error) {
         log.debug({ error }, "failed to fetch the coordinator's mesh addresses")

@@ -48,8 +48,8 @@ export function checkOrder(bytes: Uint8Array, facts: OrderFacts): CheckedOrder {
       hint: 'Try again.',
     })
   }
-  const isMeant = (item: Deployment) => item.cluster === cluster || item.name === cluster
-  const deployment = [...facts.deployments].find((item) => isMeant(item) && item.owner === account)
+  const matches = (item: Deployment) => item.cluster === cluster || item.name === cluster
+  const deployment = [...facts.deployments].find((item) => matches(item) && item.owner === account)
   if (deployment !== undefined) return { ...order, deployment }
   throw new RefusedOrder('unknown-cluster', `You have no cluster "${cluster}" on this agent`, {
     hint: 'Check the name, or try the agent of another cloud.',

@@ -28,7 +28,7 @@ export interface ViewSources {
 
 /** Maximum number of cached peer reports. */
 const MAX_CACHED_REPORTS = 100
-const SILENT = 'its agent is unreachable from the agent that you contacted'
+const PEER_UNREACHABLE = 'its agent is unreachable from the agent that you contacted'
 
 /** Cache key for a peer agent's last report. */
 export function reportKey(cluster: string, { peer }: PeerAgent): string {
@@ -93,7 +93,7 @@ async function cloudOf(
   const key = reportKey(deployment.cluster, peerAgent)
   const latest = await sendToPeer(deployment.cluster, peerAgent, { type: 'report' }, signal)
   const response = latest ?? peerReports.get(key)
-  if (response === undefined) return { name, isOnline: false, machines: [], problem: SILENT }
+  if (response === undefined) return { name, isOnline: false, machines: [], problem: PEER_UNREACHABLE }
   peerReports.delete(key)
   peerReports.set(key, response)
   const [oldest] = peerReports.keys()

@@ -20,6 +20,6 @@ export function formatChange(who: string, before: DesiredFields, after: DesiredF
     .filter((cloud) => !after.leaving.includes(cloud))
     .map((cloud) => `${cloud} is back in use`)
   const first = after.destination === undefined ? 'no preferred cloud' : `new workers prefer ${after.destination}`
-  const course = [...left, ...used, ...(before.destination === after.destination ? [] : [first])]
-  return `${head}${[...counts, ...drains, ...pause, ...course].join(', ') || 'no changes'}`
+  const migration = [...left, ...used, ...(before.destination === after.destination ? [] : [first])]
+  return `${head}${[...counts, ...drains, ...pause, ...migration].join(', ') || 'no changes'}`
 }

@@ -25,7 +25,7 @@ import { handlePeerRequest, type PeerHandlerDeps } from './peer-request-handler.
 /** Executes the signed orders that a cluster's owner sends directly to this agent with `--via`. */
 export interface OrderHandler {
   /** Verifies and executes an order, and returns the encoded response. The input is untrusted. */
-  response(order: Uint8Array, signal: AbortSignal): Promise<Uint8Array>
+  handle(order: Uint8Array, signal: AbortSignal): Promise<Uint8Array>
   /** Handles a request from a cluster member. @throws {RefusedOrder} unless the member is a peer agent */
   handlePeerRequest(cluster: string, request: Uint8Array, peer: string, signal: AbortSignal): Promise<Uint8Array>
   /** Number of orders rejected since the agent started, by reason. */
@@ -63,7 +63,7 @@ export function createOrderHandler(deps: OrderHandlerDeps): OrderHandler {
     if (request.type === 'costs') {
       return { type: 'costs', days: await collectCosts(deployment, request.since, deps, signal) }
     }
-    if (request.type === 'console') return await passConsole(deployment, request, deps, signal)
+    if (request.type === 'console') return await forwardConsoleRequest(deployment, request, deps, signal)
     if (request.type === 'amend') amend(deployment, by, request, deps)
     const latest = () => deployments.all().get(deployment.cluster) ?? deployment
     const view = await viewCluster(latest(), deps, signal)
@@ -82,7 +82,7 @@ export function createOrderHandler(deps: OrderHandlerDeps): OrderHandler {
 
   return {
     refusals: () => refusals,
-    async response(bytes, signal) {
+    async handle(bytes, signal) {
       const facts = {
         self: deps.self,
         keyringOf: deps.keyrings.of,
@@ -129,7 +129,7 @@ async function catchUp(deployment: Deployment, deps: OrderHandlerDeps, signal: A
 }
 
 /** @throws {RefusedOrder} protocol, agent-silent */
-async function passConsole(
+async function forwardConsoleRequest(
   deployment: Deployment,
   { cloud, request }: Extract<ClusterRequest, { readonly type: 'console' }>,
   deps: OrderHandlerDeps,
@@ -197,7 +197,7 @@ function openOrderNumbers({ journal, keyrings }: Pick<OrderHandlerDeps, 'journal
     last: (client: string) => numbers.get(client) ?? 0,
     use(client: string, number: number, isKept: boolean) {
       // Drop removed clients, or the map would grow without bound.
-      for (const former of [...numbers.keys()].filter((item) => !keyrings.knows(item))) numbers.delete(former)
+      for (const previous of [...numbers.keys()].filter((item) => !keyrings.knows(item))) numbers.delete(previous)
       if (isKept) journal.saveFact(NUMBERS, Object.fromEntries([...numbers, [client, number]]))
       numbers.set(client, number)
     },

@@ -16,12 +16,12 @@ export interface OrderServiceDeps {
   readonly changed: Notifier
   readonly clusters: Pick<ClusterNodes, 'network'>
   readonly deployments: Pick<Deployments, 'all' | 'rawRequestOf'>
-  readonly orderHandler: Pick<OrderHandler, 'response'>
+  readonly orderHandler: Pick<OrderHandler, 'handle'>
   readonly sendToPeer: SendToPeer
 }
 
 /** Retry interval for peer agents that were unreachable or have not applied the amendment yet. */
-const REPEAT_MS = 15_000
+const RETRY_INTERVAL_MS = 15_000
 
 /** Listens for `--via` orders, and forwards the resulting amendments to the peer agents until each has applied them. */
 export function createOrderService({
@@ -35,7 +35,7 @@ export function createOrderService({
   /** The amendment last sent to each peer agent, when it was sent and whether it was applied, by cluster and peer. */
   const sent = new Map<string, { readonly signed: string; readonly isFollowed: boolean; readonly at: number }>()
 
-  const passOn = async ({ cluster, revision, amendment }: Deployment, peerAgent: PeerAgent, signal: AbortSignal) => {
+  const forward = async ({ cluster, revision, amendment }: Deployment, peerAgent: PeerAgent, signal: AbortSignal) => {
     const key = `${cluster} ${peerAgent.peer}`
     const last = sent.get(key)
     if (amendment === undefined) {
@@ -44,7 +44,7 @@ export function createOrderService({
     }
     const { signed } = amendment
     const now = clock.monotonic()
-    if (last?.signed === signed && (last.isFollowed || now - last.at < REPEAT_MS)) return
+    if (last?.signed === signed && (last.isFollowed || now - last.at < RETRY_INTERVAL_MS)) return
     sent.set(key, { signed, isFollowed: false, at: now })
     const send = () => sendToPeer(cluster, peerAgent, { type: 'amendment', signed }, signal)
     let response = await send()
@@ -58,17 +58,18 @@ export function createOrderService({
   }
 
   return {
-    name: 'owner',
+    name: 'orders',
     async run({ signal, ready }) {
       const network = clusters.network()
-      if (network !== undefined)
-        serveOrders(network, clock, (deploymentRequest) => orderHandler.response(deploymentRequest, signal))
+      if (network !== undefined) serveOrders(network, clock, (order) => orderHandler.handle(order, signal))
       ready()
-      const turn = async () => {
+      const runOnce = async () => {
         const all = [...deployments.all().values()]
-        await Promise.all(all.flatMap((item) => peerAgentsOf(item).map((peerAgent) => passOn(item, peerAgent, signal))))
+        await Promise.all(
+          all.flatMap((item) => peerAgentsOf(item).map((peerAgent) => forward(item, peerAgent, signal))),
+        )
       }
-      await runOnNotify(turn, { notifier: changed, intervalMs: REPEAT_MS, clock, signal })
+      await runOnNotify(runOnce, { notifier: changed, intervalMs: RETRY_INTERVAL_MS, clock, signal })
     },
   }
 }

@@ -39,7 +39,7 @@ export interface ClusterControllerDeps {
   readonly instanceCache: Pick<InstanceCache, 'cloud'>
   readonly events: Pick<EventLog, 'add'>
   readonly scaling: Pick<ScalingTargets, 'of' | 'apply' | 'fizzles' | 'moveRequests'>
-  readonly elsewhere: Pick<RemoteReadiness, 'count'>
+  readonly remoteReadiness: Pick<RemoteReadiness, 'count'>
   readonly deployments: Pick<Deployments, 'all' | 'endOverdue'>
 }
 
@@ -60,10 +60,10 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
   const agentSince = clock.now()
 
   /** Dispatches joins and unreachable machines. */
-  const listen = (deployments: readonly Deployment[]) => {
+  const dispatchMembership = (deployments: readonly Deployment[]) => {
     const { records, silent } = reconciler.state()
     const byCluster = Map.groupBy(records.values(), ({ cluster }) => cluster)
-    const missed = deployments.flatMap(({ cluster, definition }) => {
+    const missing = deployments.flatMap(({ cluster, definition }) => {
       const node = deps.clusters.nodeOf(cluster)
       // Without a mesh node every machine would look unreachable.
       if (node === undefined) return []
@@ -74,8 +74,8 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
       return [found]
     })
     const [unreachable, suspected] = [
-      missed.flatMap((item) => item.unreachable),
-      missed.flatMap((item) => item.suspected),
+      missing.flatMap((item) => item.unreachable),
+      missing.flatMap((item) => item.suspected),
     ]
     reconciler.dispatch({ type: 'silence', ...silenceOf({ unreachable, suspected }, clock.now()) })
   }
@@ -88,8 +88,8 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
     if (node === undefined && !isEnding) return
     const readiness = clusterReadiness(deployment, node, { state: reconciler.state(), assignments: deps.assignments })
     const available = { flavors: deps.catalogPoller.flavors(), hasSpot: deps.instanceCache.cloud.traits.hasSpot }
-    const desired = desiredStateOf(deployment, available, (service, record) =>
-      deps.elsewhere.count(cluster, service, record),
+    const desired = desiredStateOf(deployment, available, (service, cloud) =>
+      deps.remoteReadiness.count(cluster, service, cloud),
     )
     if (!isEnding) scaleVacuumServices(deployment, deps)
     const targets = isEnding || !hasOwnScaling(deployment) ? undefined : deps.scaling.of(cluster)
@@ -151,19 +151,19 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
   }
 
   return {
-    name: 'steering',
+    name: 'cluster controller',
     async run({ signal, ready }) {
-      const turn = async () => {
+      const runOnce = async () => {
         endOverdue()
         const deployments = [...deps.deployments.all().values()]
-        listen(deployments)
+        dispatchMembership(deployments)
         reportOutages()
         for (const deployment of deployments) syncCluster(deployment)
         endDrained()
         ready()
         await clock.sleep(DEBOUNCE_MS, signal)
       }
-      await runOnNotify(turn, { notifier: changed, intervalMs: RESYNC_INTERVAL_MS, clock, signal })
+      await runOnNotify(runOnce, { notifier: changed, intervalMs: RESYNC_INTERVAL_MS, clock, signal })
     },
   }
 }

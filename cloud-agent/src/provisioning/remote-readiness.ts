@@ -60,9 +60,9 @@ export function createRemoteReadiness({
       const response = await sendToPeer(cluster, peerAgent, { type: 'report' }, signal)
       if (response === undefined) continue
       for (const service of definition.services) {
-        const clusterRecords = response.cloud.machines.filter((machine) => machine.service === service.name)
+        const machines = response.cloud.machines.filter((machine) => machine.service === service.name)
         const isDone = ({ context }: MachineReport) => service.context === undefined || context?.state === 'configured'
-        const working = clusterRecords.filter((machine) => machine.phase === 'joined' && isDone(machine)).length
+        const working = machines.filter((machine) => machine.phase === 'joined' && isDone(machine)).length
         ready.set(keyOf(cluster, service.name, peerAgent.cloud), working)
       }
     }
@@ -74,7 +74,7 @@ export function createRemoteReadiness({
       name: 'remote readiness',
       async run({ signal, ready: isReady }) {
         isReady()
-        const turn = async () => {
+        const runOnce = async () => {
           const moving = [...deployments().values()].filter(isMoving)
           if (moving.length === 0) return ready.clear()
           const before = JSON.stringify([...ready])
@@ -82,7 +82,7 @@ export function createRemoteReadiness({
           if (JSON.stringify([...ready]) !== before) changed.notify()
           await clock.sleep(MIN_INTERVAL_MS, signal)
         }
-        await runOnNotify(turn, { notifier: changed, intervalMs: POLL_INTERVAL_MS, clock, signal })
+        await runOnNotify(runOnce, { notifier: changed, intervalMs: POLL_INTERVAL_MS, clock, signal })
       },
     },
   }

@@ -23,8 +23,8 @@ export function whySuspended(
   { budgets, failoverFence }: SuspensionSources,
 ): string | undefined {
   if (deployment.isPaused) return 'the cluster is paused'
-  const elsewhere = failoverFence.whySuspended(deployment, name)
-  if (elsewhere !== undefined) return elsewhere
+  const fenced = failoverFence.whySuspended(deployment, name)
+  if (fenced !== undefined) return fenced
   const service = deployment.definition.services.find((item) => item.name === name)
   // The record may linger briefly after the service has failed over.
   if (service !== undefined && isSingleInstance(service) && machinesHere(deployment, name)?.count === 0) {

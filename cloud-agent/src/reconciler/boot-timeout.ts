@@ -6,9 +6,9 @@ const FACT = 'boot-times'
 
 /** Derives the boot timeout from how long recent machines took from request to join. */
 export interface BootTimes {
-  learn(change: RecordChange, now: number): void
+  observe(change: RecordChange, now: number): void
   /** The current boot timeout in milliseconds. */
-  limitMs(): number
+  timeoutMs(): number
 }
 
 /** Loads the boot times from the journal, so that they survive a restart. */
@@ -18,7 +18,7 @@ export function createBootTimes(journal: Pick<Journal, 'factOf' | 'saveFact'>): 
   let seen: readonly Boot[] = previous.map((ms) => ({ sequence: 0, ms }))
   let timeoutMs = bootTimeoutMs(previous)
   return {
-    learn({ before, after }, now) {
+    observe({ before, after }, now) {
       // Skip adopted machines, which joined long ago.
       const hasJoined = before === undefined || before.phase === 'joined' || before.phase === 'draining'
       if (after.phase !== 'joined' || after.requestedAt === undefined || hasJoined) return
@@ -29,6 +29,6 @@ export function createBootTimes(journal: Pick<Journal, 'factOf' | 'saveFact'>): 
       if (next !== timeoutMs) journal.saveFact(FACT, times)
       timeoutMs = next
     },
-    limitMs: () => timeoutMs,
+    timeoutMs: () => timeoutMs,
   }
 }

@@ -108,6 +108,8 @@ function decodeRequest(text: string): LaunchSpec {
 
 function failedCreate(error: unknown): RecordEvent {
   // A name conflict means that an earlier request for this record succeeded, so search for its instance.
-  const isOpen = !(error instanceof CloudError) || error.code === 'ambiguous' || error.code === 'conflict'
-  return isOpen ? { type: 'no-response' } : { type: 'refused', failure: { code: error.code, message: error.message } }
+  const isAmbiguous = !(error instanceof CloudError) || error.code === 'ambiguous' || error.code === 'conflict'
+  return isAmbiguous
+    ? { type: 'no-response' }
+    : { type: 'refused', failure: { code: error.code, message: error.message } }
 }

@@ -89,13 +89,13 @@ export function createReconciler(deps: ReconcilerDeps): Reconciler {
   const advance = (event: StateEvent): void => {
     const { agent, cloud, livenessTimeoutMs } = deps
     const { isCreateRepeatable } = cloud.traits
-    const common = { now: clock.now(), randomness: random.fraction(), bootTimeoutMs: bootTimes.limitMs() }
+    const common = { now: clock.now(), randomness: random.fraction(), bootTimeoutMs: bootTimes.timeoutMs() }
     const own = { agent, limits: deps.limits(), livenessTimeoutMs, isCreateRepeatable }
     const step = nextState(state, event, { ...common, ...own })
     state = step.state
     const isSaved = save()
     for (const change of step.changes) {
-      bootTimes.learn(change, clock.now())
+      bootTimes.observe(change, clock.now())
       hooks.onChange(change)
     }
     for (const effect of step.effects) {
@@ -156,9 +156,9 @@ export function createReconciler(deps: ReconcilerDeps): Reconciler {
     dispatch,
     state: () => state,
     isLost: (record) => isLost(state, record, { now: clock.now(), livenessTimeoutMs: deps.livenessTimeoutMs }),
-    bootTimeoutMs: bootTimes.limitMs,
+    bootTimeoutMs: bootTimes.timeoutMs,
     service: {
-      name: 'machines',
+      name: 'reconciler',
       async run({ signal, ready }) {
         const tasks = createTaskGroup(signal)
         const recordOf = (name: string) => state.records.get(name)

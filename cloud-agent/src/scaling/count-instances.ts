@@ -22,12 +22,12 @@ export function countInstances(
   isRefused: (record: InstanceRecord) => boolean,
   context: CountFacts,
 ): Pick<ScaleState, 'live' | 'provisioning' | 'draining' | 'drained' | 'allowed'> {
-  const serving = records.filter(isActive)
-  const reachable = serving.filter((record) => !context.isLost(record))
-  const desired = countDesired(service, serving.length, context)
+  const active = records.filter(isActive)
+  const reachable = active.filter((record) => !context.isLost(record))
+  const desired = countDesired(service, active.length, context)
   const joined = reachable.filter(({ phase }) => phase === 'joined')
   const working = joined.filter(isWorking).length
-  const refused = serving.filter((record) => !mayExist(record) && isRefused(record)).length
+  const refused = active.filter((record) => !mayExist(record) && isRefused(record)).length
   // Only joined machines can be lost, so this covers every record that has not joined.
   const unjoined = reachable.length - joined.length
   return {
@@ -35,7 +35,7 @@ export function countInstances(
     provisioning: unjoined - refused + (context.isReady ? Math.max(0, desired - reachable.length) : 0),
     draining: records.filter(({ phase }) => phase === 'draining').length,
     drained: joined.length - working,
-    allowed: Math.max(desired, serving.length - refused),
+    allowed: Math.max(desired, active.length - refused),
   }
 }
 
@@ -56,9 +56,9 @@ export function countWithoutRecord(service: string, records: readonly InstanceRe
   return Math.max(0, countDesired(service, records.filter(isActive).length, context) - reachable.length)
 }
 
-function countDesired(service: string, serving: number, { deployment, targets, now }: CountFacts): number {
+function countDesired(service: string, active: number, { deployment, targets, now }: CountFacts): number {
   const known = targets.of(deployment.cluster)
   const target = known?.targets.find((item) => item.service === service)
   const planned = machinesHere(deployment, service)?.count ?? 0
-  return known && target ? countNow(known, target, serving, now) : planned
+  return known && target ? countNow(known, target, active, now) : planned
 }

@@ -10,7 +10,7 @@ import { Fizzle, fizzleAfter } from './vacuum.ts'
 export interface Fizzles {
   of(cluster: string, service: string): Fizzle | undefined
   /** Updates the fizzle from a record change. @param services - the services of the record's cluster */
-  learn(change: RecordChange, services: readonly ClusterService[], now: number): void
+  observe(change: RecordChange, services: readonly ClusterService[], now: number): void
   /** Clears a cluster's fizzles, for example after a new deployment. */
   forget(cluster: string): void
 }
@@ -29,7 +29,7 @@ export function openFizzles(journal: Pick<Journal, 'factOf' | 'factNames' | 'sav
   const known = new Map(journal.factNames(FACT).map((name) => [name, read(name)]))
   return {
     of: (cluster, service) => known.get(factOf(cluster, service)),
-    learn(change, services, now) {
+    observe(change, services, now) {
       const { cluster, slot } = change.after
       const service = services.find(({ name }) => name === slot.service)
       if (service?.vacuum !== true) return

@@ -13,7 +13,7 @@ export interface GoneMachines {
   /** The addresses, oldest first. A newer machine may have reused one. */
   of(cluster: string): readonly string[]
   /** Stores the address when a record reaches `gone`. @param services - the services of the record's cluster */
-  learn(change: RecordChange, services: readonly ClusterService[]): void
+  observe(change: RecordChange, services: readonly ClusterService[]): void
   forget(cluster: string): void
 }
 
@@ -30,7 +30,7 @@ export function openGoneMachines(
   const addressesOf = (cluster: string): readonly string[] => known.get(FACT + cluster) ?? []
   return {
     of: addressesOf,
-    learn({ after: { cluster, phase, address } }, services) {
+    observe({ after: { cluster, phase, address } }, services) {
       if (phase !== 'gone' || address === undefined || queueOwner(services) === undefined) return
       const others = addressesOf(cluster).filter((item) => item !== address)
       const addresses = [...others, address].slice(-MAX_KNOWN)

@@ -20,7 +20,7 @@ export interface MovingFacts {
  * Minimum age before a machine may move for a better price. A younger one has not paid off its boot time, and prices
  * may swing back.
  */
-const AGED_MS = 3_600_000
+const MIN_AGE_FOR_PRICE_MOVE_MS = 3_600_000
 
 /**
  * Reports which workers of a service could move and how many are moving. Usually empty.
@@ -45,7 +45,7 @@ export function movingState(
     (item) => (item.phase === 'draining' && item.termination?.reason === 'moved') || isNamed(item),
   ).length
   const unreplaced = countUnreplaced(known?.evicted, name)
-  const isAged = ({ requestedAt, since }: InstanceRecord) => now - (requestedAt ?? since) > AGED_MS
+  const isAged = ({ requestedAt, since }: InstanceRecord) => now - (requestedAt ?? since) > MIN_AGE_FOR_PRICE_MOVE_MS
   return {
     ...(moveForPrice === true && price !== undefined && { currency: price.currency, aged: numbersOf(isAged) }),
     ...(wishing.length > 0 && { moveRequested: wishing }),

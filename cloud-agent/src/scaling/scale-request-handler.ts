@@ -90,13 +90,13 @@ export type ScaleRequestHandler = (request: ScaleRequest, peer: PeerId) => Scale
  * Upper bound for the first sequence number. It is random on each start, so that requests from before a restart are
  * stale.
  */
-const FIRST_NUMBERS = 2 ** 32
+const MAX_INITIAL_SEQUENCE = 2 ** 32
 
 /** Creates the scale request handler for the cluster of this mesh node. */
 export function createScaleRequestHandler(node: MeshNode, deps: ScaleHandlerDeps): ScaleRequestHandler {
   const { clock, reconciler, deployments, scaling, catalogPoller, power, events, changed } = deps
   const { cluster } = node.mesh
-  let number = deps.random.integer(FIRST_NUMBERS)
+  let number = deps.random.integer(MAX_INITIAL_SEQUENCE)
   const countIdle = createIdleTime((idleMs) => reconciler.dispatch({ type: 'idle', cluster, idleMs }))
   const onRefused = createRejectionLog(cluster, deps)
   return (request, peer) => {
@@ -229,9 +229,9 @@ function responseOf(context: ScaleContext): ScaleResponse {
   const phase = phaseHere(deployment, known)
   const scalable = deployment.definition.services.filter(({ kind }) => kind === 'scalable')
   const recordsOfService = (service: string) => records.filter(({ slot }) => slot.service === service)
-  const serving = records.filter(isActive)
+  const active = records.filter(isActive)
   const services = scalable.map((service) => stateOf(service, recordsOfService(service.name), context))
-  const response: ScaleResponse = { number: number + 1, isReady, bootTimeoutMs, machines: serving.length, services }
+  const response: ScaleResponse = { number: number + 1, isReady, bootTimeoutMs, machines: active.length, services }
   if (known?.allowances !== undefined) response.allowances = known.allowances
   if (phase !== undefined) response.phase = phase
   if (deployment.leaving.includes(deployment.cloud)) response.isLeaving = true
@@ -240,7 +240,7 @@ function responseOf(context: ScaleContext): ScaleResponse {
   if (quota === undefined) return response
   // Subtract the quota that pending launches are about to consume.
   const waiting =
-    serving.filter((record) => record.phase === 'pending').length +
+    active.filter((record) => record.phase === 'pending').length +
     scalable.reduce((sum, { name }) => sum + countWithoutRecord(name, recordsOfService(name), context), 0)
   return { ...response, quota: Math.max(0, quota - waiting) }
 }

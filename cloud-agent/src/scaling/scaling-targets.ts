@@ -118,11 +118,11 @@ export function scaleDesiredState(
   now: number,
 ): DesiredState {
   if (known === undefined) return desired
-  const serving = records.filter(isActive)
+  const active = records.filter(isActive)
   const services = desired.services.map((service) => {
     const target = known.targets.find((item) => item.service === service.service)
     if (service.isFixed || target === undefined) return service
-    const present = serving.filter(({ slot }) => slot.service === service.service)
+    const present = active.filter(({ slot }) => slot.service === service.service)
     const drained = present.filter(({ name }) => desired.drained.has(name))
     const count = Math.max(countNow(known, target, present.length, now), drained.length)
     return { ...service, count, awaited: 0, idle: new Set(target.idle), ...(target.moves && { moves: target.moves }) }

@@ -44,15 +44,15 @@ const LAUNCH_FRACTION_PER_MINUTE = 0.1
  */
 export function decideVacuum(input: VacuumInput): VacuumDecision {
   const { records, maxCount, quota, fizzleMs, fizzle, now } = input
-  const serving = records.filter(isActive)
-  const working = serving.filter(({ phase, since }) => phase === 'joined' && now - since >= fizzleMs)
-  const probing = serving.length - working.length
+  const active = records.filter(isActive)
+  const working = active.filter(({ phase, since }) => phase === 'joined' && now - since >= fizzleMs)
+  const probing = active.length - working.length
   const atOnce = Math.max(1, Math.floor(maxCount * LAUNCH_FRACTION_PER_MINUTE))
-  const left = Math.min(maxCount, serving.filter(({ phase }) => phase !== 'pending').length + (quota ?? Infinity))
+  const left = Math.min(maxCount, active.filter(({ phase }) => phase !== 'pending').length + (quota ?? Infinity))
   const mayStart = atOnce - records.filter((record) => isFresh(record, now)).length
   const more = (desired: number, why: string): VacuumDecision => {
-    const count = Math.min(left, serving.length + Math.max(0, Math.min(desired, mayStart)))
-    if (desired <= 0 || serving.length < left) return { count, why }
+    const count = Math.min(left, active.length + Math.max(0, Math.min(desired, mayStart)))
+    if (desired <= 0 || active.length < left) return { count, why }
     return {
       count,
       why: `${why}; ${left < maxCount ? "the cloud's quota is exhausted" : `the limit in this cloud is ${maxCount}`}`,

@@ -44,7 +44,7 @@ test('a name stands for the account that came first, also when somebody else get
   open('users = alice', facts).refusalOf(ALICE)
   const users = open('users = alice', facts)
   const heir = { owner: 'acc_heir', login: 'alice', groups: [] }
-  expect(users.refusalOf(heir)).toContain('its owner can allow acc_heir')
+  expect(users.refusalOf(heir)).toContain("the cloud's owner can allow acc_heir")
   expect([users.userOf(heir).allowance, users.userOf(ALICE).allowance]).toEqual([undefined, NO_LIMIT])
 })
 
@@ -58,7 +58,7 @@ test('whom the owner has signed may come as well; the file has the last word on 
   expect([users.refusalOf(ALICE), users.refusalOf(CAROL)]).toEqual([undefined, undefined])
   expect([users.userOf(ALICE).allowance?.machines, users.userOf(CAROL).allowance?.machines]).toEqual([5, 50])
   // Somebody else has got her name.
-  expect(users.refusalOf({ ...CAROL, owner: 'acc_heir' })).toContain('its owner can allow acc_heir')
+  expect(users.refusalOf({ ...CAROL, owner: 'acc_heir' })).toContain("the cloud's owner can allow acc_heir")
   const report = users.report({ records: new Map(), spending: new Map() }, NOW, () => ({ account: '', allowance }))
   expect(report.map(({ account, isSigned }) => [account, isSigned])).toEqual([
     ['alice', undefined],

@@ -49,9 +49,9 @@ test('the first list of the owner of the cloud is believed once, without a clust
   keyrings.apply([signed(3, [laptop], laptop, CLOUD_OWNER), signed(4, [laptop, phone], laptop, CLOUD_OWNER)])
   expect(keyrings.of(CLOUD_OWNER)?.version).toBe(4)
   keyrings.apply([signed(5, [phone], await drawClient(), CLOUD_OWNER)])
-  keyrings.keepFor(new Set())
+  keyrings.prune(new Set())
   await clock.advance(60 * DAY_MS)
-  keyrings.keepFor(new Set())
+  keyrings.prune(new Set())
   expect(open().of(CLOUD_OWNER)?.version).toBe(4)
 })
 
@@ -70,16 +70,16 @@ test('a list is forgotten a month after the last cluster of its account, also ov
   const first = open()
   first.importFrom({ owner: OWNER, keyring: signed(1, [laptop], laptop) })
   first.importFrom({ owner: BOB, keyring: signed(1, [phone], phone, BOB) })
-  first.keepFor(new Set([OWNER]))
+  first.prune(new Set([OWNER]))
   await clock.advance(29 * DAY_MS)
   const second = open()
-  second.keepFor(new Set([OWNER, BOB]))
-  second.keepFor(new Set([OWNER]))
+  second.prune(new Set([OWNER, BOB]))
+  second.prune(new Set([OWNER]))
   await clock.advance(29 * DAY_MS)
-  second.keepFor(new Set([OWNER]))
+  second.prune(new Set([OWNER]))
   expect(second.knows(phone.keys.signing)).toBe(true)
   await clock.advance(2 * DAY_MS)
-  second.keepFor(new Set([OWNER]))
+  second.prune(new Set([OWNER]))
   expect([second.of(BOB), second.knows(phone.keys.signing), second.knows(laptop.keys.signing)]).toEqual([
     undefined,
     false,

@@ -63,21 +63,21 @@ const send = (peer: string, request: Partial<AssignmentRequest>, signal = foreve
   const payload = { context: 'none', isDrained: false, waitMs: 0, ...request }
   return assignments.handle(CLUSTER, new TextEncoder().encode(JSON.stringify(payload)), peer, signal)
 }
-const ask = async (peer: string, request: Partial<AssignmentRequest> = {}) => {
+const fetchAssignment = async (peer: string, request: Partial<AssignmentRequest> = {}) => {
   const assignment = decodeJson(AssignmentResponse, await send(peer, request))
   if (assignment === undefined) throw new Error('the answer is no assignment')
   return assignment
 }
 
 test('each machine gets the context of its own service, with the secrets that it names', async () => {
-  const [head, worker] = [await ask('peer-1'), await ask('peer-2')]
+  const [head, worker] = [await fetchAssignment('peer-1'), await fetchAssignment('peer-2')]
   expect([head.context?.name, worker.context?.name]).toEqual(['head', 'worker'])
   expect(worker.secrets).toEqual({ worker: clusterSecret(new Secret(BUNDLE.seed), 'worker').reveal() })
   expect(worker.context).toEqual({ name: 'worker', version: 2, text: expect.stringContaining('cluster.secret') })
 })
 
 test('who holds no place gets nothing, also not with a wait', async () => {
-  const refused = expect(ask('stranger')).rejects.toMatchObject({ code: 'refused' })
+  const refused = expect(fetchAssignment('stranger')).rejects.toMatchObject({ code: 'refused' })
   await clock.advance(10_000)
   await refused
   await expect(assignments.handle(CLUSTER, new TextEncoder().encode('{}'), 'peer-1', forever)).rejects.toMatchObject({
@@ -86,7 +86,7 @@ test('who holds no place gets nothing, also not with a wait', async () => {
 })
 
 test('the answer for a machine that is gone ends with it', async () => {
-  const { digest } = await ask('peer-1')
+  const { digest } = await fetchAssignment('peer-1')
   const gone = new AbortController()
   const waiting = send('peer-1', { received: digest, waitMs: 50_000 }, gone.signal)
   gone.abort(new Error('gone'))
@@ -95,18 +95,20 @@ test('the answer for a machine that is gone ends with it', async () => {
 })
 
 test('a machine that asks before it was written down is answered as soon as it is', async () => {
-  const early = ask('peer-3')
+  const early = fetchAssignment('peer-3')
   await clock.advance(1000)
   setRecords(recordOf('worker', 'peer-3'))
   expect((await early).context?.name).toBe('worker')
 })
 
 test('an answer waits for something new: here, that the machine is to drain', async () => {
-  const { digest: holding } = await ask('peer-2')
+  const { digest: holding } = await fetchAssignment('peer-2')
   let response: AssignmentResponse | undefined
-  const waiting = ask('peer-2', { received: holding, context: 'configured', waitMs: 50_000 }).then((one) => {
-    response = one
-  })
+  const waiting = fetchAssignment('peer-2', { received: holding, context: 'configured', waitMs: 50_000 }).then(
+    (one) => {
+      response = one
+    },
+  )
   await clock.advance(20_000)
   expect(response).toBeUndefined()
   expect(assignments.statusOf(recordOf('worker', '').name)?.context).toEqual({
@@ -120,32 +122,32 @@ test('an answer waits for something new: here, that the machine is to drain', as
 })
 
 test('what a context has come to is known after a restart, until its machine is gone', async () => {
-  const { digest: holding } = await ask('peer-2')
+  const { digest: holding } = await fetchAssignment('peer-2')
   const reported = send('peer-2', { received: holding, context: 'configured' })
   await clock.advance(1)
   await reported
   assignments = create()
   expect(assignments.statusOf(recordOf('worker', '').name)?.context?.state).toBe('configured')
   setRecords(recordOf('head', 'peer-1'))
-  await ask('peer-1')
-  await ask('peer-1')
+  await fetchAssignment('peer-1')
+  await fetchAssignment('peer-1')
   expect([...facts.keys()].filter((name) => name.endsWith(recordOf('worker', '').name))).toEqual([])
 })
 
 test('a machine that its owner has drained is told like one that leaves, and works again when it is resumed', async () => {
-  const { digest: working } = await ask('peer-2')
+  const { digest: working } = await fetchAssignment('peer-2')
   setRecords({ ...recordOf('worker', 'peer-2'), maintenance: 'draining' })
-  const { digest: draining, isDraining } = await ask('peer-2', { received: working })
+  const { digest: draining, isDraining } = await fetchAssignment('peer-2', { received: working })
   expect(isDraining).toBe(true)
   setRecords(recordOf('worker', 'peer-2'))
-  expect(await ask('peer-2', { received: draining, isDrained: true })).toMatchObject({ digest: working })
+  expect(await fetchAssignment('peer-2', { received: draining, isDrained: true })).toMatchObject({ digest: working })
   expect(drained).toEqual([])
 })
 
 test('a machine that was drained for its owner counts as drained at once when its end is wanted', async () => {
   const joined = recordOf('worker', 'peer-2')
   setRecords({ ...joined, maintenance: 'draining' })
-  const { digest: holding } = await ask('peer-2')
+  const { digest: holding } = await fetchAssignment('peer-2')
   const waiting = send('peer-2', { received: holding, isDrained: true, waitMs: 50_000 })
   await clock.advance(1)
   setRecords({ ...joined, phase: 'draining' })
@@ -156,9 +158,9 @@ test('a machine that was drained for its owner counts as drained at once when it
 })
 
 test('a machine is drained when it says so of the order to drain, not of an older one', async () => {
-  const { digest: working } = await ask('peer-2')
+  const { digest: working } = await fetchAssignment('peer-2')
   setRecords({ ...recordOf('worker', 'peer-2'), phase: 'draining' })
-  const { digest: draining } = await ask('peer-2', { received: working, isDrained: true })
+  const { digest: draining } = await fetchAssignment('peer-2', { received: working, isDrained: true })
   expect(drained).toEqual([])
   const last = send('peer-2', { received: draining, isDrained: true })
   await clock.advance(1)
@@ -171,7 +173,7 @@ test('what a machine says about its end is passed on, and what it does not know 
   evictions.length = 0
   const endsAt = '2026-01-02T03:04:05.000Z'
   for (const eviction of [undefined, null, { from: 'EC2', endsAt }])
-    await ask('peer-2', eviction === undefined ? {} : { eviction })
+    await fetchAssignment('peer-2', eviction === undefined ? {} : { eviction })
   expect(evictions).toEqual([undefined, null, { from: 'EC2', endsAt }])
 })
 
@@ -190,14 +192,14 @@ test('what there is to say about a context reaches its machines, which have the 
 })
 
 test('a worker hears each new answer to its wish to be moved once, and an older one none', async () => {
-  const { digest: holding } = await ask('peer-2')
+  const { digest: holding } = await fetchAssignment('peer-2')
   moveStatus = { state: 'accepted' }
-  expect(await ask('peer-2', { received: holding, move: {}, moveStatus: null })).toMatchObject({
+  expect(await fetchAssignment('peer-2', { received: holding, move: {}, moveStatus: null })).toMatchObject({
     digest: holding,
     moveStatus,
   })
   const older = send('peer-2', { received: holding, move: {}, waitMs: 50_000 })
-  const waiting = ask('peer-2', { received: holding, move: {}, moveStatus, waitMs: 50_000 })
+  const waiting = fetchAssignment('peer-2', { received: holding, move: {}, moveStatus, waitMs: 50_000 })
   await clock.advance(1000)
   moveStatus = { state: 'replacing' }
   changed.notify()

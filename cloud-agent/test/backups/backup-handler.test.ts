@@ -120,7 +120,7 @@ test('a damaged copy is told, and the older one given; one that could not be ope
   const { digest } = copyOf('newer', slotOf(1))
   writeFileSync(join(folder, 'north/copies/head.0', `${digest}.copy`), 'nEwer')
   expect((await newest('north', slotOf(2))).copy?.digest).toBe(copyOf('older', slotOf(1)).digest)
-  expect(world.events).toEqual([expect.stringContaining('was damaged on the disk of the agent')])
+  expect(world.events).toEqual([expect.stringContaining("was corrupted on the agent's disk")])
   expect((await newest('north', slotOf(2), [copyOf('older', slotOf(1)).digest])).copy).toBeUndefined()
 })
 
@@ -131,7 +131,7 @@ test('without any copy, a machine waits a while for agents that are silent; the 
   expect(world.events).toEqual([])
   await world.clock.advance(5 * 60_000)
   expect(await newest('north', slotOf(2))).toEqual({ type: 'newest', isWaiting: false })
-  expect(world.events).toEqual([expect.stringContaining('the agent of south is silent')])
+  expect(world.events).toEqual([expect.stringContaining('the agent of south is unreachable')])
 })
 
 test('a machine that has lost its notes does not get its own folders back: they are newer on its disk', async () => {

@@ -64,10 +64,10 @@ test('counts the machines of all clouds, warns, and lets workers come again with
   expect([refusal(), reported]).toEqual([undefined, []])
   hoursThere = 6.5
   await clock.advance(2 * MINUTE)
-  expect([refusal(), reported]).toEqual([undefined, [expect.stringContaining('of 10 machine hours a day are used')]])
+  expect([refusal(), reported]).toEqual([undefined, [expect.stringContaining('of 10 machine hours a day used')]])
   hoursThere = 8
   await clock.advance(2 * MINUTE)
-  expect(refusal()).toContain('is spent; Worker launches have resumed from')
+  expect(refusal()).toContain('is spent; worker launches resume at')
   // The last word of an agent that falls silent holds.
   hoursThere = undefined
   await clock.advance(5 * MINUTE)

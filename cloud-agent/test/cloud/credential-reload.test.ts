@@ -33,7 +33,7 @@ test('new credentials in the same file count after the former ones were refused,
     await expect(account()).rejects.toMatchObject({ code: 'auth' })
   }
   Object.assign(world, { file: 'new', owner: 'others' })
-  await expect(account()).rejects.toThrow('The new credentials belong to the account others')
+  await expect(account()).rejects.toThrow('The new credentials belong to account others')
   world.owner = 'us'
   expect([await account(), await account(), world.opened]).toEqual(['us', 'us', 4])
 })

@@ -12,13 +12,13 @@ const OUTCOME: TrialOutcome = {
 test.each([
   [{}, 'never connected to /ip4/192.0.2.1/tcp/4002', 'firewall'],
   [{ progress: 'connected' }, 'connected to this agent, but did not join', 'console'],
-  [{ instance: { state: 'starting', failure: undefined } }, 'is starting after 900 s', 'pages of the cloud'],
+  [{ instance: { state: 'starting', failure: undefined } }, 'is starting after 900 s', "the cloud's dashboard"],
   [
     { instance: { state: 'failed', failure: { code: 'capacity', message: 'no host' } } },
     'could not start: no host',
     'image',
   ],
-  [{ instance: undefined }, 'disappeared', 'pages of the cloud'],
+  [{ instance: undefined }, 'disappeared', "the cloud's dashboard"],
 ] as const)('says at which step a machine was lost: %#', (change, message, hint) => {
   const verdict = verdictOf({ ...OUTCOME, ...change })
   expect(verdict).toMatchObject({ isOk: false, details: 'login:' })

@@ -62,7 +62,7 @@ test.each(['-0.5', '-2', '−2', '+1', '.5', '1.', '0.0.5', '1e-3', '0,5', '$0.5
   '%j is no price, and does not become part of a name',
   (price) => {
     expect(() => decode(`prices = tiny 0.1, small ${price}, large 2`)).toThrow(
-      `agent.conf:1:10: prices has "${price}" as a price, which must be a number such as 0.0416`,
+      `agent.conf:1:10: prices has the invalid price "${price}"; use a number such as 0.0416`,
     )
   },
 )
@@ -80,10 +80,10 @@ test.each([
 })
 
 test.each([
-  ['prices = small - 0.5', '1:10: prices has "- 0.5" as a price'],
-  ['driver = ec2\n[ec2]\nflavors = t3.small -0.5', '3:11: ec2.flavors has "-0.5" as a price'],
+  ['prices = small - 0.5', '1:10: prices has the invalid price "- 0.5"'],
+  ['driver = ec2\n[ec2]\nflavors = t3.small -0.5', '3:11: ec2.flavors has the invalid price "-0.5"'],
   ['driver = ec2\n[ec2]\nspot_price = -0.5', '3:14: ec2.spot_price must be a number'],
-  ['driver = incus\n[incus]\nflavors = small 1 2GiB -0.5', '3:11: incus.flavors must be flavors'],
+  ['driver = incus\n[incus]\nflavors = small 1 2GiB -0.5', '3:11: incus.flavors must be uniquely named flavors'],
   ['max_machines = -1', '1:16: max_machines must be a whole number from 0 to'],
   ['max_cpus = -1', '1:12: max_cpus must be a whole number from 0 to'],
   ['max_memory_mib = -1', '1:18: max_memory_mib must be a whole number from 0 to'],

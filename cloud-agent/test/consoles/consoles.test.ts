@@ -24,16 +24,16 @@ const records = [
 ]
 const state = () => ({ records: new Map(records.map((record) => [record.name, record])) })
 const worker = (slot: number) => ({ service: 'worker', cloud: 'here', slot, generation: 1 })
-const consoleOf = (console: Cloud['console'], hasConsoles = true) => {
+const readConsole = (console: Cloud['console'], hasConsoles = true) => {
   const traits = { maxUserDataBytes: 0, isCreateRepeatable: true, hasConsoles, hasSpot: false }
   return createConsoleReader({ clock, cloud: { console, traits }, settings: { driver: { name: 'opennebula' } }, state })
 }
-const login = consoleOf(async (id) => `${id} login:`)
+const login = readConsole(async (id) => `${id} login:`)
 
 describe('the console of a machine', () => {
   test('is that of its instance, from the end if it is long', async () => {
     expect(await login(SAMPLE_CLUSTER, worker(0), signal)).toBe('vm-0 login:')
-    const long = consoleOf(async () => `${'x'.repeat(MAX_CONSOLE_CHARS)}end`)
+    const long = readConsole(async () => `${'x'.repeat(MAX_CONSOLE_CHARS)}end`)
     const text = await long(SAMPLE_CLUSTER, worker(0), signal)
     expect([text.length, text.slice(-3)]).toEqual([MAX_CONSOLE_CHARS, 'end'])
   })
@@ -42,18 +42,18 @@ describe('the console of a machine', () => {
     ['machine-gone', login, worker(2)],
     ['machine-gone', login, { ...worker(0), generation: 2 }],
     ['not-created', login, worker(1)],
-    ['console-empty', consoleOf(async () => undefined), worker(0)],
-    ['no-consoles', consoleOf(async () => undefined, false), worker(0)],
+    ['console-empty', readConsole(async () => undefined), worker(0)],
+    ['no-consoles', readConsole(async () => undefined, false), worker(0)],
     [
       'cloud-silent',
-      consoleOf(async () => {
+      readConsole(async () => {
         throw new CloudError('denied', 'no right to read it')
       }),
       worker(0),
     ],
     [
       'cloud-silent',
-      consoleOf(async () => {
+      readConsole(async () => {
         throw new TypeError('a driver that reads what is not there')
       }),
       worker(0),
@@ -64,7 +64,7 @@ describe('the console of a machine', () => {
   })
 
   test('is not waited for longer than a person waits', async () => {
-    const silent = consoleOf(
+    const silent = readConsole(
       (_, limit) => new Promise((_resolve, reject) => limit.addEventListener('abort', () => reject(limit.reason))),
     )
     const refused = expect(silent(SAMPLE_CLUSTER, worker(0), signal)).rejects.toMatchObject({ code: 'cloud-silent' })
@@ -82,7 +82,7 @@ describe('a question through the coordinator', async () => {
   const client = { ...owner.keys, name: 'laptop', addedAt: '2026-01-01T00:00:00Z' }
   const keyring: Keyring = { accountId: 'acc_01jd0000000000000000000000', version: 1, clients: [client] }
   const deps = {
-    consoleOf: login,
+    readConsole: login,
     keyringOf: (cluster: string) => (cluster === SAMPLE_CLUSTER ? keyring : undefined),
     requireFresh: createReplayGuard(createVirtualClock(NOW)),
   }

@@ -28,7 +28,7 @@ test('a word that nobody has signed ends no machine; without machines the cluste
     deployments,
     reconciler: { state },
     events: { add: () => undefined },
-    keyrings: { apply: () => undefined, keepFor: () => undefined, adopt: () => undefined },
+    keyrings: { apply: () => undefined, prune: () => undefined, adopt: () => undefined },
     owner: { applyTransfer: () => false },
     signedUsers: undefined,
     refusals: new Map(),

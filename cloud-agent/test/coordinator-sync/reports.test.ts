@@ -1,7 +1,7 @@
 import { ClusterReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { Value } from 'typebox/value'
 import { expect, test } from 'vitest'
-import { problemOf } from '../../src/coordinator-sync/cloud-problems.ts'
+import { cloudProblems } from '../../src/coordinator-sync/cloud-problems.ts'
 import { clusterReport } from '../../src/coordinator-sync/cluster-report.ts'
 import { eventOfChange, eventOfStatus } from '../../src/events/instance-events.ts'
 import { EMPTY_STATE } from '../../src/lifecycle/agent-state.ts'
@@ -66,7 +66,7 @@ test('people are told what a context has come to, once it has', () => {
   expect(reported('applying')).toBeUndefined()
   expect(reported('configured')).toMatchObject({ text: 'applied context squid@3', isProblem: false })
   expect(reported('failed', 'disk-full')).toMatchObject({
-    text: 'could not apply squid@3 (disk-full); it tries again',
+    text: 'failed to apply squid@3 (disk-full); retrying',
     isProblem: true,
   })
 })
@@ -81,7 +81,7 @@ test('small steps are no events', () => {
 
 test('trouble is told with its start and the next step, the longest first', () => {
   const backoff = { until: 9, failures: 1, code: 'capacity', message: 'no room' } as const
-  const reported = problemOf(
+  const reported = cloudProblems(
     {
       ...EMPTY_STATE,
       alarm: { reason: 'other-account', since: 2000 },
@@ -91,6 +91,6 @@ test('trouble is told with its start and the next step, the longest first', () =
   )
   expect(reported).toMatchObject([
     { code: 'capacity', message: 'flavor large: no room', since: '1970-01-01T00:00:01.000Z' },
-    { code: 'other-account', hint: expect.stringContaining('former credentials') },
+    { code: 'other-account', hint: expect.stringContaining('previous credentials') },
   ])
 })

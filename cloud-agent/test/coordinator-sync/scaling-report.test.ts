@@ -7,7 +7,7 @@ test('an agent tells what holds workers back, by the price of their flavor, befo
   const deployment = sampleDeployment({
     machines: [{ service: 'worker', cloud: 'here', count: 0, flavor: 'small', image: 'debian' }],
   })
-  const target = { service: 'worker', count: 3, why: ['no jobs wait'] }
+  const target = { service: 'worker', count: 3, why: ['no jobs are pending'] }
   const flavors = [{ id: 'large' }, { id: 'small', price: { amount: 1, currency: 'EUR' } }]
   const reportWith = (currency: string) =>
     neededReport(deployment, target, flavors, {

@@ -11,7 +11,7 @@ const REPORT = { driver: 'process', program: 'p', addresses: [], problems: [], m
 const STATUS = { report: REPORT, catalog: undefined, clusters: [], events: [], received: [], isEnabled: true }
 
 /** Runs an exchange with a coordinator that does as it is told. */
-function startExchange(exchange: () => Promise<AgentExchangeResponse>, onUnknown = () => Promise.resolve()) {
+function startExchange(exchange: () => Promise<AgentExchangeResponse>, onTokenRejected = () => Promise.resolve()) {
   const clock = createVirtualClock()
   const stop = new AbortController()
   const service = createSyncService({
@@ -23,8 +23,8 @@ function startExchange(exchange: () => Promise<AgentExchangeResponse>, onUnknown
     changed: createNotifier(),
     apply: async () => true,
     onEventsAcknowledged: () => undefined,
-    onUnknown,
-    onContact: () => undefined,
+    onTokenRejected,
+    onConnectionChange: () => undefined,
   })
   const ended = service.run({ signal: stop.signal, ready: () => undefined }).catch((error: unknown) => error)
   return { clock, stop, ended }
@@ -71,8 +71,8 @@ test('tells its news again while the disk of the coordinator is full, and follow
     onEventsAcknowledged(number) {
       events = events.filter((one) => one.number > number)
     },
-    onUnknown: async () => undefined,
-    onContact: () => undefined,
+    onTokenRejected: async () => undefined,
+    onConnectionChange: () => undefined,
   })
   const ended = service.run({ signal: stop.signal, ready: () => undefined })
   await clock.advance(65_000)

@@ -210,7 +210,9 @@ test('a head that is lost in a full cloud comes back in another one, and the nex
   expect(world.heads()).toEqual([])
   await world.later(25_000)
   expect(world.heads()).toEqual(['c'])
-  expect(world.events).toEqual([expect.stringMatching(/^a: head goes to c, as it does not start here: the owner of/)])
+  expect(world.events).toEqual([
+    expect.stringMatching(/^a: head is failing over to c because it cannot start here: the owner of/),
+  ])
   // Whoever has seen nothing of it deploys again.
   await world.deploy('a')
   world.closed.clear()
@@ -254,13 +256,13 @@ test('a head goes where a worker has to leave for it only if there is no room an
     const [cloud = ''] = world.heads()
     world.agents.get(cloud)?.lose()
     await world.later(60_000)
-    return world.events.splice(0).map((text) => text.split(',')[0])
+    return world.events.splice(0).map((text) => text.split(' because')[0])
   }
   world.closed.add('a')
   world.crowded.add('b')
-  expect(await loseHead()).toEqual(['a: head goes to c'])
+  expect(await loseHead()).toEqual(['a: head is failing over to c'])
   world.closed.add('c')
-  expect(await loseHead()).toEqual(['c: head goes to b'])
+  expect(await loseHead()).toEqual(['c: head is failing over to b'])
   expect(world.heads()).toEqual([])
   world.crowded.clear()
   await world.later()

@@ -166,7 +166,7 @@ test('while the former agent is silent, the owner is told once, and his word cou
   await world.later(50_000)
   expect(world.events).toEqual([])
   await world.later(300_000)
-  expect(world.events).toEqual([expect.stringMatching(/^b: head does not start here: the agent of a does not answer/)])
+  expect(world.events).toEqual([expect.stringMatching(/^b: head cannot start here: the agent of a is unreachable/)])
   expect(world.heads()).toEqual(['a'])
   world.replace()
   world.receive('b')

@@ -15,12 +15,12 @@ test.each([
     undefined,
   ],
   ['still works, and says so', after(23 * HOUR), undefined],
-  ['works for more than a day', after(24 * HOUR), 'it has not finished its work within 24 h'],
+  ['works for more than a day', after(24 * HOUR), 'it did not finish draining within 24 h'],
   ['has three days for its work', { ...after(71 * HOUR), service: { drainSeconds: 72 * 3600 } }, undefined],
   [
     'has an hour for it',
     { ...after(HOUR), service: { drainSeconds: 3600 } },
-    'it has not finished its work within 60 min',
+    'it did not finish draining within 60 min',
   ],
 ])('a machine that %s', (_, some, why) => {
   const facts = { service: undefined, lastSeenAt: undefined, agentSince: 0, ...some }

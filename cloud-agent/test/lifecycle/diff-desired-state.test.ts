@@ -49,7 +49,7 @@ test('a machine that its queue names as idle leaves before others that wait or b
 })
 
 test('a machine gives way to a new one only when that may be started', () => {
-  const services = [{ ...SAMPLE_SERVICE, isFixed: true, isSingle: true, count: 1, specHash: 'new' }]
+  const services = [{ ...SAMPLE_SERVICE, isFixed: true, isSingleton: true, count: 1, specHash: 'new' }]
   const desired = { cluster: SAMPLE_CLUSTER, cloud: 'here', services, drained: new Set<string>() }
   const eventsWhen = (isSuspended: boolean) =>
     diffDesiredState(desired, [joined(0)], { ...SAMPLE_FACTS, isSuspended: () => isSuspended }).updates.map(

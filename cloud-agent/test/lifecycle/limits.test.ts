@@ -52,7 +52,7 @@ describe('limits of one account', () => {
       { moneyPerMonth: { amount: 2, currency: 'EUR' } },
       'the owner of this cloud allows you 2.00 EUR a month, and that limit has been reached',
     ],
-    [{ moneyPerMonth: { amount: 9, currency: 'USD' } }, 'the price of small in USD is not known'],
+    [{ moneyPerMonth: { amount: 9, currency: 'USD' } }, 'the price of small in USD is unknown'],
     [undefined, 'the owner of this cloud has revoked your access'],
   ] as const)('%j keep its next machine waiting', (allowance, message) => {
     expect(why(state, limitsOf(allowance))).toContain(message)
@@ -100,7 +100,7 @@ describe('money', () => {
 
   test('that is spent lets workers finish and go, while fixed machines stay', () => {
     const records = [sampleRecord({ ...worked(0, 1), slot: { service: 'head' }, name: 'head' }), worked(0, 1)]
-    const service = { count: 1, dependsOn: [], specHash: '', size: SIZE, isSingle: false, awaited: 0 }
+    const service = { count: 1, dependsOn: [], specHash: '', size: SIZE, isSingleton: false, awaited: 0 }
     const services = [
       { ...service, service: 'head', isFixed: true },
       { ...service, service: 'worker', isFixed: false },

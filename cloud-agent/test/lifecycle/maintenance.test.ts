@@ -61,7 +61,7 @@ describe('a cluster with drained machines', () => {
     expect(changes(3, [1])).toEqual({ added: 0, updates: [[1, 'maintain']] })
   })
 
-  test('gives them up first when fewer are wanted', () => {
+  test('gives them up first when fewer are desired', () => {
     const own = [worker(0, { maintenance: 'drained' }), worker(1), worker(2)]
     expect(changes(2, [0], {}, own).updates).toEqual([[0, 'drain']])
     // A queue that is shorter says nothing about the work on a machine.

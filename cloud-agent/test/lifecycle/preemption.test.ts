@@ -17,7 +17,7 @@ const worker = (slot: number, change: Partial<InstanceRecord> = {}) =>
 /** The phases of the workers after the agent has looked at the wishes of the cluster, in a cloud with room for three machines. */
 function check(records: readonly InstanceRecord[], change: Partial<StateRules> = {}, state: Partial<AgentState> = {}) {
   const services = [
-    { ...SAMPLE_SERVICE, service: 'head', isFixed: true, isSingle: true, count: 1 },
+    { ...SAMPLE_SERVICE, service: 'head', isFixed: true, isSingleton: true, count: 1 },
     { ...SAMPLE_SERVICE, count: 5, idle: new Set([1]) },
   ]
   const before = {
@@ -51,7 +51,7 @@ test('an idle worker leaves for a head that finds no room, and those that wait a
 
 test('another cloud may take the head first', () => {
   const workers = [worker(0), worker(1), worker(2)]
-  expect(check([...workers, head(LATE + 1)])).toEqual(['0 joined', '1 joined', '2 joined', '3 wanted', '4 wanted'])
+  expect(check([...workers, head(LATE + 1)])).toEqual(['0 joined', '1 joined', '2 joined', '3 pending', '4 pending'])
 })
 
 test('no second worker leaves while the first one ends its jobs, for ten minutes', () => {
@@ -81,8 +81,8 @@ test('where account or cloud is full, one worker leaves; where something else is
     '0 joined',
     '1 joined',
     '2 joined',
-    '3 wanted',
-    '4 wanted',
+    '3 pending',
+    '4 pending',
   ])
 })
 
@@ -91,5 +91,5 @@ test('as many workers leave as the head is large, and none if that is not enough
   const records = [worker(0), worker(1), worker(2), { ...head(LATE), size }]
   const limitsOf = (cpus: number) => ({ limits: { ...DEFAULT_LIMITS, cpus } })
   expect(check(records, limitsOf(6))).toEqual(['0 joined', '1 draining', '2 draining'])
-  expect(check(records, limitsOf(3))).toEqual(['0 joined', '1 joined', '2 joined', '3 wanted', '4 wanted'])
+  expect(check(records, limitsOf(3))).toEqual(['0 joined', '1 joined', '2 joined', '3 pending', '4 pending'])
 })

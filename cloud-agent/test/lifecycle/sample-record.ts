@@ -18,7 +18,7 @@ export function sampleRecord({
 export const SAMPLE_SERVICE: ServiceSpec = {
   service: 'worker',
   isFixed: false,
-  isSingle: false,
+  isSingleton: false,
   count: 0,
   awaited: 0,
   dependsOn: [],

@@ -14,7 +14,7 @@ class Workers {
   now = 1000
 
   /** Asks for so many workers, and starts what may start. */
-  want(count: number, spot: SpotSpec | undefined): this {
+  setDesired(count: number, spot: SpotSpec | undefined): this {
     const services = [{ ...SAMPLE_SERVICE, count, ...(spot === undefined ? {} : { spot }) }]
     const desired = { cluster: SAMPLE_CLUSTER, cloud: 'here', services, drained: new Set<string>() }
     return this.dispatch({ type: 'desired-state', desired, facts: { isReady: () => true } }).dispatch({ type: 'due' })
@@ -64,11 +64,11 @@ test.each([
   [{ share: 0.29 }, 100, 29],
   [{ share: 1 }, 4, 4],
 ])('of %j, %i workers have %i on spot', (spot, count, expected) => {
-  const workers = new Workers().want(count, spot)
+  const workers = new Workers().setDesired(count, spot)
   expect(workers.records().filter(({ capacityType }) => capacityType === 'spot')).toHaveLength(expected)
   // One by one, it comes to the same.
   const slow = new Workers()
-  for (let next = 1; next <= count; next += 1) slow.want(next, spot)
+  for (let next = 1; next <= count; next += 1) slow.setDesired(next, spot)
   expect(slow.records().filter(({ capacityType }) => capacityType === 'spot')).toHaveLength(expected)
 })
 
@@ -76,9 +76,9 @@ test.each(['capacity', 'quota'] as const)(
   'without spot machines (%s), ordinary ones take over where allowed',
   (code) => {
     const spot = { share: 1, fallback: true }
-    const workers = new Workers().want(8, spot)
+    const workers = new Workers().setDesired(8, spot)
     expect(workers.capacityTypes('requested')).toEqual(Array.from({ length: 5 }, () => 'spot-first'))
-    workers.dispatchFor('requested', refused(code), 1).dispatchFor('deleting', { type: 'released' }).want(8, spot)
+    workers.dispatchFor('requested', refused(code), 1).dispatchFor('deleting', { type: 'released' }).setDesired(8, spot)
     // The four that were asked for before the refusal go on; those that waited are asked for in the other market.
     expect(workers.capacityTypes('requested')).toEqual([
       'on-demand',
@@ -87,26 +87,31 @@ test.each(['capacity', 'quota'] as const)(
       'spot-first',
       'spot-first',
     ])
-    workers.dispatchFor('requested', { type: 'created', instance: 'vm' }).want(8, spot)
+    workers.dispatchFor('requested', { type: 'created', instance: 'vm' }).setDesired(8, spot)
     expect(workers.records()).toHaveLength(8)
   },
 )
 
 test('where nothing else is allowed, workers wait for spot machines, and the ordinary part does not', () => {
   const spot = { share: 0.5 }
-  const workers = new Workers().want(2, spot)
+  const workers = new Workers().setDesired(2, spot)
   // Those on spot come first.
-  workers.dispatchFor('requested', refused('capacity'), 1).dispatchFor('deleting', { type: 'released' }).want(2, spot)
+  workers
+    .dispatchFor('requested', refused('capacity'), 1)
+    .dispatchFor('deleting', { type: 'released' })
+    .setDesired(2, spot)
   expect([workers.capacityTypes('pending'), workers.capacityTypes('requested')]).toEqual([['spot'], ['on-demand']])
   workers.now += 30 * 60_000
   expect(workers.dispatch({ type: 'due' }).capacityTypes('requested')).toEqual(['on-demand', 'spot'])
 })
 
 test('a spot machine that worked and was taken back is replaced at once', () => {
-  const workers = new Workers().want(1, { share: 1 }).dispatchFor('requested', { type: 'created', instance: 'vm' })
+  const workers = new Workers()
+    .setDesired(1, { share: 1 })
+    .dispatchFor('requested', { type: 'created', instance: 'vm' })
   workers.dispatchFor('booting', { type: 'joined', peer: 'peer', address: undefined, isWorker: true })
   const failure = { code: 'capacity', message: 'Server.SpotInstanceTermination' } as const
   const instance = { id: 'vm', tags: undefined, state: 'failed', failure, addresses: [], createdAt: 0 } as const
-  workers.dispatchFor('joined', { type: 'seen', instance }).want(1, { share: 1 })
+  workers.dispatchFor('joined', { type: 'seen', instance }).setDesired(1, { share: 1 })
   expect(workers.capacityTypes('requested')).toEqual(['spot'])
 })

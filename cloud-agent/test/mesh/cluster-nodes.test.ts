@@ -91,7 +91,7 @@ test('files of an ended cluster that cannot be deleted are tried again, and noth
   deployments.clear()
   const complaint = nextError()
   changed.notify()
-  expect(await complaint).toContain('cannot delete the files')
+  expect(await complaint).toContain("failed to delete the cluster's files")
   expect([clusters.nodeOf(CLUSTER), clusters.problemOf(CLUSTER)]).toEqual([
     undefined,
     expect.stringContaining('ENOTDIR'),

@@ -29,7 +29,7 @@ async function send({ clock, client }: World, agent: TestAgent, change: Partial<
   }
   const bytes = signStatement('cluster-order', order, by.signer)
   const sendToPeer = async (sent: Uint8Array) =>
-    decodeJson(ClusterOrderResponse, await agent.orderHandler.response(sent, new AbortController().signal))
+    decodeJson(ClusterOrderResponse, await agent.orderHandler.handle(sent, new AbortController().signal))
   return { bytes, sendToPeer, response: await sendToPeer(bytes) }
 }
 const refused = (code: string) => ({ type: 'refused', code })
@@ -106,7 +106,7 @@ describe('an order', () => {
     const { bytes, response } = await send(world, world.here, { number: world.clock.now() })
     expect(response).toMatchObject(refused('repeated'))
     const reopened = await world.openHere()
-    const again = await reopened.orderHandler.response(bytes, new AbortController().signal)
+    const again = await reopened.orderHandler.handle(bytes, new AbortController().signal)
     expect(decodeJson(ClusterOrderResponse, again)).toMatchObject(refused('repeated'))
   })
 
@@ -186,10 +186,7 @@ describe('a change', () => {
     const ended = await owner.amend(paused, { ...desiredWorkers(2, 1), isPaused: false })
     expect(ended.deployment.isPaused).toBeUndefined()
     const texts = here.events.ofCluster(CLUSTER, 0).map(({ text }) => text)
-    expect(texts).toEqual([
-      expect.stringContaining('no machine is started'),
-      expect.stringContaining('launches resumed'),
-    ])
+    expect(texts).toEqual([expect.stringContaining('launches paused'), expect.stringContaining('launches resumed')])
   })
 
   test('reaches the agent of the other cloud as soon as it answers, and ends with the next deployment', async () => {

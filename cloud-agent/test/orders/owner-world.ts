@@ -148,7 +148,7 @@ export async function createOwnerWorld() {
   const speak = (agent: TestAgent, by = client, account = OWNER, skewMs = 0): AgentClient =>
     createAgentClient({
       ...{ signer: by.signer, account, agent: agent.peer, cluster: 'farm' },
-      send: (order) => agent.orderHandler.response(order, new AbortController().signal),
+      send: (order) => agent.orderHandler.handle(order, new AbortController().signal),
       now: () => clock.now() + skewMs,
     })
   return {

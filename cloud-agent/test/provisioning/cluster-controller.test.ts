@@ -80,7 +80,7 @@ function startAgent() {
     assignments: { statusOf: () => ({ at: clock.now(), context: undefined, summary: undefined }) },
     catalogPoller: { flavors: () => [SAMPLE_SIZE], current: () => undefined },
     events: { add: (event) => void events.push(event) },
-    elsewhere: { count: () => 0 },
+    remoteReadiness: { count: () => 0 },
     deployments: { all: () => new Map([['clu_1', deploymentOf(desired.workers)]]), endOverdue: () => [] },
   })
   const stop = new AbortController()
@@ -102,13 +102,13 @@ test('a busy machine is deleted at the drain deadline of its service, not before
   expect([phases(), instances.size, events]).toEqual([['joined', 'draining'], 2, []])
   await clock.advance(MINUTE)
   expect([phases(), instances.size]).toEqual([['joined'], 1])
-  const text = expect.stringContaining('is being deleted: it has not finished its work within 15 min')
+  const text = expect.stringContaining('is being deleted: it did not finish draining within 15 min')
   expect(events).toMatchObject([{ cluster: 'clu_1', machine: 'worker-1', text, isProblem: true }])
 })
 
 test.each([
   [{ health: 'failing' }, 'its service is failing its probe'],
-  [{ status: 'gone' }, 'it does not answer'],
+  [{ status: 'gone' }, 'it is unreachable'],
 ])('the owner is told once of a machine with %o for a minute, and when it works again', async (fault, message) => {
   const { clock, first, events } = startAgent()
   const well = { ...first }
@@ -123,7 +123,7 @@ test.each([
   await lasting(fault, 2)
   await lasting(well, 1)
   expect(events).toMatchObject([
-    { machine: 'worker-0', text: `does not work: ${message}`, isProblem: true },
-    { machine: 'worker-0', text: 'works again', isProblem: false },
+    { machine: 'worker-0', text: `is unhealthy: ${message}`, isProblem: true },
+    { machine: 'worker-0', text: 'is healthy again', isProblem: false },
   ])
 })

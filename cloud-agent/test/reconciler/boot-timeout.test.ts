@@ -16,17 +16,17 @@ const recordIn = (phase: Phase) => sampleRecord({ phase, requestedAt: MINUTE })
 
 function boot(times: BootTimes, minutes: number, count = 1): void {
   const change = { before: recordIn('booting'), after: recordIn('joined') }
-  for (let index = 0; index < count; index += 1) times.learn(change, (1 + minutes) * MINUTE)
+  for (let index = 0; index < count; index += 1) times.observe(change, (1 + minutes) * MINUTE)
 }
 
 test('slow boots give later machines more time, also after a restart, until fifty fast ones have followed', () => {
   const journal = journalWith()
   boot(createBootTimes(journal), 12, 50)
   const restarted = createBootTimes(journal)
-  expect(restarted.limitMs()).toBe(36 * MINUTE)
+  expect(restarted.timeoutMs()).toBe(36 * MINUTE)
   boot(restarted, 12, 50)
   boot(restarted, 1, 50)
-  expect([restarted.limitMs(), createBootTimes(journal).limitMs()]).toEqual([LEAST_MS, LEAST_MS])
+  expect([restarted.timeoutMs(), createBootTimes(journal).timeoutMs()]).toEqual([LEAST_MS, LEAST_MS])
 })
 
 test('the slowest of a burst, which join last, do not set the limit', () => {
@@ -35,9 +35,9 @@ test('the slowest of a burst, which join last, do not set the limit', () => {
   const minutesOf = (number: number) => (number % 20 === 0 ? 14 : 6)
   for (const requestedAt of numbers.toSorted((one, other) => minutesOf(one) - minutesOf(other))) {
     const change = { before: recordIn('booting'), after: sampleRecord({ phase: 'joined', requestedAt }) }
-    times.learn(change, requestedAt + minutesOf(requestedAt) * MINUTE)
+    times.observe(change, requestedAt + minutesOf(requestedAt) * MINUTE)
   }
-  expect(times.limitMs()).toBe(18 * MINUTE)
+  expect(times.timeoutMs()).toBe(18 * MINUTE)
 })
 
 test('boots that leave the limit as it is are not written', () => {
@@ -54,11 +54,11 @@ test.each([
   { what: 'was asked for at an unknown time', before: recordIn('booting'), after: sampleRecord({ phase: 'joined' }) },
 ])('a machine that $what tells nothing about boots', (change) => {
   const times = createBootTimes(journalWith())
-  times.learn(change, 600 * MINUTE)
-  expect(times.limitMs()).toBe(LEAST_MS)
+  times.observe(change, 600 * MINUTE)
+  expect(times.timeoutMs()).toBe(LEAST_MS)
 })
 
 test('what is no time in the journal is left out', () => {
-  expect(createBootTimes(journalWith({ boots: 1 })).limitMs()).toBe(LEAST_MS)
-  expect(createBootTimes(journalWith([10 * MINUTE, 'long', null])).limitMs()).toBe(30 * MINUTE)
+  expect(createBootTimes(journalWith({ boots: 1 })).timeoutMs()).toBe(LEAST_MS)
+  expect(createBootTimes(journalWith([10 * MINUTE, 'long', null])).timeoutMs()).toBe(30 * MINUTE)
 })

@@ -66,7 +66,7 @@ function desired(reconciler: Reconciler, count: number): void {
     {
       service: 'worker',
       isFixed: false,
-      isSingle: false,
+      isSingleton: false,
       awaited: 0,
       count,
       dependsOn: [],

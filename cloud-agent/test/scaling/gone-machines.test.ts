@@ -12,7 +12,7 @@ const gone = (address: string | undefined) => ({
 test('an agent that starts again still knows which machines are gone', () => {
   const journal = createMemoryFacts()
   const known = openGoneMachines(journal)
-  for (const address of ['10.0.0.1', undefined, '10.0.0.2', '10.0.0.1']) known.learn(gone(address), SERVICES)
+  for (const address of ['10.0.0.1', undefined, '10.0.0.2', '10.0.0.1']) known.observe(gone(address), SERVICES)
   expect(openGoneMachines(journal).of('clu_1')).toEqual(['10.0.0.2', '10.0.0.1'])
   known.forget('clu_1')
   expect(openGoneMachines(journal).of('clu_1')).toEqual([])
@@ -20,9 +20,9 @@ test('an agent that starts again still knows which machines are gone', () => {
 
 test('only the newest are kept, and none where no queue asks for them', () => {
   const known = openGoneMachines(createMemoryFacts())
-  known.learn(gone('10.0.0.1'), [])
+  known.observe(gone('10.0.0.1'), [])
   expect(known.of('clu_1')).toEqual([])
-  for (let index = 0; index <= 1000; index += 1) known.learn(gone(`vm-${index}`), SERVICES)
+  for (let index = 0; index <= 1000; index += 1) known.observe(gone(`vm-${index}`), SERVICES)
   expect(known.of('clu_1')).toHaveLength(1000)
   expect(known.of('clu_1')[0]).toBe('vm-1')
 })

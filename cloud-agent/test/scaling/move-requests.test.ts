@@ -38,7 +38,7 @@ test('when every replacement asks too, the sixth waits for a day', () => {
   const moveRequests = openMoveRequests(createMemoryFacts())
   const send = (slot: number, now = 0) => moveRequests.process(worker(slot), {}, factsOf([worker(slot)], now))
   for (const slot of [0, 1, 2, 3, 4]) expect(send(slot)).toBe('requested a move')
-  expect(send(5)).toContain('has to wait: its service has asked 5 times here within a day')
+  expect(send(5)).toContain('was deferred: its service has made 5 such requests here in 24 hours')
   expect([send(5, DAY - 1), moveRequests.of(SAMPLE_CLUSTER).size]).toEqual([undefined, 0])
   expect(send(5, DAY)).toBe('requested a move')
 })

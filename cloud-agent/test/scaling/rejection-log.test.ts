@@ -55,7 +55,8 @@ function startAgent() {
 test('demand of anybody but the head is counted by its cause', () => {
   const { lines, demand } = startAgent()
   demand('head', 4)
-  for (const peer of ['worker', 'former head', 'stranger']) expect(() => demand(peer, 9)).toThrow('Only the head')
+  for (const peer of ['worker', 'former head', 'stranger'])
+    expect(() => demand(peer, 9)).toThrow("Only the cluster's head")
   expect(lines).toMatchObject([
     { cluster, peer: 'worker', code: 'not-head', count: 1 },
     { cluster, peer: 'former head', code: 'former-head', count: 1 },
@@ -73,7 +74,7 @@ test('an older head whose successor is out of sight is answered, but its numbers
 
 test('a flood of demand does not fill the log, and all of it is counted', async () => {
   const { clock, lines, demand } = startAgent()
-  const refuse = () => expect(() => demand('worker', 9)).toThrow('Only the head')
+  const refuse = () => expect(() => demand('worker', 9)).toThrow("Only the cluster's head")
   for (let turn = 0; turn < 100; turn++) refuse()
   await clock.advance(10_000)
   refuse()

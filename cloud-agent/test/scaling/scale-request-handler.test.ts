@@ -64,7 +64,7 @@ function send(peer: string, request: ScaleRequest, change: Partial<ScaleContext>
 
 const desired = (number: number, count: number): ScaleRequest => ({
   number,
-  targets: [{ service: 'worker', count, idle: [], why: ['jobs wait for 8 slots'] }],
+  targets: [{ service: 'worker', count, idle: [], why: ['pending jobs need 8 slots'] }],
 })
 
 describe('the head of a cluster', () => {
@@ -72,11 +72,11 @@ describe('the head of a cluster', () => {
     expect(send('head', desired(1, 4))).toMatchObject({ number: 2, services: [{ provisioning: 4, allowed: 4 }] })
     expect(send('head', desired(1, 7), { number: 2 }).number).toBe(3)
     expect(targets.of('clu_1')?.targets[0]?.count).toBe(4)
-    expect(received).toEqual(['Scaling worker 0 → 4: jobs wait for 8 slots'])
+    expect(received).toEqual(['Scaling worker 0 → 4: pending jobs need 8 slots'])
   })
 
   test.each(['worker', 'former head', 'stranger'])('is nobody else: a %s is refused and changes nothing', (peer) => {
-    expect(() => send(peer, desired(1, 4))).toThrow('Only the head of this cluster')
+    expect(() => send(peer, desired(1, 4))).toThrow("Only the cluster's head may set")
     expect(targets.of('clu_1')).toBeUndefined()
   })
 
@@ -96,7 +96,7 @@ describe('the head of a cluster', () => {
     const record = (slot: number, phase: InstanceRecord['phase']) =>
       sampleRecord({ cluster: 'clu_1', slot: { slot }, phase, address: `10.0.0.${slot}` })
     const records = [record(1, 'gone'), record(2, 'gone'), record(3, 'deleting'), record(4, 'joined')]
-    for (const after of records) targets.gone.learn({ before: undefined, after }, services)
+    for (const after of records) targets.gone.observe({ before: undefined, after }, services)
     // Another machine has the address of one that is gone.
     const present = [...records.slice(2), sampleRecord({ slot: { slot: 5 }, phase: 'joined', address: '10.0.0.2' })]
     const unreachable = ['10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.4', '192.0.2.1']
@@ -112,7 +112,7 @@ describe('the head of a cluster', () => {
   test('has no say where nobody owns a queue', () => {
     const services = DEPLOYMENT.definition.services.map(({ demand: _, ...service }) => service)
     const deployment = { ...DEPLOYMENT, definition: { ...DEPLOYMENT.definition, services } }
-    expect(() => send('head', desired(1, 4), { deployment })).toThrow('Only the head of this cluster')
+    expect(() => send('head', desired(1, 4), { deployment })).toThrow("Only the cluster's head may set")
   })
 
   test('hears at once when the owner wants no more machines', () => {
@@ -204,7 +204,7 @@ describe('the head of a cluster', () => {
       machines: [{ ...machines('head', 1), cloud: 'home' }, machines('proxy', 0), machines('worker', 0)],
     }
     expect(send('head', {}, { deployment }).phase).toMatchObject({ state: 'closed' })
-    const phase = { state: 'opening', since: NOW, failures: 0, why: 'opened here: 5 machines found no room' } as const
+    const phase = { state: 'opening', since: NOW, failures: 0, why: 'opened here: no capacity for 5 machines' } as const
     expect(send('head', { ...desired(1, 0), phase }, { deployment }).phase).toEqual(phase)
     expect(
       send('head', { ...desired(1, 0), phase: { ...phase, state: 'closed' } }, { deployment, number: 2 }).phase,

@@ -36,7 +36,7 @@ function createCloud(journal = createMemoryFacts()) {
     },
     end(before: InstanceRecord, services: readonly (typeof PILOT)[] = [PILOT]) {
       const after = { ...before, phase: 'deleting', termination: terminationOf('stopped') } as const
-      scaling.fizzles.learn({ before, after }, services, clock.now())
+      scaling.fizzles.observe({ before, after }, services, clock.now())
     },
     forget: () => scaling.retryNow(CLUSTER),
   }
@@ -49,7 +49,7 @@ test('a pause after machines without work outlives the agent, and ends when the 
   const before = createCloud(journal)
   expect(before.fill([])).toBe(2)
   expect(before.events).toEqual([
-    '2 of worker here instead of 0: the first machines are checking for work; more launch once one stays busy for 60 s',
+    'Scaling worker 0 → 2: the first machines are checking for work; more launch once one stays busy for 60 s',
   ])
   before.end(worker({ since: before.clock.now() }))
   const after = createCloud(journal)

@@ -7,9 +7,9 @@ import { type SpotMetadata, startSpotMetadata } from './spot-metadata.ts'
 import { deployWatched, type MadeMachine } from './watched-cluster.ts'
 
 const JOINED = /has joined the cluster/
-const COUNTED = /the queue needs \d+ of worker here/
+const COUNTED = /Scaling worker \d+ → \d+/
 /** The head looks at its queue so often, and a machine for a notice. */
-const LOOK_MS = 5_000
+const POLL_MS = 5_000
 const NOTICE_MS = 120_000
 
 /** Both clouds are used from the start, and have room. */
@@ -23,7 +23,7 @@ clouds: [{ agent: north }, { agent: south }]
 `
 
 /** The first cloud has no room for a worker, and the second one needs its squid first. */
-const spareCloud = (demand: string) => `apiVersion: muster/v1
+const overflowCloud = (demand: string) => `apiVersion: muster/v1
 kind: Cluster
 metadata: { name: spare }
 services:
@@ -40,17 +40,17 @@ export async function reactionTimes(options: BenchOptions, openings: number): Pr
   const clouds = await startTwoClouds(stack, [], metadata.program)
   const reactions = await growAndEvict(clouds, metadata, options)
   const opened: number[] = []
-  while (opened.length < openings) opened.push(await openSpareCloud(clouds, options))
+  while (opened.length < openings) opened.push(await openOverflowCloud(clouds, options))
   return joinFindings(
     [reactions, timeFindings('first cloud known to be full → worker in a new one, less boots', opened, 150, 's')],
     'jobs, notices and a cloud that is known to be full: real processes on two clouds of this computer, with the default timers',
   )
 }
 
-async function growAndEvict(clouds: TwoClouds, metadata: SpotMetadata, { runs, signal, say }: BenchOptions) {
+async function growAndEvict(clouds: TwoClouds, metadata: SpotMetadata, { runs, signal, report }: BenchOptions) {
   const cluster = await deployWatched(clouds, 'open', openClouds, signal)
   const busy: MadeMachine[] = []
-  const [counted, asked, replaced]: [number[], number[], number[]] = [[], [], []]
+  const [counted, requested, replaced]: [number[], number[], number[]] = [[], [], []]
   const takeIn = async (machine: MadeMachine) => {
     busy.push(machine)
     cluster.report(0, busy)
@@ -62,40 +62,40 @@ async function growAndEvict(clouds: TwoClouds, metadata: SpotMetadata, { runs, s
     const worker = await cluster.machineAfter(submittedAt)
     const countedAt = await cluster.eventAfter(submittedAt, COUNTED)
     counted.push((countedAt - submittedAt) / 1000)
-    asked.push((worker.createdAt - countedAt) / 1000)
+    requested.push((worker.createdAt - countedAt) / 1000)
     await takeIn(worker)
 
     await settle(signal)
     const noticedAt = systemClock.now()
-    metadata.evict(busy.pop()?.mark.name ?? '', noticedAt + NOTICE_MS)
+    metadata.evict(busy.pop()?.tags.name ?? '', noticedAt + NOTICE_MS)
     const successor = await cluster.machineAfter(noticedAt)
     replaced.push((successor.createdAt - noticedAt) / 1000)
     await takeIn(successor)
-    say(`autonomy: job ${counted.at(-1)} s and ${asked.at(-1)} s, eviction ${replaced.at(-1)} s`)
+    report(`autonomy: job ${counted.at(-1)} s and ${requested.at(-1)} s, eviction ${replaced.at(-1)} s`)
   }
   await cluster.remove()
   return joinFindings([
     timeFindings('job submitted → an agent has the new count', counted, 15, 's'),
-    timeFindings('new count → machine asked for', asked, 1, 's'),
+    timeFindings('new count → machine asked for', requested, 1, 's'),
     timeFindings('eviction notice → replacement asked for', replaced, 10, 's'),
   ])
 }
 
 /** @returns seconds from the jobs until a worker is asked for, less those in which the squid has booted */
-async function openSpareCloud(clouds: TwoClouds, { signal, say }: BenchOptions): Promise<number> {
-  const cluster = await deployWatched(clouds, 'spare', spareCloud, signal)
+async function openOverflowCloud(clouds: TwoClouds, { signal, report }: BenchOptions): Promise<number> {
+  const cluster = await deployWatched(clouds, 'spare', overflowCloud, signal)
   await settle(signal)
   const submittedAt = cluster.report(2, [])
   const squid = await cluster.machineAfter(submittedAt)
   const bootMs = (await cluster.eventAfter(squid.createdAt, JOINED)) - squid.createdAt
   const worker = await cluster.machineAfter(squid.createdAt)
   const seconds = (time: number) => (time - submittedAt) / 1000
-  say(`autonomy: new cloud: squid at ${seconds(squid.createdAt)} s, worker at ${seconds(worker.createdAt)} s`)
+  report(`autonomy: new cloud: squid at ${seconds(squid.createdAt)} s, worker at ${seconds(worker.createdAt)} s`)
   await cluster.remove()
   return seconds(worker.createdAt - bootMs)
 }
 
 /** Until the head has seen the last change, and then until any moment between two looks. */
 function settle(signal: AbortSignal): Promise<void> {
-  return systemClock.sleep(LOOK_MS * (1 + systemRandom.fraction()), signal)
+  return systemClock.sleep(POLL_MS * (1 + systemRandom.fraction()), signal)
 }

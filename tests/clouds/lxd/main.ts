@@ -5,10 +5,10 @@ import { lxdMissing, startLxdClouds } from './lxd-clouds.ts'
 
 /** `node tests/clouds/lxd/main.ts`: two clouds to try things on, until Ctrl-C. Needs root. */
 async function main(): Promise<number> {
-  await installMissingPrograms(process.env['PATH'] ?? '', say)
+  await installMissingPrograms(process.env['PATH'] ?? '', report)
   const missing = lxdMissing() ?? imageMissing()
   if (missing !== undefined) {
-    say(missing)
+    report(missing)
     return 78
   }
   const ended = Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')])
@@ -17,11 +17,11 @@ async function main(): Promise<number> {
   try {
     await bed.addImage(archive, 'debian')
     for (const { name, url, credentials, fingerprint } of bed.clouds) {
-      say(`\nendpoint = ${url}\nproject = ${name}\ncredentials = ${credentials}\nfingerprint = ${fingerprint}`)
+      report(`\nendpoint = ${url}\nproject = ${name}\ncredentials = ${credentials}\nfingerprint = ${fingerprint}`)
     }
-    say(`\nThese addresses exist in one network only: ip netns exec ${bed.control.namespace} COMMAND`)
-    say(`What an administrator sees: LXD_DIR=${bed.folder}/lxd LXD_CONF=${bed.folder}/lxc lxc list --all-projects`)
-    say('All of it ends with Ctrl-C.')
+    report(`\nThese addresses exist in one network only: ip netns exec ${bed.control.namespace} COMMAND`)
+    report(`What an administrator sees: LXD_DIR=${bed.folder}/lxd LXD_CONF=${bed.folder}/lxc lxc list --all-projects`)
+    report('All of it ends with Ctrl-C.')
     await ended
   } finally {
     await bed.remove()
@@ -29,7 +29,7 @@ async function main(): Promise<number> {
   return 0
 }
 
-function say(line: string): void {
+function report(line: string): void {
   process.stdout.write(`${line}\n`)
 }
 

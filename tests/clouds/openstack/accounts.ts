@@ -1,5 +1,5 @@
-import type { AskOpenstack } from './ask.ts'
 import { REGION, SERVICE_URLS, SERVICE_USER } from './configuration.ts'
+import type { OpenstackRequest } from './request.ts'
 
 /** The project whose machines Muster makes. */
 export const PROJECT = 'physics'
@@ -16,35 +16,35 @@ interface Created {
 }
 
 /** Makes the account by which the services trust each other, and tells everybody where they are. */
-export async function connectServices(ask: AskOpenstack): Promise<void> {
+export async function connectServices(call: OpenstackRequest): Promise<void> {
   const { name, password, project } = SERVICE_USER
-  const projectId = await addProject(ask, project)
-  await addUser(ask, { name, password, role: 'admin', projectId })
+  const projectId = await addProject(call, project)
+  await addUser(call, { name, password, role: 'admin', projectId })
   for (const type of ['image', 'placement', 'compute', 'network'] as const) {
-    const { service } = await ask<{ service: Created }>('identity', 'POST', '/services', {
+    const { service } = await call<{ service: Created }>('identity', 'POST', '/services', {
       service: { type, name: type },
     })
     const endpoint = { service_id: service.id, region_id: REGION, url: SERVICE_URLS[type] }
     for (const side of ['public', 'internal']) {
-      await ask('identity', 'POST', '/endpoints', { endpoint: { ...endpoint, interface: side } })
+      await call('identity', 'POST', '/endpoints', { endpoint: { ...endpoint, interface: side } })
     }
   }
 }
 
 /** Makes the project with its people. @returns its id */
-export async function addPeople(ask: AskOpenstack): Promise<string> {
-  const projectId = await addProject(ask, PROJECT)
-  for (const [name, person] of Object.entries(PEOPLE)) await addUser(ask, { ...person, name, projectId })
+export async function addPeople(call: OpenstackRequest): Promise<string> {
+  const projectId = await addProject(call, PROJECT)
+  for (const [name, person] of Object.entries(PEOPLE)) await addUser(call, { ...person, name, projectId })
   return projectId
 }
 
-async function addProject(ask: AskOpenstack, name: string): Promise<string> {
+async function addProject(call: OpenstackRequest, name: string): Promise<string> {
   const body = { project: { name, domain_id: 'default' } }
-  return (await ask<{ project: Created }>('identity', 'POST', '/projects', body)).project.id
+  return (await call<{ project: Created }>('identity', 'POST', '/projects', body)).project.id
 }
 
 async function addUser(
-  ask: AskOpenstack,
+  call: OpenstackRequest,
   options: {
     readonly name: string
     readonly password: string
@@ -54,8 +54,8 @@ async function addUser(
 ): Promise<void> {
   const { name, password, role, projectId } = options
   const body = { user: { name, password, domain_id: 'default' } }
-  const { user } = await ask<{ user: Created }>('identity', 'POST', '/users', body)
+  const { user } = await call<{ user: Created }>('identity', 'POST', '/users', body)
   if (role === undefined) return
-  const { roles } = await ask<{ roles: readonly Created[] }>('identity', 'GET', `/roles?name=${role}`)
-  await ask('identity', 'PUT', `/projects/${projectId}/users/${user.id}/roles/${roles[0]?.id}`)
+  const { roles } = await call<{ roles: readonly Created[] }>('identity', 'GET', `/roles?name=${role}`)
+  await call('identity', 'PUT', `/projects/${projectId}/users/${user.id}/roles/${roles[0]?.id}`)
 }

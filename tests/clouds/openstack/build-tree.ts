@@ -25,11 +25,11 @@ wait $!`
  */
 async function main(): Promise<void> {
   const packages = await cachedEntry(OPENSTACK_CACHE, PACKAGES, async (draft) => {
-    say(`installing OpenStack from Debian packages, once (minutes), into ${OPENSTACK_CACHE}`)
-    await makeDebianTree(OPENSTACK_PACKAGES, join(draft, 'tree'), say)
+    report(`installing OpenStack from Debian packages, once (minutes), into ${OPENSTACK_CACHE}`)
+    await makeDebianTree(OPENSTACK_PACKAGES, join(draft, 'tree'), report)
   })
   await cachedEntry(OPENSTACK_CACHE, CONFIGURED, async (draft) => {
-    say('making its databases, once (a minute) …')
+    report('making its databases, once (a minute) …')
     await configure(join(packages, 'tree'), draft)
   })
 }
@@ -50,13 +50,13 @@ async function configure(packages: string, draft: string): Promise<void> {
   for (const folder of ['work', 'merged']) rmSync(join(draft, folder), { recursive: true })
 }
 
-function say(line: string): void {
+function report(line: string): void {
   process.stderr.write(`openstack: ${line}\n`)
 }
 
 try {
   await main()
 } catch (error) {
-  say(error instanceof Error ? error.message : String(error))
+  report(error instanceof Error ? error.message : String(error))
   process.exitCode = 1
 }

@@ -1,6 +1,6 @@
 import { type ConfiguredAgent, configureAgent } from '../configured-agent.ts'
+import { IMAGE } from './catalog.ts'
 import { REGION, SERVICE_URLS } from './configuration.ts'
-import { IMAGE } from './offer.ts'
 
 /** A cloud agent for the OpenStack of this machine. @param auth - the keys below `auth` in `clouds.yaml` */
 export function configureOpenstackAgent(auth: Readonly<Record<string, string>>): ConfiguredAgent {

@@ -10,9 +10,9 @@ async function diagnose(name: keyof typeof PEOPLE, differences: Readonly<Record<
 }
 
 test('doctor says what a member can have', async () => {
-  const said = await diagnose('alice')
-  expect(said).toMatch(/ok +credentials +account \w{32} in RegionOne/)
-  expect(said).toMatch(/ok +offer +1 flavors, 1 images/)
+  const output = await diagnose('alice')
+  expect(output).toMatch(/ok +credentials +account \w{32} in RegionOne/)
+  expect(output).toMatch(/ok +offer +1 flavors, 1 images/)
 })
 
 test.each([
@@ -20,18 +20,13 @@ test.each([
     'a wrong password',
     'alice',
     { password: 'wrong' },
-    /keystone answered 401.*\n +The user, password or credential is wrong/,
+    /keystone returned 401.*\n +The user, password or credential is wrong/,
   ],
-  [
-    'a wrong project',
-    'alice',
-    { project_name: 'chemistry' },
-    /no role in a project chemistry\n +Name one of: physics\./,
-  ],
-  ['a user without a role', 'bob', {}, /no role in a project physics\n +Have the user given the role `member`/],
-  ['a user who may only look', 'rita', {}, /may only look at the project physics\n.* the role `member`/],
-] as const)('doctor names %s, and the next step', async (_, name, differences, words) => {
-  const said = await diagnose(name, differences)
-  expect(said).toContain('problem credentials')
-  expect(said).toMatch(words)
+  ['a wrong project', 'alice', { project_name: 'chemistry' }, /no role in project chemistry\n +Use one of: physics\./],
+  ['a user without a role', 'bob', {}, /no role in project physics\n +Ask an administrator for the `member` role/],
+  ['a user who may only look', 'rita', {}, /have read-only access to project physics\n.* the `member` role/],
+] as const)('doctor names %s, and the next step', async (_, name, differences, text) => {
+  const output = await diagnose(name, differences)
+  expect(output).toContain('problem credentials')
+  expect(output).toMatch(text)
 })

@@ -9,10 +9,10 @@ import { decodeConfigText } from '@muster/runtime/config/config.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { describe, expect, test } from 'vitest'
 import { until } from '../../until.ts'
-import { describeCloud, newOrder } from '../conformance.ts'
+import { describeCloud, newOrder } from '../drivers/conformance.ts'
 import { PEOPLE, PROJECT } from './accounts.ts'
+import { FLAVOR_ID, IMAGE } from './catalog.ts'
 import { SERVICE_URLS } from './configuration.ts'
-import { FLAVOR_ID, IMAGE } from './offer.ts'
 import { createCredential, openProject } from './project.ts'
 
 const signal = AbortSignal.timeout(15 * 60_000)
@@ -28,7 +28,7 @@ function openAs(name: keyof typeof PEOPLE) {
 }
 
 async function findImage(): Promise<string> {
-  const { images } = await openAs('alice').offer(signal)
+  const { images } = await openAs('alice').catalog(signal)
   return images.find(({ name }) => name === IMAGE)?.id ?? ''
 }
 
@@ -54,14 +54,14 @@ describe('the driver of a real OpenStack', () => {
     const order = { ...newOrder({ flavor: FLAVOR_ID, image: await findImage() }), isPublic: true }
     const id = await cloud.create(order, signal)
     const [inside, outside] = await until('both addresses', async () => {
-      const addresses = (await cloud.look(id, signal))?.addresses ?? []
+      const addresses = (await cloud.get(id, signal))?.addresses ?? []
       return addresses.length === 2 ? addresses : undefined
     })
     expect(inside).toMatch(/^10\.77\.0\./)
     expect(outside).toMatch(/^198\.51\.100\./)
-    await cloud.remove(id, signal)
-    await until('it is gone', async () => ((await cloud.look(id, signal)) === undefined ? true : undefined))
-    await cloud.release(order.mark, order.kept(), signal)
+    await cloud.delete(id, signal)
+    await until('it is gone', async () => ((await cloud.get(id, signal)) === undefined ? true : undefined))
+    await cloud.release(order.tags, order.kept(), signal)
     expect(await project.leftovers()).toEqual([])
   })
 

@@ -11,7 +11,7 @@ interface Server {
   readonly status: string
 }
 
-const LOOK_EVERY_MS = 500
+const POLL_INTERVAL_MS = 500
 
 /** Agents that play the servers of a hypervisor that only pretends. */
 export interface PlayedServers {
@@ -33,11 +33,11 @@ export function playServers(project: TriedProject, folder: string): PlayedServer
   const start = async ({ id, name }: Server) => {
     const userData = new Secret(await project.userDataOf(id))
     const kind = { flavor: 'process', image: 'this-computer', isPublic: false, isSpot: false }
-    const order = { ...kind, userData, mark: { name, agent: 'played' }, reservation: undefined }
+    const order = { ...kind, userData, tags: { name, agent: 'played' }, reservation: undefined }
     await machines.create({ ...order, reserve: async () => undefined }, signal)
   }
   const follow = async () => {
-    const { servers } = await project.ask<{ servers: readonly Server[] }>(
+    const { servers } = await project.call<{ servers: readonly Server[] }>(
       'compute',
       'GET',
       '/servers/detail?all_tenants=1',
@@ -46,12 +46,12 @@ export function playServers(project: TriedProject, folder: string): PlayedServer
     for (const server of servers) {
       if (server.status === 'ACTIVE' && !played.has(server.name)) await start(server)
     }
-    for (const name of played) if (!servers.some((server) => server.name === name)) await machines.remove(name, signal)
+    for (const name of played) if (!servers.some((server) => server.name === name)) await machines.delete(name, signal)
   }
   const playing = (async () => {
     while (!signal.aborted) {
       await follow()
-      await systemClock.sleep(LOOK_EVERY_MS, signal).catch(() => undefined)
+      await systemClock.sleep(POLL_INTERVAL_MS, signal).catch(() => undefined)
     }
   })()
   // It is awaited at the end only.
@@ -63,7 +63,7 @@ export function playServers(project: TriedProject, folder: string): PlayedServer
         await playing
       } finally {
         const { signal: always } = new AbortController()
-        for (const { id } of await machines.list(always)) await machines.remove(id, always)
+        for (const { id } of await machines.list(always)) await machines.delete(id, always)
       }
     },
   }

@@ -23,12 +23,12 @@ async function main(): Promise<number> {
     allowPositionals: true,
     options: { open: { type: 'boolean', default: false }, help: { type: 'boolean', default: false } },
   })
-  if (values.help) return say(HELP.trimEnd())
+  if (values.help) return report(HELP.trimEnd())
   const needed = NEEDED_PROGRAMS.filter(({ program }) => PROGRAMS.includes(program))
-  await installMissingPrograms(process.env['PATH'] ?? '', say, needed)
+  await installMissingPrograms(process.env['PATH'] ?? '', report, needed)
   const missing = hasRoot() ? PROGRAMS.filter((program) => !hasProgram(program)) : ['root']
   if (missing.length > 0) {
-    say(`0 passed, 0 failed, all skipped: a real OpenStack needs ${missing.join(', ')}`)
+    report(`0 passed, 0 failed, all skipped: a real OpenStack needs ${missing.join(', ')}`)
     return 1
   }
   const layers = await openstackLayers()
@@ -39,7 +39,7 @@ async function main(): Promise<number> {
   return typeof code === 'number' ? code : 1
 }
 
-function say(line: string): number {
+function report(line: string): number {
   process.stdout.write(`${line}\n`)
   return 0
 }

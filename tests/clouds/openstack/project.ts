@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto'
 import { PEOPLE, PROJECT } from './accounts.ts'
-import { type AskOpenstack, signIn } from './ask.ts'
+import { type OpenstackRequest, signIn } from './request.ts'
 
 /** The project as its administrator sees it, beside the driver. */
 export interface TriedProject {
-  readonly ask: AskOpenstack
+  readonly call: OpenstackRequest
   readonly id: string
   /** What nova stored, as a machine would read it. */
   userDataOf(serverId: string): Promise<string>
@@ -22,21 +22,21 @@ interface Port {
 
 /** Opens what `session.ts` has started. */
 export async function openProject(): Promise<TriedProject> {
-  const ask = await signIn()
-  const { projects } = await ask<{ projects: readonly { id: string }[] }>(
+  const call = await signIn()
+  const { projects } = await call<{ projects: readonly { id: string }[] }>(
     'identity',
     'GET',
     `/projects?name=${PROJECT}`,
   )
   const id = projects[0]?.id ?? ''
   const list = async <T>(service: 'compute' | 'network', path: string, key: string) =>
-    (await ask<Readonly<Record<string, readonly T[]>>>(service, 'GET', path))[key] ?? []
+    (await call<Readonly<Record<string, readonly T[]>>>(service, 'GET', path))[key] ?? []
   return {
-    ask,
+    call,
     id,
     async userDataOf(serverId) {
       const key = 'OS-EXT-SRV-ATTR:user_data'
-      const { server } = await ask<{ server: { [key]: string } }>('compute', 'GET', `/servers/${serverId}`)
+      const { server } = await call<{ server: { [key]: string } }>('compute', 'GET', `/servers/${serverId}`)
       return Buffer.from(server[key], 'base64').toString('utf8')
     },
     async leftovers() {
@@ -51,7 +51,7 @@ export async function openProject(): Promise<TriedProject> {
       ]
     },
     async limitInstances(count) {
-      await ask('compute', 'PUT', `/os-quota-sets/${id}`, { quota_set: { instances: count ?? -1, force: true } })
+      await call('compute', 'PUT', `/os-quota-sets/${id}`, { quota_set: { instances: count ?? -1, force: true } })
     },
   }
 }
@@ -60,19 +60,19 @@ export async function openProject(): Promise<TriedProject> {
 export async function createCredential(): Promise<{ readonly id: string; readonly secret: string }> {
   const { password } = PEOPLE.alice
   const { id: userId } = await ownUser()
-  const ask = await signIn({ name: 'alice', password, project: PROJECT })
+  const call = await signIn({ name: 'alice', password, project: PROJECT })
   const credential = { name: `muster-${randomUUID()}`, roles: [{ name: 'member' }, { name: 'reader' }] }
-  const answer = await ask<{ application_credential: { id: string; secret: string } }>(
+  const response = await call<{ application_credential: { id: string; secret: string } }>(
     'identity',
     'POST',
     `/users/${userId}/application_credentials`,
     { application_credential: credential },
   )
-  return answer.application_credential
+  return response.application_credential
 }
 
 async function ownUser(): Promise<{ readonly id: string }> {
-  const ask = await signIn()
-  const { users } = await ask<{ users: readonly { id: string }[] }>('identity', 'GET', '/users?name=alice')
+  const call = await signIn()
+  const { users } = await call<{ users: readonly { id: string }[] }>('identity', 'GET', '/users?name=alice')
   return { id: users[0]?.id ?? '' }
 }

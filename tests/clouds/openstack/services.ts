@@ -1,9 +1,9 @@
 import { type RunningProgram, startProgram } from '../../program.ts'
 import { until } from '../../until.ts'
 import { addPeople, connectServices } from './accounts.ts'
-import { type AskOpenstack, signIn } from './ask.ts'
+import { addCatalog } from './catalog.ts'
 import { SERVICE_URLS } from './configuration.ts'
-import { addOffer } from './offer.ts'
+import { type OpenstackRequest, signIn } from './request.ts'
 
 /** A program of the tree. */
 interface ServiceProgram {
@@ -60,8 +60,8 @@ function wsgi(name: string, url: string, file: string): ServiceProgram {
   const { host } = new URL(url)
   const server = ['uwsgi', '--plugin', 'python3', '--http-socket', host, '--wsgi-file', file, '--need-app']
   const workers = ['--master', '--die-on-term', '--threads', '4', '--enable-threads', '--lazy-apps']
-  const answers = ['--buffer-size', '65535', '--disable-logging', '--add-header', 'Connection: close']
-  return { name, command: [...server, ...workers, ...answers] }
+  const responseOptions = ['--buffer-size', '65535', '--disable-logging', '--add-header', 'Connection: close']
+  return { name, command: [...server, ...workers, ...responseOptions] }
 }
 
 function configured(...files: readonly string[]): readonly string[] {
@@ -80,14 +80,14 @@ export interface OpenstackServices {
  *
  * @param root - of the tree; it must be writable
  */
-export async function startServices(root: string, say: (line: string) => void): Promise<OpenstackServices> {
+export async function startServices(root: string, report: (line: string) => void): Promise<OpenstackServices> {
   const running = new Map<string, RunningProgram>()
   const start = ({ name, command, env }: ServiceProgram) => {
     const options = { env: { TMPDIR: '/tmp', LC_ALL: 'C.UTF-8', PYTHONWARNINGS: 'ignore', ...env } }
     running.set(name, startProgram('chroot', [root, ...WITHOUT_INPUT, ...command], options))
   }
   /** Waits until a look succeeds; fails at once when a service has ended. */
-  const succeeds = async <T>(what: string, look: () => Promise<T | undefined>): Promise<T> => {
+  const succeeds = async <T>(what: string, poll: () => Promise<T | undefined>): Promise<T> => {
     const found = await until(
       what,
       () => {
@@ -96,42 +96,42 @@ export async function startServices(root: string, say: (line: string) => void): 
             throw new Error(`${name} has ended:\n${stderr().slice(-4_000)}`)
           }
         }
-        return look().catch(() => undefined)
+        return poll().catch(() => undefined)
       },
       READY,
     )
-    say(what)
+    report(what)
     return found
   }
 
   start(RABBITMQ)
   start(MARIADB)
   start(KEYSTONE)
-  const ask = await succeeds('keystone', () => signIn())
-  await connectServices(ask)
+  const call = await succeeds('keystone', () => signIn())
+  await connectServices(call)
   for (const one of OTHERS) start(one)
-  const projectId = await addPeople(ask)
+  const projectId = await addPeople(call)
   for (const [service, path] of [
     ['placement', '/'],
     ['image', '/v2/images'],
     ['network', '/v2.0/networks'],
     ['compute', '/flavors'],
   ] as const) {
-    await succeeds(service, async () => (await ask(service, 'GET', path)) ?? true)
+    await succeeds(service, async () => (await call(service, 'GET', path)) ?? true)
   }
-  await addOffer(ask, projectId)
-  await succeeds('a hypervisor that is ready', async () => (await isMaking(ask)) || undefined)
+  await addCatalog(call, projectId)
+  await succeeds('a hypervisor that is ready', async () => (await isMaking(call)) || undefined)
   return { errors: (count) => [...running].flatMap(([name, program]) => errorsOf(name, program, count)) }
 }
 
 /** Before their first sign of life services do not listen, and what they are sent is lost. */
-async function isMaking(ask: AskOpenstack): Promise<boolean> {
-  const { services } = await ask<{ services: readonly { state: string; updated_at: string | null }[] }>(
+async function isMaking(call: OpenstackRequest): Promise<boolean> {
+  const { services } = await call<{ services: readonly { state: string; updated_at: string | null }[] }>(
     'compute',
     'GET',
     '/os-services',
   )
-  const { hypervisors } = await ask<{ hypervisors: readonly unknown[] }>('compute', 'GET', '/os-hypervisors')
+  const { hypervisors } = await call<{ hypervisors: readonly unknown[] }>('compute', 'GET', '/os-hypervisors')
   return services.length === 3 && services.every((one) => one.updated_at !== null) && hypervisors.length === 1
 }
 

@@ -12,13 +12,13 @@ const [mode, ...filters] = process.argv.slice(2)
 const started = performance.now()
 
 async function main(): Promise<number> {
-  say('starting OpenStack …')
-  const services = await startServices(ROOT, say)
+  report('starting OpenStack …')
+  const services = await startServices(ROOT, report)
   if (mode === '--open') {
-    say(`keystone is ${SERVICE_URLS.identity}, in a network of its own. Get into it with:`)
-    say(`  nsenter --target $(pgrep --full '${import.meta.filename} --open' | tail -1) --mount --net --pid`)
+    report(`keystone is ${SERVICE_URLS.identity}, in a network of its own. Get into it with:`)
+    report(`  nsenter --target $(pgrep --full '${import.meta.filename} --open' | tail -1) --mount --net --pid`)
     for (const [name, { password, role }] of Object.entries(PEOPLE)) {
-      say(`  OS_USERNAME=${name} OS_PASSWORD=${password} OS_PROJECT_NAME=${PROJECT}  (role: ${role ?? 'none'})`)
+      report(`  OS_USERNAME=${name} OS_PASSWORD=${password} OS_PROJECT_NAME=${PROJECT}  (role: ${role ?? 'none'})`)
     }
     await once(process, 'SIGTERM')
     return 0
@@ -26,19 +26,19 @@ async function main(): Promise<number> {
   const vitest = [join(PROJECT_ROOT, 'node_modules/vitest/vitest.mjs'), 'run', '--root', import.meta.dirname]
   const child = spawn(process.execPath, [...vitest, ...filters], { stdio: 'inherit' })
   const [code] = await once(child, 'exit')
-  if (code !== 0) for (const line of services.errors(10)) say(line)
-  say(code === 0 ? 'all passed' : 'FAILED')
+  if (code !== 0) for (const line of services.errors(10)) report(line)
+  report(code === 0 ? 'all passed' : 'FAILED')
   return code === 0 ? 0 : 1
 }
 
-function say(line: string): void {
+function report(line: string): void {
   process.stdout.write(`${((performance.now() - started) / 1000).toFixed(0).padStart(5)} s  ${line}\n`)
 }
 
 // What was started does not end by itself; all of it ends with this process.
 process.exit(
   await main().catch((error: unknown) => {
-    say(`FAILED: ${error instanceof Error ? error.message : error}`)
+    report(`FAILED: ${error instanceof Error ? error.message : error}`)
     return 1
   }),
 )

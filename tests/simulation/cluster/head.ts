@@ -33,9 +33,9 @@ export async function runHead(options: HeadOptions, signal: AbortSignal): Promis
     while (!signal.aborted) {
       const [report, visible] = [queue.report(), members()]
       const isSame = () => queue.report() === report && members() === visible
-      const { lookMs, decideMs } = await follow(session, signal)
+      const { pollMs, decideMs } = await follow(session, signal)
       const decideAt = clock.monotonic() + decideMs
-      do await clock.sleep(Math.min(lookMs, decideAt - clock.monotonic()), signal)
+      do await clock.sleep(Math.min(pollMs, decideAt - clock.monotonic()), signal)
       while (clock.monotonic() < decideAt && isSame())
     }
   } catch (error) {

@@ -1,4 +1,4 @@
-import type { QueueSnapshot } from '@muster/vm-agent/batch/batch-system.ts'
+import type { QueuePoll } from '@muster/vm-agent/batch/batch-system.ts'
 
 /** A machine that can take jobs. */
 export interface JobMachine {
@@ -34,7 +34,7 @@ export interface JobQueue {
   cancel(): void
   isBusy(address: string): boolean
   /** The same look again as long as nothing has changed. */
-  report(): QueueSnapshot
+  report(): QueuePoll
   /** How often something has changed. */
   readonly changes: number
   /** Has the jobs of machines that are gone begun again. */
@@ -74,7 +74,7 @@ export function createJobQueue(): JobQueue {
   let reported: readonly JobMachine[] = []
   /** When something happens by itself. */
   let nextAt = 0
-  let [changes, snapshot]: [number, QueueSnapshot | undefined] = [0, undefined]
+  let [changes, snapshot]: [number, QueuePoll | undefined] = [0, undefined]
 
   const change = () => {
     nextAt = 0
@@ -136,7 +136,7 @@ export function createJobQueue(): JobQueue {
     return next
   }
 
-  const report = (): QueueSnapshot => ({
+  const report = (): QueuePoll => ({
     waiting: waiting.length === 0 ? [] : [{ slots: 1, jobs: waiting.length }],
     machines: known.map(({ address, slots }) => {
       const counts = ended.get(address)

@@ -111,13 +111,13 @@ export function createSimulatedCluster(options: ClusterOptions): SimulatedCluste
         return [name, options.isEncoded === true ? encoded(changed) : changed]
       }),
     )
-    const askAgent: SendScaleRequest = (_, agent, request, signal) => {
+    const sendScaleRequest: SendScaleRequest = (_, agent, request, signal) => {
       const handle = handlers.get(agent)
       if (handle === undefined) throw new RangeError(`no agent ${agent}`)
       return network.send(home, agent, handle, request, signal)
     }
     void runHead(
-      { clock: headClock, definition: withAgents(definition), queue, members: mesh.viewOfHead, askAgent },
+      { clock: headClock, definition: withAgents(definition), queue, members: mesh.viewOfHead, sendScaleRequest },
       stop.signal,
     )
   }

@@ -96,7 +96,7 @@ export function createSite(options: SiteOptions): Site {
     const { scaling } = agent
     const before = scaling.of(CLUSTER)
     scaling.changeEvicted(CLUSTER, (evicted) => withRecordChange(evicted, change, definition))
-    scaling.gone.learn(change, definition.services)
+    scaling.gone.observe(change, definition.services)
     if (scaling.of(CLUSTER) !== before) world.specs = agent.specs()
   }
   return {

@@ -38,8 +38,10 @@ export function registerDoctor(program: Command, io: AgentIo): void {
 
 async function doctor(io: AgentIo, flags: DoctorFlags): Promise<ExitCode> {
   const settled = await examine(io, flags)
-  const isWell = settled.every(({ isOk }) => isOk)
-  const checks = isWell ? [...settled, await (flags.machine === true ? tryMachine : triggerRetry)(io, flags)] : settled
+  const allPassed = settled.every(({ isOk }) => isOk)
+  const checks = allPassed
+    ? [...settled, await (flags.machine === true ? tryMachine : triggerRetry)(io, flags)]
+    : settled
   if (flags.json === true) printJson(io, { checks })
   else for (const check of checks) for (const line of linesOf(check)) print(io, line)
   return checks.every(({ isOk }) => isOk) ? EXIT.done : EXIT.failed

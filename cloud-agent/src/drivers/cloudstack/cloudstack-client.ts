@@ -5,7 +5,7 @@ import { CloudError } from '../../cloud/cloud-error.ts'
 import type { CloudHttp } from '../../http/cloud-http.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
 import { readAllPages } from '../../http/pagination.ts'
-import { refusalOf } from './cloudstack-error.ts'
+import { toCloudError } from './cloudstack-error.ts'
 import { type CloudstackKey, signedQuery } from './sign.ts'
 
 /** Parameters of an API command. Names are lowercase. */
@@ -45,7 +45,7 @@ export function createCloudstackClient(
     const body = response.status === 200 ? parseJson(response.text) : undefined
     const name = `${command.toLowerCase()}response`
     if (typeof body === 'object' && body !== null && name in body) return Reflect.get(body, name) as unknown
-    throw refusalOf(response, isRepeatable, clock.now())
+    throw toCloudError(response, isRepeatable, clock.now())
   }
   return {
     call,

@@ -125,8 +125,8 @@ function deployRequest(
   { tags, flavor, image, userData, isPublic }: CreateRequest,
   settings: CloudstackSettings,
 ): Parameters {
-  const { networks, public_networks: outside, security_groups: groups, disk_gib: disk } = settings
-  const chosen = isPublic && outside.length > 0 ? outside : networks
+  const { networks, public_networks: external, security_groups: groups, disk_gib: disk } = settings
+  const chosen = isPublic && external.length > 0 ? external : networks
   return {
     name: tags.name,
     displayname: displayName(tags),

@@ -11,7 +11,7 @@ const HINTS: Readonly<Partial<Record<CloudErrorCode, string>>> = {
 }
 
 /** Converts an unsuccessful response to a `CloudError`. */
-export function refusalOf(response: CloudResponse, isRepeatable: boolean, now: number): CloudError {
+export function toCloudError(response: CloudResponse, isRepeatable: boolean, now: number): CloudError {
   const { errorcode = response.status, errortext } = reasonIn(response.text)
   const message = extractMessage(errortext ?? response.text.slice(0, 10_000).replaceAll(/<[^>]{0,200}>/g, ' '))
   const isFromCloud = errortext !== undefined

@@ -4,7 +4,7 @@ import type { Clock } from '@muster/runtime/time/clock.ts'
 import { CloudError, sanitizeCloudMessage } from '../../cloud/cloud-error.ts'
 import type { CloudHttp, CloudResponse } from '../../http/cloud-http.ts'
 import { readKeys } from '../settings/credentials-file.ts'
-import { refusalOf } from './ec2-error.ts'
+import { toCloudError } from './ec2-error.ts'
 
 /** Endpoint and credentials. Without `credentials`, the SDK uses its default provider chain. */
 export interface Ec2Access {
@@ -88,7 +88,7 @@ function createHandler(http: CloudHttp, clock: Clock): Handler {
         isRepeatable,
         signal,
       })
-      if (response.status !== 200) throw refusalOf(response, isRepeatable, clock.now())
+      if (response.status !== 200) throw toCloudError(response, isRepeatable, clock.now())
       checkForm(response, action, isRepeatable)
       return { response: { statusCode: 200, headers: {}, body: Buffer.from(response.text) } }
     },

@@ -26,7 +26,7 @@ const HINTS: Readonly<Partial<Record<CloudErrorCode, string>>> = {
 }
 
 /** Converts an unsuccessful response to a `CloudError`. */
-export function refusalOf(response: CloudResponse, isRepeatable: boolean, now: number): CloudError {
+export function toCloudError(response: CloudResponse, isRepeatable: boolean, now: number): CloudError {
   const name = /<Code>([\w.]{1,100})<\/Code>/.exec(response.text)?.[1]
   const code = codeOf(name, response.status, isRepeatable)
   const skew = code === 'auth' ? clockSkew(response, now) : undefined

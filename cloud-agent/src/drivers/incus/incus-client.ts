@@ -3,7 +3,7 @@ import { type Static, Type } from 'typebox'
 import { CloudError } from '../../cloud/cloud-error.ts'
 import type { CloudHttp, CloudRequest, CloudResponse } from '../../http/cloud-http.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
-import { failureOf, isNotFound, refusalOf, untrusted } from './incus-error.ts'
+import { failureOf, isNotFound, toCloudError, untrusted } from './incus-error.ts'
 
 /** One request to the server. */
 export interface IncusRequest {
@@ -129,5 +129,5 @@ function bodyOf(
   const body = isSuccess ? parseJson(response.text) : undefined
   if (typeof body === 'object' && body !== null && 'metadata' in body) return { metadata: body.metadata }
   // A proxy's page can have a success status too.
-  throw refusalOf(response, { isRepeatable, secrets })
+  throw toCloudError(response, { isRepeatable, secrets })
 }

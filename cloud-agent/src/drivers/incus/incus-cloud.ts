@@ -55,10 +55,10 @@ export function createIncusCloud(
   settings: Pick<IncusSettings, 'project' | 'profiles' | 'network' | 'public_network' | 'flavors' | 'currency'>,
 ): Cloud {
   /** Instances that are being created. The server reports them as stopped until they are started. */
-  const making = new Set<string>()
+  const creating = new Set<string>()
   const instanceOf = (row: unknown): Instance => {
     const instance = decodeInstance(decodeResponse(InstanceRow, row, FROM))
-    return instance.state === 'stopped' && making.has(instance.id) ? { ...instance, state: 'starting' } : instance
+    return instance.state === 'stopped' && creating.has(instance.id) ? { ...instance, state: 'starting' } : instance
   }
   const get = async (id: string, signal: AbortSignal) => {
     const row = await client.call({ path: pathOf(id), query: { recursion: '1' } }, signal)
@@ -81,7 +81,7 @@ export function createIncusCloud(
     catalog: (signal) => readCatalog(client, settings, signal),
     async create(request, signal) {
       const { name, agent } = request.tags
-      making.add(name)
+      creating.add(name)
       try {
         // Check the name first: a full project reports a quota error even if the instance already exists.
         const previous = await get(name, signal)
@@ -95,7 +95,7 @@ export function createIncusCloud(
         if (previous?.state !== 'running') await changeState(client, name, 'start', signal)
         return name
       } finally {
-        making.delete(name)
+        creating.delete(name)
       }
     },
     find: async ({ name }, _reservation, signal) => {

@@ -17,7 +17,7 @@ const HINTS: Readonly<Partial<Record<CloudErrorCode, string>>> = {
 }
 
 /** Converts an unsuccessful response to a `CloudError`. */
-export function refusalOf(response: CloudResponse, { isRepeatable, secrets }: RefusedRequest): CloudError {
+export function toCloudError(response: CloudResponse, { isRepeatable, secrets }: RefusedRequest): CloudError {
   const text = errorIn(response)
   // The response came from a proxy, which may have forwarded the request.
   if (text === undefined) {
@@ -60,11 +60,11 @@ function codeOf(status: number | undefined, message: string): CloudErrorCode {
   if (status === 401 || status === 403) return 'denied'
   if (status === 429) return 'throttled'
   if (status !== undefined && status < 500) return 'invalid'
-  return NEVER.test(message) ? 'invalid' : 'unavailable'
+  return PERMANENT_ERROR.test(message) ? 'invalid' : 'unavailable'
 }
 
 /** Matches errors that a retry cannot fix: wrong or missing profiles, networks, pools and images. */
-const NEVER =
+const PERMANENT_ERROR =
   /not found|not provided|doesn't (exist|match)|unknown|invalid|forbidden|not (allowed|supported)|failed parsing/i
 
 /** Parses `{"type": "error", "error_code": 404, "error": "Instance not found"}`. */

@@ -2,7 +2,7 @@ import type { Secret } from '@muster/protocol/secret.ts'
 import { CloudError, sanitizeCloudMessage } from '../../cloud/cloud-error.ts'
 import type { CloudHttp, CloudResponse } from '../../http/cloud-http.ts'
 import { type Page, readAllPages } from '../../http/pagination.ts'
-import { refusalOf, UNKNOWN_METHOD } from './opennebula-error.ts'
+import { toCloudError, UNKNOWN_METHOD } from './opennebula-error.ts'
 import { parseXml, textAt, type XmlElement } from './xml.ts'
 import { decodeReply, encodeCall, type RpcValue } from './xml-rpc.ts'
 
@@ -58,7 +58,7 @@ export function createOpennebulaClient(endpoint: string, session: Secret, http: 
     const [isDone, value, code] = readValues(response, isRepeatable)
     if (isDone === true) return value
     if (allows.includes(Number(code))) return undefined
-    throw refusalOf(Number(code), String(value), isRepeatable, [session.reveal(), ...secrets])
+    throw toCloudError(Number(code), String(value), isRepeatable, [session.reveal(), ...secrets])
   }
   return {
     call,

@@ -13,7 +13,7 @@ export const UNKNOWN_METHOD = -506
  * @param isRepeatable - false for the call that creates a VM
  * @param secrets - strings to redact from the message
  */
-export function refusalOf(
+export function toCloudError(
   code: number,
   message: string,
   isRepeatable: boolean,

@@ -6,7 +6,7 @@ import { CloudError } from '../../cloud/cloud-error.ts'
 import type { CloudHttp } from '../../http/cloud-http.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
 import type { Named, OpenstackCredentials, PasswordLogin } from './openstack-credentials.ts'
-import { refusalOf } from './openstack-error.ts'
+import { toCloudError } from './openstack-error.ts'
 import { explainProject } from './usable-projects.ts'
 
 /** The OpenStack services that the driver uses, by their type in the Keystone catalog. */
@@ -95,7 +95,7 @@ async function signIn(
       const reason = await explainProject(credentials, login, signInWithout, http, signal)
       if (reason !== undefined) throw reason
     }
-    throw refusalOf(response, { service: 'keystone', isRepeatable: true, secrets: [secret.reveal()] })
+    throw toCloudError(response, { service: 'keystone', isRepeatable: true, secrets: [secret.reveal()] })
   }
   const { token } = decodeResponse(Token, parseJson(response.text), 'keystone')
   const text = response.headers['x-subject-token']

@@ -5,7 +5,7 @@ import type { CloudHttp, CloudRequest, CloudResponse } from '../../http/cloud-ht
 import { decodeResponse } from '../../http/decode-response.ts'
 import { readAllPages } from '../../http/pagination.ts'
 import type { Keystone, ServiceType, Session } from './keystone.ts'
-import { refusalOf } from './openstack-error.ts'
+import { toCloudError } from './openstack-error.ts'
 
 /** One request to a service. */
 export interface OpenstackRequest {
@@ -86,7 +86,8 @@ export function createOpenstackClient(keystone: Keystone, http: CloudHttp): Open
     }
     const { service, isRepeatable = true, secrets = [], allows = [] } = request
     if (allows.includes(response.status)) return undefined
-    if (response.status < 200 || response.status >= 300) throw refusalOf(response, { service, isRepeatable, secrets })
+    if (response.status < 200 || response.status >= 300)
+      throw toCloudError(response, { service, isRepeatable, secrets })
     const body = response.text === '' ? null : parseJson(response.text)
     // A body that is not JSON comes from a proxy, and means neither success nor "not found".
     if (body !== undefined) return body

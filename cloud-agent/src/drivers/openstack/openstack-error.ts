@@ -14,7 +14,7 @@ export interface RefusedRequest {
 }
 
 /** Converts an unsuccessful response to a `CloudError`. */
-export function refusalOf(response: CloudResponse, { service, isRepeatable, secrets }: RefusedRequest): CloudError {
+export function toCloudError(response: CloudResponse, { service, isRepeatable, secrets }: RefusedRequest): CloudError {
   const message = extractMessage(response, secrets)
   // A proxy may return 502, 503 or 504 while the service behind it keeps processing the request.
   const code = response.status >= 500 && !isRepeatable ? 'ambiguous' : codeOf(response, message, isRepeatable)

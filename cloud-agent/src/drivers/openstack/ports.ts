@@ -43,14 +43,14 @@ export function createPorts(client: OpenstackClient, settings: Choice): Ports {
     client.list({ service: 'network', path, key, allows: [404] }, signal)
   // Some clouds show `router:external` only to the network's owner, but let everyone filter by it.
   const networks = async (signal: AbortSignal) => {
-    const [all, outside] = await Promise.all([
+    const [all, external] = await Promise.all([
       list('/networks', 'networks', signal),
       list('/networks?router:external=true', 'networks', signal),
     ])
-    const isOutside = (id: string) => outside.some((item) => item.id === id)
+    const isExternal = (id: string) => external.some((item) => item.id === id)
     return all
       .map((row) => decodeResponse(Network, row, 'network'))
-      .map((item) => ({ ...item, 'router:external': item['router:external'] ?? isOutside(item.id) }))
+      .map((item) => ({ ...item, 'router:external': item['router:external'] ?? isExternal(item.id) }))
   }
   const make = async (path: string, key: string, value: unknown, signal: AbortSignal) => {
     const response = await client.call({ service: 'network', method: 'POST', path, body: { [key]: value } }, signal)
@@ -110,8 +110,8 @@ export function chooseNetwork(all: readonly NetworkRow[], requested: string | un
 
 /** Returns the external network for floating IPs. @throws {CloudError} invalid */
 export function choosePublicNetwork(all: readonly NetworkRow[], requested: string | undefined): NetworkRow {
-  const outside = all.filter((item) => item['router:external'] === true)
-  return theOne(requested === undefined ? outside : outside.filter(isCalled(requested)), outside, 'public_network')
+  const external = all.filter((item) => item['router:external'] === true)
+  return theOne(requested === undefined ? external : external.filter(isCalled(requested)), external, 'public_network')
 }
 
 function theOne<T extends { readonly name: string }>(found: readonly T[], all: readonly T[], setting: string): T {

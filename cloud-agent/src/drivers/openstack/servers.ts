@@ -76,6 +76,6 @@ function stateOf({ status, 'OS-EXT-STS:task_state': task }: Static<typeof Server
 
 function addressesOf({ addresses = {} }: Static<typeof Server>): readonly string[] {
   const all = Object.values(addresses).flat()
-  const isOutside = (item: (typeof all)[number]) => item['OS-EXT-IPS:type'] === 'floating'
-  return [...all.filter((item) => !isOutside(item)), ...all.filter(isOutside)].map(({ addr }) => addr)
+  const isExternal = (item: (typeof all)[number]) => item['OS-EXT-IPS:type'] === 'floating'
+  return [...all.filter((item) => !isExternal(item)), ...all.filter(isExternal)].map(({ addr }) => addr)
 }

@@ -1,7 +1,7 @@
 import { Secret } from '@muster/protocol/secret.ts'
 import { decodeConfigText } from '@muster/runtime/config/config.ts'
 import { describe, expect, test } from 'vitest'
-import { failureOf, refusalOf } from '../../../src/drivers/cloudstack/cloudstack-error.ts'
+import { failureOf, toCloudError } from '../../../src/drivers/cloudstack/cloudstack-error.ts'
 import { CLOUDSTACK_FIELDS } from '../../../src/drivers/cloudstack/cloudstack-settings.ts'
 import { decodeFlavors, decodeImages, decodeInstance, decodeQuota } from '../../../src/drivers/cloudstack/decode.ts'
 import { signedQuery } from '../../../src/drivers/cloudstack/sign.ts'
@@ -99,7 +99,7 @@ describe('a refusal of CloudStack', () => {
     const text = JSON.stringify({
       deployvirtualmachineresponse: { uuidList: [], errorcode, cserrorcode: 4350, errortext },
     })
-    return refusalOf({ status: errorcode, headers: {}, text }, isRepeatable, 0)
+    return toCloudError({ status: errorcode, headers: {}, text }, isRepeatable, 0)
   }
 
   test.each([

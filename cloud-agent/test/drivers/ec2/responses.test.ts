@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest'
 import { decodeInstances } from '../../../src/drivers/ec2/decode.ts'
 import { createEc2Client } from '../../../src/drivers/ec2/ec2-client.ts'
 import { createEc2Cloud } from '../../../src/drivers/ec2/ec2-cloud.ts'
-import { refusalOf } from '../../../src/drivers/ec2/ec2-error.ts'
+import { toCloudError } from '../../../src/drivers/ec2/ec2-error.ts'
 import { EC2_FIELDS } from '../../../src/drivers/ec2/ec2-settings.ts'
 import type { CloudRequest } from '../../../src/http/cloud-http.ts'
 
@@ -129,7 +129,7 @@ test('a spot machine is asked for once, ends when it is taken back, and leaves n
 describe('a refusal of EC2', () => {
   const refusal = (status: number, code: string, message: string, isRepeatable = false) => {
     const text = `<Response><Errors><Error><Code>${code}</Code><Message>${message}</Message></Error></Errors></Response>`
-    return refusalOf({ status, headers: {}, text }, isRepeatable, 0)
+    return toCloudError({ status, headers: {}, text }, isRepeatable, 0)
   }
 
   test.each([
@@ -166,8 +166,8 @@ describe('a refusal of EC2', () => {
 test.each([
   ['region = eu-west-1', 'flavors is missing'],
   ['region = eu west\nflavors = t3.small', 'region must be a region such as eu-west-1'],
-  ['region = eu-west-1\nflavors = t3.small,,', 'flavors must be flavors with commas between them'],
-  ['region = eu-west-1\nflavors = t3.small\nendpoint = ftp://x', 'endpoint must be an address'],
+  ['region = eu-west-1\nflavors = t3.small,,', 'flavors must be a comma-separated list of flavors'],
+  ['region = eu-west-1\nflavors = t3.small\nendpoint = ftp://x', 'endpoint must be a URL'],
   ['region = eu-west-1\nflavors = t3.small\nspot_price = cheap', 'spot_price must be a number'],
 ])('wrong settings are named: %j', (text, problem) => {
   expect(() => decodeConfigText(text, 'ec2.conf', EC2_FIELDS)).toThrow(problem)

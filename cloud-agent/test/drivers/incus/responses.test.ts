@@ -7,7 +7,7 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { decodeImage, decodeInstance, decodeQuota } from '../../../src/drivers/incus/decode.ts'
 import { createIncusClient } from '../../../src/drivers/incus/incus-client.ts'
 import { openIncusCloud } from '../../../src/drivers/incus/incus-cloud.ts'
-import { failureOf, refusalOf } from '../../../src/drivers/incus/incus-error.ts'
+import { failureOf, toCloudError } from '../../../src/drivers/incus/incus-error.ts'
 import { flavorsOf, INCUS_FIELDS } from '../../../src/drivers/incus/incus-settings.ts'
 import type { CloudRequest, CloudResponse } from '../../../src/http/cloud-http.ts'
 
@@ -99,7 +99,7 @@ describe('settings of the driver incus', () => {
   test.each(['small', 'small 0 1GiB', 'small 1 1GB', 'a 1 1GiB, a 2 2GiB', 'a 1 1GiB,'])(
     'refuse the flavors "%s"',
     (flavors) => {
-      expect(() => decode(`flavors = ${flavors}`)).toThrow('must be flavors')
+      expect(() => decode(`flavors = ${flavors}`)).toThrow('must be uniquely named flavors')
     },
   )
 
@@ -125,7 +125,7 @@ describe('a refusal of Incus', () => {
     [400, 'Instance is running', 'invalid'],
   ])('%i "%s" is %s', (status, error, code) => {
     const response = { status, headers: {}, text: errorBody(error, status) }
-    expect(refusalOf(response, { isRepeatable: false, secrets: [] })).toMatchObject({ code })
+    expect(toCloudError(response, { isRepeatable: false, secrets: [] })).toMatchObject({ code })
   })
 
   test.each([
@@ -144,9 +144,9 @@ describe('a refusal of Incus', () => {
 
   test('of a proxy tells nothing about a request that must not be repeated, and repeats no secret', () => {
     const response = { status: 502, headers: {}, text: '<h1>Bad gateway</h1> hunter2' }
-    const refused = refusalOf(response, { isRepeatable: false, secrets: ['hunter2'] })
+    const refused = toCloudError(response, { isRepeatable: false, secrets: ['hunter2'] })
     expect(refused).toMatchObject({ code: 'ambiguous', message: 'The server returned 502: Bad gateway …' })
-    expect(refusalOf(response, { isRepeatable: true, secrets: [] }).code).toBe('unavailable')
+    expect(toCloudError(response, { isRepeatable: true, secrets: [] }).code).toBe('unavailable')
   })
 })
 
@@ -162,11 +162,11 @@ describe('work of the server', () => {
       sent.push(request)
       return responses[sent.length - 1] ?? { status: 404, headers: {}, text: errorBody('Operation not found', 404) }
     }
-    return { client: createIncusClient('https://it', 'p', http), asked: sent }
+    return { client: createIncusClient('https://it', 'p', http), sent }
   }
 
   test('is waited for until it is done, however long that takes', async () => {
-    const { client, asked: request } = clientWith(
+    const { client, sent: request } = clientWith(
       [202, 200, 200].map((code, at) => responseOf(code, operation(at === 2 ? 200 : 103))),
     )
     expect(await client.run({ method: 'DELETE', path: '/instances/x' }, signal)).toBe(true)

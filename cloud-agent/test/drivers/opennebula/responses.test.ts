@@ -2,7 +2,7 @@ import { Secret } from '@muster/protocol/secret.ts'
 import { decodeConfigText } from '@muster/runtime/config/config.ts'
 import { describe, expect, test } from 'vitest'
 import { quotaOf } from '../../../src/drivers/opennebula/opennebula-cloud.ts'
-import { refusalOf } from '../../../src/drivers/opennebula/opennebula-error.ts'
+import { toCloudError } from '../../../src/drivers/opennebula/opennebula-error.ts'
 import { OPENNEBULA_FIELDS } from '../../../src/drivers/opennebula/opennebula-settings.ts'
 import { extraTemplate, instanceOf } from '../../../src/drivers/opennebula/virtual-machines.ts'
 import { parseXml } from '../../../src/drivers/opennebula/xml.ts'
@@ -66,7 +66,7 @@ describe('XML', () => {
     ['<a>&unknown;</a>', 'undefined entity'],
     ['<html><p>Please sign in<br></html>', 'unexpected close tag'],
     [`${'<a>'.repeat(40)}${'</a>'.repeat(40)}`, 'too many elements'],
-    ['', 'is not XML'],
+    ['', 'is not valid XML'],
   ])('is refused: %s', (text, message) => {
     expect(() => parseXml(text)).toThrow(message)
   })
@@ -93,7 +93,7 @@ test.each([
   [16_384, 'Error allocating a new virtual machine. Cannot get IP/MAC lease from virtual network 4.', 'capacity'],
   [32_768, 'The resource template is locked.', 'unavailable'],
 ])('the refusal %i "%s" of a new machine is %s', (code, message, expected) => {
-  expect(refusalOf(code, message, false, []).code).toBe(expected)
+  expect(toCloudError(code, message, false, []).code).toBe(expected)
 })
 
 test('the room of an account is its own limit, or that of all', () => {
@@ -127,7 +127,7 @@ describe('settings', () => {
 
   test('that are wrong are named with their lines', () => {
     expect(() => decode('endpoint = one.example\ncredentials = /x\nsizes = big')).toThrow(
-      /one.conf:1:12: endpoint must be an address.*\n.*one.conf:3:9: sizes must be sizes such as/,
+      /one.conf:1:12: endpoint must be a URL.*\n.*one.conf:3:9: sizes must be comma-separated sizes such as/,
     )
   })
 })

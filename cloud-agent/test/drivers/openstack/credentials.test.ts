@@ -55,7 +55,7 @@ test.each([
     'OS_PASSWORD or OS_APPLICATION_CREDENTIAL_ID is missing',
   ],
   [CLOUDS_YAML, 'other', 'has no cloud other'],
-  [CLOUDS_YAML.replace('https:', 'ftp:'), undefined, 'must be an http or https address'],
+  [CLOUDS_YAML.replace('https:', 'ftp:'), undefined, 'must be an http or https URL'],
   ['hush: [', undefined, 'is neither YAML nor an openrc file'],
   ['', undefined, 'has no cloud to use by default'],
 ])('credentials that lack something are named, not quoted: %#', (text, cloud, message) => {

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { quotaOf } from '../../../src/drivers/openstack/catalog.ts'
 import { chooseServices, serviceRoot } from '../../../src/drivers/openstack/keystone.ts'
 import { chooseMicroversion } from '../../../src/drivers/openstack/openstack-client.ts'
-import { failureOf, refusalOf } from '../../../src/drivers/openstack/openstack-error.ts'
+import { failureOf, toCloudError } from '../../../src/drivers/openstack/openstack-error.ts'
 import { chooseNetwork, choosePublicNetwork } from '../../../src/drivers/openstack/ports.ts'
 import { instanceOf } from '../../../src/drivers/openstack/servers.ts'
 
@@ -65,7 +65,7 @@ describe('a server of nova', () => {
 
 describe('a refusal', () => {
   const refuse = (status: number, body: unknown, isRepeatable = false, headers = {}) =>
-    refusalOf(
+    toCloudError(
       { status, headers, text: typeof body === 'string' ? body : JSON.stringify(body) },
       { service: 'compute', isRepeatable, secrets: [] },
     )
@@ -105,7 +105,7 @@ describe('a refusal', () => {
     const data = Buffer.from('#cloud-config with a token that nobody may read').toString('base64')
     const message = `Invalid input for field/attribute user_data. Value: ${data.slice(0, 50)}...`
     expect(refuse(400, { badRequest: { message } }).message).toBe(
-      'compute answered 400: Invalid input for field/attribute user_data. Value: …...',
+      'compute returned 400: Invalid input for field/attribute user_data. Value: …...',
     )
   })
 })
@@ -142,7 +142,7 @@ describe('the catalog', () => {
 test('the newest microversion that both know is used', () => {
   expect(chooseMicroversion({ version: { version: '2.95' } })).toBe('2.90')
   expect(chooseMicroversion({ version: { version: '2.60' } })).toBe('2.60')
-  expect(() => chooseMicroversion({ version: { version: '' } })).toThrow('knows version 2.0 only')
+  expect(() => chooseMicroversion({ version: { version: '' } })).toThrow('only supports version 2.0')
 })
 
 test('the only network that can be meant is taken, else its name is asked for', () => {

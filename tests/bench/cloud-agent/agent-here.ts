@@ -1,0 +1,94 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { createCatalogPoller } from '@muster/cloud-agent/catalog/catalog-poller.ts'
+import type { Cloud } from '@muster/cloud-agent/cloud/cloud.ts'
+import { openJournal } from '@muster/cloud-agent/journal/journal.ts'
+import type { RecordChange } from '@muster/cloud-agent/lifecycle/agent-state.ts'
+import { DEFAULT_LIMITS } from '@muster/cloud-agent/lifecycle/limits.ts'
+import { DEFAULT_LIVENESS_TIMEOUT_MS } from '@muster/cloud-agent/lifecycle/liveness.ts'
+import { createReconciler, type Reconciler } from '@muster/cloud-agent/reconciler/reconciler.ts'
+import { Secret } from '@muster/protocol/secret.ts'
+import { runServices } from '@muster/runtime/lifecycle/service.ts'
+import { silentLog } from '@muster/runtime/logging/log.ts'
+import type { Clock } from '@muster/runtime/time/clock.ts'
+import { createSeededRandom } from '@muster/runtime/time/random.ts'
+import { until } from '../../until.ts'
+
+/** The parts of a cloud agent that talk to its cloud, in this process, with machines that join as soon as they are made. */
+export interface AgentHere extends AsyncDisposable {
+  readonly reconciler: Reconciler
+  /** Wishes for so many workers. */
+  desired(count: number): void
+  /** Resolves when so many have joined. */
+  joined(count: number): Promise<void>
+}
+
+/** What machines are made of. */
+export interface Order {
+  readonly flavor: string
+  readonly image: string
+}
+
+const CLUSTER = 'clu_00000000000000000000000000'
+const FAST = { ...DEFAULT_LIMITS, launchesPerMinute: 10_000, maxConcurrentRequests: 100 }
+const LONG = { timeoutMs: 300_000 }
+
+export async function startAgentHere(cloud: Cloud, clock: Clock, { flavor, image }: Order): Promise<AgentHere> {
+  const folder = mkdtempSync(join(tmpdir(), 'muster-agent-here-'))
+  const journal = openJournal(join(folder, 'journal.db'))
+  const deps = { cloud, journal, clock, random: createSeededRandom(1), log: silentLog }
+  /** The mesh tells of members a moment later. */
+  const join_ = ({ after: { phase, name } }: RecordChange) => {
+    const event = { type: 'joined', peer: name, address: undefined, isWorker: true } as const
+    if (phase === 'booting')
+      setImmediate(() => reconciler.dispatch({ type: 'record', update: { record: name, event } }))
+  }
+  const userData = new Secret('x'.repeat(800))
+  const reconciler = createReconciler({
+    ...deps,
+    agent: 'bench',
+    listIntervalMs: 60_000,
+    livenessTimeoutMs: DEFAULT_LIVENESS_TIMEOUT_MS,
+    limits: () => FAST,
+    hooks: {
+      launchSpecFor: async () => ({ flavor, image, userData, isPublic: false, isSpot: false }),
+      notifyMachine: () => undefined,
+      onChange: join_,
+      onStrays: () => undefined,
+      onConsole: () => undefined,
+    },
+  })
+  const onAccount: Parameters<typeof createCatalogPoller>[0]['onAccount'] = (account) =>
+    reconciler.dispatch({ type: 'account', account })
+  const prices = { hourly: new Map(), currency: 'EUR' }
+  const hooks = { onAccount, onRepaired: () => undefined, onChange: () => undefined }
+  const usage = { limits: () => DEFAULT_LIMITS, records: () => reconciler.state().records.values() }
+  const catalogPoller = createCatalogPoller({ ...deps, prices, ...usage, ...hooks })
+  const stop = new AbortController()
+  const services = [reconciler.service, catalogPoller.service]
+  const ended = runServices(services, { signal: stop.signal, stopTimeoutMs: 10_000, clock, log: silentLog })
+  reconciler.dispatch({ type: 'deployed', cluster: CLUSTER })
+  await until('the first list', () => reconciler.state().orphans !== undefined || undefined)
+  return {
+    reconciler,
+    desired(count) {
+      const size = { flavor, cpus: 1, memoryMiB: 1024 }
+      const kind = { isFixed: false, isSingleton: false, awaited: 0, dependsOn: [] }
+      const services = [{ service: 'worker', count, specHash: '', size, ...kind }]
+      const desired = { cluster: CLUSTER, cloud: 'here', services, drained: new Set<string>() }
+      reconciler.dispatch({ type: 'desired-state', desired, facts: { isReady: () => true } })
+    },
+    async joined(count) {
+      const records = () => [...reconciler.state().records.values()]
+      const isDone = () => records().filter(({ phase }) => phase === 'joined').length === count
+      await until(`${count} machines`, () => isDone() || undefined, LONG)
+    },
+    async [Symbol.asyncDispose]() {
+      stop.abort()
+      await ended
+      journal.close()
+      rmSync(folder, { recursive: true, force: true })
+    },
+  }
+}

@@ -1,0 +1,89 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { startCoordinator } from '../running/coordinator.ts'
+import { until } from '../until.ts'
+import { createCloudHere } from './cloud-agent.ts'
+import { createPersonAtTerminal } from './person-at-terminal.ts'
+
+const DEFINITION = `apiVersion: muster/v1
+kind: Cluster
+metadata: { name: farm }
+services:
+  - { name: head, type: fixed, context: head }
+  - { name: worker, type: scalable, min: 0, max: 5, context: worker, dependsOn: [head] }
+clouds: [{ agent: here }]
+`
+const contextOf = (name: string) => `[cernvm]\nenvironment=MADE_FOR=${name},POOL={{cluster.secret.pool}}\n`
+
+test('a cluster grows, survives the death of its agent and a coordinator that is away, is drained, shrinks, and leaves nothing', async () => {
+  await using stack = new AsyncDisposableStack()
+  const coordinator = await startCoordinator()
+  stack.defer(() => coordinator.stop())
+  const { api, cli, muster } = await createPersonAtTerminal(stack, coordinator.url)
+  for (const name of ['head', 'worker']) {
+    await api.contexts.create({ name, description: '', note: '', format: 'plain', body: contextOf(name) })
+  }
+
+  const cloud = stack.use(await createCloudHere())
+  const enrolled = await cloud.enroll(coordinator.url, (await muster('cloud', 'add', 'here')).trim())
+  expect(enrolled.stdout, enrolled.stderr).toContain('This agent is now enrolled for cloud here')
+  const checked = await cloud.command('doctor')
+  expect(checked.code, checked.stdout + checked.stderr).toBe(0)
+  const first = cloud.start()
+  await until('the offer of the cloud', async () => {
+    const cloudId = (await api.clouds.list()).items[0]?.id ?? ''
+    return await api.clouds.catalog(cloudId).catch(() => undefined)
+  })
+
+  await muster('cluster', 'deploy', cli.file('farm.yaml', DEFINITION), '--yes')
+  await muster('cluster', 'scale', 'farm', 'worker=2')
+  const contexts = () => cloud.roots().map((root) => environmentOf(root))
+  await until(
+    'three machines with their contexts',
+    () => (contexts().every((one) => one !== '') && contexts().length === 3) || undefined,
+  )
+  expect(
+    contexts()
+      .map((one) => /MADE_FOR='?(\w+)/.exec(one)?.[1])
+      .toSorted(),
+  ).toEqual(['head', 'worker', 'worker'])
+  const secrets = new Set(contexts().map((one) => /POOL='?([0-9a-f]{64})/.exec(one)?.[1]))
+  expect([secrets.size, secrets.has(undefined)]).toEqual([1, false])
+
+  const before = await cloud.processes()
+  expect(before).toHaveLength(3)
+  await first.stop('SIGKILL')
+  await coordinator.kill()
+  cloud.start()
+  await until('the agent to know its machines again', async () => {
+    const { code, stdout } = await cloud.command('instances', '--json')
+    if (code !== 0) return undefined
+    const { machines } = JSON.parse(stdout) as { machines: { kind: string; phase: string }[] }
+    return (machines.length === 3 && machines.every((one) => one.kind === 'own' && one.phase === 'joined')) || undefined
+  })
+  expect(await cloud.processes()).toEqual(before)
+
+  await coordinator.start()
+  expect(await muster('cluster', 'console', 'farm', 'worker-0')).toMatch(/\S/)
+  expect(await muster('cluster', 'drain', 'farm', 'worker-0', '--wait')).toBe('worker-0 is drained.\n')
+  expect(await cloud.processes()).toEqual(before)
+  // Without the drained one, the highest number would go.
+  await muster('cluster', 'scale', 'farm', 'worker=1')
+  await until('one worker to go', () => cloud.roots().length === 2 || undefined)
+  expect(await muster('cluster', 'show', 'farm')).toMatch(/^worker-1 +here +ready/m)
+  await muster('cluster', 'scale', 'farm', 'worker=0')
+  await until('the head alone', () => cloud.roots().length === 1 || undefined)
+  await muster('cluster', 'delete', 'farm', '--yes')
+  expect([cloud.roots(), await cloud.processes()]).toEqual([[], []])
+  expect(JSON.parse((await cloud.command('instances', '--json')).stdout)).toEqual({ machines: [] })
+}, 600_000)
+
+/** What the context of a machine has made of it; empty before. */
+function environmentOf(root: string): string {
+  try {
+    return readFileSync(join(root, 'etc/cernvm/environment.conf'), 'utf8')
+  } catch {
+    return ''
+  }
+}

@@ -1,0 +1,141 @@
+import type { Cloud } from '@muster/cloud-agent/cloud/cloud.ts'
+import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
+import { type Clock, systemClock } from '@muster/runtime/time/clock.ts'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { until } from '../../until.ts'
+import type { Fault, PlayedServer } from '../fakes/fake-server.ts'
+import { newOrder } from './conformance.ts'
+
+/** Lists that are wrong. */
+export type ListFault = 'repeats its token' | 'never ends'
+
+/** A played cloud that can answer badly. */
+export interface BadCloud {
+  readonly server: PlayedServer & {
+    machines(): readonly { readonly id: string }[]
+    limit(count: number | undefined, isReportedLate?: boolean): void
+    delayLists(ms: number): void
+    hide(ids: readonly string[]): void
+    spoilLists(fault: ListFault | undefined): void
+  }
+  readonly flavor: string
+  readonly image: string
+  /** Requests that make a machine, and those that ask for machines. */
+  readonly creating: RegExp
+  readonly reading: RegExp
+  /** By how many minutes the cloud's clock may be off until it refuses every signature. */
+  readonly refusedClocks: readonly number[]
+  open(clock: Clock): Promise<Cloud>
+}
+
+const BROKEN: readonly Fault[] = ['reset', 'status 503', 'web page', 'half', 'flood']
+const LATE_LISTS_MS = 240_000
+const LONG_MS = 300_000
+
+/** What a driver makes of answers that no cloud should give, but some do. */
+export function describeBadResponses(name: string, start: () => Promise<BadCloud>): void {
+  describe(`${name} with bad answers`, { timeout: LONG_MS }, () => {
+    const signal = AbortSignal.timeout(10 * 60_000)
+    let bad: BadCloud
+    let cloud: Cloud
+    beforeAll(async () => {
+      bad = await start()
+      cloud = await bad.open(systemClock)
+    })
+    afterAll(() => bad?.server.close())
+
+    /** Clouds that could make a second machine are asked for the first, all others for the same again. */
+    const recover = async (order: ReturnType<typeof newOrder>) => {
+      const reservation = order.kept()
+      if (cloud.traits.isCreateRepeatable) return cloud.create({ ...order, reservation }, signal)
+      return until('it is found', async () => (await cloud.find(order.tags, reservation, signal))[0]?.id)
+    }
+
+    /** Orders a machine whose answer is lost, and has it in spite of that. */
+    const createTwice = async (order: ReturnType<typeof newOrder>, first: Promise<string>) => {
+      const before = bad.server.machines().length
+      await expect(first).rejects.toMatchObject({ name: 'CloudError', code: 'ambiguous' })
+      const id = await recover(order)
+      expect(bad.server.machines().length).toBe(Math.max(before, 1))
+      expect(bad.server.machines().map((one) => one.id)).toContain(id)
+      await cloud.delete(id, signal)
+      await until('it is gone', async () => ((await cloud.get(id, signal)) === undefined ? true : undefined))
+    }
+
+    test.each(BROKEN)('a machine is made once, though the answer to its request was: %s', async (fault) => {
+      const order = newOrder(bad)
+      const failed = bad.server.failNext(fault, bad.creating)
+      const first = cloud.create(order, signal)
+      await Promise.all([failed, first.catch(() => undefined)])
+      await createTwice(order, first)
+    })
+
+    test('a machine is made once, though its request was never answered', async () => {
+      // Signatures hold the time.
+      const clock = createVirtualClock(systemClock.now())
+      const impatient = await bad.open(clock)
+      const order = newOrder(bad)
+      const failed = bad.server.failNext('silence', bad.creating)
+      const first = impatient.create(order, signal)
+      first.catch(() => undefined)
+      await failed
+      await clock.advance(60_000)
+      await createTwice(order, first)
+    })
+
+    test.each(BROKEN)(
+      'a machine is not taken for gone, nor a list for empty, when the answer was: %s',
+      async (fault) => {
+        void bad.server.failNext(fault, bad.reading)
+        await expect(cloud.list(signal)).rejects.toMatchObject({ name: 'CloudError', code: 'unavailable' })
+        const id = await cloud.create(newOrder(bad), signal)
+        void bad.server.failNext(fault, bad.reading)
+        await expect(cloud.get(id, signal)).rejects.toMatchObject({ name: 'CloudError', code: 'unavailable' })
+        await cloud.delete(id, signal)
+      },
+    )
+
+    test.each(['repeats its token', 'never ends'] as const)('a list that %s is given up', async (fault) => {
+      bad.server.spoilLists(fault)
+      await expect(cloud.list(signal)).rejects.toMatchObject({ name: 'CloudError', code: 'unavailable' })
+      bad.server.spoilLists(undefined)
+    })
+
+    test('a machine that lists leave out is there when asked for by its id', async () => {
+      bad.server.delayLists(LATE_LISTS_MS)
+      const id = await cloud.create(newOrder(bad), signal)
+      expect((await cloud.list(signal)).map((one) => one.id)).not.toContain(id)
+      expect(await cloud.get(id, signal)).toMatchObject({ id })
+      bad.server.delayLists(0)
+      bad.server.hide([id])
+      expect((await cloud.list(signal)).map((one) => one.id)).not.toContain(id)
+      expect(await cloud.get(id, signal)).toMatchObject({ id })
+      bad.server.hide([])
+      expect((await cloud.list(signal)).map((one) => one.id)).toContain(id)
+      await cloud.delete(id, signal)
+    })
+
+    test('a full account that is told by a failed machine is a quota, until somebody removes the machine', async () => {
+      bad.server.limit(0, true)
+      const id = await cloud.create(newOrder(bad), signal)
+      const failed = await until('it has failed', async () => {
+        const instance = await cloud.get(id, signal)
+        return instance?.state === 'failed' ? instance : undefined
+      })
+      expect(failed.failure?.code).toBe('quota')
+      await cloud.delete(id, signal)
+      await until('it is gone', async () => ((await cloud.get(id, signal)) === undefined ? true : undefined))
+      bad.server.limit(undefined)
+    })
+
+    test('a clock of this computer that spoils the signatures is named', async () => {
+      for (const minutes of bad.refusedClocks) {
+        bad.server.setClock(minutes * 60_000)
+        const where = minutes > 0 ? 'behind' : 'ahead of'
+        const message = expect.stringContaining(`this host's clock is 10 minutes ${where} the cloud's`)
+        await expect(cloud.list(signal)).rejects.toMatchObject({ name: 'CloudError', code: 'auth', message })
+      }
+      bad.server.setClock(0)
+    })
+  })
+}

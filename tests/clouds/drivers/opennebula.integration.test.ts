@@ -1,0 +1,105 @@
+import { createOpennebulaCloud } from '@muster/cloud-agent/drivers/opennebula/opennebula-cloud.ts'
+import { OPENNEBULA_FIELDS } from '@muster/cloud-agent/drivers/opennebula/opennebula-settings.ts'
+import { createCloudHttp } from '@muster/cloud-agent/http/cloud-http.ts'
+import { Secret } from '@muster/protocol/secret.ts'
+import { decodeConfigText } from '@muster/runtime/config/config.ts'
+import { type Clock, systemClock } from '@muster/runtime/time/clock.ts'
+import { expect, onTestFinished, test } from 'vitest'
+import { hasProgram } from '../../capabilities.ts'
+import { startProgram } from '../../program.ts'
+import {
+  OPENNEBULA_SESSION,
+  OPENNEBULA_TEMPLATE,
+  type OpennebulaServer,
+  startOpennebulaServer,
+} from '../fakes/opennebula-server.ts'
+import { describeBadResponses } from './bad-responses.ts'
+import { describeCloud, newOrder } from './conformance.ts'
+
+const FLAVOR = '1x2048'
+
+function openCloud({ url }: OpennebulaServer, session = OPENNEBULA_SESSION, clock: Clock = systemClock, more = '') {
+  const text = `endpoint = ${url}/RPC2\ncredentials = unused\n${more}`
+  const settings = decodeConfigText(text, 'opennebula.conf', OPENNEBULA_FIELDS)
+  return createOpennebulaCloud(settings, new Secret(session), createCloudHttp({ clock }))
+}
+
+function partOf(server: OpennebulaServer, id: string, vector: string, part: string): readonly (string | undefined)[] {
+  const vectors = server.get(id)?.request.template.vectors ?? []
+  return vectors.filter(({ name }) => name === vector).map(({ parts }) => parts.get(part))
+}
+
+describeCloud('OpenNebula', async () => {
+  const server = await startOpennebulaServer()
+  return {
+    cloud: openCloud(server),
+    flavor: FLAVOR,
+    image: OPENNEBULA_TEMPLATE,
+    userDataOf: async (id) =>
+      Buffer.from(partOf(server, id, 'CONTEXT', 'USER_DATA')[0] ?? '', 'base64').toString('utf8'),
+    leftovers: async () => server.machines().map(({ id }) => id),
+    limitInstances: async (count) => server.limit(count),
+    withWrongCredentials: openCloud(server, 'alice:wrong'),
+    faults: {
+      dropNextResponse: () => void server.failNext('reset', /instantiate/),
+      delayLists: (ms) => server.delayLists(ms),
+      pageSize: (count) => server.pageSize(count),
+    },
+    close: () => server.close(),
+  }
+})
+
+describeBadResponses('OpenNebula', async () => {
+  const server = await startOpennebulaServer()
+  const open = async (clock: Clock) => openCloud(server, OPENNEBULA_SESSION, clock)
+  const requests = { creating: /instantiate/, reading: /one\.vm(pool)?\.info/ }
+  return { server, flavor: FLAVOR, image: OPENNEBULA_TEMPLATE, ...requests, refusedClocks: [], open }
+})
+
+test('a machine that people reach has a second network card', async () => {
+  const server = await startOpennebulaServer()
+  onTestFinished(() => server.close())
+  const cloud = openCloud(server, OPENNEBULA_SESSION, systemClock, 'network = 4\npublic_network = 9')
+  const order = { ...newOrder({ flavor: FLAVOR, image: OPENNEBULA_TEMPLATE }), isPublic: true }
+  const id = await cloud.create(order, AbortSignal.timeout(300_000))
+  expect(partOf(server, id, 'NIC', 'NETWORK_ID')).toEqual(['4', '9'])
+  expect((await cloud.get(id, AbortSignal.timeout(300_000)))?.addresses).toEqual(['10.4.0.1', '10.9.0.1'])
+})
+
+test('machines of a server that is too old for the extended list are found', async () => {
+  const server = await startOpennebulaServer()
+  onTestFinished(() => server.close())
+  server.forget('one.vmpool.infoextended')
+  const cloud = openCloud(server)
+  const order = newOrder({ flavor: FLAVOR, image: OPENNEBULA_TEMPLATE })
+  const id = await cloud.create(order, AbortSignal.timeout(300_000))
+  expect(await cloud.list(AbortSignal.timeout(300_000))).toMatchObject([{ id, tags: order.tags }])
+})
+
+const PYTHON = `
+import sys, xmlrpc.client as rpc
+url, session = sys.argv[1:]
+one = rpc.ServerProxy(url).one
+assert one.user.info('alice:wrong', -1)[::2] == [False, 256]
+ok, user, code = one.user.info(session, -1)
+assert ok and code == 0 and '<NAME>alice</NAME>' in user
+assert one.template.instantiate(session, 99, 'x', False, '', False)[2] == 1024
+ok, vm, code = one.template.instantiate(session, 7, 'by <python> & co', False, 'MUSTER_NAME="abc"', False)
+assert ok and isinstance(vm, int)
+ok, pool, code = one.vmpool.infoextended(session, -3, 0, -10, -1)
+assert ok and '<ID>%d</ID>' % vm in pool and 'abc' in pool
+assert one.vm.action(session, 'terminate-hard', vm)[:2] == [True, vm]
+while one.vm.info(session, vm)[0]: pass
+for wrong in (lambda: one.vm.explode(session, vm), lambda: one.vm.info(session, 'seven'), lambda: one.vm.info(session)):
+    try: wrong()
+    except rpc.Fault as fault: assert fault.faultCode in (-506, -501), fault
+    else: raise SystemExit('a wrong call was taken')
+print('fine')
+`
+
+test.skipIf(!hasProgram('python3'))("the played server works with Python's own client", async () => {
+  const server = await startOpennebulaServer()
+  onTestFinished(() => server.close())
+  const python = startProgram('python3', ['-c', PYTHON, `${server.url}/RPC2`, OPENNEBULA_SESSION])
+  expect(await python.ended).toMatchObject({ code: 0, stdout: 'fine\n', stderr: '' })
+})

@@ -1,0 +1,145 @@
+import { createOpenstackCloud } from '@muster/cloud-agent/drivers/openstack/openstack-cloud.ts'
+import {
+  credentialsFrom,
+  type OpenstackVariables,
+} from '@muster/cloud-agent/drivers/openstack/openstack-credentials.ts'
+import { OPENSTACK_FIELDS } from '@muster/cloud-agent/drivers/openstack/openstack-settings.ts'
+import { createCloudHttp } from '@muster/cloud-agent/http/cloud-http.ts'
+import { Secret } from '@muster/protocol/secret.ts'
+import { decodeConfigText } from '@muster/runtime/config/config.ts'
+import { type Clock, systemClock } from '@muster/runtime/time/clock.ts'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { until } from '../../until.ts'
+import { OPENSTACK_FLAVOR, OPENSTACK_IMAGE } from '../fakes/openstack-compute.ts'
+import {
+  OPENSTACK_CREDENTIAL,
+  type OpenstackServer,
+  openstackUserVariables,
+  startOpenstackServer,
+} from '../fakes/openstack-server.ts'
+import { describeBadResponses } from './bad-responses.ts'
+import { describeCloud, newOrder } from './conformance.ts'
+
+const MACHINE = { flavor: OPENSTACK_FLAVOR, image: OPENSTACK_IMAGE }
+const signal = AbortSignal.timeout(600_000)
+
+function credentialVariables({ url }: OpenstackServer, secret = OPENSTACK_CREDENTIAL.secret): OpenstackVariables {
+  return {
+    OS_AUTH_URL: `${url}/identity`,
+    OS_APPLICATION_CREDENTIAL_ID: OPENSTACK_CREDENTIAL.id,
+    OS_APPLICATION_CREDENTIAL_SECRET: secret,
+  }
+}
+
+function openCloud(variables: OpenstackVariables, clock: Clock = systemClock) {
+  const settings = decodeConfigText('', 'openstack.conf', OPENSTACK_FIELDS)
+  return createOpenstackCloud(credentialsFrom(variables, 'the test'), settings, createCloudHttp({ clock }))
+}
+
+describeCloud('OpenStack', async () => {
+  const server = await startOpenstackServer()
+  return {
+    cloud: openCloud(credentialVariables(server)),
+    ...MACHINE,
+    userDataOf: async (id) => Buffer.from(server.get(id)?.request.user_data ?? '', 'base64').toString('utf8'),
+    leftovers: async () => [...server.machines().map(({ id }) => id), ...server.networkParts()],
+    limitInstances: async (count) => server.limit(count),
+    withWrongCredentials: openCloud(credentialVariables(server, 'wrong')),
+    faults: {
+      dropNextResponse: () => void server.failNext('reset', /compute\/v2.1\/servers$/),
+      delayLists: (ms) => server.delayLists(ms),
+      pageSize: (count) => server.pageSize(count),
+    },
+    close: () => server.close(),
+  }
+})
+
+describeBadResponses('OpenStack', async () => {
+  const server = await startOpenstackServer()
+  const open = async (clock: Clock) => openCloud(credentialVariables(server), clock)
+  const requests = { creating: /compute\/v2.1\/servers$/, reading: /compute\/v2.1\/servers\// }
+  return { server, ...MACHINE, ...requests, refusedClocks: [], open }
+})
+
+describe('the driver of OpenStack', () => {
+  const start = async () => {
+    const server = await startOpenstackServer()
+    onTestFinished(() => server.close())
+    return { server, cloud: openCloud(openstackUserVariables(server)) }
+  }
+
+  test('signs in again when the cloud has forgotten its token', async () => {
+    const { server, cloud } = await start()
+    const id = await cloud.create(newOrder(MACHINE), signal)
+    server.forgetTokens()
+    expect((await cloud.list(signal)).map((one) => one.id)).toEqual([id])
+  })
+
+  test('tells a wrong project from a wrong password, and names the right one', async () => {
+    const { server } = await start()
+    const open = (differences: OpenstackVariables) => openCloud({ ...openstackUserVariables(server), ...differences })
+    await expect(open({ OS_PROJECT_NAME: 'chemistry' }).account(signal)).rejects.toMatchObject({
+      code: 'denied',
+      message: expect.stringContaining('no role in project chemistry'),
+      hint: expect.stringContaining('Use one of: physics.'),
+    })
+    await expect(open({ OS_PASSWORD: 'wrong' }).account(signal)).rejects.toMatchObject({ code: 'auth' })
+  })
+
+  test('says which role is missing when it may only look', async () => {
+    const { server, cloud } = await start()
+    server.giveRole('reader')
+    const hint = expect.stringContaining('`member`')
+    await expect(cloud.account(signal)).rejects.toMatchObject({ code: 'denied', hint })
+  })
+
+  test('gives a machine that people reach an address outside, and takes it back', async () => {
+    const { server, cloud } = await start()
+    const order = { ...newOrder(MACHINE), isPublic: true }
+    const id = await cloud.create(order, signal)
+    const { addresses } = await until('it runs', async () => {
+      const instance = await cloud.get(id, signal)
+      return instance?.state === 'running' ? instance : undefined
+    })
+    expect(addresses).toEqual(['10.0.0.1', '198.51.100.1'])
+    await cloud.delete(id, signal)
+    await until('it is gone', async () => ((await cloud.get(id, signal)) === undefined ? true : undefined))
+    await cloud.release(order.tags, undefined, signal)
+    expect(server.networkParts()).toEqual([])
+  })
+
+  test('deletes the port of a machine in a cloud without addresses outside', async () => {
+    const { server, cloud } = await start()
+    server.removeRouters()
+    const order = newOrder(MACHINE)
+    await cloud.create(order, signal)
+    await cloud.release(order.tags, order.kept(), signal)
+    expect(server.networkParts()).toEqual([])
+  })
+
+  test('never sends an order again that has a port', async () => {
+    const { server, cloud } = await start()
+    const order = newOrder(MACHINE)
+    await cloud.create(order, signal)
+    const again = cloud.create({ ...order, reservation: order.kept() }, signal)
+    await expect(again).rejects.toMatchObject({ code: 'ambiguous' })
+    expect(server.machines()).toHaveLength(1)
+  })
+
+  test('finds a machine by its port while lists do not show it', async () => {
+    const { server, cloud } = await start()
+    const order = newOrder(MACHINE)
+    server.delayLists(240_000)
+    const id = await cloud.create(order, signal)
+    expect(await cloud.find(order.tags, undefined, signal)).toEqual([])
+    expect(await cloud.find(order.tags, order.kept(), signal)).toMatchObject([{ id }])
+  })
+
+  test('tells of refused user-data without repeating it', async () => {
+    const { cloud } = await start()
+    const userData = new Secret('secret '.repeat(10_000))
+    const refusal = await cloud.create({ ...newOrder(MACHINE), userData }, signal).catch((error: unknown) => error)
+    expect(refusal).toMatchObject({ code: 'invalid', message: expect.stringContaining('attribute user_data') })
+    expect((refusal as Error).message).not.toContain(Buffer.from('secret secret').toString('base64').slice(0, 12))
+  })
+})

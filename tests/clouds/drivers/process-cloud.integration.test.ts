@@ -1,0 +1,77 @@
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { Cloud } from '@muster/cloud-agent/cloud/cloud.ts'
+import { startAgent } from '@muster/cloud-agent/drivers/process/agent-process.ts'
+import { createProcessCloud } from '@muster/cloud-agent/drivers/process/process-cloud.ts'
+import { isRunning, type ProcessIdentity } from '@muster/runtime/process/process-identity.ts'
+import { systemClock } from '@muster/runtime/time/clock.ts'
+import { expect, onTestFinished, test } from 'vitest'
+import { PROJECT_ROOT } from '../../program.ts'
+import { until } from '../../until.ts'
+import { describeCloud, newOrder } from './conformance.ts'
+
+describeCloud('machines that are processes', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'muster-process-cloud-'))
+  const settings = { folder, agentProgram: join(PROJECT_ROOT, 'bin/muster-agent'), maxInstances: undefined }
+  let cloud = createProcessCloud(settings, systemClock)
+  // The limit can change while machines are there.
+  const current: Cloud = new Proxy(cloud, { get: (_, key) => Reflect.get(cloud, key) })
+  return {
+    cloud: current,
+    flavor: 'process',
+    image: 'this-computer',
+    userDataOf: async (id) => readFileSync(join(folder, id, 'root/var/lib/cloud/instance/user-data.txt'), 'utf8'),
+    leftovers: async () => readdirSync(folder),
+    async limitInstances(maxInstances) {
+      cloud = createProcessCloud({ ...settings, maxInstances }, systemClock)
+    },
+    withWrongCredentials: undefined,
+    close: async () => rmSync(folder, { recursive: true, force: true }),
+  }
+})
+
+const { signal } = new AbortController()
+
+/** A folder for one test, and a program in it that plays a machine: it says that it has begun, and sleeps. */
+function playedMachine() {
+  const folder = mkdtempSync(join(tmpdir(), 'muster-played-'))
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
+  const program = join(folder, 'program')
+  writeFileSync(program, '#!/bin/sh\n: > begun\nexec sleep 60\n', { mode: 0o700 })
+  return { folder, program }
+}
+
+test('an order that is repeated does not start the machine again', async () => {
+  const { folder, program } = playedMachine()
+  const settings = { folder: join(folder, 'machines'), agentProgram: program, maxInstances: undefined }
+  const cloud = createProcessCloud(settings, systemClock)
+  const order = newOrder({ flavor: 'process', image: 'this-computer' })
+  const id = await cloud.create(order, signal)
+  const record = () => readFileSync(join(settings.folder, id, 'instance.json'), 'utf8')
+  const first = record()
+  expect(await cloud.create(order, signal)).toBe(id)
+  expect(record()).toBe(first)
+  await cloud.delete(id, signal)
+})
+
+test('a machine begins only when it is written down which process it is', async () => {
+  const { folder, program } = playedMachine()
+  let known: ProcessIdentity | undefined
+  const keep = async (process: ProcessIdentity) => {
+    known = process
+    throw new Error('the disk is full')
+  }
+  await expect(startAgent(program, { folder, address: '127.0.0.1', keep })).rejects.toThrow('the disk is full')
+  await until('its end', async () => (known !== undefined && (await isRunning(known)) ? undefined : true))
+  expect(known).toBeDefined()
+  expect(existsSync(join(folder, 'begun'))).toBe(false)
+})
+
+test('a cloud without the program that plays its machines says so before one is asked for', async () => {
+  const settings = { folder: tmpdir(), agentProgram: '/nowhere/muster-agent', maxInstances: undefined }
+  await expect(createProcessCloud(settings, systemClock).catalog(signal)).rejects.toMatchObject({
+    code: 'invalid',
+    hint: expect.stringContaining('agent_program'),
+  })
+})

@@ -1,0 +1,221 @@
+import { type AwsKey, signatureProblem } from './aws-signature.ts'
+import {
+  type Ec2Machine,
+  type Ec2Order,
+  type Ec2World,
+  machineElement,
+  stateElement,
+  stateOf,
+  toXml,
+} from './ec2-machines.ts'
+import { PARAMETERS, Parameters } from './ec2-parameters.ts'
+import { Ec2Spot, spotPrices } from './ec2-spot.ts'
+import { PlayedMachines } from './fake-machines.ts'
+import { type FakeResponse, type PlayedRequest, type PlayedServer, startPlayedServer } from './fake-server.ts'
+
+/** What the played account has. */
+export const EC2_KEY: AwsKey = { id: 'AKIAPLAYED0000000001', secret: 'played/secret+of/nobody0000000000000001' }
+export const EC2_IMAGE = 'ami-0123456789abcdef0'
+export const EC2_TYPE = 't3.small'
+const OWNER = '111122223333'
+
+/** The interface of EC2 with one account in one region. */
+export type Ec2Server = PlayedServer & PlayedMachines<Ec2Order> & { readonly spot: Ec2Spot }
+
+const MAX_USER_DATA_BYTES = 16 * 1024
+
+/** An answer that is no success. */
+class Refusal extends Error {
+  readonly code: string
+  readonly status: number
+
+  constructor(code: string, message: string, status = 400) {
+    super(message)
+    this.code = code
+    this.status = status
+  }
+}
+
+interface World extends Ec2World {
+  /** Those that have ended too: EC2 shows them for another hour. */
+  readonly known: Map<string, Ec2Machine>
+}
+
+export async function startEc2Server(): Promise<Ec2Server> {
+  const world: World = { machines: new PlayedMachines(), known: new Map(), spot: new Ec2Spot() }
+  const server = await startPlayedServer((request, now) => respond(world, request, now))
+  return Object.assign(world.machines, server, { spot: world.spot })
+}
+
+function respond(world: World, request: PlayedRequest, now: number): FakeResponse {
+  world.machines.tick()
+  const type = 'text/xml;charset=UTF-8'
+  const parameters = new Parameters(request.body)
+  const action = parameters.get('Action') ?? ''
+  try {
+    const problem = signatureProblem(request, EC2_KEY, now)
+    if (problem !== undefined)
+      throw new Refusal(problem, 'AWS was not able to validate the provided access credentials', 401)
+    const known = PARAMETERS[action]
+    const perform = ACTIONS[action]
+    if (known === undefined || perform === undefined) {
+      throw new Refusal('InvalidAction', `The action ${action} is not valid for this web service.`)
+    }
+    const unknown = parameters.unknown(known)
+    if (unknown !== undefined) throw new Refusal('UnknownParameter', `The parameter ${unknown} is not recognized`)
+    const body = toXml({ requestId: 'played', ...perform(world, parameters, now) })
+    const text = `<${action}Response xmlns="http://ec2.amazonaws.com/doc/2016-11-15/">${body}</${action}Response>`
+    return { status: 200, type, text: `<?xml version="1.0" encoding="UTF-8"?>\n${text}` }
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error
+    const { code, message, status } = error
+    const body = toXml({ Errors: { Error: { Code: code, Message: message } }, RequestID: 'played' })
+    return { status, type, text: `<?xml version="1.0" encoding="UTF-8"?>\n<Response>${body}</Response>` }
+  }
+}
+
+type Action = (world: World, parameters: Parameters, now: number) => object
+
+const ACTIONS: Readonly<Record<string, Action>> = {
+  RunInstances: runInstances,
+  DescribeInstances: describeInstances,
+  TerminateInstances(world, parameters) {
+    // One wrong id stops the whole call.
+    const found = parameters.list('InstanceId').map((id) => findMachine(world, id))
+    const instancesSet = found.map((machine) => {
+      const previousState = stateElement(stateOf(world, machine))
+      world.machines.remove(machine)
+      return { instanceId: machine.id, currentState: stateElement(stateOf(world, machine)), previousState }
+    })
+    return { instancesSet }
+  },
+  DescribeImages(_world, parameters) {
+    const selected = parameters.list('ImageId')
+    const wrong = selected.find((id) => id !== EC2_IMAGE)
+    if (wrong !== undefined) throw noImage(wrong)
+    const ebs = { snapshotId: 'snap-1', volumeSize: 8, deleteOnTermination: false, volumeType: 'gp3', encrypted: false }
+    const root = { rootDeviceType: 'ebs', rootDeviceName: '/dev/xvda' }
+    const disks = {
+      blockDeviceMapping: [
+        { deviceName: '/dev/xvda', ebs },
+        { deviceName: '/dev/xvdb', virtualName: 'ephemeral0' },
+      ],
+    }
+    const common = { imageState: 'available', imageOwnerId: OWNER, isPublic: false, imageType: 'machine' }
+    return {
+      imagesSet: [{ imageId: EC2_IMAGE, name: 'muster 1', architecture: 'x86_64', ...common, ...root, ...disks }],
+    }
+  },
+  DescribeInstanceTypes(_world, parameters) {
+    const selected = parameters.filters().find(({ name }) => name === 'instance-type')?.values ?? [EC2_TYPE]
+    const size = { vCpuInfo: { defaultVCpus: 2 }, memoryInfo: { sizeInMiB: 2048 } }
+    const type = { instanceType: EC2_TYPE, processorInfo: { supportedArchitectures: ['x86_64'] }, ...size }
+    return { instanceTypeSet: selected.includes(EC2_TYPE) ? [type] : [] }
+  },
+  DescribeSpotPriceHistory: (_world, parameters) => spotPrices(parameters, EC2_TYPE),
+  DescribeSecurityGroups: () => ({
+    securityGroupInfo: [
+      { ownerId: OWNER, groupId: 'sg-1', groupName: 'default', groupDescription: 'default', vpcId: 'vpc-1' },
+    ],
+  }),
+  GetConsoleOutput(world, parameters, now) {
+    const { id } = findMachine(world, parameters.get('InstanceId') ?? '')
+    const output = Buffer.from(`booting ${id}\r\nlogin:\r\n`).toString('base64')
+    return { instanceId: id, timestamp: new Date(now).toISOString(), output }
+  },
+}
+
+function noImage(id: string): Refusal {
+  if (!/^ami-[0-9a-f]{8,17}$/.test(id))
+    return new Refusal('InvalidAMIID.Malformed', `Invalid id: "${id}" (expecting "ami-...")`)
+  return new Refusal('InvalidAMIID.NotFound', `The image id '[${id}]' does not exist`)
+}
+
+function findMachine(world: World, id: string): Ec2Machine {
+  if (!/^i-[0-9a-f]{8,17}$/.test(id)) throw new Refusal('InvalidInstanceID.Malformed', `Invalid id: "${id}"`)
+  const machine = world.known.get(id)
+  if (machine !== undefined) return machine
+  throw new Refusal('InvalidInstanceID.NotFound', `The instance ID '${id}' does not exist`)
+}
+
+function runInstances(world: World, parameters: Parameters, now: number): object {
+  const { machines, known } = world
+  const token = parameters.get('ClientToken')
+  const former = [...known.values()].find(({ request }) => request.parameters.get('ClientToken') === token)
+  if (former !== undefined && token !== undefined) {
+    if (former.request.parameters.text() === parameters.text()) return reservation(world, former)
+    throw new Refusal('IdempotentParameterMismatch', 'Arguments on this idempotent request are inconsistent')
+  }
+  checkOrder(parameters)
+  const refusal = world.spot.refusalOf(parameters)
+  if (refusal !== undefined) throw new Refusal(refusal.code, refusal.message, refusal.status)
+  const idOf = (number: number) => `i-${number.toString(16).padStart(17, '0')}`
+  const machine = machines.add(idOf, { parameters, launchTime: new Date(now).toISOString() })
+  if (machine === undefined) {
+    throw new Refusal('VcpuLimitExceeded', 'You have requested more vCPU capacity than your current vCPU limit allows.')
+  }
+  known.set(machine.id, machine)
+  return reservation(world, machine)
+}
+
+function checkOrder(parameters: Parameters): void {
+  const image = parameters.get('ImageId') ?? ''
+  if (image !== EC2_IMAGE) throw noImage(image)
+  const type = parameters.get('InstanceType') ?? ''
+  if (type !== EC2_TYPE) throw new Refusal('InvalidParameterValue', `Invalid value '${type}' for InstanceType.`)
+  if (parameters.get('MinCount') !== '1' || parameters.get('MaxCount') !== '1') {
+    throw new Refusal('InvalidParameterValue', 'This played account makes one machine for each request')
+  }
+  const userData = parameters.get('UserData') ?? ''
+  if (!/^[A-Za-z0-9+/]*={0,2}$/.test(userData) || userData.length % 4 !== 0) {
+    throw new Refusal('InvalidParameterValue', 'Invalid BASE64 encoding of user data.')
+  }
+  if (Buffer.from(userData, 'base64').length > MAX_USER_DATA_BYTES) {
+    throw new Refusal('InvalidParameterValue', 'User data is limited to 16384 bytes')
+  }
+}
+
+function reservation(world: World, machine: Ec2Machine): object {
+  const instancesSet = [machineElement(machine, stateOf(world, machine), world.spot)]
+  return { reservationId: 'r-1', ownerId: OWNER, groupSet: [], instancesSet }
+}
+
+function describeInstances(world: World, parameters: Parameters): object {
+  const { machines, known } = world
+  const ids = parameters.list('InstanceId')
+  const rows = Number(parameters.get('MaxResults') ?? 1000)
+  if (ids.length > 0) {
+    if (parameters.get('MaxResults') === undefined) {
+      return { reservationSet: ids.map((id) => reservation(world, findMachine(world, id))) }
+    }
+    throw new Refusal('InvalidParameterCombination', 'The parameter instancesSet cannot be used with maxResults')
+  }
+  if (rows < 5 || rows > 1000) {
+    throw new Refusal('InvalidParameterValue', `Value ( ${rows} ) for parameter maxResults is invalid.`)
+  }
+  const token = parameters.get('NextToken')
+  // A page may be empty though others follow.
+  if (token === undefined) return { reservationSet: [], nextToken: 'page-0' }
+  const start = Number(token.replace('page-', ''))
+  const ended = [...known.values()].filter((machine) => stateOf(world, machine) === 'terminated')
+  const listed = [...new Set([...machines.listed(), ...ended])].filter((machine) =>
+    isSelected(world, machine, parameters),
+  )
+  const all = listed.map((machine) => reservation(world, machine))
+  const invented = (number: number) => ({
+    instancesSet: [{ instanceId: `i-${number.toString(16).padStart(17, 'f')}` }],
+  })
+  const page = machines.page(all, start, rows, invented)
+  const end = start + page.length
+  return { reservationSet: page, ...(end < all.length || machines.isEndless ? { nextToken: `page-${end}` } : {}) }
+}
+
+function isSelected(world: World, machine: Ec2Machine, parameters: Parameters): boolean {
+  const tags = machine.request.parameters.tags('instance')
+  return parameters.filters().every(({ name, values }) => {
+    if (name === 'instance-state-name') return values.includes(stateOf(world, machine))
+    if (name === 'tag-key') return values.some((key) => tags.has(key))
+    if (name.startsWith('tag:')) return values.includes(tags.get(name.slice(4)) ?? '')
+    throw new Refusal('InvalidParameterValue', `The filter '${name}' is invalid`)
+  })
+}

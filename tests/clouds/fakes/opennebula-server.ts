@@ -1,0 +1,230 @@
+import { parseXml, textAt, type XmlElement } from '@muster/cloud-agent/drivers/opennebula/xml.ts'
+import { type PlayedMachine, PlayedMachines, type PlayedState } from './fake-machines.ts'
+import { type PlayedServer, startPlayedServer } from './fake-server.ts'
+
+/** What the played account has. */
+export const OPENNEBULA_SESSION = 'alice:played-password'
+export const OPENNEBULA_TEMPLATE = '7'
+const USER_ID = 3
+
+/** The order of a machine. */
+export interface OpennebulaOrder {
+  readonly name: string
+  readonly template: OpennebulaTemplate
+}
+
+/** Attributes by name; those with parts in square brackets may come more than once. */
+export interface OpennebulaTemplate {
+  readonly single: ReadonlyMap<string, string>
+  readonly vectors: readonly { readonly name: string; readonly parts: ReadonlyMap<string, string> }[]
+}
+
+/** The XML-RPC interface of OpenNebula with one user. */
+export type OpennebulaServer = PlayedServer &
+  PlayedMachines<OpennebulaOrder> & {
+    /** Makes it as old as those that do not know a method. */
+    forget(method: string): void
+  }
+
+type Value = string | number | boolean
+type Machines = PlayedMachines<OpennebulaOrder>
+type Machine = PlayedMachine<OpennebulaOrder>
+
+/** An answer that is no success; codes below 0 are faults of XML-RPC. */
+class Refusal extends Error {
+  readonly code: number
+
+  constructor(code: number, message: string) {
+    super(message)
+    this.code = code
+  }
+}
+
+/** A call and the types of its parameters behind the session; those after `|` may be left out. */
+interface Method {
+  readonly types: string
+  readonly perform: (machines: Machines, parameters: readonly Value[]) => Value
+}
+
+const METHODS: Readonly<Record<string, Method>> = {
+  'one.user.info': { types: 'int', perform: showUser },
+  'one.templatepool.info': {
+    types: 'int int int',
+    perform: (machines, [, start = 0, end = 0]) => {
+      const rows = [`<VMTEMPLATE><ID>${OPENNEBULA_TEMPLATE}</ID><NAME>debian &amp; more</NAME><TEMPLATE/></VMTEMPLATE>`]
+      return pool('VMTEMPLATE_POOL', machines, rows, start, end)
+    },
+  },
+  'one.template.instantiate': { types: 'int string boolean string boolean', perform: instantiate },
+  'one.vm.info': { types: 'int|boolean', perform: (machines, [id]) => vmOf(machines, find(machines, id), true) },
+  'one.vmpool.infoextended': {
+    types: 'int int int int|string',
+    perform: (machines, rest) => listVms(machines, rest, true),
+  },
+  'one.vmpool.info': { types: 'int int int int|string', perform: (machines, rest) => listVms(machines, rest, false) },
+  'one.vm.action': { types: 'string int', perform: act },
+}
+
+export async function startOpennebulaServer(): Promise<OpennebulaServer> {
+  const machines: Machines = new PlayedMachines()
+  const forgotten = new Set<string>()
+  const server = await startPlayedServer(({ method, body }) => {
+    machines.tick()
+    if (method !== 'POST') return { status: 405, type: 'text/plain', text: 'Method Not Allowed' }
+    return { status: 200, type: 'text/xml; charset=utf-8', text: respond(machines, forgotten, body) }
+  })
+  return Object.assign(machines, server, { forget: (method: string) => void forgotten.add(method) })
+}
+
+function respond(machines: Machines, forgotten: ReadonlySet<string>, body: string): string {
+  try {
+    const call = parseXml(body)
+    const name = textAt(call, 'methodName') ?? ''
+    const method = forgotten.has(name) ? undefined : METHODS[name]
+    if (method === undefined) throw new Refusal(-506, `Method '${name}' not defined`)
+    const [session, ...parameters] = readParameters(call)
+    checkTypes(method.types, parameters)
+    if (session !== OPENNEBULA_SESSION) {
+      throw new Refusal(256, `[${name}] User couldn't be authenticated, aborting call.`)
+    }
+    return reply([true, method.perform(machines, parameters), 0])
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error
+    return error.code > 0 ? reply([false, error.message, error.code]) : fault(error)
+  }
+}
+
+function readParameters(call: XmlElement): readonly Value[] {
+  const params = call.children.find(({ name }) => name === 'params')?.children ?? []
+  return params.map((param) => {
+    const value = param.children[0]
+    const typed = value?.children[0]
+    // Text without a type is a string.
+    if (typed === undefined) return value?.text ?? ''
+    if (typed.name === 'string') return typed.text
+    if (typed.name === 'boolean') return typed.text === '1'
+    if ((typed.name === 'int' || typed.name === 'i4') && /^-?\d+$/.test(typed.text)) return Number(typed.text)
+    throw new Refusal(-501, `Unexpected value of type ${typed.name}`)
+  })
+}
+
+function checkTypes(types: string, parameters: readonly Value[]): void {
+  const [needed = '', optional = ''] = types.split('|')
+  const desired = needed.split(' ')
+  const all = [...desired, ...optional.split(' ').filter((type) => type !== '')]
+  if (parameters.length < desired.length) throw new Refusal(-501, 'Not enough parameters')
+  if (parameters.length > all.length) throw new Refusal(-501, 'Too many parameters')
+  for (const [at, parameter] of parameters.entries()) {
+    const type = typeof parameter === 'number' ? 'int' : typeof parameter
+    if (type !== all[at]) throw new Refusal(-501, `Parameter ${at + 1} is of type ${type}, not ${all[at]}`)
+  }
+}
+
+function showUser(_: Machines, [id]: readonly Value[]): string {
+  if (id !== -1 && id !== USER_ID) throw new Refusal(512, '[one.user.info] User [3] : Not authorized to perform USER')
+  return `<USER><ID>${USER_ID}</ID><GID>1</GID><NAME>alice</NAME><VM_QUOTA/><DEFAULT_USER_QUOTA><VM_QUOTA/></DEFAULT_USER_QUOTA></USER>`
+}
+
+function instantiate(machines: Machines, [id, name, , extra]: readonly Value[]): number {
+  if (String(id) !== OPENNEBULA_TEMPLATE) {
+    throw new Refusal(1024, `[one.template.instantiate] Error getting virtual machine template [${id}].`)
+  }
+  const machine = machines.add(String, { name: String(name), template: parseTemplate(String(extra)) })
+  if (machine !== undefined) return Number(machine.id)
+  const message = 'User [3] : user [3] limit of 0 reached for VMS quota in VM.'
+  throw new Refusal(512, `[one.template.instantiate] ${message}`)
+}
+
+/** `NAME="value"` and `NAME=[PART="value",…]`, a line for each; as strict as it can be. */
+function parseTemplate(text: string): OpennebulaTemplate {
+  const single = new Map<string, string>()
+  const vectors: { readonly name: string; readonly parts: ReadonlyMap<string, string> }[] = []
+  for (const line of text.split('\n')) {
+    const [, name = '', value, parts] = /^([A-Z_]+)=(?:"([^"\\$]*)"|\[((?:[A-Z_]+="[^"\\$]*",?)+)\])$/.exec(line) ?? []
+    if (name === '') throw new Refusal(8192, `Parse error: syntax error, unexpected VARIABLE at ${line}`)
+    if (value !== undefined) single.set(name, value)
+    const pairs = [...(parts ?? '').matchAll(/([A-Z_]+)="([^"]*)"/g)].map(
+      ([, key = '', part = '']) => [key, part] as const,
+    )
+    if (parts !== undefined) vectors.push({ name, parts: new Map(pairs) })
+  }
+  return { single, vectors }
+}
+
+function find(machines: Machines, id: Value | undefined): Machine {
+  const machine = machines.get(String(id))
+  if (machine === undefined) throw new Refusal(1024, `[one.vm.info] Error getting virtual machine [${id}].`)
+  return machine
+}
+
+function act(machines: Machines, [action, id]: readonly Value[]): number {
+  const machine = find(machines, id)
+  if (action !== 'terminate-hard') throw new Refusal(2048, `Wrong action ${action}`)
+  const state = machines.stateOf(machine)
+  if (state === 'ending') throw new Refusal(2048, `This action is not available for state EPILOG`)
+  machines.remove(machine)
+  return Number(id)
+}
+
+function listVms(
+  machines: Machines,
+  [filter, start = 0, end = 0, state]: readonly Value[],
+  isExtended: boolean,
+): string {
+  if (Number(filter) < -4) throw new Refusal(4096, 'Incorrect filter_flag')
+  if (Number(state) < -2 || Number(state) > 11) throw new Refusal(4096, 'Incorrect filter_flag, state')
+  const rows = machines.listed().map((machine) => vmOf(machines, machine, isExtended))
+  return pool('VM_POOL', machines, rows, start, end)
+}
+
+/** With an end below -1, the start is an offset and the end the size of a page. */
+function pool(name: string, machines: Machines, rows: readonly string[], start: Value, end: Value): string {
+  const [from, count] = Number(end) < -1 ? [Number(start), -Number(end)] : [0, rows.length]
+  const invented = (number: number) => `<VM><ID>${1_000_000 + number}</ID><STATE>1</STATE></VM>`
+  return `<${name}>${machines.page(rows, from, count, invented).join('')}</${name}>`
+}
+
+const STATES: Readonly<Record<PlayedState, readonly [state: number, lcm: number]>> = {
+  starting: [3, 1],
+  running: [3, 3],
+  failed: [3, 36],
+  ending: [3, 11],
+}
+
+function vmOf(machines: Machines, machine: Machine, isExtended: boolean): string {
+  const { id, number, request, createdAt } = machine
+  const [state, lcm] = STATES[machines.stateOf(machine)]
+  const { single, vectors } = request.template
+  const cards = vectors.filter(({ name }) => name === 'NIC')
+  const networks = cards.length === 0 ? ['0'] : cards.map(({ parts }) => parts.get('NETWORK_ID') ?? '')
+  const nics = networks.map(
+    (net) => `<NIC><IP>${cdata(`10.${net}.0.${number}`)}</IP><NETWORK_ID>${net}</NETWORK_ID></NIC>`,
+  )
+  const error = machine.isOverLimit ? '<ERROR>Driver Error: limit of 0 reached for VMS quota</ERROR>' : ''
+  const own = [...single].filter(([name]) => !['CPU', 'VCPU', 'MEMORY'].includes(name))
+  const tags = own.map(([name, value]) => `<${name}>${cdata(value)}</${name}>`).join('')
+  const common = `<ID>${id}</ID><UID>${USER_ID}</UID><NAME>${request.name}</NAME><STATE>${state}</STATE><LCM_STATE>${lcm}</LCM_STATE>`
+  const rest = isExtended ? `<USER_TEMPLATE>${tags}${error}</USER_TEMPLATE>` : ''
+  return `<VM>${common}<STIME>${Math.floor(createdAt / 1000) + 1_700_000_000}</STIME><TEMPLATE>${nics.join('')}</TEMPLATE>${rest}</VM>`
+}
+
+function cdata(text: string): string {
+  return `<![CDATA[${text}]]>`
+}
+
+function reply(values: readonly Value[]): string {
+  const items = values.map((value) => `<value>${typed(value)}</value>`).join('')
+  return `<?xml version="1.0" encoding="UTF-8"?>\r\n<methodResponse>\r\n<params>\r\n<param><value><array><data>${items}</data></array></value></param>\r\n</params>\r\n</methodResponse>\r\n`
+}
+
+function fault({ code, message }: Refusal): string {
+  const member = (name: string, value: Value) => `<member><name>${name}</name><value>${typed(value)}</value></member>`
+  const struct = `<struct>${member('faultCode', code)}${member('faultString', message)}</struct>`
+  return `<?xml version="1.0" encoding="UTF-8"?><methodResponse><fault><value>${struct}</value></fault></methodResponse>`
+}
+
+function typed(value: Value): string {
+  if (typeof value === 'boolean') return `<boolean>${value ? 1 : 0}</boolean>`
+  if (typeof value === 'number') return `<i4>${value}</i4>`
+  return `<string>${value.replaceAll(/[&<>]/g, (sign) => `&#${sign.charCodeAt(0)};`)}</string>`
+}

@@ -1,0 +1,202 @@
+import { PlayedMachines } from './fake-machines.ts'
+import { type FakeResponse, type PlayedRequest, type PlayedServer, startPlayedServer } from './fake-server.ts'
+import { COMPUTE, IMAGE } from './openstack-compute.ts'
+import { NETWORK } from './openstack-network.ts'
+import {
+  type Handler,
+  type OpenstackReply,
+  type OpenstackWorld,
+  type PlayedAddress,
+  type PlayedPort,
+  pageOf,
+  Refusal,
+  type ServerOrder,
+  uuid,
+} from './openstack-world.ts'
+
+/** The application credential of the played project. */
+export const OPENSTACK_CREDENTIAL = { id: 'played-credential', secret: 'played-secret' }
+/** A user of the same project. */
+export const OPENSTACK_USER = { name: 'alice', password: 'played-password', project: 'physics' }
+
+/** Variables by which the clients of OpenStack sign that user in. */
+export function openstackUserVariables({ url }: Pick<OpenstackServer, 'url'>): Readonly<Record<string, string>> {
+  return {
+    OS_AUTH_URL: `${url}/identity/v3`,
+    OS_USERNAME: OPENSTACK_USER.name,
+    OS_PASSWORD: OPENSTACK_USER.password,
+    OS_PROJECT_NAME: OPENSTACK_USER.project,
+    OS_USER_DOMAIN_NAME: 'Default',
+    OS_PROJECT_DOMAIN_NAME: 'Default',
+  }
+}
+
+/** Keystone, nova, neutron and glance with one project. */
+export type OpenstackServer = PlayedServer &
+  PlayedMachines<ServerOrder> & {
+    /** Names of ports and addresses that are there. */
+    networkParts(): readonly string[]
+    /** Makes it a cloud whose networks need no addresses outside. */
+    removeRouters(): void
+    /** Makes the cloud forget all tokens. */
+    forgetTokens(): void
+    /** Gives everybody another role than `member` from the next sign-in on. */
+    giveRole(name: string): void
+  }
+
+const SERVICES: Readonly<Record<string, Readonly<Record<string, Handler>>>> = {
+  '/compute/v2.1': COMPUTE,
+  '/network/v2.0': NETWORK,
+  '/image/v2': {
+    'GET /images': (world, { query }) => pageOf(world, 'images', [IMAGE], query),
+    'GET /images/ID': () => ({ status: 200, body: IMAGE }),
+  },
+}
+
+export async function startOpenstackServer(): Promise<OpenstackServer> {
+  const machines = new PlayedMachines<ServerOrder>()
+  const ports = new Map<string, PlayedPort>()
+  const addresses = new Map<string, PlayedAddress>()
+  const world: OpenstackWorld = { machines, ports, addresses, hasRouters: true, token: 'token-1', role: 'member' }
+  const server = await startPlayedServer((request) => {
+    machines.tick()
+    return respond(world, request)
+  })
+  return Object.assign(machines, server, {
+    networkParts: () => [
+      ...[...ports.values()].map(({ name }) => name),
+      ...[...addresses.values()].map(({ id }) => id),
+    ],
+    removeRouters() {
+      world.hasRouters = false
+    },
+    forgetTokens() {
+      world.token = `token-${Number(world.token.slice(6)) + 1}`
+    },
+    giveRole(name: string) {
+      world.role = name
+    },
+  })
+}
+
+function respond(world: OpenstackWorld, request: PlayedRequest): FakeResponse {
+  const base = `http://${request.headers['host']}`
+  const { pathname, searchParams: query } = new URL(request.target, base)
+  const path = pathname.replace(/(.)\/$/, '$1')
+  try {
+    if (path === '/identity/v3/auth/tokens' && request.method === 'POST') {
+      const body = signIn(parse(request.body), base, world.role)
+      return { ...json({ status: 201, body }), headers: { 'x-subject-token': world.token } }
+    }
+    const version = VERSIONS[path]
+    if (version !== undefined) return json({ status: 200, body: versionBody(base + path, version) })
+    if (request.headers['x-auth-token'] !== world.token) {
+      throw new Refusal(401, 'error', 'The request you have made requires authentication.')
+    }
+    if (path === '/identity/v3/auth/projects') {
+      return json({ status: 200, body: { links: {}, projects: [{ id: PROJECT_ID, name: OPENSTACK_USER.project }] } })
+    }
+    const [root = '', service] = Object.entries(SERVICES).find(([prefix]) => path.startsWith(prefix)) ?? []
+    const below = path.slice(root.length) || '/'
+    const parts = below.match(/[0-9a-f]{8}-[0-9a-f-]{27}|no-such-[a-z]+/g) ?? []
+    const handler = service?.[`${request.method} ${parts.reduce((rest, part) => rest.replace(part, 'ID'), below)}`]
+    if (handler === undefined) throw new Refusal(404, 'itemNotFound', `No ${request.method} ${path}`)
+    const microversion = Number(/^compute 2\.(\d+)$/.exec(request.headers['openstack-api-version'] ?? '')?.[1] ?? 1)
+    return json(handler(world, { parts, query, body: parse(request.body), microversion }))
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error
+    const { status, kind, message } = error
+    return json({ status, body: { [kind]: { code: status, message } } })
+  }
+}
+
+/** What programs ask for before they sign in; `below` is where a version is, if there could be others. */
+const VERSIONS: Readonly<Record<string, { readonly below?: string; readonly version: object }>> = {
+  '/identity/v3': { version: { id: 'v3.14', status: 'stable' } },
+  '/compute/v2.1': { version: { id: 'v2.1', status: 'CURRENT', version: '2.93', min_version: '2.1' } },
+  '/network': { below: '/v2.0', version: { id: 'v2.0', status: 'CURRENT' } },
+  '/image': { below: '/v2', version: { id: 'v2.9', status: 'CURRENT' } },
+}
+
+function versionBody(
+  address: string,
+  { below, version }: { readonly below?: string; readonly version: object },
+): unknown {
+  const linked = { ...version, links: [{ rel: 'self', href: address + (below ?? '') }] }
+  return below === undefined ? { version: linked } : { versions: [linked] }
+}
+
+function json({ status, body }: OpenstackReply): FakeResponse {
+  return { status, type: 'application/json', text: body === undefined ? '' : JSON.stringify(body) }
+}
+
+function parse(text: string): Readonly<Record<string, unknown>> {
+  return text === '' ? {} : (JSON.parse(text) as Readonly<Record<string, unknown>>)
+}
+
+const PASSWORD = {
+  methods: ['password'],
+  password: { user: { name: OPENSTACK_USER.name, domain: { name: 'Default' }, password: OPENSTACK_USER.password } },
+}
+
+/** The two ways to sign in to the project, to the letter. */
+const SIGN_IN: readonly string[] = [
+  { identity: { methods: ['application_credential'], application_credential: OPENSTACK_CREDENTIAL } },
+  { identity: PASSWORD, scope: { project: { name: OPENSTACK_USER.project, domain: { name: 'Default' } } } },
+].map(sorted)
+/** The same user, but in no project. */
+const UNSCOPED = sorted({ identity: PASSWORD, scope: 'unscoped' })
+
+/** A wrong password and a wrong project are refused with the same words. */
+function signIn({ auth }: Readonly<Record<string, unknown>>, base: string, role: string): unknown {
+  const requested = sorted(auth)
+  if (requested === UNSCOPED) return { token: { methods: ['password'], user: USER, expires_at: NEVER } }
+  if (SIGN_IN.includes(requested)) return tokenBody(base, role)
+  throw new Refusal(401, 'error', 'The request you have made requires authentication.')
+}
+
+/** JSON that does not depend on the order of keys. */
+function sorted(value: unknown): string {
+  return JSON.stringify(value, (_, part: unknown) =>
+    typeof part === 'object' && part !== null && !Array.isArray(part)
+      ? Object.fromEntries(Object.entries(part).sort(([left], [right]) => (left < right ? -1 : 1)))
+      : part,
+  )
+}
+
+const PROJECT_ID = uuid('7', 1).replaceAll('-', '')
+const DOMAIN = { id: 'default', name: 'Default' }
+const USER = { id: 'u1', name: OPENSTACK_USER.name, domain: DOMAIN }
+const NEVER = '2099-01-01T00:00:00.000000Z'
+
+function tokenBody(base: string, role: string): unknown {
+  const endpoint = (type: string, path: string) => ({
+    type,
+    name: type,
+    id: type,
+    endpoints: ['public', 'internal'].map((name) => ({
+      id: `${type}-${name}`,
+      interface: name,
+      region: 'RegionOne',
+      region_id: 'RegionOne',
+      url: name === 'public' ? base + path : `http://controller.invalid${path}`,
+    })),
+  })
+  const catalog = [
+    endpoint('identity', '/identity/v3'),
+    endpoint('compute', '/compute/v2.1'),
+    endpoint('network', '/network'),
+    endpoint('image', '/image'),
+  ]
+  return {
+    token: {
+      methods: ['password'],
+      user: USER,
+      project: { id: PROJECT_ID, name: OPENSTACK_USER.project, domain: DOMAIN },
+      roles: [{ id: 'r1', name: role }],
+      issued_at: '2026-01-01T00:00:00.000000Z',
+      expires_at: NEVER,
+      catalog,
+    },
+  }
+}

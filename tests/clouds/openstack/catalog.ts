@@ -1,0 +1,43 @@
+import type { OpenstackRequest } from './request.ts'
+
+/** By which tests and definitions name it. */
+export const IMAGE = 'debian'
+export const FLAVOR = 'small'
+export const FLAVOR_ID = 'small-1'
+
+interface Created {
+  readonly id: string
+}
+
+/** Makes what machines need: a flavor, an image, and a network of the project with a way outside. */
+export async function addCatalog(call: OpenstackRequest, projectId: string): Promise<void> {
+  const flavor = { name: FLAVOR, id: FLAVOR_ID, vcpus: 1, ram: 512, disk: 1 }
+  await call('compute', 'POST', '/flavors', { flavor })
+  await addImage(call)
+  await addNetworks(call, projectId)
+}
+
+/** Nothing boots from it. */
+async function addImage(call: OpenstackRequest): Promise<void> {
+  const image = { name: IMAGE, disk_format: 'raw', container_format: 'bare', visibility: 'public' }
+  const { id } = await call<Created>('image', 'POST', '/v2/images', image)
+  await call('image', 'PUT', `/v2/images/${id}/file`, '\0'.repeat(65_536))
+}
+
+async function addNetworks(call: OpenstackRequest, projectId: string): Promise<void> {
+  const make = async (kind: string, fields: object) => {
+    const response = await call<Readonly<Record<string, Created>>>('network', 'POST', `/v2.0/${kind}s`, {
+      [kind]: fields,
+    })
+    return response[kind]?.id ?? ''
+  }
+  const physical = { 'provider:network_type': 'flat', 'provider:physical_network': 'outside' }
+  const outside = await make('network', { name: 'outside', 'router:external': true, ...physical })
+  await make('subnet', { network_id: outside, ip_version: 4, cidr: '198.51.100.0/24', enable_dhcp: false })
+  const inside = await make('network', { name: 'inside', project_id: projectId })
+  const subnet = { network_id: inside, project_id: projectId, ip_version: 4, cidr: '10.77.0.0/24' }
+  const subnetId = await make('subnet', { ...subnet, enable_dhcp: false })
+  const router = { name: 'router', project_id: projectId, external_gateway_info: { network_id: outside } }
+  const routerId = await make('router', router)
+  await call('network', 'PUT', `/v2.0/routers/${routerId}/add_router_interface`, { subnet_id: subnetId })
+}

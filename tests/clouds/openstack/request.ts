@@ -1,0 +1,51 @@
+import { ADMIN_PASSWORD, SERVICE_URLS } from './configuration.ts'
+
+/** A request to one of the services, below the version. @throws when it is refused; the answer is in the message */
+export type OpenstackRequest = <T = unknown>(
+  service: keyof typeof SERVICE_URLS,
+  method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE',
+  path: string,
+  body?: object | string,
+) => Promise<T>
+
+/** New enough to show user-data and to say what a server was made of. */
+const COMPUTE_VERSION = 'compute 2.90'
+
+/** Somebody with a password, and the project in which they work. */
+export interface Login {
+  readonly name: string
+  readonly password: string
+  readonly project: string
+}
+
+/** Who may do everything. */
+export const ADMIN: Login = { name: 'admin', password: ADMIN_PASSWORD, project: 'admin' }
+
+/** A service that waits for another one may never answer. */
+const LIMIT_MS = 30_000
+
+/** Signs in with nothing of the driver that is tried here. */
+export async function signIn({ name, password, project }: Login = ADMIN): Promise<OpenstackRequest> {
+  const domain = { id: 'default' }
+  const identity = { methods: ['password'], password: { user: { name, domain, password } } }
+  const response = await fetch(`${SERVICE_URLS.identity}/auth/tokens`, {
+    method: 'POST',
+    signal: AbortSignal.timeout(LIMIT_MS),
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ auth: { identity, scope: { project: { name: project, domain } } } }),
+  })
+  if (!response.ok) throw new Error(`keystone answered ${response.status}: ${await response.text()}`)
+  const token = response.headers.get('x-subject-token') ?? ''
+  return async <T>(...[service, method, path, body]: Parameters<OpenstackRequest>) => {
+    const type = typeof body === 'string' ? 'application/octet-stream' : 'application/json'
+    const response = await fetch(SERVICE_URLS[service] + path, {
+      method,
+      signal: AbortSignal.timeout(LIMIT_MS),
+      headers: { 'x-auth-token': token, 'content-type': type, 'openstack-api-version': COMPUTE_VERSION },
+      ...(body === undefined ? {} : { body: typeof body === 'string' ? body : JSON.stringify(body) }),
+    })
+    const text = await response.text()
+    if (!response.ok) throw new Error(`${method} ${path} of ${service} was answered with ${response.status}: ${text}`)
+    return (text === '' ? undefined : JSON.parse(text)) as T
+  }
+}
