@@ -289,7 +289,7 @@ describe('muster context user-data', () => {
     const file = cli.file('large.context', `#!/bin/sh.after\n${'# a long remark\n'.repeat(1500)}exit 0\n`)
     const refused = await make(file)
     expect([refused.code, refused.stdout]).toEqual([65, ''])
-    expect(refused.stderr).toMatch(/error\[too-large\]: The user-data has \d+ bytes, \d+ more than the 16384/)
+    expect(refused.stderr).toMatch(/error\[too-large\]: The user-data is \d+ bytes, \d+ over the cloud limit of 16384/)
     expect((await make(file, '--gzip')).code).toBe(64)
     expect((await make(file, '--gzip', '--out', join(cli.folder, 'user-data.gz'))).code).toBe(0)
   })
