@@ -52,7 +52,7 @@ export interface CoordinatorConfig {
   readonly store: StoreLocation
   readonly publicUrl: string | undefined
   readonly webRoot: string
-  /** Folder of the built-in contexts and definitions. */
+  /** Installation root, which contains the built-in contexts and definitions. */
   readonly readyTexts: string
   /** Undefined when no agents are served. */
   readonly releases: ReleaseConfig | undefined
@@ -98,7 +98,7 @@ export interface ProcessFacts {
   readonly folder: string
   /** Default folder of the built web UI. */
   readonly builtPages: string
-  /** Default folder of the built-in contexts and definitions. */
+  /** Installation root, which contains the built-in contexts and definitions. */
   readonly readyTexts: string
 }
 

@@ -22,7 +22,7 @@ const program = createCommands(
       isRoot: process.getuid?.() === 0,
       folder: process.cwd(),
       builtPages: join(here, '..', 'web', 'dist'),
-      readyTexts: join(here, '..', '..', 'contexts'),
+      readyTexts: join(here, '..', '..'),
     },
     signal: drain,
     print: (line) => process.stdout.write(`${line}\n`),

@@ -134,7 +134,7 @@ describe.runIf(isRoot)('a full disk', () => {
     const made = await fill(server, cookie)
     expect(made.length).toBeGreaterThan(10)
     const { status, body } = await call(server, 'GET', '/readyz')
-    expect([status, JSON.stringify(body)]).toEqual([503, expect.stringContaining('deleting and signing in go on')])
+    expect([status, JSON.stringify(body)]).toEqual([503, expect.stringContaining('sign-ins and deletions still work')])
     expect(await remove(server, await enter(server, '/api/v2/sessions'), made[0])).toBe(204)
 
     await fillByOthers(disk)

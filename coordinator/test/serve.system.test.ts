@@ -208,7 +208,10 @@ describe('the commands', () => {
     const data = join(await testFolder(), 'data')
     const server = await startServing(data)
     const second = await runCommand(['serve', '--listen', '127.0.0.1:0', '--mesh-listen', 'off', '--data', data])
-    expect([second.exitCode, second.errors]).toEqual([75, expect.stringContaining('another coordinator serves from')])
+    expect([second.exitCode, second.errors]).toEqual([
+      75,
+      expect.stringContaining('another coordinator is already using'),
+    ])
     expect((await signIn(server, '/api/v2/accounts')).status).toBe(201)
     await server.end('SIGKILL')
     expect(await (await startServing(data)).end('SIGTERM')).toBe(0)

@@ -76,7 +76,10 @@ describe('muster cloud', () => {
     expect(statSync(out).mode & 0o777).toBe(0o600)
     await using agent = await startFakeAgent(coordinator.url, readFileSync(out, 'utf8').trim())
     expect(agent.bundles).toEqual([])
-    expect(await muster('cloud', 'token', cloud())).toMatchObject({ code: 64, stderr: expect.stringContaining('Shut') })
+    expect(await muster('cloud', 'token', cloud())).toMatchObject({
+      code: 64,
+      stderr: expect.stringContaining('Revoke the current agent'),
+    })
   })
 
   test('a stolen token lets no other agent serve a cloud, nor puts another cloud in its place', async () => {
@@ -93,11 +96,11 @@ describe('muster cloud', () => {
     await using _agent = await addCloud()
     const shown = await muster('cloud', 'show', cloud())
     expect(shown.stdout).toMatch(/state +ready/)
-    expect(shown.stdout).toMatch(/room left +10 machines/)
+    expect(shown.stdout).toMatch(/quota left +10 machines/)
     expect(shown.stdout).toMatch(/large +8 +16384 +0\.1000 EUR/)
     expect(await muster('cloud', 'disable', cloud())).toMatchObject({ code: 0 })
-    expect((await muster('cloud', 'list')).stdout).toMatch(new RegExp(`${cloud()} +switched off`))
-    expect((await muster('cluster', 'plan', definition())).stdout).toContain('it is switched off')
+    expect((await muster('cloud', 'list')).stdout).toMatch(new RegExp(`${cloud()} +disabled`))
+    expect((await muster('cluster', 'plan', definition())).stdout).toContain('it is turned off')
     expect(await muster('cloud', 'enable', cloud())).toMatchObject({ code: 0 })
     expect(await muster('cloud', 'remove', cloud())).toMatchObject({ code: 64 })
     expect(await withPassword('cloud', 'remove', cloud(), '--yes')).toMatchObject({ code: 0 })
@@ -111,10 +114,10 @@ describe('muster cluster', () => {
     const planned = await muster('cluster', 'plan', definition())
     expect(planned.code, planned.stderr).toBe(2)
     expect(planned.stdout).toMatch(/head +cloud-\d+ +1 +small +Debian 13 +0\.0100 EUR/)
-    expect(planned.stdout).toMatch(/Left in cloud-\d+: 7 machines\.\nCost: 0\.0300 EUR an hour\./)
+    expect(planned.stdout).toMatch(/Quota left in cloud-\d+: 7 machines\.\nCost: 0\.0300 EUR per hour\./)
     expect(await muster('cluster', 'deploy', definition(), ...passphrase())).toMatchObject({
       code: 64,
-      stderr: expect.stringContaining(`Start 3 machines for ${clusterFile()}?`),
+      stderr: expect.stringContaining(`Launch 3 machines for ${clusterFile()}?`),
     })
 
     const deployed = await muster('cluster', 'deploy', definition(), '--yes', ...passphrase())
@@ -134,7 +137,7 @@ describe('muster cluster', () => {
 
     // Running, wanted, draining, and why.
     expect((await muster('cluster', 'history', clusterFile())).stdout).toMatch(
-      /UTC +3 +3 +0 +cloud-\d+: the cluster was changed/,
+      /UTC +3 +3 +0 +cloud-\d+: the owner changed the cluster/,
     )
 
     expect(await muster('cluster', 'plan', definition())).toMatchObject({ code: 0 })
@@ -152,7 +155,7 @@ describe('muster cluster', () => {
 
     expect(await withPassword('cloud', 'remove', cloud(), '--yes')).toMatchObject({ code: 65 })
     const deleted = await muster('cluster', 'delete', clusterFile(), '--yes')
-    expect(deleted).toMatchObject({ code: 0, stdout: `${clusterFile()} is deleted.\n` })
+    expect(deleted).toMatchObject({ code: 0, stdout: `Deleted cluster ${clusterFile()}.\n` })
     expect(await muster('cluster', 'show', clusterFile())).toMatchObject({ code: 1 })
     expect(await withPassword('cloud', 'remove', cloud(), '--yes')).toMatchObject({ code: 0 })
   })
@@ -163,7 +166,7 @@ describe('muster cluster', () => {
     expect(await muster('cluster', 'deploy', definition(limited), '--yes', ...passphrase())).toMatchObject({ code: 0 })
     expect(await muster('cluster', 'plan', definition(limited))).toMatchObject({
       code: 0,
-      stdout: expect.stringContaining('\nEnds: 01 Jan 2999 00:00 UTC;'),
+      stdout: expect.stringContaining('\nEnds: 01 Jan 2999 00:00 UTC. Its machines'),
     })
     const file = definition((text) =>
       text.replace('max: 5', 'max: 6, idleSeconds: 60').replace(`agent: ${cloud()}`, '$&, weight: 2, max: 9'),
@@ -173,7 +176,7 @@ describe('muster cluster', () => {
 Definition changes:
 ~ service worker
     Machines: 2 to 5 → 2 to 6
-    Idle timeout: none → after 1 min
+    Idle timeout: none → 1 min
 ~ cloud ${cloud()}
     Weight: none → 2
     At most: none → 9 machines
@@ -266,7 +269,7 @@ Definition changes:
   test('starts nothing while machines are missing, and says for each cloud why', async () => {
     await using _agent = await addCloud(cloud(), { ...FAKE_CATALOG, quota: { instances: 2 } })
     const refused = await muster('cluster', 'deploy', definition(), '--yes', ...passphrase())
-    expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('missing: 1 of worker') })
+    expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('missing machines: 1 of worker') })
     expect(refused.stderr).toContain('no capacity left')
     const over = definition((text) => `${text}endsAt: 2026-01-01T00:00:00Z\n`)
     expect(await muster('cluster', 'plan', over)).toMatchObject({ code: 65, stderr: expect.stringContaining('endsAt') })
@@ -296,7 +299,7 @@ Definition changes:
       const planned = await muster('cluster', 'plan', file, '--on', cloud())
       expect(planned.code, planned.stderr).toBe(2)
       expect(planned.stdout).toMatch(/^head +cloud-\d+ +1 +small/m)
-      expect(planned.stdout).toMatch(/^worker +cloud-\d+ +0 +large .*machines come when jobs wait/m)
+      expect(planned.stdout).toMatch(/^worker +cloud-\d+ +0 +large .*scales up when jobs are pending/m)
     },
   )
 
@@ -304,7 +307,7 @@ Definition changes:
     await using agent = await addCloud()
     agent.outcome = 'failed'
     const failed = await muster('cluster', 'deploy', definition(), '--yes', ...passphrase())
-    expect(failed).toMatchObject({ code: 1, stderr: expect.stringContaining('3 machines could not apply') })
+    expect(failed).toMatchObject({ code: 1, stderr: expect.stringContaining('3 machines failed to apply') })
     expect(failed.stderr).toContain(`muster cluster events ${clusterFile()}`)
     agent.outcome = 'configured'
     expect(await muster('cluster', 'deploy', definition(), '--yes')).toMatchObject({ code: 0 })
@@ -337,8 +340,8 @@ Definition changes:
       deleting.stderr().includes('worker 0/0, 2 leaving') ? true : undefined,
     )
     await deleting.stop('SIGINT')
-    expect(deleting.stderr()).toContain(`"muster cluster delete ${clusterFile()}" deletes the rest`)
+    expect(deleting.stderr()).toContain(`"muster cluster delete ${clusterFile()}" again later to finish`)
     const forgotten = await muster('cluster', 'delete', clusterFile(), '--forget', cloud(), '--yes')
-    expect(forgotten).toMatchObject({ code: 0, stderr: expect.stringContaining('has to be deleted at the provider') })
+    expect(forgotten).toMatchObject({ code: 0, stderr: expect.stringContaining('must be deleted at the provider') })
   })
 })

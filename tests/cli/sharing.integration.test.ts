@@ -34,8 +34,8 @@ test('a context is shared, edited and handed over', async () => {
   expect((await as('bob', ['context', 'show', 'alice/web', '--text'])).stdout).toBe(TEXT)
   expect(await publish('bob', 'alice/web', `${TEXT}x11=on\n`)).toMatchObject({ code: 77 })
   await as('alice', ['context', 'share', 'web', 'bob', '--to', 'own'])
-  expect((await publish('bob', 'alice/web', `${TEXT}# by bob\n`)).stdout).toContain('Published alice/web@2')
-  expect((await as('alice', ['context', 'share', 'web'])).stdout).toMatch(/bob +take it over/)
+  expect((await publish('bob', 'alice/web', `${TEXT}# by bob\n`)).stdout).toContain('Saved alice/web@2')
+  expect((await as('alice', ['context', 'share', 'web'])).stdout).toMatch(/bob +accept ownership of it/)
   expect(await as('bob', ['context', 'take', 'alice/web'])).toMatchObject({ code: 0 })
   expect((await as('alice', ['context', 'list'])).stdout).toContain('No contexts.')
   expect((await as('bob', ['context', 'show', 'web'])).stdout).toContain('2')
@@ -47,7 +47,7 @@ test('people join a group by its link, and have what is shared with it', async (
   expect(link).toMatch(new RegExp(`^${people.url}/groups/join#msi_`))
   await publish('alice', 'desk', TEXT)
   await as('alice', ['context', 'share', 'desk', 'alice/pool'])
-  expect((await as('bob', ['group', 'join', '-', '--yes'], `${link}\n`)).stdout).toContain('You are in alice/pool')
+  expect((await as('bob', ['group', 'join', '-', '--yes'], `${link}\n`)).stdout).toContain('Joined alice/pool')
   expect((await as('alice', ['group', 'show', 'pool'])).stdout).toMatch(/bob +member/)
   expect((await as('bob', ['context', 'show', 'alice/desk'])).stdout).toContain('use it')
   await as('bob', ['group', 'leave', 'alice/pool'])
@@ -66,17 +66,17 @@ test('the definition of a cluster is copied with the contexts of its owner', asy
 test('a cloud is opened to somebody, whose limits change one by one, and is taken back', async () => {
   const share = async (...args: readonly string[]) => as('alice', ['cloud', 'share', 'north', ...args])
   const { stdout: token } = await as('alice', ['cloud', 'add', 'north'])
-  expect((await share('bob', '--machines', '3', '--money', '20 EUR')).stdout).toContain('as soon as it has an agent')
+  expect((await share('bob', '--machines', '3', '--money', '20 EUR')).stdout).toContain('once an agent is enrolled')
   await using _agent = await startFakeAgent(people.url, token.trim())
   await until('bob to have the cloud', async () => {
     const { stdout } = await as('bob', ['cloud', 'list'])
     return stdout.includes('alice/north') || undefined
   })
   expect((await as('bob', ['cloud', 'unshare', 'alice/north'])).stdout).toContain('no longer shared with bob')
-  expect((await share()).stdout).toMatch(/bob .* has declined/)
+  expect((await share()).stdout).toMatch(/bob .* declined/)
   expect((await as('bob', ['cloud', 'list'])).stdout).not.toContain('north')
   expect((await share('bob', '--machines', 'none', '--memory', '8')).stdout).toContain(
-    'bob may use north, 8 GiB of memory, 20.00 EUR a month.',
+    'bob can use north, 8 GiB of memory, 20.00 EUR a month.',
   )
   expect((await share()).stdout).toMatch(/bob +8 GiB of memory, 20\.00 EUR a month/)
   expect(await share('bob', '--money', 'much')).toMatchObject({ code: 64 })
@@ -88,13 +88,15 @@ test('a cloud is opened to somebody, whose limits change one by one, and is take
     expect(await share(...unfit), unfit.join(' ')).toMatchObject({ code: 64 })
   }
   expect((await as('bob', ['cloud', 'list'])).stdout).toContain('alice/north')
-  expect((await as('bob', ['cloud', 'decline', 'alice/north'])).stderr).toContain('Nobody offers you')
+  expect((await as('bob', ['cloud', 'decline', 'alice/north'])).stderr).toContain('has no pending transfer to you')
   await as('carol', ['client', 'list'])
   await share('carol', '--to', 'own')
   expect((await as('carol', ['cloud', 'list'])).stderr).toContain('muster cloud decline alice/north')
-  expect((await as('carol', ['cloud', 'decline', 'alice/north'])).stdout).toContain('alice/north stays with alice')
+  expect((await as('carol', ['cloud', 'decline', 'alice/north'])).stdout).toContain(
+    'alice/north still belongs to alice',
+  )
   expect((await as('carol', ['cloud', 'list'])).stdout).toContain('No clouds')
-  expect((await share()).stderr).toContain('carol has declined to take it over')
+  expect((await share()).stderr).toContain('carol declined the transfer')
   expect(await as('alice', ['cloud', 'unshare', 'north', 'bob', '--transfer'])).toMatchObject({ code: 1 })
   expect(await as('alice', ['cloud', 'unshare', 'north', '--transfer'])).toMatchObject({ code: 0 })
   expect((await share()).stderr).not.toContain('carol')
@@ -104,7 +106,7 @@ test('a cloud is opened to somebody, whose limits change one by one, and is take
   const takeBack = () => as('alice', ['cloud', 'unshare', 'north', 'bob'])
   expect(await takeBack()).toMatchObject({ code: 0 })
   expect((await as('bob', ['cloud', 'list'])).stdout).not.toContain('north')
-  expect((await takeBack()).stderr).toContain('north is not open to bob')
+  expect((await takeBack()).stderr).toContain('north is not shared with bob')
 })
 
 test('the owner of a machine lets command lines of others in, and is told who waits', async () => {
@@ -113,23 +115,31 @@ test('the owner of a machine lets command lines of others in, and is told who wa
   const pairing = as('alice', ['pair', '-', '--context', 'lab', '--yes'], `${machine.pin}\n`)
   await Promise.all([pairing, machine.serve(OBEDIENT)])
   const share = () => as('alice', ['machine', 'share', 'testbed', 'bob', '--to', 'use'])
-  expect((await share()).stderr).toContain('bob has no browser or command line with a key yet')
+  expect((await share()).stderr).toContain('bob has no browser or CLI key yet')
   await as('bob', ['client', 'list'])
-  expect((await as('alice', ['machine', 'list'])).stderr).toContain('testbed does not obey bob yet')
-  expect((await as('alice', ['machine', 'share', 'testbed'])).stderr).toContain('bob waits to be let in')
+  expect((await as('alice', ['machine', 'list'])).stderr).toContain('testbed has pending access requests from bob')
+  expect((await as('alice', ['machine', 'share', 'testbed'])).stderr).toContain('bob requests access')
   expect(await as('bob', ['machine', 'undo', 'alice/testbed'])).toMatchObject({
     code: 77,
-    stderr: expect.stringContaining('alice has not let this browser or command line in yet'),
+    stderr: expect.stringContaining('alice has not admitted this browser or CLI yet'),
   })
-  expect((await as('alice', ['machine', 'decline', 'testbed', 'bob'])).stdout).toContain('bob is not let in')
+  expect((await as('alice', ['machine', 'decline', 'testbed', 'bob'])).stdout).toContain(
+    'Declined the request from bob',
+  )
   expect((await as('alice', ['machine', 'list'])).stderr).not.toContain('bob')
   expect((await as('alice', ['machine', 'share', 'testbed'])).stderr).toContain('muster machine admit testbed bob')
-  expect((await as('bob', ['machine', 'show', 'alice/testbed'])).stdout).toContain('alice has said no')
-  expect((await as('bob', ['machine', 'request-access', 'alice/testbed'])).stdout).toContain('alice sees that you wait')
-  expect((await as('alice', ['machine', 'decline', 'testbed', 'alice'])).stderr).toContain('alice does not wait')
-  expect((await share()).stdout).toContain('The machine obeys bob now')
+  expect((await as('bob', ['machine', 'show', 'alice/testbed'])).stdout).toContain('declined by alice')
+  expect((await as('bob', ['machine', 'request-access', 'alice/testbed'])).stdout).toContain(
+    'Sent alice an access request',
+  )
+  expect((await as('alice', ['machine', 'decline', 'testbed', 'alice'])).stderr).toContain(
+    'alice has no pending request',
+  )
+  expect((await share()).stdout).toContain('The machine now trusts bob')
   expect((await as('bob', ['machine', 'list'])).stdout).toContain('alice/testbed')
-  expect((await as('bob', ['machine', 'forget', 'alice/testbed', '--yes'])).stderr).toContain('Ask its owner for more')
+  expect((await as('bob', ['machine', 'forget', 'alice/testbed', '--yes'])).stderr).toContain(
+    'Ask the owner for more access',
+  )
   await as('alice', ['machine', 'unshare', 'testbed', 'bob'])
   expect(await as('bob', ['machine', 'show', 'alice/testbed'])).toMatchObject({ code: 1 })
 })
@@ -146,8 +156,8 @@ test('after a restore of the coordinator, nobody comes back who was removed, bef
   await unshare()
   if (users !== undefined) await store.write((tx) => tx.cloudAccess.set(users))
   const listed = await share()
-  expect(listed.stdout).toMatch(/bob .*has to be signed again/)
-  expect(listed.stderr).toContain('has seen a newer list than this coordinator shows')
+  expect(listed.stdout).toMatch(/bob .*must be re-signed/)
+  expect(listed.stderr).toContain('has seen a newer list than the coordinator has')
   for (const changed of [await share('bob', '--cpus', '1'), await unshare()]) {
     expect(changed).toMatchObject({ code: 1, stderr: expect.stringContaining('signed again first') })
   }
@@ -161,14 +171,14 @@ test('after a restore of the coordinator, nobody comes back who was removed, bef
   await as('alice', ['machine', 'unshare', 'testbed', 'bob'])
   if (guests !== undefined) await store.write((tx) => tx.machineAccess.set(guests))
   expect(await lend()).toMatchObject({ code: 1, stderr: expect.stringContaining('signed again first') })
-  expect((await as('alice', ['machine', 'share', 'testbed'])).stderr).toContain('On it: bob.')
+  expect((await as('alice', ['machine', 'share', 'testbed'])).stderr).toContain('Currently listed: bob.')
   expect(await as('alice', ['machine', 'unshare', 'testbed', 'bob'])).toMatchObject({
     code: 0,
-    stderr: expect.stringContaining('On it: nobody.'),
+    stderr: expect.stringContaining('Currently listed: nobody.'),
   })
   await lend()
   expect([(await admit()).code, (await admit('bob', '--renew')).code]).toEqual([64, 64])
-  expect((await admit('--renew')).stdout).toContain('testbed obeys you, and bob.')
+  expect((await admit('--renew')).stdout).toContain('testbed trusts you and bob.')
 })
 
 test('a machine with a context of somebody else is told of new versions, and cannot follow it', async () => {
@@ -188,7 +198,10 @@ test('a machine with a context of somebody else is told of new versions, and can
   const following = await as('bob', ['machine', 'follow', 'testbed'])
   served.abort()
   await obeyed
-  expect(following).toMatchObject({ code: 77, stderr: expect.stringContaining('alice/grid node, which is not yours') })
+  expect(following).toMatchObject({
+    code: 77,
+    stderr: expect.stringContaining('alice/grid node because you do not own it'),
+  })
   expect((await as('bob', ['machine', 'list'])).stdout).toContain('grid node@1 (new: 2)')
   const { stdout } = await as('bob', ['machine', 'show', 'testbed'])
   expect(stdout).toMatch(/new version +2: muster machine apply testbed 'alice\/grid node'/)

@@ -112,7 +112,7 @@ describe.runIf(hasChromium())('in the browser, with a provider on another site,'
     const making = cli.start(['token', 'create', 'nightly', '--scope', 'contexts:read'])
     const second = await until('the code of a command', () => /\b[A-Z]{4}-[A-Z]{4}\b/.exec(making.stderr())?.[0])
     await page.goto(`/device?code=${second}`)
-    await page.getByText(', to make a token').waitFor()
+    await page.getByText(', to create a token').waitFor()
     expect([...(await unlabeledControls(page)), ...(await findViolations(page))]).toEqual([])
     await page.getByRole('button', { name: 'Sign in again with Laboratory' }).click()
     await passProvider(page, 'dave')

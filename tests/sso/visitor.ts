@@ -1,6 +1,6 @@
 import { type ApiClient, createApiClient } from '@muster/protocol/api/client.ts'
 import { createCookieFetch } from '@muster/protocol/api/cookie-fetch.ts'
-import type { AcceptedReply, ProviderPurpose } from '@muster/protocol/wire/providers.ts'
+import type { AcceptedReply, ProviderPurpose } from '@muster/protocol/wire/accounts/providers.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 
 /** A browser without pages: it keeps cookies, follows where it is sent, and fills in the forms of a provider. */

@@ -7,7 +7,7 @@ import type { Identity } from '@muster/mesh/trust/identity.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { ApiError } from '../http/errors/api-error.ts'
 
-/** What is signed about one version of a cluster. */
+/** The signed content of one definition version. */
 export interface DefinitionToSign {
   readonly cluster: string
   readonly name: string
@@ -36,7 +36,7 @@ export async function signCluster(input: DefinitionToSign, coordinator: Identity
     return (await signDefinition(contentOf(input), coordinator)).token
   } catch (cause) {
     if (!(cause instanceof MeshError)) throw cause
-    // What is left is what only the key can tell: an agent with the coordinator's own PeerId, or one that is no key.
+    // The remaining errors need the key: an agent has the coordinator's own PeerId, or an invalid one.
     throw new ApiError('invalid-cluster', cause.message, { cause })
   }
 }

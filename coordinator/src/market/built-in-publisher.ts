@@ -14,7 +14,7 @@ const AGAIN = { baseMs: 5000, maxMs: 600_000 }
  * Creates a background service that publishes the built-in entries once. It retries while the store fails, for example
  * on a full disk.
  *
- * @param folder - the folder of the built-in texts
+ * @param folder - the installation root
  */
 export function createBuiltInPublisher(
   folder: string,

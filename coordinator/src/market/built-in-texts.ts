@@ -4,9 +4,9 @@ import { join } from 'node:path'
 import type { ReadyText, ReadyTexts } from '@muster/clusters/sharing/ready-entries.ts'
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
 
-/** Reads the built-in contexts and definitions; undefined if their folders are missing. */
-export async function readReadyTexts(folder: string): Promise<ReadyTexts | undefined> {
-  const [library, clusters] = [join(folder, 'library'), join(folder, 'clusters')]
+/** Reads the built-in contexts and definitions below the installation's root; undefined if their folders are missing. */
+export async function readReadyTexts(root: string): Promise<ReadyTexts | undefined> {
+  const [library, clusters] = [join(root, 'contexts', 'library'), join(root, 'clusters', 'library')]
   if (!existsSync(library) || !existsSync(clusters)) return undefined
   return { contexts: await readTexts(library, '.context'), clusters: await readTexts(clusters, '.yaml') }
 }

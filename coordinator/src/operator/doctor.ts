@@ -15,7 +15,7 @@ export interface Finding {
   readonly check: string
   readonly severity: 'ok' | 'warning' | 'error'
   readonly detail: string
-  /** What to do about it. */
+  /** The suggested fix. */
   readonly fix?: string
 }
 

@@ -48,7 +48,7 @@ function requireWelcome({ registration, title }: ProviderConfig, { groups = [] }
   if (registration === 'open') return
   const isMember = registration !== 'closed' && groups.some((group) => registration.includes(group))
   if (isMember) return
-  const whom = registration === 'closed' ? 'No one' : `Only members of ${registration.join(' or ')}`
+  const whom = registration === 'closed' ? 'Nobody' : `Only members of ${registration.join(' or ')}`
   throw new ApiError('registration-closed', `${whom} from ${title} can create an account here.`, {
     hint: `If you already have an account, sign in as usual and link ${title} in its settings. Otherwise, contact the operator.`,
   })

@@ -150,7 +150,7 @@ interface Writes extends Pick<Store, 'write' | 'onCommit'> {
   emit(topic: string): void
 }
 
-/** What happens around each transaction. */
+/** Hooks that run around each transaction. */
 interface WriteHooks {
   /** Notifies other processes, within the transaction. */
   readonly announce?: (trx: Kysely<Tables>, topics: ReadonlySet<string>) => Promise<void>

@@ -30,7 +30,7 @@ test('a NUL character is refused without showing a pattern', async () => {
   expect(listAt(response, 'errors')).toEqual([
     {
       pointer: '/querystring/query',
-      detail: expect.stringMatching(/^(must be: |has characters that are not allowed)/),
+      detail: expect.stringMatching(/^(must be: |contains characters that are not allowed)/),
     },
   ])
 })

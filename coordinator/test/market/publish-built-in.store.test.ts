@@ -12,7 +12,7 @@ import { runSql, STORE_KIND } from '../store/test-database.ts'
 import { createTestApp, listAt, PASSWORD, type TestApp, type TestPerson, textAt } from '../test-app.ts'
 
 const MARKET = '/api/v2/market'
-const FOLDER = join(import.meta.dirname, '../../../contexts')
+const FOLDER = join(import.meta.dirname, '../../..')
 const TEXTS = (await readReadyTexts(FOLDER)) as ReadyTexts
 
 function publish(testApp: Pick<TestApp, 'store' | 'clock'>, texts = TEXTS, release = '1.0.0'): Promise<boolean> {
@@ -48,7 +48,7 @@ test('what comes with Muster is in the market of a new coordinator, and is used 
     expect(one, String(one['name'])).toMatchObject({ owner: 'muster', version: 1, isOfficial: true })
 
   const { id } = await entry(bob, 'squid-cache')
-  const text = readFileSync(join(FOLDER, 'library/squid-cache.context'), 'utf8')
+  const text = readFileSync(join(FOLDER, 'contexts/library/squid-cache.context'), 'utf8')
   expect((await bob.call('GET', `/api/v2/contexts/${id}/versions/1`)).json).toMatchObject({ body: text })
   expect((await bob.call('PUT', `${MARKET}/${id}/star`)).status).toBe(204)
   const copy = { name: 'mine', format: 'plain', body: text, origin: { id, version: 1 } }
@@ -104,7 +104,9 @@ test('a new release adds versions of what it has changed, and leaves the rest as
   expect(await entry(bob, 'desktop')).toMatchObject({ version: 2, summary: 'A better desktop.', isOfficial: false })
   expect(await entry(bob, 'jupyter')).toMatchObject({ version: 1, isOfficial: true })
   expect(await entry(bob, 'slurm')).toMatchObject({ version: 1 })
-  expect(await entry(bob, 'script')).toMatchObject({ deprecation: { reason: expect.stringContaining('any more') } })
+  expect(await entry(bob, 'script')).toMatchObject({
+    deprecation: { reason: expect.stringContaining('No longer included') },
+  })
 
   // One that is shown again has heard of it, too.
   await bob.call('PUT', `/api/v2/administration/market/${tutorial.id}`, { body: { isHidden: false } })

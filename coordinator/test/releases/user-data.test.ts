@@ -115,7 +115,7 @@ describe('the doctor', () => {
     const { files } = await dist.publish('stable', { x64: 'agent', arm64: 'other' })
     expect(await check()).toEqual([['ok', 'stable: 0.2.0+abcdef0, 2 files']])
     writeFileSync(join(dist.folder, 'sha256', files[0]?.sha256 ?? ''), 'tnega')
-    expect(await check()).toMatchObject([['error', expect.stringContaining('another content')]])
+    expect(await check()).toMatchObject([['error', expect.stringContaining('does not match its checksum')]])
     writeFileSync(join(dist.folder, 'channels/edge.jws'), 'half')
     expect((await check()).map(([severity]) => severity)).toEqual(['error', 'error'])
     const keys = await examineReleases({ folder: dist.folder, keysFile: join(dist.folder, 'missing') })

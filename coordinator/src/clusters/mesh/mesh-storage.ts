@@ -3,7 +3,7 @@ import { MeshError } from '@muster/mesh/mesh-error.ts'
 import { StorageError } from '@muster/mesh/storage/storage-error.ts'
 import { decodeRemembered, encodeRemembered, trimRemembered } from '@muster/mesh/storage/stored-files.ts'
 import { type SignedDefinition, verifyDefinition } from '@muster/mesh/trust/definition.ts'
-import { compactEntries, ledgerOf } from '@muster/mesh/trust/join-token.ts'
+import { compactEntries, tokenTableOf } from '@muster/mesh/trust/join-token.ts'
 import { type RevocationList, verifyRevocations } from '@muster/mesh/trust/revocation.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { StoredCluster } from '../../store/clusters/clusters.ts'
@@ -56,7 +56,7 @@ export async function openStoreMeshStorage(cluster: StoredCluster, parts: MeshSt
       await store.write((tx) => tx.meshState.saveNote(id, 'remembered', encodeRemembered(remembered)))
     },
     token: () => undefined,
-    keepToken: async () => refuseToken(),
+    saveToken: async () => refuseToken(),
     isTokenUsed: () => false,
     forgetToken: async () => refuseToken(),
     nextBootId: (now) =>
@@ -84,7 +84,7 @@ export function createStoreJournal(
       store.write(async (tx) => {
         const entries = await tx.meshState.entries(clusterId)
         if (entries.length <= MIN_LINES_TO_COMPACT) return entries
-        const needed = compactEntries(ledgerOf(entries), clock.now() - KEEP_EXPIRED_MS)
+        const needed = compactEntries(tokenTableOf(entries), clock.now() - KEEP_EXPIRED_MS)
         await tx.meshState.clearEntries(clusterId)
         await tx.meshState.append(clusterId, needed)
         return needed

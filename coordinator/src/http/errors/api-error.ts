@@ -1,9 +1,9 @@
-import { CodedError, type FaultOptions } from '@muster/protocol/errors/coded-error.ts'
+import { CodedError, type CodedErrorOptions } from '@muster/protocol/errors/coded-error.ts'
 import type { Problem } from '@muster/protocol/wire/common.ts'
 import { type ApiErrorCode, ERROR_TABLE } from './error-table.ts'
 
 /** Optional parts of an error response. */
-export interface ApiErrorOptions extends FaultOptions {
+export interface ApiErrorOptions extends CodedErrorOptions {
   readonly headers?: Readonly<Record<string, string>>
   readonly errors?: NonNullable<Problem['errors']>
 }

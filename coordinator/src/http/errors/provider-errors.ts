@@ -12,7 +12,7 @@ export const PROVIDER_ERRORS = {
   'provider-denied': {
     status: 403,
     title: 'The identity provider denied the sign-in',
-    hint: 'Try again and accept the provider’s consent prompt. If that does not help, contact the operator.',
+    hint: 'Start the sign-in again and accept the provider’s consent prompt. If that does not help, contact the operator.',
     explanation: 'The sign-in was rejected by the identity provider or canceled by you.',
   },
   'foreign-logout': {

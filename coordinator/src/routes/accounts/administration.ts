@@ -124,7 +124,7 @@ export function registerAdministrationRoutes(app: App, parts: Parts): void {
     handler: async () => ({ items: await presentProviders(parts) }),
   })
 
-  // By sessions only: whoever has stolen a token could else make himself an operator for good.
+  // Session only: otherwise a stolen API token could grant a permanent operator role.
   app.put('/administration/operators/:login', {
     onRequest: parts.guards.operatorSession,
     schema: {

@@ -23,7 +23,7 @@ export interface DeviceStore {
   byDeviceCode(kinds: readonly DeviceKind[], deviceCodeHash: string, now: number): Promise<StoredDevice | undefined>
   /** Only those not yet approved. */
   pendingByUserCode(userCode: string, now: number): Promise<StoredDevice | undefined>
-  /** @returns false when it was approved or removed meanwhile */
+  /** @returns false if it was already approved or removed */
   approve(userCode: string, accountId: string, now: number): Promise<boolean>
   polled(deviceCodeHash: string, at: number, intervalMs: number): Promise<void>
   remove(deviceCodeHash: string): Promise<boolean>

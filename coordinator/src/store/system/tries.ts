@@ -15,7 +15,7 @@ export interface TryStore {
   deleteBefore(at: number): Promise<number>
 }
 
-/** Creates the queries for counted tries. */
+/** Creates the queries for rate-limited attempts. */
 export function createTryStore(db: Db): TryStore {
   return {
     async lock() {

@@ -92,7 +92,7 @@ test('agents are told to forget the order of somebody who may give none', async 
   const { north, amendment, counts, present, log, phone, publish, cluster } = await start()
   await sendReport(north, { amendments: [amendment(5, counts(machines(9, 0)), { by: phone }), 'bm9ib2R5'] })
   expect(await present()).toMatchObject({ revision: 2, machines: [workers(2), workers(1, 'south')] })
-  expect(await log()).toEqual([expect.stringContaining('was removed')])
+  expect(await log()).toEqual([expect.stringContaining('has been removed')])
   await publish(2, [phone])
   await sendReport(north, { amendments: [amendment(6, { type: 'end' }, { revision: 2 })] })
   expect(await present()).toMatchObject({ revision: 3, state: 'running' })

@@ -35,8 +35,8 @@ async function consoleRequestFor(agent: TestCloud): Promise<string> {
     return response.json['consoleRequests'] === undefined ? undefined : response
   }
   const response = await vi.waitUntil(hasConsoleRequests, { timeout: 10_000, interval: 1 })
-  expect(textAt(response, 'questions.0.question')).toBe('c2lnbmVk')
-  return textAt(response, 'questions.0.id')
+  expect(textAt(response, 'consoleRequests.0.request')).toBe('c2lnbmVk')
+  return textAt(response, 'consoleRequests.0.id')
 }
 
 test('a question reaches the agent of the cloud, and its answer whoever has asked', async () => {

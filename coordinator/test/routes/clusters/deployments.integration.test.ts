@@ -315,7 +315,7 @@ describe('the end of a deployment', () => {
     await clock.advance(60 * 60_000)
     const withoutKey = await createTestApp({ folder, clock })
     await withoutKey.app.sweep()
-    expect(withoutKey.log()).toContain('cannot be ended')
+    expect(withoutKey.log()).toContain('failed to undeploy an expired cluster')
     await withoutKey.close()
     const again = await createTestApp({ folder, clock, createMeshes: silentMeshes })
     await again.app.sweep()

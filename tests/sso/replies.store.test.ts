@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { createCommandLine } from '../cli/command-line.ts'
+import { createCommandLine } from '../cli/harness/command-line.ts'
 import { runMuster } from '../program.ts'
 import { signUp } from '../running/account.ts'
 import { failureCode } from '../running/claim.ts'
@@ -49,7 +49,7 @@ describe('a person of an identity provider', () => {
       const refused = visitor().signIn('campus', login)
       await expect(refused).rejects.toMatchObject({
         code: 'registration-closed',
-        message: 'Only members of atlas of Campus can create an account here.',
+        message: 'Only members of atlas from Campus can create an account here.',
         hint: expect.stringContaining('link Campus in its settings'),
       })
     }
@@ -61,7 +61,7 @@ describe('a reply is refused, and nobody is signed in,', () => {
     const query = new URLSearchParams(await browser.visit('lab', 'ivan'))
     change(query)
     const refused = browser.api.providers.accept('lab', query.toString())
-    await expect(refused).rejects.toMatchObject({ hint: expect.stringMatching(/^Begin (?:it )?again/) })
+    await expect(refused).rejects.toMatchObject({ hint: expect.stringMatching(/^Start the sign-in again/) })
     expect(await failureCode(browser.api.accounts.session())).toBe('not-signed-in')
     return await failureCode(refused)
   }
@@ -129,7 +129,7 @@ test('groups stay while the provider is silent about them, end when it names non
   expect(await signIn([])).toEqual([])
   expect(await signIn(Array.from({ length: 5000 }, (_, index) => `group-${index}`))).toHaveLength(5000)
   const log = world.coordinator.program().stderr()
-  expect(log.match(/groups of an identity provider are ignored/g)).toHaveLength(1)
+  expect(log.match(/ignoring groups from an identity provider/g)).toHaveLength(1)
 })
 
 test('a group makes operators, as long as the provider names it; the last one stays, and is told', async () => {
@@ -182,9 +182,9 @@ test('doctor says what is wrong with a provider', async () => {
   const secret = readFileSync(secretFile)
   writeFileSync(secretFile, 'another one')
   expect(await doctor()).toEqual([
-    expect.stringMatching(/^ok: http:\/\/localhost:\d+ answers/),
+    expect.stringMatching(/^ok: http:\/\/localhost:\d+ is reachable/),
     expect.stringContaining('the claim groups was missing at the last sign-in of'),
-    expect.stringContaining('it knows no such client, or another secret'),
+    expect.stringContaining('unknown client or wrong secret'),
   ])
   writeFileSync(secretFile, secret)
   await world.campus.stop()
