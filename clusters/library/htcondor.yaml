@@ -1,15 +1,15 @@
-# The contexts of both services come with Muster. Write the names of your clouds
-# below: "muster cloud list" shows them.
+# These services use built-in contexts. Replace the cloud names below with your own
+# (see "muster cloud list").
 apiVersion: muster/v1
 kind: Cluster
 metadata:
   name: htcondor
-  description: An HTCondor pool whose workers follow the queue, in one cloud or several.
+  description: An HTCondor pool that autoscales with its queue, across one or more clouds.
 services:
   - name: head
     type: fixed
     context: condor-head
-    # People who log in there and submit jobs. Their keys are the text of files like ~/.ssh/id_ed25519.pub
+    # Users who can log in and submit jobs. Each KEY is an SSH public key, such as the contents of ~/.ssh/id_ed25519.pub
     # parameters: { users: "ada:ada:,emmy:emmy:", keys: "ada:KEY,emmy:KEY" }
     access: public
     demand: { source: htcondor }

@@ -1,10 +1,10 @@
-# The contexts of these services come with Muster. Write the names of your clouds
-# below: "muster cloud list" shows them.
+# These services use built-in contexts. Replace the cloud names below with your own
+# (see "muster cloud list").
 apiVersion: muster/v1
 kind: Cluster
 metadata:
   name: slurm-lhc
-  description: A Slurm cluster for jobs with the software of the LHC experiments, and a cache for it in each cloud.
+  description: A Slurm cluster with the LHC experiment software and a CVMFS cache in each cloud.
 services:
   - name: cache
     type: fixed
@@ -15,7 +15,7 @@ services:
   - name: head
     type: fixed
     context: slurm-head
-    # People who log in there and submit jobs. Their keys are the text of files like ~/.ssh/id_ed25519.pub
+    # Users who can log in and submit jobs. Each KEY is an SSH public key, such as the contents of ~/.ssh/id_ed25519.pub
     # parameters: { users: "ada:ada:,emmy:emmy:", keys: "ada:KEY,emmy:KEY" }
     access: public
     demand: { source: slurm }
@@ -25,7 +25,7 @@ services:
     type: scalable
     max: 20
     context: slurm-lhc-worker
-    # Add the same people in the same order, as "users": jobs run as who submits them.
+    # Add the same "users" here, in the same order: jobs run as the submitting user.
     parameters: { cache: 20000 }
     flavor: { cpus: 4 }
     dependsOn: [cache, head]

@@ -78,7 +78,7 @@ test('a worker that requested a move goes once another cloud has its replacement
   )
   expect(JSON.parse((await move(worker, '--json')).stdout)).toMatchObject({
     ...{ cluster: 'farm', wasRequested: true },
-    move: { reason: 'disk errors', answer: { state: 'replacing' } },
+    move: { reason: 'disk errors', status: { state: 'replacing' } },
   })
   const status = await statusOf(worker)
   expect(status).toMatch(/^move: +requested at .*: disk errors$/m)
@@ -89,7 +89,7 @@ test('a worker that requested a move goes once another cloud has its replacement
   await coordinator.start()
   const logged = async () => {
     const log = await muster('cluster', 'events', 'farm')
-    return log.includes('it is moving on request') && log.includes('to move on request (worker-0@north)')
+    return log.includes('it is moving on request') && log.includes('moving on request (worker-0@north)')
       ? log
       : undefined
   }

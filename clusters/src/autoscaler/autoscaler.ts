@@ -23,17 +23,23 @@ import {
 import { type Ceilings, nextCeilings, withCurrentCapacity } from './capacity-ceilings.ts'
 import { withCloudMinimums } from './cloud-minimums.ts'
 import { acceptsTargets, buildCloudView, withFormerClouds } from './cloud-view.ts'
-import { type Departure, decideMoves, type PendingMigration, requestsOf, type Surges } from './migrate-workers.ts'
+import {
+  type DrainingMigration,
+  decideMigrations,
+  migrationStatus,
+  type PendingMigration,
+  type Surges,
+} from './migrate-workers.ts'
 import { decidePhases, INITIAL_PHASE_STATE, type PhaseState } from './overflow-clouds.ts'
 import type { WaitingJobs } from './queue-report.ts'
 import { buildQueueView } from './queue-view.ts'
-import { idleWorkers, untilIdle } from './scale-down.ts'
+import { idleWorkers, timesUntilIdleTimeout } from './scale-down.ts'
 import { type ScaleUp, type ScalingRequest, SHORT_DECISION_INTERVAL_MS } from './scale-up.ts'
 import { decideRestrictedScaleUp } from './scale-up-restricted-jobs.ts'
 import type { CloudView, QueueView } from './scaling-view.ts'
 import { formatUnschedulableJobs } from './unschedulable-jobs.ts'
 import { trackSince, type WorkerId, workerKey } from './worker-id.ts'
-import { nextSeenShapes, type SeenShapes, workerShapes } from './worker-shapes.ts'
+import { nextObservedShapes, type ObservedShapes, workerShapes } from './worker-shapes.ts'
 
 /** A machine that is registered with the batch queue and accepts jobs. */
 export interface QueueWorker extends WorkerId {
@@ -81,18 +87,18 @@ export interface AutoscalerState {
   /** When each member was first seen missing from the queue, with the same keys. */
   readonly unlistedSince: ReadonlyMap<string, number>
   /** Workers removed within the last minute. */
-  readonly left: readonly { readonly service: string; readonly at: number }[]
+  readonly recentlyRemoved: readonly { readonly service: string; readonly at: number }[]
   readonly phases: PhaseState
   readonly blackHoles: BlackHoleState
   readonly surges: Surges
-  readonly shapes: SeenShapes
+  readonly shapes: ObservedShapes
   readonly ceilings: Ceilings
 }
 
 export const INITIAL_AUTOSCALER_STATE: AutoscalerState = {
   idleSince: new Map(),
   unlistedSince: new Map(),
-  left: [],
+  recentlyRemoved: [],
   phases: INITIAL_PHASE_STATE,
   blackHoles: NO_BLACK_HOLES,
   surges: new Map(),
@@ -107,7 +113,7 @@ export interface AutoscalerInput {
   readonly startedAt: number
   readonly definition: ClusterDefinition
   /** Undefined while the queue is not responding. */
-  readonly reading: QueueSnapshot | undefined
+  readonly queue: QueueSnapshot | undefined
   /** Keyed by cloud name. Clouds that have never responded are absent. */
   readonly clouds: ReadonlyMap<string, CloudSnapshot>
 }
@@ -122,7 +128,7 @@ export interface ScalingDecision {
   readonly allowances: readonly Allowance[]
   /** Demand by service name; empty while the queue is not responding. */
   readonly queues: ReadonlyMap<string, QueueView>
-  readonly memory: AutoscalerState
+  readonly state: AutoscalerState
   readonly nextMs: number
   /**
    * How long the head can skip contacting the agents, unless a new queue snapshot changes the decision. 0 while workers
@@ -143,57 +149,68 @@ const REGISTRATION_TIMEOUT_MS = 600_000
  * The autoscaler's entry point: decides the desired count of each scalable service in each cloud. Pending jobs scale a
  * service up; workers that exceed the idle timeout are removed.
  */
-export function decideMachines(rawInput: AutoscalerInput, memory: AutoscalerState): ScalingDecision {
+export function decideScaling(rawInput: AutoscalerInput, state: AutoscalerState): ScalingDecision {
   const input = withFormerClouds(rawInput)
-  const { now, definition, reading } = input
+  const { now, definition, queue } = input
   const services = scalableServices(definition.services)
-  const { workers = [], unlisted = [] } = reading ?? {}
-  const unlistedSince = trackSince(unlisted, memory.unlistedSince, now)
+  const { workers = [], unlisted = [] } = queue ?? {}
+  const unlistedSince = trackSince(unlisted, state.unlistedSince, now)
   const unregistered = unlisted.filter(
     (worker) => now - (unlistedSince.get(workerKey(worker)) ?? now) >= REGISTRATION_TIMEOUT_MS,
   )
-  const blackHoles = reading === undefined ? memory.blackHoles : nextBlackHoles(memory.blackHoles, workers, now)
+  const blackHoles = queue === undefined ? state.blackHoles : nextBlackHoles(state.blackHoles, workers, now)
   const clouds = definition.clouds
     .flatMap((cloud) => buildCloudView(cloud, input, unregistered))
     .map((cloud) => blockBlackHoleLaunches(cloud, blackHoles, now))
-  const shapes = reading === undefined ? memory.shapes : nextSeenShapes(memory.shapes, workers, input)
-  const ceilings = nextCeilings(memory.ceilings, input)
+  const shapes = queue === undefined ? state.shapes : nextObservedShapes(state.shapes, workers, input)
+  const ceilings = nextCeilings(state.ceilings, input)
   const { queues, notes } = demandOf(input, services, shapes, ceilings)
-  const seen = { now, services, queues, clouds }
-  const moves = decideMoves(seen, workers, withCloudMinimums(seen, decideRestrictedScaleUp), memory.surges)
+  const view = { now, services, queues, clouds }
+  const moves = decideMigrations(view, workers, withCloudMinimums(view, decideRestrictedScaleUp), state.surges)
   const { departures, waiting, surges } = moves
   const scaleUp = { ...moves.scaleUp, requests: limitTrials(moves.scaleUp.requests, blackHoles) }
   const unused = workers.filter(({ usedSlots }) => usedSlots === 0)
-  const idleSince = trackSince(unused, memory.idleSince, now)
-  const left = memory.left.filter(({ at }) => now - at < MINUTE_MS)
+  const idleSince = trackSince(unused, state.idleSince, now)
+  const removedLastMinute = state.recentlyRemoved.filter(({ at }) => now - at < MINUTE_MS)
   // Do not scale down a service that is growing or migrating: migrations rely on the free job slots of the other
   // workers.
   const needed = new Set([...scaleUp.requests, ...departures].map(({ service }) => service))
   const idle = services.flatMap((one) =>
-    needed.has(one.name) ? [] : idleWorkers(one, { workers: unused, clouds, idleSince, left, now }),
+    needed.has(one.name)
+      ? []
+      : idleWorkers(one, { workers: unused, clouds, idleSince, recentlyRemoved: removedLastMinute, now }),
   )
   const leaving = [...new Set([...blackHolesAmong(workers, blackHoles), ...idle])]
   const responsive = clouds.filter(({ name }) => acceptsTargets(input.clouds.get(name), now))
-  const going = { leaving, unregistered, departures, waiting, notes }
+  const removals = { leaving, unregistered, departures, waiting, notes }
   const targets = new Map(
-    responsive.map((cloud) => [cloud.name, services.map((one) => targetOf(one, cloud, scaleUp, going))]),
+    responsive.map((cloud) => [cloud.name, services.map((one) => targetOf(one, cloud, scaleUp, removals))]),
   )
   const growing = new Set(scaleUp.requests.map(({ cloud }) => cloud))
-  const opened = decidePhases({ now, clouds: responsive, shortages: scaleUp.shortages, growing }, memory.phases)
-  const untilIdleMs = Math.min(...services.flatMap((service) => untilIdle(service, unused, idleSince, now)))
+  const phaseDecision = decidePhases({ now, clouds: responsive, shortages: scaleUp.shortages, growing }, state.phases)
+  const untilIdleMs = Math.min(...services.flatMap((service) => timesUntilIdleTimeout(service, unused, idleSince, now)))
   const untilDueMs = Math.min(
     untilIdleMs,
-    opened.untilOpenMs,
+    phaseDecision.untilOpenMs,
     responsive.some(hasRefused) ? SHORT_DECISION_INTERVAL_MS : Infinity,
   )
-  const quietMs = Math.min(untilDueMs, isQuiet(reading, clouds) ? QUIET_INTERVAL_MS : scaleUp.nextMs)
-  const leftNow = [...left, ...idle.map(({ service }) => ({ service, at: now }))]
+  const quietMs = Math.min(untilDueMs, isQuiet(queue, clouds) ? QUIET_INTERVAL_MS : scaleUp.nextMs)
+  const recentlyRemoved = [...removedLastMinute, ...idle.map(({ service }) => ({ service, at: now }))]
   return {
     targets,
-    phases: opened.phases,
+    phases: phaseDecision.phases,
     allowances: allowancesAfter(clouds, targets),
     queues,
-    memory: { idleSince, unlistedSince, left: leftNow, phases: opened.memory, blackHoles, surges, shapes, ceilings },
+    state: {
+      idleSince,
+      unlistedSince,
+      recentlyRemoved,
+      phases: phaseDecision.state,
+      blackHoles,
+      surges,
+      shapes,
+      ceilings,
+    },
     nextMs: Math.min(scaleUp.nextMs, untilDueMs),
     quietMs: leaving.length + departures.length > 0 ? 0 : quietMs,
   }
@@ -213,8 +230,8 @@ function hasRefused({ services }: CloudView): boolean {
 }
 
 /** Whether no jobs are pending and no cloud is in the middle of a change. */
-function isQuiet(reading: QueueSnapshot | undefined, clouds: readonly CloudView[]): boolean {
-  return reading?.waiting.every(({ jobs }) => jobs === 0) === true && !clouds.some(isChanging)
+function isQuiet(queue: QueueSnapshot | undefined, clouds: readonly CloudView[]): boolean {
+  return queue?.waiting.every(({ jobs }) => jobs === 0) === true && !clouds.some(isChanging)
 }
 
 function isChanging({ isLost, isLeaving, overflow, services }: CloudView): boolean {
@@ -233,7 +250,7 @@ function targetOf(
     waiting,
     notes,
   }: Record<'leaving' | 'unregistered', readonly WorkerId[]> & {
-    readonly departures: readonly Departure[]
+    readonly departures: readonly DrainingMigration[]
     readonly waiting: readonly PendingMigration[]
     readonly notes: readonly string[]
   },
@@ -258,7 +275,7 @@ function targetOf(
     ),
     idle: [...idle, ...lost].map(({ slot }) => slot),
     ...(moved[0] && { moves: { slots: moved.map(({ slot }) => slot), why: moved[0].why.slice(0, MAX_REASON_LENGTH) } }),
-    ...requestsOf(waiting.filter(isHere)),
+    ...migrationStatus(waiting.filter(isHere)),
     why: [need, ...message, ...notes, ...obstacles]
       .slice(0, MAX_REASONS)
       .map((text) => text.slice(0, MAX_REASON_LENGTH)),
@@ -278,15 +295,20 @@ function allowancesAfter(
 }
 
 /** Computes the demand for each service, plus messages about jobs that no service can run. */
-function demandOf(input: AutoscalerInput, services: readonly ScalableService[], seen: SeenShapes, ceilings: Ceilings) {
-  const { reading } = input
-  if (reading === undefined) return { queues: new Map<string, QueueView>(), notes: [] }
-  const shapes = reading.waiting.some(hasConstraints)
-    ? withCurrentCapacity(workerShapes(input, seen), input, ceilings)
+function demandOf(
+  input: AutoscalerInput,
+  services: readonly ScalableService[],
+  observed: ObservedShapes,
+  ceilings: Ceilings,
+) {
+  const { queue } = input
+  if (queue === undefined) return { queues: new Map<string, QueueView>(), notes: [] }
+  const shapes = queue.waiting.some(hasConstraints)
+    ? withCurrentCapacity(workerShapes(input, observed), input, ceilings)
     : []
-  const { assigned, unschedulable } = assignJobs(reading.waiting, services, shapes)
+  const { assigned, unschedulable } = assignJobs(queue.waiting, services, shapes)
   return {
-    queues: new Map(services.map(({ name }) => [name, buildQueueView(name, assigned, reading)])),
-    notes: formatUnschedulableJobs(unschedulable, reading.unfit ?? 0, services, shapes),
+    queues: new Map(services.map(({ name }) => [name, buildQueueView(name, assigned, queue)])),
+    notes: formatUnschedulableJobs(unschedulable, queue.unfit ?? 0, services, shapes),
   }
 }

@@ -28,11 +28,11 @@ const HISTORY_TTL_MS = 6 * 3_600_000
  * Detects new black holes. A cloud's history is cleared once a worker launched after the last black hole completes a
  * job.
  */
-export function nextBlackHoles(memory: BlackHoleState, workers: readonly QueueWorker[], now: number): BlackHoleState {
-  const seenSince = trackSince(workers, memory.seenSince, now)
+export function nextBlackHoles(state: BlackHoleState, workers: readonly QueueWorker[], now: number): BlackHoleState {
+  const seenSince = trackSince(workers, state.seenSince, now)
   const sinceOf = (worker: WorkerId) => seenSince.get(workerKey(worker)) ?? now
-  const proven = memory.found.length === 0 ? [] : workers.filter(({ ended = 0, failed = 0 }) => ended > failed)
-  const known = memory.found.filter(
+  const proven = state.found.length === 0 ? [] : workers.filter(({ ended = 0, failed = 0 }) => ended > failed)
+  const known = state.found.filter(
     (hole) =>
       now - hole.at < HISTORY_TTL_MS &&
       !proven.some((worker) => isSameServiceAndCloud(worker, hole) && sinceOf(worker) > hole.at),
@@ -63,15 +63,15 @@ export function blackHolesAmong<Worker extends WorkerId>(
 }
 
 /** Returns the cloud with launches blocked for each service that has produced too many black holes there. */
-export function blockBlackHoleLaunches(cloud: CloudView, memory: BlackHoleState, now: number): CloudView {
-  if (memory.found.length === 0) return cloud
-  const services = Array.from(cloud.services, ([service, here]) => {
-    const holes = memory.found.filter((hole) => isSameServiceAndCloud(hole, { service, cloud: cloud.name }))
-    const refusal = here.refusal ?? refusalFor(holes, here.provisioning > 0 || hasTrial(memory, holes), now)
+export function blockBlackHoleLaunches(cloud: CloudView, state: BlackHoleState, now: number): CloudView {
+  if (state.found.length === 0) return cloud
+  const services = Array.from(cloud.services, ([service, counts]) => {
+    const holes = state.found.filter((hole) => isSameServiceAndCloud(hole, { service, cloud: cloud.name }))
+    const refusal = counts.refusal ?? refusalFor(holes, counts.provisioning > 0 || hasTrial(state, holes), now)
     // During the cooldown, ignore machines that are still provisioning: they would fail jobs too, and counting them
     // would delay launches in other clouds.
-    const provisioning = cooldownLeftMs(holes, now) > 0 ? 0 : here.provisioning
-    return [service, { ...here, provisioning, ...(refusal === undefined ? {} : { refusal }) }] as const
+    const provisioning = cooldownLeftMs(holes, now) > 0 ? 0 : counts.provisioning
+    return [service, { ...counts, provisioning, ...(refusal === undefined ? {} : { refusal }) }] as const
   })
   return { ...cloud, services: new Map(services) }
 }

@@ -35,8 +35,8 @@ export function bootTimeoutMs(boots: readonly number[]): number {
 /**
  * Returns a quantile of the values, or undefined if there are none.
  *
- * @param part - between 0 and 1; 0.5 is the median
+ * @param fraction - between 0 and 1; 0.5 is the median
  */
-export function quantileOf(values: readonly number[], part: number): number | undefined {
-  return values.toSorted((left, right) => left - right)[Math.floor(part * values.length)]
+export function quantileOf(values: readonly number[], fraction: number): number | undefined {
+  return values.toSorted((left, right) => left - right)[Math.floor(fraction * values.length)]
 }

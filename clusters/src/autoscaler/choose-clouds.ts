@@ -2,13 +2,13 @@ import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import { type ScalableService } from '../definition/scalable-services.ts'
 import { spreadMachines, sumOf } from '../planning/spread-machines.ts'
 import type { ScalingRequest } from './scale-up.ts'
-import { type CloudView, isAwaited, isUsable, serviceIn } from './scaling-view.ts'
+import { type CloudView, isPendingDestination, isUsable, serviceIn } from './scaling-view.ts'
 
 /**
  * Cancels the drain of up to `count` machines, cheapest cloud first. Machines that are migrating or being evicted keep
  * draining.
  */
-export function resume(
+export function cancelDrains(
   service: ScalableService,
   clouds: readonly CloudView[],
   count: number,
@@ -29,13 +29,13 @@ export function resume(
  *
  * @param capacities - free machine count by cloud name; reduced by the machines that are requested
  */
-export function start(
+export function requestLaunches(
   service: ScalableService,
   clouds: readonly CloudView[],
   capacities: Map<string, number>,
   count: number,
 ): readonly ScalingRequest[] {
-  if (count <= 0 || clouds.some((cloud) => isAwaited(service.name, cloud))) return []
+  if (count <= 0 || clouds.some((cloud) => isPendingDestination(service.name, cloud))) return []
   const usable = clouds
     .filter((cloud) => isUsable(cloud) && serviceIn(service, cloud).refusal === undefined)
     .toSorted(cheapestFirst(service))

@@ -3,8 +3,8 @@ import { type ScalableService } from '../definition/scalable-services.ts'
 import type { QueueWorker } from './autoscaler.ts'
 import { cheapestFirst, currenciesOf } from './choose-clouds.ts'
 import { aboveMinimums } from './cloud-minimums.ts'
-import { movingBudget } from './scale-up.ts'
-import { type CloudView, isUsable, serviceIn, total } from './scaling-view.ts'
+import { disruptionBudget } from './scale-up.ts'
+import { type CloudView, countAcross, isUsable, serviceIn } from './scaling-view.ts'
 
 /** Workers of one service that should migrate now, all for the same reason. */
 export interface Migrations {
@@ -42,7 +42,7 @@ export function chooseMigrations(
   const migrations = byRequest(service, clouds, workers) ?? byPrice(service, clouds, free)
   if (migrations === undefined) return undefined
   const first = migrations.workers.toSorted((one, other) => one.usedSlots - other.usedSlots)
-  return { ...migrations, workers: first.slice(0, movingBudget(service, clouds)) }
+  return { ...migrations, workers: first.slice(0, disruptionBudget(service, clouds)) }
 }
 
 /** Reasons why `moveForPrice` is set but has no effect; empty if it works. */
@@ -85,7 +85,8 @@ function byPrice(
   const isOpen = (cloud: CloudView) =>
     isUsable(cloud) && cloud.weight > 0 && serviceIn(service, cloud).isEvicting !== true
   // Idle workers are about to be removed anyway, so they migrate only if `min` keeps them running.
-  const isKept = service.min > 0 && total(service, clouds, 'live') <= service.min + movingBudget(service, clouds)
+  const isKept =
+    service.min > 0 && countAcross(service, clouds, 'live') <= service.min + disruptionBudget(service, clouds)
   for (const expensive of priced.filter(({ isDestination }) => isDestination !== true).toReversed()) {
     const cheaper = priced.filter((cloud) => isOpen(cloud) && priceOf(cloud) < priceOf(expensive) * (1 - MIN_SAVING))
     const [cheapest] = cheaper

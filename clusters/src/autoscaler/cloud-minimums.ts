@@ -1,10 +1,10 @@
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { type ScalableService } from '../definition/scalable-services.ts'
 import { sumOf } from '../planning/spread-machines.ts'
-import { resume, start } from './choose-clouds.ts'
+import { cancelDrains, requestLaunches } from './choose-clouds.ts'
 import type { Shortage } from './overflow-clouds.ts'
 import { MIN_BATCH_LIMIT, obstaclesIn, type ScaleUp, type ScalingRequest } from './scale-up.ts'
-import { type CloudView, minIn, type ScalingView, serviceIn, total } from './scaling-view.ts'
+import { type CloudView, countAcross, minIn, type ScalingView, serviceIn } from './scaling-view.ts'
 
 /** The scale-up for one cloud that has fewer workers than its `min`. */
 interface MinimumScaleUp {
@@ -20,47 +20,55 @@ interface MinimumScaleUp {
   readonly cloud: CloudView
 }
 
-/** Scales each cloud up to its `min`, regardless of the queue. @param grow - decides the rest of the scale-up */
-export function withCloudMinimums(view: ScalingView, grow: (view: ScalingView) => ScaleUp): ScaleUp {
-  if (view.clouds.every(({ minimum }) => minimum === undefined)) return grow(view)
+/**
+ * Scales each cloud up to its `min`, regardless of the queue.
+ *
+ * @param decideRest - decides the rest of the scale-up
+ */
+export function withCloudMinimums(view: ScalingView, decideRest: (view: ScalingView) => ScaleUp): ScaleUp {
+  if (view.clouds.every(({ minimum }) => minimum === undefined)) return decideRest(view)
   const clouds = [...view.clouds]
-  const fillings: MinimumScaleUp[] = []
+  const results: MinimumScaleUp[] = []
   for (const [index, cloud] of view.clouds.entries()) {
     const service = view.services.find(({ name }) => name === cloud.minimum?.service)
-    const filling = service && fill(service, cloud, service.max - total(service, clouds, 'allowed'))
-    if (filling === undefined) continue
-    fillings.push(filling)
-    clouds[index] = filling.cloud
+    const result = service && scaleUpToMinimum(service, cloud, service.max - countAcross(service, clouds, 'allowed'))
+    if (result === undefined) continue
+    results.push(result)
+    clouds[index] = result.cloud
   }
-  const rest = grow({ ...view, clouds })
+  const rest = decideRest({ ...view, clouds })
   return {
     ...rest,
-    requests: [...fillings.flatMap(({ requests }) => requests), ...rest.requests],
-    shortages: [...fillings.flatMap(({ shortages }) => shortages), ...rest.shortages],
+    requests: [...results.flatMap(({ requests }) => requests), ...rest.requests],
+    shortages: [...results.flatMap(({ shortages }) => shortages), ...rest.shortages],
     reasons: rest.reasons.map((reason) => {
-      const all = [reason, ...fillings.filter(({ service }) => service === reason.service)]
+      const all = [reason, ...results.filter(({ service }) => service === reason.service)]
       const obstacles = [...new Set(all.flatMap((one) => one.obstacles))]
       return { ...reason, need: all.map(({ need }) => need).join('; '), obstacles }
     }),
   }
 }
 
-/** Scales one cloud up to its `min`. @param allowed - how many more machines the service may have cluster-wide */
-function fill(service: ScalableService, cloud: CloudView, allowed: number): MinimumScaleUp {
-  const here = serviceIn(service, cloud)
+/**
+ * Scales one cloud up to its `min`.
+ *
+ * @param allowed - how many more machines the service may have cluster-wide
+ */
+function scaleUpToMinimum(service: ScalableService, cloud: CloudView, allowed: number): MinimumScaleUp {
+  const counts = serviceIn(service, cloud)
   const min = minIn(service, cloud)
-  const lacking = Math.max(0, min - here.live - here.provisioning)
-  const count = Math.max(0, Math.min(lacking, allowed, MIN_BATCH_LIMIT))
-  const resumed = resume(service, [cloud], count)
-  const started = start(service, [cloud], new Map([[cloud.name, cloud.quota]]), count - sumOf(resumed))
+  const deficit = Math.max(0, min - counts.live - counts.provisioning)
+  const count = Math.max(0, Math.min(deficit, allowed, MIN_BATCH_LIMIT))
+  const resumed = cancelDrains(service, [cloud], count)
+  const started = requestLaunches(service, [cloud], new Map([[cloud.name, cloud.quota]]), count - sumOf(resumed))
   const requested = sumOf(resumed) + sumOf(started)
   const missing = count - requested
-  const canOpen = missing > 0 && cloud.overflow?.phase.state === 'closed' && here.refusal === undefined
+  const canOpen = missing > 0 && cloud.overflow?.phase.state === 'closed' && counts.refusal === undefined
   const after = {
-    ...here,
-    provisioning: here.provisioning + requested,
-    draining: here.draining - sumOf(resumed),
-    allowed: here.allowed + requested,
+    ...counts,
+    provisioning: counts.provisioning + requested,
+    draining: counts.draining - sumOf(resumed),
+    allowed: counts.allowed + requested,
   }
   return {
     service: service.name,
@@ -69,7 +77,7 @@ function fill(service: ScalableService, cloud: CloudView, allowed: number): Mini
     need: `min is ${min} in ${cloud.name}`,
     obstacles: [
       ...(missing > 0 ? obstaclesIn(service, [cloud]) : []),
-      ...(lacking > Math.max(0, allowed)
+      ...(deficit > Math.max(0, allowed)
         ? [`${service.name} is limited to ${formatCount(service.max, 'machine')}`]
         : []),
     ],

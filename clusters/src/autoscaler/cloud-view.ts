@@ -59,7 +59,7 @@ export function withFormerClouds(input: AutoscalerInput): AutoscalerInput {
  */
 export function buildCloudView(
   cloud: ClusterCloud,
-  { now, clouds, reading, definition }: AutoscalerInput,
+  { now, clouds, queue, definition }: AutoscalerInput,
   unregistered: readonly WorkerId[],
 ): readonly CloudView[] {
   const { name, weight = 1, max = Number.POSITIVE_INFINITY } = cloud
@@ -73,21 +73,24 @@ export function buildCloudView(
     machines,
     services,
   } = snapshot.response
-  const silence = acceptsTargets(snapshot, now) ? {} : { refusal: 'its agent is not responding', unreplaced: 0 }
+  const unresponsive = acceptsTargets(snapshot, now) ? {} : { refusal: 'its agent is not responding', unreplaced: 0 }
   const isLost = now - snapshot.at >= LOST_AFTER_MS
-  const byName = services.map((here) => {
-    const { service, live, provisioning } = here
+  const byName = services.map((counts) => {
+    const { service, live, provisioning } = counts
     const countOf = (workers: readonly WorkerId[]) =>
       workers.filter((worker) => worker.service === service && worker.cloud === name).length
     const sent = snapshot.sentTargets?.find((target) => target.service === service)?.count ?? 0
-    const allowed = Math.max(here.allowed, sent)
+    const allowed = Math.max(counts.allowed, sent)
     // Removing a lost cloud from the cluster (`max: 0`) declares its machines gone.
-    if (isLost) return [service, { ...NO_MACHINES, allowed: max === 0 ? 0 : allowed, ...silence }] as const
-    const joined = Math.max(live, sent - provisioning - here.drained)
-    const taking = reading === undefined ? joined : Math.min(joined, countOf(reading.workers))
-    const starting = provisioning + Math.max(0, joined - taking - countOf(unregistered))
+    if (isLost) return [service, { ...NO_MACHINES, allowed: max === 0 ? 0 : allowed, ...unresponsive }] as const
+    const joined = Math.max(live, sent - provisioning - counts.drained)
+    const registered = queue === undefined ? joined : Math.min(joined, countOf(queue.workers))
+    const starting = provisioning + Math.max(0, joined - registered - countOf(unregistered))
     // In a cloud that is being evacuated, provisioning machines add no capacity.
-    return [service, { ...here, live: taking, provisioning: isLeaving ? 0 : starting, allowed, ...silence }] as const
+    return [
+      service,
+      { ...counts, live: registered, provisioning: isLeaving ? 0 : starting, allowed, ...unresponsive },
+    ] as const
   })
   const free = Math.max(0, Math.min(quota, max - machines))
   const overflow = overflowSettings(cloud, definition, snapshot.response)

@@ -4,13 +4,13 @@ import { type ScalableService } from '../definition/scalable-services.ts'
 import { nameMachines } from '../definition/slots.ts'
 import { sumOf } from '../planning/spread-machines.ts'
 import type { QueueWorker } from './autoscaler.ts'
-import { start } from './choose-clouds.ts'
+import { requestLaunches } from './choose-clouds.ts'
 import { chooseMigrations, type Migrations, priceObstacles } from './choose-migrations.ts'
 import { isFresh, type ScaleUp, type ScalingRequest } from './scale-up.ts'
-import { type CloudView, type ScalingView, serviceIn, total } from './scaling-view.ts'
+import { type CloudView, countAcross, type ScalingView, serviceIn } from './scaling-view.ts'
 
 /** A migrating worker whose load the other workers can absorb, so it starts draining now. */
-export interface Departure extends QueueWorker {
+export interface DrainingMigration extends QueueWorker {
   readonly why: string
 }
 
@@ -24,9 +24,9 @@ export interface PendingMigration extends QueueWorker {
 export type Surges = ReadonlyMap<string, number>
 
 /** A scale-up decision together with its migrations. */
-export interface Moves {
+export interface MigrationDecision {
   readonly scaleUp: ScaleUp
-  readonly departures: readonly Departure[]
+  readonly departures: readonly DrainingMigration[]
   readonly waiting: readonly PendingMigration[]
   readonly surges: Surges
 }
@@ -48,16 +48,16 @@ interface MigrationInput {
  * free job slots for its jobs and all pending ones, or once the service has `max` machines without it. Until then,
  * replacements are launched, even above `max`.
  *
- * @param growth - the scale-up without migrations; pending jobs get capacity first
+ * @param scaleUp - the scale-up without migrations; pending jobs get capacity first
  * @param before - the surges of the previous decision
  */
-export function decideMoves(
+export function decideMigrations(
   { now, services, queues, clouds }: ScalingView,
   workers: readonly QueueWorker[],
   scaleUp: ScaleUp,
   before: Surges,
-): Moves {
-  let moves: Moves = { scaleUp, departures: [], waiting: [], surges: before }
+): MigrationDecision {
+  let moves: MigrationDecision = { scaleUp, departures: [], waiting: [], surges: before }
   for (const service of services) {
     const queue = queues.get(service.name)
     if (!isFresh(queue, now)) continue
@@ -72,39 +72,39 @@ export function decideMoves(
     const input = { service, clouds, workers, waiting: queue.waiting, requested }
     moves =
       migrations === undefined
-        ? explain(moves, service, '', priceObstacles(service, clouds))
-        : move(moves, input, migrations)
+        ? addReason(moves, service, '', priceObstacles(service, clouds))
+        : applyMigrations(moves, input, migrations)
     moves = limitSurge(moves, input, migrations?.workers.length ?? 0)
   }
   return moves
 }
 
 /** The status to report to the workers of one service and cloud that are waiting to migrate. */
-export function requestsOf(waiting: readonly PendingMigration[]): Pick<ScaleTarget, 'requests'> {
+export function migrationStatus(waiting: readonly PendingMigration[]): Pick<ScaleTarget, 'requests'> {
   if (waiting.length === 0) return {}
   const numbers = (hasCapacity: boolean) =>
     waiting.flatMap((one) => (one.hasCapacity === hasCapacity ? one.slot : [])).slice(0, MAX_MOVABLE)
   return { requests: { replacing: numbers(true), noCapacity: numbers(false) } }
 }
 
-function move(moves: Moves, input: MigrationInput, migrations: Migrations): Moves {
+function applyMigrations(moves: MigrationDecision, input: MigrationInput, migrations: Migrations): MigrationDecision {
   const { service, clouds } = input
   const { workers, why, isUrgent } = migrations
   if (workers.length === 0) {
-    const draining = formatCount(total(service, clouds, 'moving'), 'worker')
-    return explain(moves, service, `waiting for ${draining} to drain before more move ${why}`, [])
+    const draining = formatCount(countAcross(service, clouds, 'moving'), 'worker')
+    return addReason(moves, service, `waiting for ${draining} to drain before more move ${why}`, [])
   }
   const free = freeSlots(input, migrations)
-  const drainable = workers.filter((_, index) => canDoWithout(workers.slice(0, index + 1), input, free))
+  const drainable = workers.filter((_, index) => canDrain(workers.slice(0, index + 1), input, free))
   const desired = replacements(workers, input, free)
   const capacities = new Map(moves.scaleUp.capacities)
   const requests: ScalingRequest[] = []
   for (const group of migrations.destinations)
-    requests.push(...start(service, group, capacities, desired - sumOf(requests)))
+    requests.push(...requestLaunches(service, group, capacities, desired - sumOf(requests)))
   const missing = desired - sumOf(requests)
   const shortages = isUrgent && missing > 0 ? [{ service: service.name, count: missing, isUrgent }] : []
   const { scaleUp, departures, waiting, surges } = moves
-  const provisioning = total(service, clouds, 'provisioning') + input.requested + sumOf(requests)
+  const provisioning = countAcross(service, clouds, 'provisioning') + input.requested + sumOf(requests)
   const staying = isUrgent && provisioning + missing > 0 ? workers.slice(drainable.length) : []
   const hasCapacity = (index: number) => provisioning > 0 && index < staying.length - missing
   const next = {
@@ -120,7 +120,7 @@ function move(moves: Moves, input: MigrationInput, migrations: Migrations): Move
   }
   const message = `${formatCount(workers.length, 'worker')} ${workers.length === 1 ? 'is' : 'are'} moving ${why} (${nameMachines(workers)})`
   const full = `no capacity for ${formatCount(missing, 'replacement')}; a worker keeps running until others can take over`
-  return explain(next, service, message, missing > 0 ? [full] : [])
+  return addReason(next, service, message, missing > 0 ? [full] : [])
 }
 
 /** Free job slots on the workers that can absorb the migrating load. */
@@ -131,12 +131,12 @@ function freeSlots({ service, workers }: MigrationInput, migrations: Migrations)
     .reduce((sum, { slots, usedSlots }) => sum + Math.max(0, slots - usedSlots), 0)
 }
 
-function canDoWithout(
+function canDrain(
   leaving: readonly QueueWorker[],
   { service, clouds, waiting }: MigrationInput,
   free: number,
 ): boolean {
-  const left = total(service, clouds, 'live') - leaving.length
+  const left = countAcross(service, clouds, 'live') - leaving.length
   return (
     left + countUnusable(service, clouds) >= service.max ||
     (left >= service.min && waiting + usedSlots(leaving) <= free)
@@ -147,9 +147,9 @@ function canDoWithout(
 function replacements(leaving: readonly QueueWorker[], input: MigrationInput, free: number): number {
   const { service, clouds, waiting, requested } = input
   const forJobs = Math.ceil((waiting + usedSlots(leaving) - free) / service.slots)
-  const forMin = service.min - total(service, clouds, 'live') + leaving.length
-  const desired = Math.max(forJobs, forMin) - total(service, clouds, 'provisioning') - requested
-  const allowed = service.max + leaving.length - total(service, clouds, 'allowed') - requested
+  const forMin = service.min - countAcross(service, clouds, 'live') + leaving.length
+  const desired = Math.max(forJobs, forMin) - countAcross(service, clouds, 'provisioning') - requested
+  const allowed = service.max + leaving.length - countAcross(service, clouds, 'allowed') - requested
   return Math.max(0, Math.min(desired, allowed, leaving.length))
 }
 
@@ -159,9 +159,13 @@ function replacements(leaving: readonly QueueWorker[], input: MigrationInput, fr
  *
  * @param moving - number of workers that still have to migrate
  */
-function limitSurge(moves: Moves, { service, clouds, waiting }: MigrationInput, moving: number): Moves {
+function limitSurge(
+  moves: MigrationDecision,
+  { service, clouds, waiting }: MigrationInput,
+  moving: number,
+): MigrationDecision {
   const present =
-    total(service, clouds, 'live') + total(service, clouds, 'provisioning') + countUnusable(service, clouds)
+    countAcross(service, clouds, 'live') + countAcross(service, clouds, 'provisioning') + countUnusable(service, clouds)
   const surge = Math.max(moving, Math.min(moves.surges.get(service.name) ?? 0, present - service.max))
   const surges = new Map(moves.surges).set(service.name, surge)
   if (surge === 0) surges.delete(service.name)
@@ -181,14 +185,19 @@ function limitSurge(moves: Moves, { service, clouds, waiting }: MigrationInput, 
 /** Machines that count against `max` but accept no jobs. */
 function countUnusable(service: ScalableService, clouds: readonly CloudView[]): number {
   const lost = clouds.filter(({ isLost }) => isLost === true)
-  return total(service, clouds, 'drained') + total(service, lost, 'allowed')
+  return countAcross(service, clouds, 'drained') + countAcross(service, lost, 'allowed')
 }
 
 function usedSlots(workers: readonly QueueWorker[]): number {
   return workers.reduce((sum, worker) => sum + worker.usedSlots, 0)
 }
 
-function explain(moves: Moves, { name }: ScalableService, message: string, obstacles: readonly string[]): Moves {
+function addReason(
+  moves: MigrationDecision,
+  { name }: ScalableService,
+  message: string,
+  obstacles: readonly string[],
+): MigrationDecision {
   const reasons = moves.scaleUp.reasons.map((one) => {
     if (one.service !== name) return one
     return {

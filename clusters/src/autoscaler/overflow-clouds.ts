@@ -3,7 +3,7 @@ import { formatCount } from '@muster/protocol/format/count.ts'
 import { formatDuration } from '@muster/protocol/format/duration.ts'
 import { backoffMs } from '@muster/protocol/time/backoff.ts'
 import type { CloudPhase } from '@muster/protocol/wire/clusters/scaling.ts'
-import { type CloudView, isAwaited, type OverflowCloud } from './scaling-view.ts'
+import { type CloudView, isPendingDestination, type OverflowCloud } from './scaling-view.ts'
 
 /** Machines that a service needs but that no open cloud has capacity for. */
 export interface Shortage {
@@ -39,7 +39,7 @@ export interface PhaseInput {
 /** The new phase of each overflow cloud, by cloud name. */
 export interface PhaseDecision {
   readonly phases: ReadonlyMap<string, CloudPhase>
-  readonly memory: PhaseState
+  readonly state: PhaseState
   /** Time until the shortage has lasted long enough to open a cloud; infinite if no cloud is waiting for that. */
   readonly untilOpenMs: number
 }
@@ -70,18 +70,18 @@ const LONGEST_RETRY_MS = 6 * 3_600_000
  * It is closed after it has had no workers for a while, or if its fixed services do not become ready. Only one cloud
  * opens at a time, unless that one is overdue.
  */
-export function decidePhases(input: PhaseInput, memory: PhaseState): PhaseDecision {
+export function decidePhases(input: PhaseInput, state: PhaseState): PhaseDecision {
   const { now, clouds } = input
   const overflowClouds = clouds.filter(isOverflow)
   const isEmpty = (cloud: CloudView) => workersIn(cloud) === 0 && !input.growing.has(cloud.name)
   const emptySince = new Map(
     overflowClouds
       .filter((cloud) => cloud.overflow.phase.state === 'open' && isEmpty(cloud))
-      .map(({ name }) => [name, memory.emptySince.get(name) ?? now]),
+      .map(({ name }) => [name, state.emptySince.get(name) ?? now]),
   )
   const shortages = input.shortages.filter(
     ({ service, count, isUrgent }) =>
-      isUrgent || count >= MIN_SHORTAGE || overflowClouds.some((cloud) => isAwaited(service, cloud)),
+      isUrgent || count >= MIN_SHORTAGE || overflowClouds.some((cloud) => isPendingDestination(service, cloud)),
   )
   const phases = new Map(
     overflowClouds.map((cloud) => [
@@ -93,7 +93,7 @@ export function decidePhases(input: PhaseInput, memory: PhaseState): PhaseDecisi
   const isOpening = [...phases.values()].some(
     ({ state, since }) => state === 'opening' && now - since < OPENING_OVERDUE_MS,
   )
-  const shortage = isOpening ? undefined : shortageAt(now, shortages.length > 0, memory.shortage)
+  const shortage = isOpening ? undefined : shortageAt(now, shortages.length > 0, state.shortage)
   if (shortage?.seenAt === now) {
     const opened = cloudToOpen(overflowClouds, shortages, now, shortage.since)
     if (opened !== undefined) {
@@ -103,7 +103,7 @@ export function decidePhases(input: PhaseInput, memory: PhaseState): PhaseDecisi
   }
   const waits =
     shortage === undefined ? [] : overflowClouds.map(({ overflow }) => shortage.since + overflow.openAfterMs - now)
-  return { phases, memory: { shortage, emptySince }, untilOpenMs: Math.min(...waits.filter((ms) => ms > 0)) }
+  return { phases, state: { shortage, emptySince }, untilOpenMs: Math.min(...waits.filter((ms) => ms > 0)) }
 }
 
 function nextPhase(cloud: ClosableCloud, emptySince: number | undefined, isShort: boolean, now: number): CloudPhase {
@@ -145,8 +145,8 @@ function cloudToOpen(
 ): ClosableCloud | undefined {
   const pricesIn = (cloud: CloudView) =>
     shortagesFor(cloud, shortages).flatMap(({ service }) => {
-      const here = cloud.services.get(service)
-      return here === undefined || here.refusal !== undefined ? [] : [here.price ?? Number.MAX_VALUE]
+      const counts = cloud.services.get(service)
+      return counts === undefined || counts.refusal !== undefined ? [] : [counts.price ?? Number.MAX_VALUE]
     })
   const candidates = overflowClouds.filter((cloud) => {
     const { phase, fixed, openAfterMs } = cloud.overflow

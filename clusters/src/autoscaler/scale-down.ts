@@ -34,9 +34,9 @@ export function idleWorkers(
     workers,
     clouds,
     idleSince,
-    left,
+    recentlyRemoved,
     now,
-  }: Pick<AutoscalerState, 'idleSince' | 'left'> & {
+  }: Pick<AutoscalerState, 'idleSince' | 'recentlyRemoved'> & {
     readonly workers: readonly QueueWorker[]
     readonly clouds: readonly CloudView[]
     readonly now: number
@@ -50,14 +50,14 @@ export function idleWorkers(
   })
   const idle = aboveMinimums(service, clouds, due)
   const live = clouds.reduce((sum, cloud) => sum + (cloud.services.get(name)?.live ?? 0), 0)
-  const removedLastMinute = left.filter((one) => one.service === name).length
+  const removedLastMinute = recentlyRemoved.filter((one) => one.service === name).length
   return idle.slice(0, decideScaleDown({ live, min, idle: idle.length, removedLastMinute }))
 }
 
 /**
  * Time left until each idle worker of a service reaches the idle timeout. Workers that are already past it are omitted.
  */
-export function untilIdle(
+export function timesUntilIdleTimeout(
   { name, idleMs }: ScalableService,
   workers: readonly QueueWorker[],
   idleSince: AutoscalerState['idleSince'],

@@ -1,7 +1,7 @@
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { type ScalableService } from '../definition/scalable-services.ts'
 import { sumOf } from '../planning/spread-machines.ts'
-import { resume, start } from './choose-clouds.ts'
+import { cancelDrains, requestLaunches } from './choose-clouds.ts'
 import type { Shortage } from './overflow-clouds.ts'
 import {
   decideScaleUp,
@@ -13,7 +13,7 @@ import {
   type ScalingRequest,
   SHORT_DECISION_INTERVAL_MS,
 } from './scale-up.ts'
-import { type CloudView, type RestrictedJobs, type ScalingView, serviceIn, total } from './scaling-view.ts'
+import { type CloudView, countAcross, type RestrictedJobs, type ScalingView, serviceIn } from './scaling-view.ts'
 
 /** The scale-up for one group of jobs that belong to the same service and are restricted to the same clouds. */
 interface RestrictedScaleUp extends ScaleUpReason {
@@ -36,10 +36,13 @@ export function decideRestrictedScaleUp(view: ScalingView): ScaleUp {
   for (const service of view.services) {
     const queue = queues.get(service.name)
     if (!isFresh(queue, view.now)) continue
-    const limit = Math.max(MIN_BATCH_LIMIT, total(service, clouds, 'live') + total(service, clouds, 'provisioning'))
+    const limit = Math.max(
+      MIN_BATCH_LIMIT,
+      countAcross(service, clouds, 'live') + countAcross(service, clouds, 'provisioning'),
+    )
     let requested = 0
     for (const jobs of queue.restricted ?? []) {
-      const result = growFor(jobs, service, clouds, limit - requested)
+      const result = scaleUpForJobs(jobs, service, clouds, limit - requested)
       const urgent = queue.hasParallelJobs === true ? { isUrgent: true } : {}
       results.push({ ...result, shortages: result.shortages.map((shortage) => ({ ...shortage, ...urgent })) })
       clouds = result.clouds
@@ -57,7 +60,7 @@ export function decideRestrictedScaleUp(view: ScalingView): ScaleUp {
   }
 }
 
-function growFor(
+function scaleUpForJobs(
   jobs: RestrictedJobs,
   service: ScalableService,
   all: readonly CloudView[],
@@ -71,14 +74,15 @@ function growFor(
     awaited.push({ service: service.name, cloud: cloud.name, count })
   }
   const desired = needed - sumOf(awaited)
-  const allowed = Math.max(0, service.max - total(service, all, 'allowed'))
+  const allowed = Math.max(0, service.max - countAcross(service, all, 'allowed'))
   const count = Math.min(desired, allowed, limit)
   const capacities = new Map(clouds.map(({ name, quota }) => [name, quota]))
-  const resumed = resume(service, clouds, count)
-  const started = start(service, clouds, capacities, count - sumOf(resumed))
+  const resumed = cancelDrains(service, clouds, count)
+  const started = requestLaunches(service, clouds, capacities, count - sumOf(resumed))
   const missing = count - sumOf(resumed) - sumOf(started)
   const canOpen = missing > 0 && clouds.some(({ overflow }) => overflow?.phase.state === 'closed')
-  const isUrgent = total(service, clouds, 'live') + total(service, clouds, 'provisioning') + count === missing
+  const isUrgent =
+    countAcross(service, clouds, 'live') + countAcross(service, clouds, 'provisioning') + count === missing
   return {
     service: service.name,
     need: `pending jobs restricted to ${jobs.clouds.join(' or ')} need ${formatCount(jobs.waiting, 'slot')}`,
@@ -89,12 +93,12 @@ function growFor(
     requests: [...resumed, ...started],
     shortages: canOpen ? [{ service: service.name, count: missing, isUrgent, clouds: jobs.clouds }] : [],
     isLimited: Math.min(desired, allowed) > limit,
-    clouds: all.map((cloud) => withTaken(cloud, service, { awaited, resumed, started })),
+    clouds: all.map((cloud) => withReserved(cloud, service, { awaited, resumed, started })),
   }
 }
 
 /** Reserves machines in a cloud for one group of jobs, so that other jobs see them as busy. */
-function withTaken(
+function withReserved(
   cloud: CloudView,
   service: ScalableService,
   taken: Record<'awaited' | 'resumed' | 'started', readonly ScalingRequest[]>,
@@ -103,23 +107,27 @@ function withTaken(
     sumOf(requests.filter((request) => request.cloud === cloud.name))
   const [awaited, resumed, started] = [countOf(taken.awaited), countOf(taken.resumed), countOf(taken.started)]
   if (awaited + resumed + started === 0) return cloud
-  const here = serviceIn(service, cloud)
+  const counts = serviceIn(service, cloud)
   const after = {
-    ...here,
-    live: here.live + awaited + resumed + started,
-    provisioning: here.provisioning - awaited,
-    draining: here.draining - resumed,
-    allowed: here.allowed + resumed + started,
+    ...counts,
+    live: counts.live + awaited + resumed + started,
+    provisioning: counts.provisioning - awaited,
+    draining: counts.draining - resumed,
+    allowed: counts.allowed + resumed + started,
   }
   return { ...cloud, quota: cloud.quota - started, services: new Map(cloud.services).set(service.name, after) }
 }
 
-function joinReasons(results: readonly ScaleUpReason[], rest: ScaleUpReason, doOthersWait: boolean): ScaleUpReason {
+function joinReasons(
+  results: readonly ScaleUpReason[],
+  rest: ScaleUpReason,
+  hasOtherPendingJobs: boolean,
+): ScaleUpReason {
   const own = results.filter(({ service }) => service === rest.service)
   if (own.length === 0) return rest
   return {
     service: rest.service,
-    need: [...own.map(({ need }) => need), ...(doOthersWait ? [`other ${rest.need}`] : [])].join('; '),
+    need: [...own.map(({ need }) => need), ...(hasOtherPendingJobs ? [`other ${rest.need}`] : [])].join('; '),
     obstacles: [...new Set([...own, rest].flatMap(({ obstacles }) => obstacles))],
   }
 }

@@ -2,16 +2,16 @@ import { formatCount } from '@muster/protocol/format/count.ts'
 import { formatDuration } from '@muster/protocol/format/duration.ts'
 import { type ScalableService } from '../definition/scalable-services.ts'
 import { sumOf } from '../planning/spread-machines.ts'
-import { resume, start } from './choose-clouds.ts'
+import { cancelDrains, requestLaunches } from './choose-clouds.ts'
 import type { Shortage } from './overflow-clouds.ts'
 import {
   type CloudView,
-  isAwaited,
+  countAcross,
+  isPendingDestination,
   type OverflowCloud,
   type QueueView,
   type ScalingView,
   serviceIn,
-  total,
 } from './scaling-view.ts'
 
 /** Normal interval between scaling decisions. */
@@ -78,7 +78,7 @@ interface Need {
  */
 export function decideScaleUp(view: ScalingView): ScaleUp {
   const capacities = new Map(view.clouds.map(({ name, quota }) => [name, quota]))
-  const results = view.services.map((service) => growService(service, view, capacities))
+  const results = view.services.map((service) => scaleUpService(service, view, capacities))
   return {
     requests: results.flatMap(({ requests }) => requests),
     reasons: results.map(({ reason }) => reason),
@@ -89,28 +89,33 @@ export function decideScaleUp(view: ScalingView): ScaleUp {
   }
 }
 
-function growService(service: ScalableService, { now, clouds, queues }: ScalingView, capacities: Map<string, number>) {
+function scaleUpService(
+  service: ScalableService,
+  { now, clouds, queues }: ScalingView,
+  capacities: Map<string, number>,
+) {
   const queue = queues.get(service.name)
-  const moving = isFresh(queue, now) ? movingNow(service, clouds) : 0
-  const need = needOf(service, clouds, queue, now, moving)
+  const moving = isFresh(queue, now) ? countEvacuable(service, clouds) : 0
+  const need = computeNeed(service, clouds, queue, now, moving)
   // Evacuate workers only once no replacement is still needed or provisioning.
-  const canLeave = need.count === 0 && total(service, clouds, 'provisioning') === 0
-  const resumed = resume(service, clouds, need.count)
-  const started = start(service, clouds, capacities, need.count - sumOf(resumed))
+  const canLeave = need.count === 0 && countAcross(service, clouds, 'provisioning') === 0
+  const resumed = cancelDrains(service, clouds, need.count)
+  const started = requestLaunches(service, clouds, capacities, need.count - sumOf(resumed))
   const missing = need.count - sumOf(resumed) - sumOf(started)
   const full = missing > 0 ? obstaclesIn(service, clouds) : []
-  const present = total(service, clouds, 'live') + total(service, clouds, 'provisioning') + need.count - missing
+  const present =
+    countAcross(service, clouds, 'live') + countAcross(service, clouds, 'provisioning') + need.count - missing
   const isUrgent = moving > 0 || present < Math.max(1, service.min) || (missing > 0 && queue?.hasParallelJobs === true)
   return {
     requests: [...resumed, ...started],
-    moves: canLeave ? leave(service, clouds, moving) : [],
+    moves: canLeave ? requestEvacuations(service, clouds, moving) : [],
     reason: { service: service.name, need: need.message, obstacles: [...full, ...need.obstacles] },
     shortage: { service: service.name, count: missing, isUrgent },
     isLimited: need.isLimited,
   }
 }
 
-function needOf(
+function computeNeed(
   service: ScalableService,
   clouds: readonly CloudView[],
   queue: QueueView | undefined,
@@ -118,8 +123,8 @@ function needOf(
   moving: number,
 ): Need {
   const { min, max, slots } = service
-  const provisioning = total(service, clouds, 'provisioning')
-  const present = total(service, clouds, 'live') + provisioning - moving
+  const provisioning = countAcross(service, clouds, 'provisioning')
+  const present = countAcross(service, clouds, 'live') + provisioning - moving
   const minCount = Math.max(0, min - present)
   const below = minCount === 0 ? '' : `; min is ${min}`
   if (!isFresh(queue, now)) {
@@ -137,12 +142,12 @@ function needOf(
   const first = queue.waiting > 0 && present === 0 ? 1 : 0
   // Replace evicted machines early. Their jobs are still running, and would have to wait for a boot once they are
   // requeued.
-  const evicted = total(service, clouds, 'unreplaced')
+  const evicted = countAcross(service, clouds, 'unreplaced')
   const desired = Math.max(minCount, first, Math.ceil(unserved / slots) - provisioning, evicted)
   const { requested = 0 } = queue
   const limit = Math.max(MIN_BATCH_LIMIT, present - requested, evicted)
   const left = Math.max(0, limit - requested)
-  const allowed = Math.max(0, max + moving - total(service, clouds, 'allowed'))
+  const allowed = Math.max(0, max + moving - countAcross(service, clouds, 'allowed'))
   const isLimited = Math.min(desired, allowed) > left
   return {
     count: Math.min(desired, allowed, left),
@@ -192,22 +197,26 @@ export function isFresh(queue: QueueView | undefined, now: number): queue is Que
 }
 
 /** How many machines may be evacuated now, limited by the migration budget. */
-function movingNow(service: ScalableService, clouds: readonly CloudView[]): number {
+function countEvacuable(service: ScalableService, clouds: readonly CloudView[]): number {
   const left = clouds.filter(({ isLeaving }) => isLeaving === true)
-  return Math.min(total(service, left, 'live'), movingBudget(service, clouds))
+  return Math.min(countAcross(service, left, 'live'), disruptionBudget(service, clouds))
 }
 
 /** How many more machines of a service may start migrating now, for any reason. */
-export function movingBudget(service: ScalableService, clouds: readonly CloudView[]): number {
-  const atOnce = Math.max(1, Math.floor(total(service, clouds, 'live') * MIGRATION_FRACTION))
-  const underWay = clouds.reduce((sum, cloud) => {
+export function disruptionBudget(service: ScalableService, clouds: readonly CloudView[]): number {
+  const atOnce = Math.max(1, Math.floor(countAcross(service, clouds, 'live') * MIGRATION_FRACTION))
+  const inProgress = clouds.reduce((sum, cloud) => {
     const { draining, moving = 0 } = serviceIn(service, cloud)
     return sum + (cloud.isLeaving === true ? draining : moving)
   }, 0)
-  return Math.max(0, atOnce - underWay)
+  return Math.max(0, atOnce - inProgress)
 }
 
-function leave(service: ScalableService, clouds: readonly CloudView[], count: number): readonly ScalingRequest[] {
+function requestEvacuations(
+  service: ScalableService,
+  clouds: readonly CloudView[],
+  count: number,
+): readonly ScalingRequest[] {
   const requests: ScalingRequest[] = []
   for (const cloud of clouds.filter(({ isLeaving }) => isLeaving === true)) {
     const taken = Math.min(serviceIn(service, cloud).live, count - sumOf(requests))
@@ -218,7 +227,7 @@ function leave(service: ScalableService, clouds: readonly CloudView[], count: nu
 
 /** Explains why these clouds cannot take the remaining machines. */
 export function obstaclesIn(service: ScalableService, clouds: readonly CloudView[]): readonly string[] {
-  const awaited = clouds.find((cloud) => isAwaited(service.name, cloud))
+  const awaited = clouds.find((cloud) => isPendingDestination(service.name, cloud))
   if (awaited === undefined) return clouds.map((cloud) => obstacleIn(service, cloud))
   return [`${awaited.name}: the workers were moved there; waiting for its fixed services to be ready`]
 }

@@ -114,7 +114,7 @@ export function minIn({ name }: ScalableService, { minimum }: CloudView): number
 }
 
 /** Sums one of a service's machine counts over these clouds. */
-export function total(
+export function countAcross(
   service: ScalableService,
   clouds: readonly CloudView[],
   key: 'live' | 'provisioning' | 'draining' | 'drained' | 'allowed' | 'moving' | 'unreplaced',
@@ -131,7 +131,7 @@ export function isUsable({ isReady, isLeaving, overflow }: CloudView): boolean {
  * Whether launches should wait for this cloud: it is the migration destination, it still has to open, and nothing
  * suggests that it will fail.
  */
-export function isAwaited(service: string, cloud: CloudView): boolean {
+export function isPendingDestination(service: string, cloud: CloudView): boolean {
   const { isDestination, overflow, quota, services } = cloud
   if (isDestination !== true || overflow === undefined || isUsable(cloud)) return false
   const { state, failures } = overflow.phase

@@ -5,7 +5,7 @@ import { canRun, isLargeEnough, maxConcurrentWorkers } from './assign-jobs.ts'
 import type { WaitingJobs } from './queue-report.ts'
 import type { WorkerShape } from './worker-shapes.ts'
 
-const LARGER = 'Give a service a larger flavor, or request less'
+const LARGER_FLAVOR_HINT = 'Give a service a larger flavor, or request less'
 
 /**
  * Formats messages about unschedulable jobs. These trigger no scale-up, so without a message they would stay pending
@@ -41,8 +41,8 @@ export function formatUnschedulableJobs(
 
 function formatTooManySlots(jobs: readonly WaitingJobs[], services: readonly ScalableService[]): string {
   const need = formatCount(Math.max(...jobs.map(({ slots }) => slots)), 'slot')
-  const maxCount = Math.max(0, ...services.map(({ slots }) => slots))
-  return `too large for every worker: ${formatCount(countOf(jobs), 'job')} (up to ${need}; a worker has ${maxCount}). ${LARGER}`
+  const maxSlots = Math.max(0, ...services.map(({ slots }) => slots))
+  return `too large for every worker: ${formatCount(countOf(jobs), 'job')} (up to ${need}; a worker has ${maxSlots}). ${LARGER_FLAVOR_HINT}`
 }
 
 function formatTooManyMachines(jobs: readonly WaitingJobs[]): string {
@@ -65,9 +65,12 @@ function formatTooMuchMemory(jobs: readonly WaitingJobs[], shapes: readonly Work
   const { slots, memoryMiB = 0 } = jobs.reduce((one, other) =>
     (other.memoryMiB ?? 0) > (one.memoryMiB ?? 0) ? other : one,
   )
-  const maxCount = Math.max(0, ...shapes.map((shape) => (shape.service.slots >= slots ? (shape.memoryMiB ?? 0) : 0)))
-  const sizes = `up to ${memoryMiB} MiB of memory; a worker with enough slots has ${maxCount} MiB for jobs`
-  return `too large for every worker: ${formatCount(countOf(jobs), 'job')} (${sizes}). ${LARGER}`
+  const maxMemoryMiB = Math.max(
+    0,
+    ...shapes.map((shape) => (shape.service.slots >= slots ? (shape.memoryMiB ?? 0) : 0)),
+  )
+  const sizes = `up to ${memoryMiB} MiB of memory; a worker with enough slots has ${maxMemoryMiB} MiB for jobs`
+  return `too large for every worker: ${formatCount(countOf(jobs), 'job')} (${sizes}). ${LARGER_FLAVOR_HINT}`
 }
 
 function countOf(waiting: readonly WaitingJobs[]): number {

@@ -19,7 +19,7 @@ export interface WorkerShape {
 type WorkerResources = Pick<WorkerShape, 'memoryMiB' | 'features'>
 
 /** The resources that the queue has reported for the workers of one service in one cloud. */
-interface SeenShape {
+interface ObservedShape {
   /** The expected resources, serialized. When this changes, future workers will differ from the observed ones. */
   readonly expected: string
   /** Slots of the workers that predate that change. */
@@ -34,7 +34,7 @@ interface SeenShape {
  * Observed shapes keyed by `SERVICE CLOUD`. They outlive the workers; otherwise a job that those workers cannot run
  * would relaunch them over and over.
  */
-export type SeenShapes = ReadonlyMap<string, SeenShape>
+export type ObservedShapes = ReadonlyMap<string, ObservedShape>
 
 type ShapeInput = Pick<AutoscalerInput, 'definition' | 'clouds'>
 
@@ -50,7 +50,7 @@ const RETRY_AFTER_MS = 3_600_000
  * The shapes of the workers that a cluster can launch: as observed in the queue, or else as expected from their flavors
  * and parameters.
  */
-export function workerShapes(input: ShapeInput, shapes: SeenShapes): readonly WorkerShape[] {
+export function workerShapes(input: ShapeInput, shapes: ObservedShapes): readonly WorkerShape[] {
   const { services, clouds } = input.definition
   return scalableServices(services)
     .filter(({ max }) => max > 0)
@@ -58,7 +58,7 @@ export function workerShapes(input: ShapeInput, shapes: SeenShapes): readonly Wo
       clouds
         .filter(({ max }) => max !== 0)
         .map(({ name: cloud, max = service.max }) => {
-          const expected = expectedOf(service.name, cloud, input)
+          const expected = expectedResources(service.name, cloud, input)
           const known = shapes.get(`${service.name} ${cloud}`)
           const seen = known?.expected === JSON.stringify(expected) ? known.seen : undefined
           return { service, cloud, maxCount: Math.min(max, service.max), ...(seen ?? expected) }
@@ -67,11 +67,11 @@ export function workerShapes(input: ShapeInput, shapes: SeenShapes): readonly Wo
 }
 
 /** Updates the observed shapes with the memory and features of the workers in a queue snapshot. */
-export function nextSeenShapes(
-  before: SeenShapes,
+export function nextObservedShapes(
+  before: ObservedShapes,
   workers: readonly QueueWorker[],
   input: ShapeInput & Pick<AutoscalerInput, 'now'>,
-): SeenShapes {
+): ObservedShapes {
   const reporting = workers.filter(({ memoryMiB, features }) => memoryMiB !== undefined || features !== undefined)
   if (reporting.length === 0 && before.size === 0) return before
   const present = Map.groupBy(reporting, ({ service, cloud }) => `${service} ${cloud}`)
@@ -79,17 +79,20 @@ export function nextSeenShapes(
   return new Map(
     Array.from(keys, (key) => {
       const [service = '', cloud = ''] = key.split(' ')
-      return [key, nextSeenShape(before.get(key), present.get(key) ?? [], expectedOf(service, cloud, input), input.now)]
+      return [
+        key,
+        nextObservedShape(before.get(key), present.get(key) ?? [], expectedResources(service, cloud, input), input.now),
+      ]
     }),
   )
 }
 
-function nextSeenShape(
-  before: SeenShape | undefined,
+function nextObservedShape(
+  before: ObservedShape | undefined,
   workers: readonly QueueWorker[],
   declared: WorkerResources,
   now: number,
-): SeenShape {
+): ObservedShape {
   const expected = JSON.stringify(declared)
   const slots = workers.map(({ slot }) => slot)
   if (before !== undefined && before.expected !== expected) return { expected, older: slots, seen: undefined }
@@ -135,7 +138,7 @@ function atLeast(declared: WorkerResources, seen: WorkerResources): WorkerResour
  * The expected resources of a worker. The definition gives only a minimum size, so the memory of the flavor reported by
  * the cloud agent is preferred.
  */
-function expectedOf(name: string, cloud: string, { definition, clouds }: ShapeInput): WorkerResources {
+function expectedResources(name: string, cloud: string, { definition, clouds }: ShapeInput): WorkerResources {
   const service = definition.services.find((one) => one.name === name)
   const chosen = clouds.get(cloud)?.response.services.find((one) => one.service === name)
   const memoryMiB = chosen?.memoryMiB ?? service?.flavor?.memoryMiB

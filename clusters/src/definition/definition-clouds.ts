@@ -13,7 +13,7 @@ export function knownCloud({ name, cloud = name }: ClusterCloud, known: readonly
  *
  * @param references - `NAME` or `OWNER/NAME` of each cloud
  */
-export function onClouds(definition: ClusterDefinition, references: readonly string[]): ClusterDefinition {
+export function replaceClouds(definition: ClusterDefinition, references: readonly string[]): ClusterDefinition {
   const taken = new Set<string>()
   const clouds = [...new Set(references)].map((reference) => {
     const named = definition.clouds.find(({ name, cloud = name }) => cloud === reference)

@@ -56,7 +56,7 @@ const NOT_TAKEN: readonly (readonly [keys: RegExp, why: string])[] = [
 ]
 
 /** Whether a text looks like a CernVM Online cluster. */
-export function isOldCluster(text: string): boolean {
+export function isCernvmOnlineCluster(text: string): boolean {
   return readHead(text)?.lines.some(isSectionStart) === true
 }
 
@@ -89,7 +89,12 @@ export function importCluster(text: string, clouds: readonly string[]): Imported
     services: [
       { name: 'head', kind: 'singleton', context: `${name}-head`, demand: { source: 'htcondor' } },
       {
-        ...{ name: 'worker', kind: 'scalable', min: 0, max: 2, ...limits, dependsOn: ['head'] },
+        name: 'worker',
+        kind: 'scalable',
+        min: 0,
+        max: 2,
+        ...limits,
+        dependsOn: ['head'],
         ...(workerText === undefined ? {} : { context: `${name}-worker` }),
       },
     ],

@@ -14,7 +14,7 @@ import { ContextBundle } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { ContextVersion } from '@muster/protocol/wire/contexts/contexts.ts'
 import { DeployError } from '../planning/deploy-error.ts'
 import { requireKnownReferences } from './context-references.ts'
-import { requireFilledIn } from './fill-contexts.ts'
+import { requireParameterValues } from './fill-contexts.ts'
 
 /** A cluster's contexts, and the seed for its secrets. */
 export type BundleContents = Omit<ContextBundle, 'cluster'>
@@ -90,7 +90,7 @@ export async function packBundle(api: ApiClient, options: PackOptions): Promise<
     contexts.push({ reference, ...found, text: isPlain(stored) ? stored.body : await open(stored) })
   }
   requireKnownReferences(definition, contexts)
-  requireFilledIn(definition, contexts)
+  requireParameterValues(definition, contexts)
   return { contexts, seed: previous?.seed ?? encodeBase64url(random.bytes(32)) }
 }
 
@@ -110,7 +110,7 @@ export async function checkContexts(
     if (!isPlain(stored)) continue
     const contexts = [{ reference, ...found, text: stored.body }]
     requireKnownReferences(definition, contexts)
-    requireFilledIn(definition, contexts)
+    requireParameterValues(definition, contexts)
   }
 }
 

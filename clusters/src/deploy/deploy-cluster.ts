@@ -9,7 +9,7 @@ import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { Cluster, ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedMachines, Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { Value } from 'typebox/value'
-import { knownCloud, onClouds, withAgents, withLeavingClouds } from '../definition/definition-clouds.ts'
+import { knownCloud, replaceClouds, withAgents, withLeavingClouds } from '../definition/definition-clouds.ts'
 import { DeployError } from '../planning/deploy-error.ts'
 import { type DeploymentStep, deploymentSteps } from '../planning/deployment-steps.ts'
 import { fetchCatalogs } from '../planning/fetch-catalogs.ts'
@@ -75,7 +75,7 @@ export async function draftDeployment(
     })
   }
   const running = runningCluster(present, deployment)
-  const placed = on === undefined ? desired : onClouds(desired, on)
+  const placed = on === undefined ? desired : replaceClouds(desired, on)
   const former = present?.definition.clouds ?? []
   const chosen = withLeavingClouds(withCounts(placed, counts), running?.machines ?? [], former)
   const definition = await pinContexts(api, withAgents(chosen, clouds), { ...options, running: running?.definition })
@@ -152,7 +152,7 @@ export async function startDeployment(
 }
 
 /** Whether the previously sealed bundle can be reused: contexts, parameters and agents are all unchanged. */
-export function keepsContents({ present, definition, deployment }: DeploymentDraft): boolean {
+export function canReuseBundle({ present, definition, deployment }: DeploymentDraft): boolean {
   const contentsOf = ({ services, clouds }: ClusterDefinition) => [
     services.map(({ context, parameters }) => [context ?? '', parameters ?? {}]),
     clouds.map(({ agents = [] }) => agents.map(({ peer }) => peer)),

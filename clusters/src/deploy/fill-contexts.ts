@@ -12,7 +12,10 @@ import { DeployError } from '../planning/deploy-error.ts'
  * Renders a service's context with the parameter values from its definition. Secret parameters without a value become
  * cluster secrets, which are identical on all machines.
  */
-export function fillForService(text: string, { parameters = {} }: Pick<ClusterService, 'parameters'>): RenderedContext {
+export function renderServiceContext(
+  text: string,
+  { parameters = {} }: Pick<ClusterService, 'parameters'>,
+): RenderedContext {
   const given = new Map(Object.entries(parameters).map(([name, value]) => [name, formatValue(value)]))
   return renderContext(text, { given, kept: generatedSecrets(text) })
 }
@@ -22,13 +25,13 @@ export function fillForService(text: string, { parameters = {} }: Pick<ClusterSe
  *
  * @throws {DeployError} parameters-missing - a required value is missing or invalid
  */
-export function requireFilledIn(
+export function requireParameterValues(
   { services }: Pick<ClusterDefinition, 'services'>,
   contexts: ContextBundle['contexts'],
 ): void {
   for (const service of services) {
     const context = contexts.find(({ reference }) => reference === service.context)
-    const fault = context && fillForService(context.text, service).diagnostics.find(isError)
+    const fault = context && renderServiceContext(context.text, service).diagnostics.find(isError)
     if (context === undefined || fault === undefined) continue
     throw new DeployError('parameters-missing', `${context.reference} of "${service.name}": ${fault.message}`, {
       hint: 'Set the value under "parameters" of this service.',

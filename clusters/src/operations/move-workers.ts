@@ -21,7 +21,7 @@ interface MovingCluster {
 
 /** The overrides for a new deployment that migrates manually scaled workers. */
 export interface Move {
-  /** The cluster's clouds after the migration, in the form that `onClouds` accepts. */
+  /** The cluster's clouds after the migration, in the form that `replaceClouds` accepts. */
   readonly on: readonly string[]
   readonly counts: readonly CountOverride[]
 }
@@ -37,7 +37,7 @@ export interface MigrationPlan {
  * The singleton services in this cloud. They hold state that cannot be duplicated, so they do not migrate with the
  * workers.
  */
-export function stayingServices({ definition, machines }: MovingCluster, cloud: string): readonly string[] {
+export function pinnedServices({ definition, machines }: MovingCluster, cloud: string): readonly string[] {
   const isHere = (name: string) => machines.some((one) => one.service === name && one.cloud === cloud && one.count > 0)
   return definition.services.filter(({ name, kind }) => kind === 'singleton' && isHere(name)).map(({ name }) => name)
 }
@@ -55,19 +55,19 @@ export function planMigration(
 ): MigrationPlan {
   const destination = nameOf(clouds, to)
   if (destination !== undefined) requireCloud(clouds, destination)
-  requireLeft(clouds, from, to)
+  requireValidSource(clouds, from, to)
   const leaving = [...new Set([...before, from])].filter((name) => name !== destination)
-  if (!hasCloudLeft(clouds, leaving)) throw noCloudLeft(from)
+  if (!hasRemainingCloud(clouds, leaving)) throw noRemainingCloudError(from)
   return destination === undefined || queueOwner(services) === undefined ? { leaving } : { leaving, destination }
 }
 
 /** Whether any usable cloud remains if these clouds are evacuated. */
-export function hasCloudLeft(clouds: readonly ClusterCloud[], leaving: Readonly<LeavingClouds>): boolean {
+export function hasRemainingCloud(clouds: readonly ClusterCloud[], leaving: Readonly<LeavingClouds>): boolean {
   return clouds.some((cloud) => isUsed(cloud) && !leaving.includes(cloud.name))
 }
 
 /** Removes a cloud from the list of those being evacuated. @throws {DeployError} unknown-cloud */
-export function leavingWithout(
+export function cancelEvacuation(
   { clouds }: ClusterDefinition,
   before: Readonly<LeavingClouds>,
   to: string,
@@ -86,12 +86,12 @@ export function leavingWithout(
 export function planMove(cluster: MovingCluster, { from, to }: MoveWorkersRequest, keepsFixed = false): Move {
   const { definition, machines } = cluster
   const { clouds, services } = definition
-  requireLeft(clouds, from, to)
+  requireValidSource(clouds, from, to)
   const others = clouds.filter((cloud) => isUsed(cloud) && cloud.name !== from)
   const [heaviest] = others.toSorted((one, other) => (other.weight ?? 1) - (one.weight ?? 1))
-  const isEmptied = !keepsFixed && stayingServices(cluster, from).length === 0
+  const isEmptied = !keepsFixed && pinnedServices(cluster, from).length === 0
   const target = to ?? (isEmptied ? undefined : heaviest && referenceOf(heaviest))
-  if (others.length === 0 && target === undefined) throw noCloudLeft(from)
+  if (others.length === 0 && target === undefined) throw noRemainingCloudError(from)
   const stays = clouds.filter((cloud) => isUsed(cloud) && (cloud.name !== from || !isEmptied)).map(referenceOf)
   const on = [...new Set([...stays, ...(target === undefined ? [] : [target])])]
   const there = nameOf(clouds, target)
@@ -117,9 +117,9 @@ function nameOf(clouds: readonly ClusterCloud[], reference: string | undefined):
   return known?.name ?? reference?.split('/').at(-1)
 }
 
-function requireLeft(clouds: readonly ClusterCloud[], from: string, to: string | undefined): void {
+function requireValidSource(clouds: readonly ClusterCloud[], from: string, to: string | undefined): void {
   requireCloud(clouds, from)
-  if (nameOf(clouds, to) === from) throw noCloudLeft(from)
+  if (nameOf(clouds, to) === from) throw noRemainingCloudError(from)
 }
 
 function requireCloud(clouds: readonly ClusterCloud[], name: string): void {
@@ -129,7 +129,7 @@ function requireCloud(clouds: readonly ClusterCloud[], name: string): void {
   throw new DeployError('unknown-cloud', `The cluster has no cloud "${name}"`, { hint })
 }
 
-function noCloudLeft(from: string): DeployError {
+function noRemainingCloudError(from: string): DeployError {
   return new DeployError('last-cloud', `Without ${from}, the cluster has no cloud for its workers`, {
     hint: 'Specify another cloud with --to.',
   })

@@ -46,7 +46,7 @@ export function deploymentSteps(before: RunningCluster | undefined, after: NextC
 }
 
 /** Whether a deployment leaves every machine unchanged. */
-export function changesNothing(steps: readonly DeploymentStep[]): boolean {
+export function isNoOp(steps: readonly DeploymentStep[]): boolean {
   return steps.every(({ kind }) => kind === 'keep')
 }
 

@@ -37,8 +37,8 @@ export async function fetchCatalogs(
   const limit = AbortSignal.timeout(timeoutMs)
   const resultOf = async (defined: ClusterCloud): Promise<CatalogResult> => {
     const cloud = knownCloud(defined, known)
-    if (cloud === undefined) return { unavailable: reasonUnknown(defined, known) }
-    const reason = reasonAgainst(cloud)
+    if (cloud === undefined) return { unavailable: unknownCloudReason(defined, known) }
+    const reason = unavailableReason(cloud)
     if (reason !== undefined) return { unavailable: reason }
     try {
       const { catalog } = await api.catalog(cloud.id, { signal: signal ? AbortSignal.any([signal, limit]) : limit })
@@ -60,13 +60,13 @@ export async function fetchCatalogs(
   return new Map(await Promise.all(clouds.map(async (cloud) => [cloud.name, await resultOf(cloud)] as const)))
 }
 
-function reasonAgainst({ isEnabled, isEnrolled, isOnline }: Cloud): string | undefined {
+function unavailableReason({ isEnabled, isEnrolled, isOnline }: Cloud): string | undefined {
   if (!isEnabled) return 'it is turned off'
   if (!isEnrolled) return 'it has no agent yet; start one first'
   return isOnline ? undefined : 'its agent is offline'
 }
 
-function reasonUnknown({ name, cloud }: ClusterCloud, known: readonly Cloud[]): string {
+function unknownCloudReason({ name, cloud }: ClusterCloud, known: readonly Cloud[]): string {
   if (cloud !== undefined) return `${cloud} is not shared with you`
   const other = known.find((one) => one.name === name)
   if (other === undefined) return `you have no cloud with this name${formatKnownClouds(known.map(referenceOf))}`

@@ -167,11 +167,11 @@ export function planDeployment(
         const isFull = allocation.flavor !== undefined && !hasQuotaFor(allocation)
         const isLater = isLaterService && allocation.count === 0 && target.maxIn(allocation.cloud) > 0
         const isOverflow = target.kind === 'per-cloud' && overflowClouds.includes(allocation.cloud)
-        const whyNone = isOverflow ? WHY_OVERFLOW : isLater ? whyLater(spec) : undefined
+        const whyNone = isOverflow ? WHY_OVERFLOW : isLater ? deferralReason(spec) : undefined
         const spot = plannedSpot(spec?.spot, allocation.count, catalogs.get(allocation.cloud))
         return {
           ...allocation,
-          reason: allocation.reason ?? (isFull && isShort ? reasonFull(catalogs.get(allocation.cloud)) : whyNone),
+          reason: allocation.reason ?? (isFull && isShort ? noCapacityReason(catalogs.get(allocation.cloud)) : whyNone),
           ...(spot === undefined ? {} : { spot }),
         }
       },
@@ -194,7 +194,7 @@ function withinBudget(allocation: Allocation, { kind }: ClusterService, budget: 
 
 const WHY_OVERFLOW = 'starts when the other clouds run out of capacity'
 
-function whyLater(service: ClusterService | undefined): string {
+function deferralReason(service: ClusterService | undefined): string {
   return service?.vacuum === true ? 'scales up while machines find work' : 'scales up when jobs are pending'
 }
 
@@ -216,7 +216,7 @@ function withoutOverflowClouds(
   }
 }
 
-function reasonFull(result: CatalogResult | undefined): string {
+function noCapacityReason(result: CatalogResult | undefined): string {
   const limit = result !== undefined && 'limit' in result ? `: ${result.limit}` : ''
   return `no capacity left${limit}`
 }
@@ -251,8 +251,11 @@ function allocationIn(
 function knownMachine({ flavor, image }: DeployedMachines, catalog: CloudCatalog | undefined) {
   return {
     flavor: catalog?.flavors.find(({ id }) => id === flavor) ?? {
-      ...{ id: flavor, name: flavor, tags: [] },
-      ...{ cpus: 0, memoryMiB: 0 },
+      id: flavor,
+      name: flavor,
+      tags: [],
+      cpus: 0,
+      memoryMiB: 0,
     },
     image: catalog?.images.find(({ id }) => id === image) ?? { id: image, name: image, tags: [] },
   }

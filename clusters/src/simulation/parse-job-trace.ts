@@ -25,10 +25,21 @@ type Columns = readonly (Column | undefined)[]
 
 /** Recognized column headers, including those of Slurm and HTCondor. */
 const COLUMN_NAMES: Readonly<Record<string, Column>> = {
-  ...{ submitted: 'submitted', submit: 'submitted', qdate: 'submitted' },
-  ...{ seconds: 'seconds', elapsedraw: 'seconds', remotewallclocktime: 'seconds' },
-  ...{ slots: 'slots', alloccpus: 'slots', reqcpus: 'slots', requestcpus: 'slots', cpus: 'slots' },
-  ...{ memory: 'memory', memorymib: 'memory', reqmem: 'memory', requestmemory: 'memory' },
+  submitted: 'submitted',
+  submit: 'submitted',
+  qdate: 'submitted',
+  seconds: 'seconds',
+  elapsedraw: 'seconds',
+  remotewallclocktime: 'seconds',
+  slots: 'slots',
+  alloccpus: 'slots',
+  reqcpus: 'slots',
+  requestcpus: 'slots',
+  cpus: 'slots',
+  memory: 'memory',
+  memorymib: 'memory',
+  reqmem: 'memory',
+  requestmemory: 'memory',
 }
 const DEFAULT_COLUMNS: Columns = ['submitted', 'seconds', 'slots', 'memory']
 /** Columns of the Standard Workload Format, which is recognized by its leading `;` comment. */
@@ -50,7 +61,7 @@ const MIB_BY_UNIT: Readonly<Record<string, number>> = { k: 1 / 1024, '': 1, m: 1
  *
  * @see https://www.cs.huji.ac.il/labs/parallel/workload/swf.html
  */
-export function readJobs(text: string): JobTrace {
+export function parseJobTrace(text: string): JobTrace {
   const jobs: Job[] = []
   const problems: { line: number; text: string }[] = []
   const first = text.trimStart()

@@ -11,7 +11,7 @@ import {
   type SimulationOptions,
   type SimulationResult,
 } from './simulated-cluster.ts'
-import { createSimulatedHead, kindsOf } from './simulated-head.ts'
+import { createSimulatedHead, groupJobs } from './simulated-head.ts'
 
 /** The state of a simulated cluster at one point in time. */
 export interface SimulationSample {
@@ -61,11 +61,16 @@ export function simulateCluster(
   const hasMemory = jobs.some(({ memoryMiB }) => memoryMiB !== undefined)
   const shapes = hasMemory ? workerShapes({ definition, clouds: new Map() }, new Map()) : []
   const fitting = jobs.filter((job) => serviceOf(job, services, shapes) !== undefined)
-  const result = runSimulation(withKept(services, definition), fitting, { ...options, shapes }, (cluster) => {
-    const nextMs = scale(cluster)
-    samples.push(sampleOf(cluster, services))
-    return nextMs
-  })
+  const result = runSimulation(
+    withCloudMinimumsAdded(services, definition),
+    fitting,
+    { ...options, shapes },
+    (cluster) => {
+      const nextMs = scale(cluster)
+      samples.push(sampleOf(cluster, services))
+      return nextMs
+    },
+  )
   return {
     ...result,
     tooLarge: jobs.length - fitting.length,
@@ -112,7 +117,10 @@ export function runSimulation(
  * Raises the smallest service's `min` to the sum of the clouds' minimums, so that the simulation ends when only those
  * workers remain.
  */
-function withKept(services: readonly ScalableService[], { clouds }: ClusterDefinition): readonly ScalableService[] {
+function withCloudMinimumsAdded(
+  services: readonly ScalableService[],
+  { clouds }: ClusterDefinition,
+): readonly ScalableService[] {
   const kept = clouds.reduce((sum, { min = 0 }) => sum + min, 0)
   const smallest = serviceForJob(services, 1)
   return services.map((service) => (service === smallest ? { ...service, min: Math.max(service.min, kept) } : service))
@@ -124,7 +132,7 @@ function serviceOf(
   services: readonly ScalableService[],
   shapes: readonly WorkerShape[],
 ): ScalableService | undefined {
-  return assignJobs(kindsOf([job]), services, shapes).assigned[0]?.service
+  return assignJobs(groupJobs([job]), services, shapes).assigned[0]?.service
 }
 
 function sampleOf(cluster: SimulatedCluster, services: readonly ScalableService[]): SimulationSample {

@@ -89,13 +89,12 @@ export function createSimulatedClouds(definition: ClusterDefinition, options: Si
     return {
       at: cluster.now,
       response: {
-        ...{
-          number: 0,
-          isReady: cluster.now >= cloud.readyAt,
-          machines: own.length + fixedIn(cloud),
-          services: states,
-        },
-        ...{ bootTimeoutMs: timeoutMs(), ...(phase === undefined ? {} : { phase }) },
+        number: 0,
+        isReady: cluster.now >= cloud.readyAt,
+        machines: own.length + fixedIn(cloud),
+        services: states,
+        bootTimeoutMs: timeoutMs(),
+        ...(phase === undefined ? {} : { phase }),
       },
     }
   }

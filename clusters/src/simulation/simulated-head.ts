@@ -1,5 +1,5 @@
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
-import { decideMachines, INITIAL_AUTOSCALER_STATE, type QueueSnapshot } from '../autoscaler/autoscaler.ts'
+import { decideScaling, INITIAL_AUTOSCALER_STATE, type QueueSnapshot } from '../autoscaler/autoscaler.ts'
 import type { WaitingJobs } from '../autoscaler/queue-report.ts'
 import type { SimulatedClouds } from './simulated-clouds.ts'
 import type { Job, SimulatedCluster } from './simulated-cluster.ts'
@@ -13,24 +13,24 @@ export function createSimulatedHead(
   definition: ClusterDefinition,
   clouds: SimulatedClouds,
 ): (cluster: SimulatedCluster) => number {
-  let memory = INITIAL_AUTOSCALER_STATE
+  let state = INITIAL_AUTOSCALER_STATE
   return (cluster) => {
     const snapshots = clouds.poll(cluster)
-    const decision = decideMachines(
-      { now: cluster.now, startedAt: 0, definition, reading: readingOf(cluster), clouds: snapshots },
-      memory,
+    const decision = decideScaling(
+      { now: cluster.now, startedAt: 0, definition, queue: queueSnapshotOf(cluster), clouds: snapshots },
+      state,
     )
-    memory = decision.memory
+    state = decision.state
     clouds.follow(cluster, decision)
     return decision.nextMs
   }
 }
 
-function readingOf(cluster: SimulatedCluster): QueueSnapshot {
+function queueSnapshotOf(cluster: SimulatedCluster): QueueSnapshot {
   const joined = cluster.machines.filter(({ joinsAt }) => joinsAt <= cluster.now)
   return {
     readAt: cluster.now,
-    waiting: kindsOf(cluster.waitingJobs()),
+    waiting: groupJobs(cluster.waitingJobs()),
     workers: joined.map(({ service, cloud, slot, usedSlots, memoryMiB, usedMemoryMiB }) => {
       return { service: service.name, cloud, slot, slots: service.slots, usedSlots, memoryMiB, usedMemoryMiB }
     }),
@@ -39,7 +39,7 @@ function readingOf(cluster: SimulatedCluster): QueueSnapshot {
 }
 
 /** Groups jobs with identical requirements, as a queue report does. */
-export function kindsOf(jobs: readonly Job[]): readonly WaitingJobs[] {
+export function groupJobs(jobs: readonly Job[]): readonly WaitingJobs[] {
   const kinds = new Map<string, WaitingJobs>()
   for (const { slots, memoryMiB } of jobs) {
     const key = `${slots} ${memoryMiB}`

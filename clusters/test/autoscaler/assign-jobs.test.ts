@@ -3,7 +3,7 @@ import type { ScaleResponse, ScaleState } from '@muster/protocol/wire/clusters/s
 import { describe, expect, test } from 'vitest'
 import {
   type AutoscalerState,
-  decideMachines,
+  decideScaling,
   INITIAL_AUTOSCALER_STATE,
   type QueueWorker,
 } from '../../src/autoscaler/autoscaler.ts'
@@ -30,12 +30,12 @@ interface Scene {
   /** By `SERVICE CLOUD`, besides the workers. */
   readonly states?: Readonly<Record<string, Partial<ScaleState>>>
   readonly responses?: Readonly<Record<string, Partial<ScaleResponse>>>
-  readonly memory?: AutoscalerState
+  readonly state?: AutoscalerState
   readonly now?: number
 }
 
 function decide(waiting: readonly WaitingJobs[], scene: Scene = {}) {
-  const { workers = [], states = {}, responses = {}, memory = INITIAL_AUTOSCALER_STATE, now = 0 } = scene
+  const { workers = [], states = {}, responses = {}, state = INITIAL_AUTOSCALER_STATE, now = 0 } = scene
   const stateOf = (service: string, cloud: string) => {
     const live = workers.filter((one) => one.service === service && one.cloud === cloud).length
     const state = { service, ...NO_MACHINES, live, ...states[`${service} ${cloud}`] }
@@ -48,9 +48,9 @@ function decide(waiting: readonly WaitingJobs[], scene: Scene = {}) {
       { at: now, response: { number: 0, isReady: true, machines: 0, services, ...responses[name] } },
     ] as const
   })
-  const reading = { readAt: now, waiting, workers, unlisted: [] }
-  const view = { now, startedAt: 0, definition: DEFINITION, reading, clouds: new Map(snapshot) }
-  const decision = decideMachines(view, memory)
+  const queue = { readAt: now, waiting, workers, unlisted: [] }
+  const view = { now, startedAt: 0, definition: DEFINITION, queue, clouds: new Map(snapshot) }
+  const decision = decideScaling(view, state)
   const counts = [...decision.targets].flatMap(([cloud, targets]) =>
     targets.flatMap(({ service, count }) => (count === 0 ? [] : [[`${service} ${cloud}`, count]])),
   )
@@ -98,19 +98,19 @@ describe('memory', () => {
     const workers = [worker({ memoryMiB: 5000 })]
     const seen = decide(waiting, { workers })
     expect(seen.counts).toEqual({ 'small a': 1, 'large a': 1 })
-    expect(decide(waiting, { memory: seen.memory }).counts).toEqual({ 'large a': 1 })
+    expect(decide(waiting, { state: seen.state }).counts).toEqual({ 'large a': 1 })
     // The worker of the former flavor is still there for a while, and says nothing about the next ones.
     const states = { 'small a': { memoryMiB: 16_000 } }
-    const changed = decide(waiting, { workers, states, memory: seen.memory })
-    const later = decide(waiting, { workers, states, memory: changed.memory })
-    expect(decide(waiting, { states, memory: later.memory }).counts).toEqual({ 'small a': 1 })
+    const changed = decide(waiting, { workers, states, state: seen.state })
+    const later = decide(waiting, { workers, states, state: changed.state })
+    expect(decide(waiting, { states, state: later.state }).counts).toEqual({ 'small a': 1 })
   })
 })
 
 test('what a broken worker has shown counts for an hour after it', () => {
   const waiting = [jobs(1, { memoryMiB: 6000 })]
-  const left = decide([], { memory: decide([], { workers: [worker({ memoryMiB: 1 })] }).memory })
-  const countsAt = (now: number) => decide(waiting, { memory: left.memory, now }).counts
+  const left = decide([], { state: decide([], { workers: [worker({ memoryMiB: 1 })] }).state })
+  const countsAt = (now: number) => decide(waiting, { state: left.state, now }).counts
   expect([countsAt(3_599_000), countsAt(3_600_000)]).toEqual([{ 'large a': 1 }, { 'small a': 1 }])
 })
 
@@ -125,7 +125,7 @@ describe('jobs for several machines', () => {
   test('start none when no service may have that many, and their owner is told', () => {
     const { counts, why } = decide([jobs(2, { machines: 61 })])
     expect(counts).toEqual({})
-    expect(why?.[1]).toMatch(/^more machines at once than a service may have: 2 jobs \(up to 61\)/)
+    expect(why?.[1]).toMatch(/^more machines needed at once than max allows: 2 jobs \(up to 61\)/)
   })
 
   /** Only the cloud `a` has room. */
@@ -138,7 +138,9 @@ describe('jobs for several machines', () => {
   test('start none while the quota is too small, unlike other jobs, and their owner is told', () => {
     const { counts, why } = decide([...five, jobs(1, { memoryMiB: 1 })], { states: only({ maxCount: 4 }) })
     expect(counts).toEqual({ 'small a': 1 })
-    expect(why?.[1]).toMatch(/^more machines at once than the clouds have room for now: 1 job \(up to 5; .* for 4\)/)
+    expect(why?.[1]).toMatch(
+      /^more machines needed at once than the clouds have capacity for: 1 job \(up to 5; .* for 4\)/,
+    )
     expect(decide(five, { states: only({ maxCount: 5 }) }).counts).toEqual({ 'small a': 5 })
     expect(decide(five, { states: only({ maxCount: 5, drained: 1 }) }).counts).toEqual({ 'small a': 1 })
     const two = { ...only({ maxCount: 4 }), 'small b': { maxCount: 1 } }
@@ -152,12 +154,12 @@ describe('jobs for several machines', () => {
       states: only({ maxCount: 9, countWhenFull: 3, refusal: 'quota: no more' }),
     })
     expect(refused.counts).toEqual({ 'small a': 3 })
-    expect(refused.why?.[1]).toContain('there is room for 3')
+    expect(refused.why?.[1]).toContain('there is capacity for 3')
     const later = (now: number, maxCount: number, more: Scene = {}) =>
-      decide(five, { now, states: only({ maxCount }), memory: refused.memory, ...more }).counts
+      decide(five, { now, states: only({ maxCount }), state: refused.state, ...more }).counts
     expect(later(180_000, 9, { workers })).toEqual({ 'small a': 5 })
-    const dipped = decide(five, { states: only({ maxCount: 7, countWhenFull: 3 }), memory: refused.memory })
-    expect(later(600_000, 9, { memory: dipped.memory })).toEqual({})
+    const dipped = decide(five, { states: only({ maxCount: 7, countWhenFull: 3 }), state: refused.state })
+    expect(later(600_000, 9, { state: dipped.state })).toEqual({})
     expect(later(3_599_000, 9)).toEqual({})
     expect([later(3_600_000, 9), later(600_000, 10)]).toEqual([{ 'small a': 5 }, { 'small a': 5 }])
   })
@@ -167,7 +169,7 @@ describe('jobs for several machines', () => {
     const workers = [0, 1, 2, 3].map((slot) => worker({ slot }))
     const scene = { workers, responses: { a: { quota: 0 }, b: { phase }, c: { quota: 0 } } }
     let last = decide([job], scene)
-    for (const now of [60_000, 120_000]) last = decide([job], { ...scene, now, memory: last.memory })
+    for (const now of [60_000, 120_000]) last = decide([job], { ...scene, now, state: last.state })
     expect(last.phases.get('b')?.state).toBe('opening')
   })
 })
@@ -180,7 +182,7 @@ describe('features', () => {
     expect(decide([jobs(4, { needs: [['fast', 'c'], ['gpu']] })]).counts).toEqual({ 'large c': 1 })
     const { counts, why } = decide([inB(8), jobs(4)])
     expect(counts).toEqual({ 'small a': 1, 'small b': 2 })
-    expect(why).toEqual(['pending jobs restricted to b need 8 slots; other jobs wait for 4 slots; no slot is free'])
+    expect(why).toEqual(['pending jobs restricted to b need 8 slots; other pending jobs need 4 slots; no slot is free'])
   })
 
   test('only what is free or on its way in their cloud helps such jobs, and counts once', () => {
@@ -207,8 +209,8 @@ describe('features', () => {
     const priced = (price: number) => ({ price, currency: 'EUR' })
     const states = { 'small a': priced(1), 'small b': { ...priced(5), aged: [0] } }
     const scene = { workers: [worker({ cloud: 'b', usedSlots: 4 })], states }
-    expect(decide([], scene).why?.[0]).toContain('to move for price')
-    expect(decide([inB(4)], scene).why?.[0]).not.toContain('to move for price')
+    expect(decide([], scene).why?.[0]).toContain('moving for price')
+    expect(decide([inB(4)], scene).why?.[0]).not.toContain('moving for price')
   })
 
   test('a closed cloud is opened for one job that asks for it, and no other one', () => {
@@ -216,7 +218,7 @@ describe('features', () => {
     const responses = { b: { phase }, c: { phase } }
     const waiting = [jobs(1, { needs: [['c']] })]
     let last = decide(waiting, { responses })
-    for (const now of [60_000, 120_000]) last = decide(waiting, { responses, now, memory: last.memory })
+    for (const now of [60_000, 120_000]) last = decide(waiting, { responses, now, state: last.state })
     expect(last.counts).toEqual({})
     expect(Array.from(last.phases, ([cloud, { state }]) => `${cloud} ${state}`)).toEqual(['b closed', 'c opening'])
   })
@@ -225,19 +227,19 @@ describe('features', () => {
     const waiting = [jobs(8, { needs: [['gpu']] })]
     const { counts, why } = decide(waiting)
     expect(counts).toEqual({})
-    expect(why?.[1]).toContain('no worker has what they ask for: 8 jobs (such as gpu)')
-    const { memory } = decide([], { workers: [worker({ features: ['a', 'gpu'] })] })
-    expect(decide(waiting, { memory }).counts).toEqual({ 'small a': 2 })
+    expect(why?.[1]).toContain('no worker meets the requirements of 8 jobs (such as gpu)')
+    const { state } = decide([], { workers: [worker({ features: ['a', 'gpu'] })] })
+    expect(decide(waiting, { state }).counts).toEqual({ 'small a': 2 })
   })
 
   test('one that a single host has starts no more workers, also when that one is the last', () => {
     const odd = worker({ usedSlots: 4, features: ['a', 'avx512'] })
-    const { memory } = decide([], { workers: [odd, worker({ slot: 1, features: ['a'] })] })
-    expect(decide([jobs(8, { needs: [['avx512']] })], { workers: [odd], memory }).counts).toEqual({ 'small a': 1 })
+    const { state } = decide([], { workers: [odd, worker({ slot: 1, features: ['a'] })] })
+    expect(decide([jobs(8, { needs: [['avx512']] })], { workers: [odd], state }).counts).toEqual({ 'small a': 1 })
   })
 
   test('one that the workers turn out to lack starts no more of them', () => {
-    const { memory } = decide([], { workers: [worker({ service: 'large', cloud: 'b', features: ['b'] })] })
-    expect(decide([jobs(1, { needs: [['b', 'fast']] })], { memory }).counts).toEqual({})
+    const { state } = decide([], { workers: [worker({ service: 'large', cloud: 'b', features: ['b'] })] })
+    expect(decide([jobs(1, { needs: [['b', 'fast']] })], { state }).counts).toEqual({})
   })
 })

@@ -5,7 +5,7 @@ import {
   type AutoscalerInput,
   type AutoscalerState,
   type CloudSnapshot,
-  decideMachines,
+  decideScaling,
   INITIAL_AUTOSCALER_STATE,
   type QueueWorker,
 } from '../../src/autoscaler/autoscaler.ts'
@@ -35,17 +35,17 @@ function snapshot(
   return { at, response: { number: 0, isReady: true, machines, services, ...more } }
 }
 
-function decide(view: Partial<AutoscalerInput>, memory: AutoscalerState = INITIAL_AUTOSCALER_STATE) {
-  const decision = decideMachines(
+function decide(view: Partial<AutoscalerInput>, state: AutoscalerState = INITIAL_AUTOSCALER_STATE) {
+  const decision = decideScaling(
     {
       now: START,
       startedAt: START,
       definition: DEFINITION,
-      reading: { readAt: view.now ?? START, waiting: [], workers: [], unlisted: [] },
+      queue: { readAt: view.now ?? START, waiting: [], workers: [], unlisted: [] },
       clouds: new Map(),
       ...view,
     },
-    memory,
+    state,
   )
   const counts = Array.from(decision.targets, ([cloud, targets]) => [
     cloud,
@@ -66,22 +66,22 @@ test('jobs bring the smallest machines that can run them, spread by weight', () 
     ['a', snapshot()],
     ['b', snapshot()],
   ])
-  expect(decide({ reading: waiting(1, 16), clouds }).counts).toEqual({
+  expect(decide({ queue: waiting(1, 16), clouds }).counts).toEqual({
     a: { small: 6, large: 0 },
     b: { small: 2, large: 0 },
   })
-  expect(decide({ reading: waiting(8, 2), clouds }).counts).toEqual({
+  expect(decide({ queue: waiting(8, 2), clouds }).counts).toEqual({
     a: { small: 0, large: 1 },
     b: { small: 0, large: 0 },
   })
 })
 
 test('jobs that no worker can run start none, and their owner is told', () => {
-  const reading = { ...waiting(17, 3), unfit: 1 }
-  const { counts, targets } = decide({ reading, clouds: new Map([['a', snapshot()]]) })
+  const queue = { ...waiting(17, 3), unfit: 1 }
+  const { counts, targets } = decide({ queue, clouds: new Map([['a', snapshot()]]) })
   expect(counts).toEqual({ a: { small: 0, large: 0 } })
   expect(targets.get('a')?.[0]?.why).toEqual([
-    'no jobs wait; no slot is free',
+    'no jobs are pending; no slot is free',
     'too large for every worker: 3 jobs (up to 17 slots; a worker has 16). Give a service a larger flavor, or request less',
     'no worker meets the requirements of 1 job. Compare the requirements with the workers',
   ])
@@ -93,9 +93,9 @@ test('machines that a cloud refuses are asked for elsewhere', () => {
     ['b', snapshot()],
   ])
   const busy = [0, 1].map((slot) => ({ service: 'small', cloud: 'a', slot, slots: 2, usedSlots: 2 }))
-  const { counts, targets } = decide({ reading: { ...waiting(1, 8), workers: busy }, clouds })
+  const { counts, targets } = decide({ queue: { ...waiting(1, 8), workers: busy }, clouds })
   expect(counts).toEqual({ a: { small: 2, large: 0 }, b: { small: 4, large: 0 } })
-  expect(targets.get('a')?.[0]?.why[0]).toBe('jobs wait for 8 slots; no slot is free')
+  expect(targets.get('a')?.[0]?.why[0]).toBe('pending jobs need 8 slots; no slot is free')
 })
 
 test('a silent cloud keeps what it had, which still counts; after 15 minutes it is given up', () => {
@@ -106,7 +106,7 @@ test('a silent cloud keeps what it had, which still counts; after 15 minutes it 
   const later = (ms: number) => {
     const now = START + ms
     const both = new Map([...clouds, ['b', snapshot({}, {}, now)]] as const)
-    return decide({ now, reading: { ...waiting(1, 8), readAt: now }, clouds: both }).counts
+    return decide({ now, queue: { ...waiting(1, 8), readAt: now }, clouds: both }).counts
   }
   expect(later(60_000)).toEqual({ b: { small: 0, large: 0 } })
   expect(later(900_000)).toEqual({ b: { small: 4, large: 0 } })
@@ -118,7 +118,7 @@ test('machines of a silent cloud count against the most until their owner takes 
     ['a', snapshot({ live: 15, provisioning: 2 })],
     ['b', snapshot({}, {}, now)],
   ])
-  const { targets, allowances } = decide({ now, reading: { ...waiting(1, 40), readAt: now }, clouds })
+  const { targets, allowances } = decide({ now, queue: { ...waiting(1, 40), readAt: now }, clouds })
   expect(targets.get('b')?.[0]).toMatchObject({ service: 'small', count: 3 })
   expect(targets.get('b')?.[0]?.why).toContain(
     'a: has been unreachable for a long time and may still have 17 machines; if it is gone for good, remove it from the cluster',
@@ -128,7 +128,7 @@ test('machines of a silent cloud count against the most until their owner takes 
     { service: 'small', cloud: 'b', count: 3 },
   ])
   const definition = { ...DEFINITION, clouds: [{ name: 'a', max: 0 }, { name: 'b' }] }
-  expect(decide({ now, definition, reading: { ...waiting(1, 40), readAt: now }, clouds }).counts['b']?.small).toBe(20)
+  expect(decide({ now, definition, queue: { ...waiting(1, 40), readAt: now }, clouds }).counts['b']?.small).toBe(20)
 })
 
 test('what a cloud was told and has not confirmed counts as on its way there, and is told once', () => {
@@ -137,8 +137,8 @@ test('what a cloud was told and has not confirmed counts as on its way there, an
     ['a', { ...snapshot({ live: 1, provisioning: 1 }), sentTargets: scene }],
     ['b', snapshot()],
   ])
-  expect(decide({ reading: waiting(1, 12), clouds }).counts).toEqual({ b: { small: 0, large: 0 } })
-  expect(decide({ reading: waiting(1, 16), clouds }).counts).toEqual({ b: { small: 2, large: 0 } })
+  expect(decide({ queue: waiting(1, 12), clouds }).counts).toEqual({ b: { small: 0, large: 0 } })
+  expect(decide({ queue: waiting(1, 16), clouds }).counts).toEqual({ b: { small: 2, large: 0 } })
 })
 
 test('a new head learns from any agent what clouds may have that it does not reach', () => {
@@ -146,10 +146,10 @@ test('a new head learns from any agent what clouds may have that it does not rea
   const clouds = new Map([['b', snapshot({}, { allowances })]])
   const countAfter = (ms: number, jobs: number) => {
     const now = START + ms
-    const reading = { ...waiting(2, jobs), readAt: now }
-    return decide({ now, reading, clouds: new Map([['b', snapshot({}, { allowances }, now)]]) }).counts['b']?.small
+    const queue = { ...waiting(2, jobs), readAt: now }
+    return decide({ now, queue, clouds: new Map([['b', snapshot({}, { allowances }, now)]]) }).counts['b']?.small
   }
-  expect(decide({ reading: waiting(2, 18), clouds }).allowances).toEqual(allowances)
+  expect(decide({ queue: waiting(2, 18), clouds }).allowances).toEqual(allowances)
   expect([countAfter(0, 18), countAfter(0, 30)]).toEqual([0, 2])
   // Then others do its work, as far as there may be more machines.
   expect([countAfter(900_000, 1), countAfter(900_000, 18)]).toEqual([1, 2])
@@ -163,41 +163,41 @@ test('machines without work for long enough leave, those with work stay', () => 
     slots: 2,
     usedSlots,
   })
-  const step = (seconds: number, memory: AutoscalerState, workers: readonly QueueWorker[]) => {
+  const step = (seconds: number, state: AutoscalerState, workers: readonly QueueWorker[]) => {
     const now = START + 1000 * seconds
     return decide(
       {
         now,
-        reading: { readAt: now, waiting: [], workers, unlisted: [] },
+        queue: { readAt: now, waiting: [], workers, unlisted: [] },
         clouds: new Map([['a', snapshot({ live: 3 }, {}, now)]]),
       },
-      memory,
+      state,
     )
   }
   const first = step(0, INITIAL_AUTOSCALER_STATE, [worker(0, 1), worker(1, 0), worker(2, 0)])
-  const second = step(40, first.memory, [worker(0, 1), worker(1, 2), worker(2, 0)])
+  const second = step(40, first.state, [worker(0, 1), worker(1, 2), worker(2, 0)])
   expect(second.counts).toEqual({ a: { small: 3, large: 0 } })
-  const third = step(55, second.memory, [worker(0, 1), worker(1, 0), worker(2, 0)])
+  const third = step(55, second.state, [worker(0, 1), worker(1, 0), worker(2, 0)])
   expect([second.nextMs, third.nextMs]).toEqual([15_000, 5_000])
-  const fourth = step(60, third.memory, [worker(0, 1), worker(1, 0), worker(2, 0)])
+  const fourth = step(60, third.state, [worker(0, 1), worker(1, 0), worker(2, 0)])
   expect(fourth.targets.get('a')?.[0]).toMatchObject({ service: 'small', count: 2, idle: [2] })
 })
 
 test('machines that their owner has drained stay, and others come for the jobs', () => {
   const clouds = new Map([['a', snapshot({ live: 1, drained: 2 })]])
   const worker = { service: 'small', cloud: 'a', slot: 0, slots: 2, usedSlots: 2 }
-  expect(decide({ reading: { ...waiting(1, 4), workers: [worker] }, clouds }).counts).toEqual({
+  expect(decide({ queue: { ...waiting(1, 4), workers: [worker] }, clouds }).counts).toEqual({
     a: { small: 5, large: 0 },
   })
   const full = new Map([['a', snapshot({ live: 1, drained: 19 })]])
-  expect(decide({ reading: { ...waiting(1, 4), workers: [worker] }, clouds: full }).counts).toEqual({
+  expect(decide({ queue: { ...waiting(1, 4), workers: [worker] }, clouds: full }).counts).toEqual({
     a: { small: 20, large: 0 },
   })
 })
 
 test('without a queue that answers, everything stays as it is', () => {
   const { counts, targets } = decide({
-    reading: undefined,
+    queue: undefined,
     clouds: new Map([['a', snapshot({ live: 3, provisioning: 1 })]]),
   })
   expect(counts).toEqual({ a: { small: 4, large: 0 } })
@@ -206,14 +206,14 @@ test('without a queue that answers, everything stays as it is', () => {
 
 test('machines that have joined are on their way until the queue knows them, and go when it never does', () => {
   const unlisted = [0, 1, 2].map((slot) => ({ service: 'small', cloud: 'a', slot }))
-  const step = (minutes: number, memory: AutoscalerState, jobs: number) => {
+  const step = (minutes: number, state: AutoscalerState, jobs: number) => {
     const now = START + 60_000 * minutes
-    const reading = { readAt: now, waiting: [{ slots: 1, jobs }], workers: [], unlisted }
-    return decide({ now, reading, clouds: new Map([['a', snapshot({ live: 3 }, {}, now)]]) }, memory)
+    const queue = { readAt: now, waiting: [{ slots: 1, jobs }], workers: [], unlisted }
+    return decide({ now, queue, clouds: new Map([['a', snapshot({ live: 3 }, {}, now)]]) }, state)
   }
   const first = step(0, INITIAL_AUTOSCALER_STATE, 6)
   expect(first.counts).toEqual({ a: { small: 3, large: 0 } })
-  const later = step(10, first.memory, 0)
+  const later = step(10, first.state, 0)
   expect(later.targets.get('a')?.[0]).toMatchObject({ count: 0, idle: [0, 1, 2] })
   expect(later.targets.get('a')?.[0]?.why[1]).toBe('a: deleting machines that are not registered with the queue: 3')
 })
@@ -228,7 +228,7 @@ test('busy workers leave a cloud a few at a time, once others can take over; idl
       ['a', snapshot(a, { isLeaving: true })],
       ['b', snapshot(b)],
     ])
-    const { counts } = decide({ reading: { ...waiting(1, jobs), workers: seen }, clouds })
+    const { counts } = decide({ queue: { ...waiting(1, jobs), workers: seen }, clouds })
     return [counts['a']?.small, counts['b']?.small]
   }
   // No job waits: nobody misses them.
@@ -242,8 +242,8 @@ test('busy workers leave a cloud a few at a time, once others can take over; idl
 })
 
 test('clouds are left in peace while nothing moves, and asked often while jobs wait or machines come', () => {
-  const quiet = (small: Partial<ScaleState>, reading = waiting(1, 0)) =>
-    decide({ reading, clouds: new Map([['a', snapshot(small)]]) }).quietMs
+  const quiet = (small: Partial<ScaleState>, queue = waiting(1, 0)) =>
+    decide({ queue, clouds: new Map([['a', snapshot(small)]]) }).quietMs
   expect(quiet({})).toBe(30_000)
   expect(quiet({ provisioning: 1 })).toBe(15_000)
   expect(quiet({ draining: 1 })).toBe(15_000)

@@ -1,6 +1,6 @@
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { expect, test } from 'vitest'
-import { decideMachines, INITIAL_AUTOSCALER_STATE, type QueueWorker } from '../../src/autoscaler/autoscaler.ts'
+import { decideScaling, INITIAL_AUTOSCALER_STATE, type QueueWorker } from '../../src/autoscaler/autoscaler.ts'
 
 const DEFINITION: ClusterDefinition = {
   services: [
@@ -16,16 +16,16 @@ const worker = (slot: number, ended: number, failed: number): QueueWorker => {
 
 /** A head that sees these workers and 100 waiting jobs, minute by minute. */
 function createHead() {
-  let memory = INITIAL_AUTOSCALER_STATE
+  let state = INITIAL_AUTOSCALER_STATE
   return (minute: number, workers: readonly QueueWorker[], provisioning = 0) => {
     const now = minute * MINUTE
     const allowed = workers.length + provisioning
     const services = [{ service: 'worker', live: workers.length, provisioning, draining: 0, drained: 0, allowed }]
     const response = { number: 0, isReady: true, machines: workers.length, services }
-    const reading = { readAt: now, waiting: [{ slots: 1, jobs: 100 }], workers, unlisted: [] }
+    const queue = { readAt: now, waiting: [{ slots: 1, jobs: 100 }], workers, unlisted: [] }
     const clouds = new Map([['a', { at: now, response }]])
-    const decision = decideMachines({ now, startedAt: 0, definition: DEFINITION, reading, clouds }, memory)
-    memory = decision.memory
+    const decision = decideScaling({ now, startedAt: 0, definition: DEFINITION, queue, clouds }, state)
+    state = decision.state
     const [target] = decision.targets.get('a') ?? []
     return { count: target?.count, idle: target?.idle, why: target?.why.join('; ') }
   }

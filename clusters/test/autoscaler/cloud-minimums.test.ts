@@ -15,8 +15,8 @@ test('workers on their way count for it', () => {
 
 test('idle workers leave down to it', () => {
   const clouds = { a: { workers: { live: 3 } }, b: { min: 2, workers: { live: 3 } } }
-  const { memory } = decideIn(clouds, { usedSlots: 0 })
-  expect(decideIn(clouds, { usedSlots: 0, afterMs: 60_000, memory }).counts).toEqual({ a: 0, b: 2 })
+  const { state } = decideIn(clouds, { usedSlots: 0 })
+  expect(decideIn(clouds, { usedSlots: 0, afterMs: 60_000, state }).counts).toEqual({ a: 0, b: 2 })
 })
 
 test('they do not leave it for a lower price either', () => {

@@ -3,7 +3,7 @@ import type { CloudPhase, ScaleResponse, ScaleState } from '@muster/protocol/wir
 import {
   type AutoscalerState,
   type CloudSnapshot,
-  decideMachines,
+  decideScaling,
   INITIAL_AUTOSCALER_STATE,
   type QueueWorker,
 } from '../../src/autoscaler/autoscaler.ts'
@@ -27,12 +27,12 @@ interface Situation {
   readonly usedSlots?: number
   readonly service?: Partial<ClusterService>
   readonly afterMs?: number
-  readonly memory?: AutoscalerState
+  readonly state?: AutoscalerState
 }
 
 /** One decision of the head of a cluster with one kind of workers, whose agents have all just answered. */
 export function decideIn(scene: Readonly<Record<string, CloudScene>>, situation: Situation = {}) {
-  const { jobs = 0, usedSlots = 1, service, afterMs = 0, memory = INITIAL_AUTOSCALER_STATE } = situation
+  const { jobs = 0, usedSlots = 1, service, afterMs = 0, state = INITIAL_AUTOSCALER_STATE } = situation
   const now = START + afterMs
   const services: ClusterService[] = [
     { name: 'squid', kind: 'per-cloud' },
@@ -47,9 +47,9 @@ export function decideIn(scene: Readonly<Record<string, CloudScene>>, situation:
       (_, slot): QueueWorker => ({ service: 'worker', cloud, slot, slots: 1, usedSlots }),
     ),
   )
-  const reading = { readAt: now, waiting: [{ slots: 1, jobs }], workers, unlisted: [] }
+  const queue = { readAt: now, waiting: [{ slots: 1, jobs }], workers, unlisted: [] }
   const clouds = new Map(all.map(([name, one]) => [name, lastSeenAt(now, one)]))
-  const decision = decideMachines({ now, startedAt: START, definition, reading, clouds }, memory)
+  const decision = decideScaling({ now, startedAt: START, definition, queue, clouds }, state)
   const targets = Array.from(decision.targets, ([cloud, [target]]) => ({
     cloud,
     count: target?.count,

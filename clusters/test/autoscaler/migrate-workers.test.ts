@@ -1,7 +1,7 @@
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { ScaleState } from '@muster/protocol/wire/clusters/scaling.ts'
 import { expect, test } from 'vitest'
-import { decideMachines, INITIAL_AUTOSCALER_STATE } from '../../src/autoscaler/autoscaler.ts'
+import { decideScaling, INITIAL_AUTOSCALER_STATE } from '../../src/autoscaler/autoscaler.ts'
 import { NO_MACHINES } from '../../src/autoscaler/scaling-view.ts'
 
 /** A cloud; `used` has the busy slots of each of its workers, of four. */
@@ -28,9 +28,9 @@ function decide(service: Partial<ClusterService>, clouds: Readonly<Record<string
     services: [{ name: 'worker', kind: 'scalable', slotsPerVm: 4, ...service } as const],
     clouds: all.map(([name, { weight = 1 }]) => ({ name, weight })),
   }
-  const reading = { readAt: 0, waiting: [{ slots: 1, jobs }], workers, unlisted: [] }
-  const { targets } = decideMachines(
-    { now: 0, startedAt: 0, definition, reading, clouds: new Map(snapshot) },
+  const queue = { readAt: 0, waiting: [{ slots: 1, jobs }], workers, unlisted: [] }
+  const { targets } = decideScaling(
+    { now: 0, startedAt: 0, definition, queue, clouds: new Map(snapshot) },
     INITIAL_AUTOSCALER_STATE,
   )
   const each = [...targets.values()].flat()
@@ -50,7 +50,7 @@ test('a worker that requested a move drains once others have room for its work',
   const a = { used: [4, 3], moveRequested: [1] }
   expect(decide({}, { a, b: { used: [2] } })).toEqual({
     ...{ counts: [2, 2], moves: [] },
-    why: ['no jobs wait; 3 slots are free; 1 worker is to move on request (worker-1@a)'],
+    why: ['no jobs are pending; 3 slots are free; 1 worker is moving on request (worker-1@a)'],
     requests: { replacing: [1], noCapacity: [] },
   })
   expect(decide({}, { a, b: { used: [2], provisioning: 1 } })).toMatchObject({ counts: [2, 2], moves: [] })

@@ -29,16 +29,16 @@ function overflow(phase: Partial<CloudPhase> = {}, rest: Partial<OverflowCloud> 
   return { isReady: false, overflow: { phase: { ...CLOSED, ...phase }, ...limits, ...rest } }
 }
 
-let memory: PhaseState = INITIAL_PHASE_STATE
+let state: PhaseState = INITIAL_PHASE_STATE
 beforeEach(() => {
-  memory = INITIAL_PHASE_STATE
+  state = INITIAL_PHASE_STATE
 })
 
 /** Decides after so many minutes. */
 function step(minutes: number, clouds: readonly CloudView[], view: Partial<PhaseInput> = {}) {
   const now = START + minutes * MINUTE
-  const decision = decidePhases({ now, clouds, shortages: [], growing: new Set(), ...view }, memory)
-  memory = decision.memory
+  const decision = decidePhases({ now, clouds, shortages: [], growing: new Set(), ...view }, state)
+  state = decision.state
   return Object.fromEntries(Array.from(decision.phases, ([name, phase]) => [name, phase]))
 }
 
@@ -48,14 +48,14 @@ test('a cloud is opened when two machines have found no room elsewhere for two m
   expect(step(1, clouds, { shortages: FIVE })['torino']?.state).toBe('closed')
   expect(step(2, clouds, { shortages: FIVE })['torino']).toMatchObject({
     state: 'opening',
-    why: 'opened torino: 5 machines found no room in cern for 2 min',
+    why: 'opened torino: no capacity for 5 machines in cern for 2 min',
   })
 })
 
 test('one machine is not worth a cloud, unless there is none at all', () => {
   const clouds = [cloud('cern', {}, { quota: 0 }), cloud('torino', {}, overflow())]
   const after = (isUrgent: boolean) => {
-    memory = INITIAL_PHASE_STATE
+    state = INITIAL_PHASE_STATE
     const shortages = [{ service: 'worker', count: 1, isUrgent }]
     step(0, clouds, { shortages })
     step(1, clouds, { shortages })
@@ -71,7 +71,7 @@ test('a lack that is gone for a moment only goes on: machines that a full cloud 
   step(1, clouds, { shortages: FIVE })
   step(1.5, clouds)
   expect(step(2, clouds, { shortages: FIVE })['torino']?.state).toBe('opening')
-  memory = INITIAL_PHASE_STATE
+  state = INITIAL_PHASE_STATE
   step(0, clouds, { shortages: FIVE })
   step(1.5, clouds)
   expect(step(2, clouds, { shortages: FIVE })['torino']?.state).toBe('closed')
@@ -79,7 +79,7 @@ test('a lack that is gone for a moment only goes on: machines that a full cloud 
 
 test('the cheapest is opened, then the heaviest, never one that cannot help, and one at a time', () => {
   const first = (...clouds: readonly CloudView[]) => {
-    memory = INITIAL_PHASE_STATE
+    state = INITIAL_PHASE_STATE
     const all = [cloud('cern', {}, { quota: 0 }), ...clouds]
     step(-2, all, { shortages: FIVE })
     step(-1, all, { shortages: FIVE })
@@ -101,7 +101,7 @@ test('one whose services never work is closed, and tried again later and later, 
     why: 'closed torino: its fixed services were not ready within 15 min',
   })
   const opensAfter = (minutes: number, others: readonly CloudView[] = []) => {
-    memory = { ...INITIAL_PHASE_STATE, shortage: { since: START, seenAt: START + (15 + minutes) * MINUTE } }
+    state = { ...INITIAL_PHASE_STATE, shortage: { since: START, seenAt: START + (15 + minutes) * MINUTE } }
     const clouds = [cloud('torino', {}, overflow(failed)), ...others]
     return Object.entries(step(15 + minutes, clouds, { shortages: FIVE })).find(([, one]) => one.state === 'opening')
   }

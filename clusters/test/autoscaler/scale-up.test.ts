@@ -71,7 +71,7 @@ describe('the growth of a cluster', () => {
   test('needs fresh numbers; the least is kept without them', () => {
     const old = view({ waiting: 100, readAt: NOW - 91_000 }, [cloud('a', { live: 1 })], { ...WORKER, min: 3 })
     expect(ordersOf(old)).toEqual(['2 a'])
-    expect(decideScaleUp(old).reasons[0]?.need).toBe('the queue does not answer; at least 3 shall run')
+    expect(decideScaleUp(old).reasons[0]?.need).toBe('the queue is not responding; min is 3')
   })
 
   test('is limited, so that one wrong number does not fill a cloud', () => {
@@ -80,7 +80,7 @@ describe('the growth of a cluster', () => {
     expect(scaleUp.nextMs).toBe(SHORT_DECISION_INTERVAL_MS)
     expect(scaleUp.reasons[0]?.obstacles).toEqual([
       'worker is limited to 100 machines',
-      '32 machines are started at a time; more follow',
+      'at most 32 machines are launched at a time; more will follow',
     ])
   })
 
@@ -127,8 +127,8 @@ test('idle workers leave down to the least, and not all within a minute', () => 
 test('a machine that its cloud holds back is not said to be on the way', () => {
   const needWith = (here: Partial<ServiceInCloud>) =>
     decideScaleUp(view({ waiting: 4 }, [cloud('cern', { provisioning: 1, ...here })])).reasons[0]?.need
-  expect(needWith({})).toContain('1 machine is on the way')
-  expect(needWith({ refusal: 'the cluster is paused' })).toContain('1 machine is wanted already')
+  expect(needWith({})).toContain('1 machine is starting')
+  expect(needWith({ refusal: 'the cluster is paused' })).toContain('1 machine is already requested')
 })
 
 test('what keeps a cluster from its max is named before the max', () => {

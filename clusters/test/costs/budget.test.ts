@@ -31,7 +31,7 @@ test('a budget counts the days of its own period, in its own unit', () => {
 })
 
 test.each([
-  [39, 'open', '39.00 EUR of 50.00 EUR a day are used'],
+  [39, 'open', '39.00 EUR of 50.00 EUR a day used'],
   [40, 'near', '40.00 EUR of 50.00 EUR a day used; no workers are launched once it is spent'],
   [50, 'spent', "the cluster's budget of 50.00 EUR a day is spent; worker launches resume at 2027-01-01 00:00 UTC"],
 ])('with %d of 50 EUR used it is %s', (used, level, text) => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { importCluster, isOldCluster } from '../../src/definition/import-cernvm-online.ts'
+import { importCluster, isCernvmOnlineCluster } from '../../src/definition/import-cernvm-online.ts'
 import { decodeClusterFile } from '../../src/definition/parse-definition.ts'
 
 const base64 = (text: string) => Buffer.from(text).toString('base64')
@@ -74,9 +74,12 @@ test('a limit that no service can have is left out, and said', () => {
 })
 
 test('other texts are refused with the next step', () => {
-  expect([isOldCluster(STORED), isOldCluster(HEAD), isOldCluster(WORKER), isOldCluster('')]).toEqual([
-    ...[true, true, false, false],
-  ])
+  expect([
+    isCernvmOnlineCluster(STORED),
+    isCernvmOnlineCluster(HEAD),
+    isCernvmOnlineCluster(WORKER),
+    isCernvmOnlineCluster(''),
+  ]).toEqual([...[true, true, false, false]])
   expect(importCluster(WORKER, ['cern'])).toMatchObject({ message: 'This is not a CernVM Online cluster' })
   expect(importCluster('ENCRYPTED:U2FsdGVkX18', ['cern'])).toMatchObject({ hint: expect.stringContaining('openssl') })
 })

@@ -130,9 +130,9 @@ clouds: [{ agent: north }]
 `
     expect(lines(text)).toEqual([
       expect.stringContaining(
-        'A fixed service cannot have "moveForPrice" (Only workers move for price. Write it at a scalable',
+        'A fixed service cannot have "moveForPrice" (Only workers move for price. Set it on a scalable',
       ),
-      expect.stringContaining('A scalable service cannot have "keep" (Its machines come and go.'),
+      expect.stringContaining('A scalable service cannot have "keep" (Its machines can be deleted at any time.'),
     ])
   })
 

@@ -95,6 +95,6 @@ services: [{ name: head, type: fixed }]
 clouds: [{ agent: north }]
 endsAt: ${endsAt}
 `)
-  const problem = { message: `The calendar has no ${endsAt}`, span: { start: { line: 6, column: 9 } } }
+  const problem = { message: `${endsAt} is not a valid date`, span: { start: { line: 6, column: 9 } } }
   expect(diagnostics).toMatchObject(isReal ? [] : [problem])
 })

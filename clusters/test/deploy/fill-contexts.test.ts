@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { secretNamesIn } from '../../src/deploy/cluster-secrets.ts'
-import { fillForService, requireFilledIn } from '../../src/deploy/fill-contexts.ts'
+import { renderServiceContext, requireParameterValues } from '../../src/deploy/fill-contexts.ts'
 
 const POOL = `#!/bin/sh
 echo "$PARAMETER_KEY" > /etc/pool.key
@@ -18,19 +18,19 @@ users=pool:pool:{{parameter.key}}
 `
 
 test('a service fills its context in, and secrets are those of the cluster', () => {
-  const { text = '' } = fillForService(POOL, { parameters: { workers: 8, fast: true } })
+  const { text = '' } = renderServiceContext(POOL, { parameters: { workers: 8, fast: true } })
   expect(text).toContain('environment=SLOTS=8,FAST=on\nusers=pool:pool:{{cluster.secret.key}}\n')
   expect(text).toContain("PARAMETER_KEY='{{cluster.secret.key}}'\n")
   expect(text).not.toContain('[parameters]')
   expect(secretNamesIn(text)).toEqual(['key'])
   const plain = '[hostname]\nhostname={{self.name}}\n'
-  expect(fillForService(plain, {}).text).toBe(plain)
+  expect(renderServiceContext(plain, {}).text).toBe(plain)
 })
 
 test('a value that is missing or wrong is told before the cluster is deployed', () => {
   const contexts = [{ reference: 'pool@2', name: 'pool', version: 2, text: POOL }]
   const check = (parameters: Readonly<Record<string, string | number>>) => () =>
-    requireFilledIn({ services: [{ name: 'head', kind: 'singleton', context: 'pool@2', parameters }] }, contexts)
+    requireParameterValues({ services: [{ name: 'head', kind: 'singleton', context: 'pool@2', parameters }] }, contexts)
   expect(check({ workers: 1 })).not.toThrow()
   expect(check({})).toThrow('pool@2 of "head": The parameter "workers" needs a value')
   expect(check({ workers: 1, wrokers: 2 })).toThrow('"wrokers"')

@@ -20,7 +20,7 @@ describe('a machine is found by service and number', () => {
   })
 
   test.each([
-    ['batch-worker-0', 'ambiguous-machine', 'Write batch-worker-0@north or batch-worker-0@south.'],
+    ['batch-worker-0', 'ambiguous-machine', 'Use batch-worker-0@north or batch-worker-0@south.'],
     ['batch-wroker-1', 'no-such-machine', 'Did you mean "batch-worker-1"?'],
     ['batch-worker-1@south', 'no-such-machine', expect.stringContaining('batch-worker-')],
   ])('%s: %s', (name, code, hint) => {

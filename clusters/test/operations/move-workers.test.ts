@@ -1,7 +1,7 @@
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import { expect, test } from 'vitest'
-import { leavingWithout, planMigration, planMove, stayingServices } from '../../src/operations/move-workers.ts'
+import { cancelEvacuation, pinnedServices, planMigration, planMove } from '../../src/operations/move-workers.ts'
 
 const DEFINITION: ClusterDefinition = {
   services: [
@@ -32,7 +32,7 @@ test('a cloud without a singleton is left altogether', () => {
 
 test('a head stays, and its workers go where the most weight is', () => {
   const cluster = { definition: DEFINITION, machines: [HEAD, ...WORKERS] }
-  expect(stayingServices(cluster, 'cern')).toEqual(['head'])
+  expect(pinnedServices(cluster, 'cern')).toEqual(['head'])
   expect(planMove(cluster, { from: 'cern', to: undefined })).toEqual({
     on: ['cern', 'torino', 'bob/big'],
     counts: [
@@ -45,8 +45,8 @@ test('a head stays, and its workers go where the most weight is', () => {
 test('workers of a queue leave a cloud until they are sent back', () => {
   expect(planMigration(DEFINITION, [], { from: 'cern', to: undefined })).toEqual({ leaving: ['cern'] })
   expect(planMigration(DEFINITION, ['cern'], { from: 'torino', to: 'cern' })).toEqual({ leaving: ['torino'] })
-  expect(leavingWithout(DEFINITION, ['cern', 'torino'], 'cern')).toEqual(['torino'])
-  expect(() => leavingWithout(DEFINITION, ['cern'], 'cerm')).toThrow('The cluster has no cloud "cerm"')
+  expect(cancelEvacuation(DEFINITION, ['cern', 'torino'], 'cern')).toEqual(['torino'])
+  expect(() => cancelEvacuation(DEFINITION, ['cern'], 'cerm')).toThrow('The cluster has no cloud "cerm"')
 })
 
 test('workers of a queue go to the cloud that is named, by its name in the definition', () => {

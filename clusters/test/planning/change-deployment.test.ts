@@ -3,7 +3,7 @@ import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.
 import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { onClouds, withLeavingClouds } from '../../src/definition/definition-clouds.ts'
+import { replaceClouds, withLeavingClouds } from '../../src/definition/definition-clouds.ts'
 import { deploymentSteps } from '../../src/planning/deployment-steps.ts'
 import { type CountOverride, withCounts } from '../../src/planning/machine-targets.ts'
 import { type CatalogResult, planDeployment } from '../../src/planning/plan-deployment.ts'
@@ -117,11 +117,11 @@ describe('a cluster that runs', () => {
     expect(() => plan(DEFINITION, { counts: [{ service: 'worker', count: 5, cloud: 'north' }] })).toThrow(
       'would have 9 machines, but its max is 8',
     )
-    expect(() => plan(DEFINITION, { counts: [{ service: 'worker', count: 0 }] })).toThrow('needs at least 1')
+    expect(() => plan(DEFINITION, { counts: [{ service: 'worker', count: 0 }] })).toThrow('its min is 1')
   })
 
   test('leaves a cloud that the definition no longer names, which stays in it until then', () => {
-    const moved = withLeavingClouds(onClouds(DEFINITION, ['north']), MACHINES)
+    const moved = withLeavingClouds(replaceClouds(DEFINITION, ['north']), MACHINES)
     expect(moved.clouds).toEqual([
       { name: 'north', weight: 3 },
       { name: 'south', max: 0 },
@@ -164,8 +164,8 @@ describe('numbers of machines', () => {
   test.each<[CountOverride[], string, string]>([
     [[{ service: 'wroker', count: 1 }], 'unknown-service', 'Did you mean "worker"?'],
     [[{ service: 'worker', count: 1, cloud: 'nort' }], 'unknown-cloud', 'Did you mean "north"?'],
-    [[{ service: 'head', count: 1, cloud: 'north' }], 'count-refused', 'Write head=N.'],
-    [[{ service: 'head', count: 0 }], 'count-refused', 'remove it'],
+    [[{ service: 'head', count: 1, cloud: 'north' }], 'count-refused', 'Use head=N.'],
+    [[{ service: 'head', count: 0 }], 'count-refused', 'remove the service'],
     [
       [
         { service: 'worker', count: 1 },
@@ -187,20 +187,20 @@ test('names of flavors and images go with their clouds', () => {
     ...DEFINITION,
     services: [{ name: 'a', kind: 'singleton', flavor: { cpus: 1, names } }],
   } as const
-  expect(onClouds({ ...definition, services: [...definition.services] }, ['south', 'east'])).toEqual({
+  expect(replaceClouds({ ...definition, services: [...definition.services] }, ['south', 'east'])).toEqual({
     services: [{ name: 'a', kind: 'singleton', flavor: { cpus: 1, names: { south: 'large' } } }],
     clouds: [{ name: 'south' }, { name: 'east' }],
   })
 })
 
 test("clouds of other people are chosen with their owner, and keep apart from one's own", () => {
-  const chosen = onClouds(DEFINITION, ['north', 'bob/north', 'a.b/desy'])
+  const chosen = replaceClouds(DEFINITION, ['north', 'bob/north', 'a.b/desy'])
   expect(chosen.clouds).toEqual([
     { name: 'north', weight: 3 },
     { name: 'bob-north', cloud: 'bob/north' },
     { name: 'desy', cloud: 'a.b/desy' },
   ])
-  expect(onClouds(chosen, ['a.b/desy']).clouds).toEqual([{ name: 'desy', cloud: 'a.b/desy' }])
+  expect(replaceClouds(chosen, ['a.b/desy']).clouds).toEqual([{ name: 'desy', cloud: 'a.b/desy' }])
   expect(withLeavingClouds(DEFINITION, [at('worker', 'desy', 1)], chosen.clouds).clouds.at(-1)).toEqual({
     ...{ name: 'desy', cloud: 'a.b/desy' },
     max: 0,

@@ -32,9 +32,9 @@ test('every cloud answers or says why not, and one that hangs holds up no other'
     good: { catalog: CATALOG },
     new: { unavailable: 'its agent has not reported its catalog yet' },
     hangs: { unavailable: 'no response within 4 s' },
-    off: { unavailable: 'it is switched off' },
+    off: { unavailable: 'it is turned off' },
     bare: { unavailable: 'it has no agent yet; start one first' },
-    silent: { unavailable: 'its agent is silent' },
+    silent: { unavailable: 'its agent is offline' },
     foreign: { unavailable: 'you have no cloud with this name; you have good, new, hangs, …' },
   })
   expect(await fetchCatalogs(clouds, [{ name: 'good' }], known, { userDataBytes: 1001 })).toEqual(

@@ -195,7 +195,7 @@ describe('a budget of money in a plan', () => {
     [
       [head, worker()],
       ['free'],
-      'under which no worker is started: no price in EUR is known for them. A budget of machineHours counts all clouds',
+      'so no worker can be launched: no price in EUR is known for them. A machineHours budget works in all clouds',
     ],
     [
       [head, worker()],
@@ -203,7 +203,7 @@ describe('a budget of money in a plan', () => {
       'which is enough for these machines. Never launched, because no price in EUR is known: worker in free',
     ],
     [[head, worker()], ['priced'], 'which is enough for these machines'],
-    [[head], ['free'], 'which cannot be compared with these machines: no price in EUR is known for them'],
+    [[head], ['free'], 'which cannot be applied to these machines: no price in EUR is known for them'],
   ])('says what becomes of %j in %j', (services, names, text) => {
     const budget = { amount: 5, currency: 'EUR', per: 'day' } as const
     const plan = planDeployment({ services, clouds: names.map((name) => ({ name })), budget }, catalogs)

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { readJobs } from '../../src/simulation/parse-job-trace.ts'
+import { parseJobTrace } from '../../src/simulation/parse-job-trace.ts'
 
 const TWO = [
   { submittedAt: 0, runMs: 600_000, slots: 1 },
@@ -18,11 +18,11 @@ test.each([
     text: '; Version: 2.2\n  1 100 5 600 1 -1 -1 1 700 -1 1 3 1 -1 1 -1 -1 -1\n  2 160 0 30 4 -1 -1 4 60 -1 1 3 1 -1 1 -1 -1 -1\n',
   },
 ])('jobs are read from $source', ({ text }) => {
-  expect(readJobs(text)).toMatchObject({ jobs: TWO, problems: [] })
+  expect(parseJobTrace(text)).toMatchObject({ jobs: TWO, problems: [] })
 })
 
 test('lines that are no jobs are named, and the others are used', () => {
-  const { jobs, problems, leftOut } = readJobs(
+  const { jobs, problems, leftOut } = parseJobTrace(
     '0 600 1\nyesterday 30 1\n60 long 1\n60 30 half\n\n60 30 4\n60 30 1 much\n',
   )
   expect(jobs).toEqual(TWO)
@@ -36,11 +36,11 @@ test('lines that are no jobs are named, and the others are used', () => {
 })
 
 test.each(['4096', '4G', '4GB', '4GiB', '2Gc'])('%s is the memory of a job with two slots', (memory) => {
-  expect(readJobs(`0 600 2 ${memory}`).jobs).toMatchObject([{ memoryMiB: 4096 }])
+  expect(parseJobTrace(`0 600 2 ${memory}`).jobs).toMatchObject([{ memoryMiB: 4096 }])
 })
 
 test('a trace of years is cut, and says so', () => {
-  const { jobs, leftOut } = readJobs('0 600\n100000000 600\n')
+  const { jobs, leftOut } = parseJobTrace('0 600\n100000000 600\n')
   expect(jobs).toHaveLength(1)
   expect(leftOut).toEqual([{ lines: 1, why: 'submitted more than 31 days after the first job' }])
 })
@@ -53,17 +53,17 @@ test.each([
   ['0 9 2 2000\n0 9 2 undefined\n', [2000, undefined]],
   ['; Version: 2.2\n1 0 5 9 2 -1 -1 2 9 1048576 1 3 1 -1 1 -1 -1 -1\n', [2048]],
 ])('memory is read from %j', (text, memory) => {
-  expect(readJobs(text).jobs.map(({ memoryMiB }) => memoryMiB)).toEqual(memory)
+  expect(parseJobTrace(text).jobs.map(({ memoryMiB }) => memoryMiB)).toEqual(memory)
 })
 
 test('a job of more than a month is named, and not simulated', () => {
-  const { jobs, problems } = readJobs('0 2678400\n0 2678401\n')
+  const { jobs, problems } = parseJobTrace('0 2678400\n0 2678401\n')
   expect(jobs).toHaveLength(1)
   expect(problems).toEqual([{ line: 2, text: '2678401 seconds exceeds the maximum run time of 31 days' }])
 })
 
 test('a day that the calendar has not is no time', () => {
-  expect(readJobs('2026-02-30T08:00:00 600\n').problems).toEqual([
+  expect(parseJobTrace('2026-02-30T08:00:00 600\n').problems).toEqual([
     { line: 1, text: '"2026-02-30T08:00:00" is not a valid time' },
   ])
 })

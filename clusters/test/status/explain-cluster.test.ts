@@ -30,10 +30,10 @@ const workersOf = (clouds: DeployedCloud[], change: Partial<Deployment> = {}, de
   }).find(({ service }) => service === 'worker')
 
 test('a queue that has what it needs', () => {
-  const here = cloud('here', { machines: [machine(0), machine(1)], ...needs(2, 'no jobs wait') })
+  const here = cloud('here', { machines: [machine(0), machine(1)], ...needs(2, 'no jobs are pending') })
   expect(workersOf([here])).toEqual({
     ...{ service: 'worker', desired: 2, ready: 2, waiting: 0, starting: 0, leaving: 0 },
-    why: ['No jobs wait.'],
+    why: ['No jobs are pending.'],
     obstacles: [],
     ways: ['The service scales up when more jobs are pending.'],
   })
@@ -44,9 +44,9 @@ test.each([
     'the most that its definition allows',
     {},
     needs(4, 'jobs wait', 'worker is limited to 4 machines'),
-    'Raise max of worker, now 4',
+    'Raise max of worker (currently 4)',
   ],
-  ['the fewest', {}, needs(1, 'nothing waits'), 'Lower min of worker, now 1'],
+  ['the fewest', {}, needs(1, 'nothing waits'), 'Lower min of worker (currently 1)'],
   ['a pause', { isPaused: true }, needs(2, 'jobs wait', 'here: the cluster is paused'), 'Resume the cluster.'],
   ['a spent budget', {}, needs(2, 'jobs wait', `here: ${formatBudgetStatus(BUDGET, 5, 0)}`), 'Raise the budget'],
   ['no room', {}, needs(2, 'jobs wait', 'here: no capacity left'), 'Add a cloud with free capacity.'],
@@ -58,7 +58,7 @@ test.each([
 
 test('a cloud whose last worker leaves needs no higher max', () => {
   const there = cloud('there', { machines: [machine(0, { phase: 'draining' })] })
-  expect(workersOf([cloud('here', needs(2, 'no jobs wait')), there])?.ways).toEqual([
+  expect(workersOf([cloud('here', needs(2, 'no jobs are pending')), there])?.ways).toEqual([
     'The service scales up when more jobs are pending.',
   ])
 })
@@ -96,7 +96,7 @@ test('a service that is not begun says what it waits for', () => {
   const machines = [{ service: 'worker', cloud: 'here', count: 1, flavor: 'small', image: 'debian' }]
   const obstacles = (there: readonly MachineReport[]) =>
     workersOf([cloud('here', { machines: [...there] })], { machines }, { ...DEFINITION, services })?.obstacles
-  expect(obstacles([])).toEqual(['it is started when head works'])
+  expect(obstacles([])).toEqual(['it starts when head is ready'])
   expect(obstacles([machine(0)])).toEqual([])
 })
 
@@ -111,8 +111,8 @@ test('machines that drain are named with their reason, a few for each', () => {
     draining(0, 'it moves on request'),
     ...[1, 2, 3, 4, 5].map((slot) => draining(slot, 'no longer needed')),
   ]
-  expect(workersOf([cloud('here', { machines, ...needs(0, 'no jobs wait') })])?.why).toEqual([
-    'No jobs wait.',
+  expect(workersOf([cloud('here', { machines, ...needs(0, 'no jobs are pending') })])?.why).toEqual([
+    'No jobs are pending.',
     'Leaving: worker-0@here (it moves on request).',
     'Leaving: worker-1@here, worker-2@here, worker-3@here and 2 more (no longer needed).',
   ])
@@ -138,8 +138,8 @@ test('a spent budget is named while the head still blames max, and what it holds
 
 test('a machine that does not work is named, and is not ready', () => {
   const machines = [machine(0), machine(1, { reason: 'it does not answer' })]
-  expect(workersOf([cloud('here', { machines, ...needs(2, 'no jobs wait') })])).toMatchObject({
+  expect(workersOf([cloud('here', { machines, ...needs(2, 'no jobs are pending') })])).toMatchObject({
     ready: 1,
-    why: ['No jobs wait.', 'Not working: worker-1@here (it does not answer).'],
+    why: ['No jobs are pending.', 'Not working: worker-1@here (it does not answer).'],
   })
 })

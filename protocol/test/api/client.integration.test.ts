@@ -36,8 +36,8 @@ describe('a request', () => {
     await using server = await startServer((_, response) => sendJson(response, 201, CONTEXT, { etag: '"v2"' }))
     const api = createApiClient(server.options({ token: new Secret('mst_secret'), userAgent: 'muster/1' }))
     const body = { format: 'plain', body: '[x]', note: 'n' } as const
-    const published = await api.contexts.publish(CONTEXT_ID, body, '"v1"')
-    await api.contexts.publish(CONTEXT_ID, body, '"v1"')
+    const published = await api.contexts.saveVersion(CONTEXT_ID, body, '"v1"')
+    await api.contexts.saveVersion(CONTEXT_ID, body, '"v1"')
     expect(published).toEqual({ value: CONTEXT, etag: '"v2"' })
     const [first, second] = server.seen
     expect(first).toMatchObject({

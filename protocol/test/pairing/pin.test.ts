@@ -19,8 +19,8 @@ describe('a typed PIN', () => {
     ['WDJB', /this has 4/],
     ['WDJB-MJHTX', /this has 9/],
     ['WDJB-MJH', /this has 7/],
-    ['WDJB-MJHA', /7 that can occur/],
-    ['123 456', /0 that can occur/],
+    ['WDJB-MJHA', /7 valid letters/],
+    ['123 456', /0 valid letters/],
     ['WDJB-MJHT'.repeat(100), /900 characters/],
   ])('is refused with the number of its letters: %j', (input, message) => {
     const refusal = expect.objectContaining({ code: 'pin-format', message: expect.stringMatching(message) })

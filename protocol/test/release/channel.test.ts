@@ -98,10 +98,10 @@ describe('pinned keys', () => {
   })
 
   test.each([
-    ['# nothing\n', /names no key/],
-    [`${publisher.x}\nnonsense\n`, /release\.keys:2: this is no public key/],
+    ['# nothing\n', /contains no keys/],
+    [`${publisher.x}\nnonsense\n`, /release\.keys:2: not a valid Ed25519 public key/],
     // The neutral element: everybody can sign for it.
-    [`${base64url.encode(Uint8Array.from([1, ...Array(31).fill(0)]))}\n`, /:1: this is no public key/],
+    [`${base64url.encode(Uint8Array.from([1, ...Array(31).fill(0)]))}\n`, /:1: not a valid Ed25519 public key/],
     [`${Array.from({ length: 9 }, (_, i) => signerOf(i + 1).x).join('\n')}`, /9 keys/],
   ])('are refused when they are none', (text, expected) => {
     expect(() => decodeReleaseKeys(text, 'release.keys')).toThrow(expected)

@@ -1,6 +1,6 @@
-import { decideMachines, type HeardCloud, NO_SCALING_MEMORY } from '@muster/clusters/autoscaler/decide-machines.ts'
+import { type CloudSnapshot, decideScaling, INITIAL_AUTOSCALER_STATE } from '@muster/clusters/autoscaler/autoscaler.ts'
 import type { QueueReport } from '@muster/clusters/autoscaler/queue-report.ts'
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { queueReading } from '@muster/vm-agent/demand/queue-workers.ts'
 
 /*
@@ -37,25 +37,26 @@ function reportOf(jobs: number, usedSlots: number): QueueReport {
   return { waiting: [{ slots: 1, jobs }], machines }
 }
 
-function heardAt(at: number): ReadonlyMap<string, HeardCloud> {
+function lastSeenAt(at: number): ReadonlyMap<string, CloudSnapshot> {
   const live = workers / CLOUDS.length
-  const services = [{ service: 'worker', live, coming: 0, draining: 0, drained: 0, allowed: live }]
-  return new Map(CLOUDS.map((name) => [name, { at, answer: { number: 1, isReady: true, machines: live, services } }]))
+  const services = [{ service: 'worker', live, provisioning: 0, draining: 0, drained: 0, allowed: live }]
+  return new Map(CLOUDS.map((name) => [name, { at, response: { number: 1, isReady: true, machines: live, services } }]))
 }
 
 /** @param change - 1 when the cluster must grow, -1 when it must shrink, else 0 */
 function timesOf(report: QueueReport, change: number): readonly number[] {
-  let memory = NO_SCALING_MEMORY
+  let memory = INITIAL_AUTOSCALER_STATE
   return Array.from({ length: turns }, (_, turn) => {
     const now = turn * TURN_MS
-    const clouds = heardAt(now)
+    const clouds = lastSeenAt(now)
     const before = process.cpuUsage()
-    const reading = queueReading(report, members, now)
-    const decision = decideMachines({ now, startedAt: 0, definition: DEFINITION, reading, clouds }, memory)
+    const queue = queueReading(report, members, now)
+    const decision = decideScaling({ now, startedAt: 0, definition: DEFINITION, queue, clouds }, memory)
     const { user, system } = process.cpuUsage(before)
-    memory = decision.memory
-    const wanted = [...decision.targets.values()].flat().reduce((sum, { count }) => sum + count, 0)
-    if (turn === turns - 1 && Math.sign(wanted - workers) !== change) throw new Error(`${wanted} workers are wanted`)
+    memory = decision.state
+    const expected = [...decision.targets.values()].flat().reduce((sum, { count }) => sum + count, 0)
+    if (turn === turns - 1 && Math.sign(expected - workers) !== change)
+      throw new Error(`${expected} workers are wanted`)
     return (user + system) / 1000
   })
 }

@@ -9,7 +9,7 @@ export function timeFindings(what: string, times: readonly number[], limit: numb
   const longest = Math.max(...times)
   return {
     rows: [{ what: `${what}, ${unit}`, numbers: { times: times.length, median: median(times), longest } }],
-    targets: [{ wish: `${what} ≤ ${limit} ${unit}`, measured: longest, isMet: longest <= limit }],
+    targets: [{ goal: `${what} ≤ ${limit} ${unit}`, measured: longest, isMet: longest <= limit }],
     notes: [],
   }
 }

@@ -18,14 +18,14 @@ export interface SpotMetadata {
 /** Starts the service; `stack` ends it. */
 export async function startSpotMetadata(stack: AsyncDisposableStack): Promise<SpotMetadata> {
   const notices = new Map<string, string>()
-  const answerTo = (request: IncomingMessage) => {
+  const responseTo = (request: IncomingMessage) => {
     const { url = '' } = request
     if (url.endsWith('/api/token')) return 'token'
     if (url.endsWith('/instance-life-cycle')) return 'spot'
     return url.endsWith('/spot/instance-action') ? notices.get(askerOf(request)) : undefined
   }
   const server = createServer((request, response) => {
-    const text = answerTo(request)
+    const text = responseTo(request)
     response.writeHead(text === undefined ? 404 : 200).end(text)
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')

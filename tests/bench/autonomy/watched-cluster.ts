@@ -1,7 +1,7 @@
 import { readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { QueueReport } from '@muster/clusters/autoscaler/queue-report.ts'
-import type { ClusterLogEntry } from '@muster/protocol/wire/deployments.ts'
+import type { ClusterLogEntry } from '@muster/protocol/wire/clusters/deployments.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import type { CloudHere } from '../../clouds/cloud-agent.ts'
 import type { TwoClouds } from '../../clouds/two-clouds.ts'
@@ -9,7 +9,7 @@ import { until } from '../../until.ts'
 
 /** A machine, as its cloud has written it down. Times are epoch milliseconds, all by the clock of this computer. */
 export interface MadeMachine {
-  readonly mark: { readonly name: string }
+  readonly tags: { readonly name: string }
   readonly address: string
   readonly createdAt: number
 }
@@ -26,7 +26,7 @@ export interface WatchedCluster {
 }
 
 /** Times are read from what was written down, so looks can be rare and leave the processors to the cluster. */
-const LOOKS = { everyMs: 500, timeoutMs: 300_000 }
+const MAX_POLLS = { everyMs: 500, timeoutMs: 300_000 }
 
 /** @param definitionOf - is given the `demand` of the head, and has to call the cluster `name` */
 export async function deployWatched(
@@ -42,12 +42,12 @@ export async function deployWatched(
     renameSync(`${queue}.new`, queue)
     return systemClock.now()
   }
-  const earliest = <Found>(what: string, look: () => Promise<readonly Found[]>, timeOf: (one: Found) => number) => {
+  const earliest = <Found>(what: string, poll: () => Promise<readonly Found[]>, timeOf: (one: Found) => number) => {
     const first = async () => {
       signal.throwIfAborted()
-      return (await look()).toSorted((one, other) => timeOf(one) - timeOf(other))[0]
+      return (await poll()).toSorted((one, other) => timeOf(one) - timeOf(other))[0]
     }
-    return until(what, first, LOOKS)
+    return until(what, first, MAX_POLLS)
   }
   const timesOf = async (text: RegExp) => {
     const printed = await muster('cluster', 'events', name, '--json')
@@ -60,8 +60,8 @@ export async function deployWatched(
   return {
     report,
     machineAfter(time) {
-      const look = async () => [north, south].flatMap(machinesOf).filter(({ createdAt }) => createdAt > time)
-      return earliest('a new machine', look, ({ createdAt }) => createdAt)
+      const poll = async () => [north, south].flatMap(machinesOf).filter(({ createdAt }) => createdAt > time)
+      return earliest('a new machine', poll, ({ createdAt }) => createdAt)
     },
     eventAfter: (time, text) =>
       earliest(`the event ${text}`, async () => (await timesOf(text)).filter((at) => at > time), Number),

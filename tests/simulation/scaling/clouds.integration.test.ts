@@ -92,7 +92,7 @@ test.each(SEEDS)(
     const isLate = (open?.since ?? Infinity) - (opening?.since ?? 0) > 15 * MINUTE
     if (!isLate) expect(statesOf(result, 'zagreb')).toEqual([])
     expect(opening?.since).toBeLessThanOrEqual(150_000)
-    expect(opening?.why).toMatch(/^opened torino: \d+ machines found no room in cern for 2 min$/)
+    expect(opening?.why).toMatch(/^opened torino: no capacity for \d+ machines in cern for 2 min$/)
     // The full cloud may have its next try first.
     const waitMs = (result.firstWorker.get('torino') ?? Infinity) - (open?.since ?? 0)
     expect(waitMs).toBeGreaterThanOrEqual(0)

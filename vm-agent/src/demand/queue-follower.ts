@@ -1,7 +1,7 @@
 import {
   type AutoscalerState,
   type CloudSnapshot,
-  decideMachines,
+  decideScaling,
   INITIAL_AUTOSCALER_STATE,
   type QueueSnapshot,
   type ScalingDecision,
@@ -49,6 +49,15 @@ export interface NextPoll {
  */
 export type FollowQueue = (session: ClusterSession, signal: AbortSignal) => Promise<NextPoll>
 
+/** Minimum pause between two polls of the queue. */
+const POLL_INTERVAL_MS = 5_000
+/** Maximum pause between two polls of the queue. */
+const MAX_PAUSE_MS = 15_000
+/**
+ * The pause between polls is this multiple of the poll's duration, because listing a long queue slows the batch system
+ * down.
+ */
+const POLL_PAUSE_FACTOR = 5
 /** Startup grace period in which an unreadable queue is not reported, because a new head is still being configured. */
 const STARTUP_GRACE_MS = 180_000
 /** Retry delay while the definition or a cloud's first response is missing. */
@@ -70,7 +79,7 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
   let unreachable: readonly string[] = []
   const startedMs = clock.monotonic()
   /** Inputs of the last decision. */
-  let basis: { readonly definition: ClusterDefinition; readonly reading: QueueSnapshot | undefined } | undefined
+  let basis: { readonly definition: ClusterDefinition; readonly queue: QueueSnapshot | undefined } | undefined
   let decideAt = startedMs
   /** Set while all cloud agents have acknowledged the current decision. */
   let settled: SettledClouds | undefined
@@ -152,8 +161,8 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
       return RETRY_MS
     const now = clock.now()
     const startedAt = now - (clock.monotonic() - startedMs)
-    const decision = decideMachines({ now, startedAt, definition, reading, clouds: snapshots }, memory)
-    memory = decision.memory
+    const decision = decideScaling({ now, startedAt, definition, queue: reading, clouds: snapshots }, memory)
+    memory = decision.state
     const explain = (target: ScaleTarget) =>
       problem === '' ? target : { ...target, why: [problem.slice(0, MAX_REASON_LENGTH), ...target.why.slice(1)] }
     await sendToAll((cloud) => {
@@ -189,10 +198,10 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
     const now = clock.now()
     const startedAt = now - (clock.monotonic() - startedMs)
     const clouds = responsesNow(snapshots, now)
-    const decision = decideMachines({ now, startedAt, definition, reading, clouds }, memory)
+    const decision = decideScaling({ now, startedAt, definition, queue: reading, clouds }, memory)
     if (decision.quietMs === 0 || !isSameJson(decisionKeyOf(definition, decision, reading), settled?.decisionKey))
       return undefined
-    memory = decision.memory
+    memory = decision.state
     return Math.min(decision.quietMs, leftMs)
   }
 
@@ -203,9 +212,9 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
     const reading = await poll(session, definition, signal)
     const now = clock.monotonic()
     const restMs = pauseAfterPoll(now - pollStartedAt)
-    const isDecided = now < decideAt && basis?.definition === definition && isSameReading(basis.reading, reading)
+    const isDecided = now < decideAt && basis?.definition === definition && isSameReading(basis.queue, reading)
     if (isDecided) return nextPoll(restMs, decideAt - now)
-    basis = { definition, reading }
+    basis = { definition, queue: reading }
     const nextMs = decideLocally(definition, reading) ?? (await decide(session, definition, reading, signal))
     decideAt = clock.monotonic() + nextMs
     const demand = queueOwner(definition.services)?.demand
@@ -224,14 +233,6 @@ function haveAllResponded({ clouds }: ClusterDefinition, snapshots: ReadonlyMap<
   return clouds.every(({ name, agents = [] }) => agents.length === 0 || snapshots.has(name))
 }
 
-const POLL_INTERVAL_MS = 5_000
-const MAX_PAUSE_MS = 15_000
-/**
- * The pause between polls is this multiple of the poll's duration, because listing a long queue slows the batch system
- * down.
- */
-const POLL_PAUSE_FACTOR = 5
-
 /** Returns the time until the next poll of the queue. @param durationMs - how long the last poll took */
 export function pauseAfterPoll(durationMs: number): number {
   return Math.min(MAX_PAUSE_MS, Math.max(POLL_INTERVAL_MS, durationMs * POLL_PAUSE_FACTOR))
@@ -243,7 +244,7 @@ export function isSameReading(one: QueueSnapshot | undefined, other: QueueSnapsh
 }
 
 /** The head's last decision, after all cloud agents have acknowledged it. */
-export interface SettledClouds {
+interface SettledClouds {
   readonly definition: ClusterDefinition
   /** See `decisionKeyOf`. */
   readonly decisionKey: unknown
@@ -255,7 +256,7 @@ export interface SettledClouds {
  * Extracts the parts of a decision that cloud agents act on, for comparison with `isSameJson`: desired counts, and idle
  * counts for cost accounting. The human-readable reasons are left out and may be slightly stale.
  */
-export function decisionKeyOf(
+function decisionKeyOf(
   { services }: ClusterDefinition,
   { targets, phases, allowances }: ScalingDecision,
   reading: QueueSnapshot | undefined,
@@ -272,7 +273,7 @@ export function decisionKeyOf(
 }
 
 /** Whether every cloud has responded since `since` and acknowledged the last targets. */
-export function haveAllAcknowledged(
+function haveAllAcknowledged(
   { clouds }: ClusterDefinition,
   snapshots: ReadonlyMap<string, CloudSnapshot>,
   since: number,
@@ -284,9 +285,6 @@ export function haveAllAcknowledged(
 }
 
 /** Returns the cached responses of settled clouds with their timestamps set to `now`. */
-export function responsesNow(
-  snapshots: ReadonlyMap<string, CloudSnapshot>,
-  now: number,
-): ReadonlyMap<string, CloudSnapshot> {
+function responsesNow(snapshots: ReadonlyMap<string, CloudSnapshot>, now: number): ReadonlyMap<string, CloudSnapshot> {
   return new Map(Array.from(snapshots, ([name, cloud]) => [name, { ...cloud, at: now }]))
 }

@@ -43,7 +43,7 @@ test('an older agent does not tell how far it had come, and no number is made up
   const interrupted = interruptedApply(old)
   expect(interrupted).toMatchObject({ changesMade: undefined, takenBackAt: '2026-11-28T10:05:00Z' })
   expect(interrupted === undefined ? '' : formatInterruptedApply(interrupted)).toMatch(
-    /^It was cut off in the middle, by/,
+    /^It was interrupted partway through by/,
   )
 })
 
