@@ -69,7 +69,7 @@ test('one machine goes first, and the others with that context follow its succes
 })
 
 test.each([
-  ['is rolled back', ROLLED_BACK, 1, 'to three failed; the machine is as it was before'],
+  ['is rolled back', ROLLED_BACK, 1, 'to three failed. All changes were rolled back'],
   ['has a script that fails', SCRIPT_FAILED, 1, 'to three, but 1 step failed'],
   ['still lacks something', STILL_FAILING, 1, 'changed nothing on three: 0 changes, 1 not done'],
   ['refuses the context', REFUSING, 65, 'three rejected the context: it has errors'],
@@ -78,7 +78,7 @@ test.each([
   expect(code).toBe(exitCode)
   expect(new Set(orders.map((order) => order.split(' ')[0]))).toEqual(new Set(['three']))
   expect(stdout).toContain(args)
-  expect(stdout).toContain('2 more were left as they are.')
+  expect(stdout).toContain('Skipped 2 more.')
 })
 
 test('a later machine that fails stops nobody, and is named in JSON', async () => {

@@ -52,7 +52,7 @@ describe('the client at a real coordinator', () => {
     expect(changed.etag).not.toBe(etag)
     const stale = alice.api.contexts.change(value.id, { description: 'newer' }, etag)
     await expect(stale).rejects.toMatchObject({ code: 'precondition-failed', status: 412, etag: changed.etag })
-    await alice.api.contexts.publish(value.id, { format: 'plain', body: '[cernvm]\nx=1\n', note: '' }, changed.etag)
+    await alice.api.contexts.saveVersion(value.id, { format: 'plain', body: '[cernvm]\nx=1\n', note: '' }, changed.etag)
     expect((await alice.api.contexts.listVersions(value.id)).items.map(({ version }) => version)).toEqual([2, 1])
   })
 })

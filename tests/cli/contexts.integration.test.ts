@@ -32,9 +32,9 @@ const publish = (text: string, ...more: readonly string[]) =>
 
 describe('muster context publish', () => {
   test('makes a context, then versions of it, and no version of an unchanged text', async () => {
-    expect(await publish(ONE)).toMatchObject({ code: 0, stdout: expect.stringContaining('Published atlas@1') })
+    expect(await publish(ONE)).toMatchObject({ code: 0, stdout: expect.stringContaining('Saved atlas@1') })
     expect(await publish(TWO, '--note', 'for ATLAS')).toMatchObject({ stdout: expect.stringContaining('atlas@2') })
-    expect(await publish(TWO)).toMatchObject({ code: 0, stdout: expect.stringContaining('already has this text') })
+    expect(await publish(TWO)).toMatchObject({ code: 0, stdout: expect.stringContaining('is already up to date') })
     const [context] = (await alice.api.contexts.list()).items
     expect(context?.latest).toMatchObject({ version: 2, note: 'for ATLAS', format: 'plain' })
   })
@@ -164,7 +164,7 @@ describe('muster context list, show, diff and clone', () => {
     await publish(ONE)
     expect(await muster(['context', 'show', 'atlas@7', '--text'])).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining('its latest is 1'),
+      stderr: expect.stringContaining('the latest is 1'),
     })
   })
 

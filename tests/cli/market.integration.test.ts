@@ -63,7 +63,7 @@ test('a context is published without the password in it, found, copied, and with
   expect(older.stdout).toMatch(/eve-password +yes/)
   expect((await as('bob', ['market', 'show', 'alice/desk'])).stdout).not.toContain('eve-password')
   const unpublished = await as('alice', ['market', 'show', 'alice/desk@1'])
-  expect(unpublished).toMatchObject({ code: 1, stderr: expect.stringContaining('It has: 3, 2') })
+  expect(unpublished).toMatchObject({ code: 1, stderr: expect.stringContaining('Available versions: 3, 2') })
 
   // What is not given again stays.
   const again = await as('alice', ['market', 'publish', 'desk', '--description', '-', '--json'], '# Desk')

@@ -34,7 +34,7 @@ describe('a token', () => {
     expect(await cli.run(['context', 'list'], { env })).toMatchObject({ code: 0 })
     expect(await cli.run(['machine', 'list'], { env })).toMatchObject({ code: 77 })
     expect((await cli.run(['token', 'list'])).stdout).toMatch(/nightly +contexts:read/)
-    expect((await cli.run(['token', 'list'])).stdout).toMatch(/\(this one\) +everything/)
+    expect((await cli.run(['token', 'list'])).stdout).toMatch(/\(this one\) +all/)
     expect(await withPassword('token', 'revoke', 'nightly')).toMatchObject({ code: 0 })
     expect(await cli.run(['context', 'list'], { env })).toMatchObject({ code: 77 })
   })
@@ -42,8 +42,8 @@ describe('a token', () => {
   test('of which there are several with one name is named by its id', async () => {
     for (const _ of [1, 2]) await withPassword('token', 'create', 'twin', '--scope', 'events:read')
     const refused = await withPassword('token', 'revoke', 'twin')
-    expect(refused).toMatchObject({ code: 64, stderr: expect.stringContaining('Name one by its id') })
-    const [, id = ''] = /id: (\w+)/.exec(refused.stderr) ?? []
+    expect(refused).toMatchObject({ code: 64, stderr: expect.stringContaining('Specify one by ID') })
+    const [, id = ''] = /ID: (\w+)/.exec(refused.stderr) ?? []
     expect(await withPassword('token', 'revoke', id)).toMatchObject({ code: 0 })
   })
 
@@ -91,7 +91,7 @@ test('an account is made, gets another password, and is deleted with its sign-in
   expect(await change(`${PASSWORD}\n${other}\n`)).toMatchObject({ code: 0 })
   expect(await withPassword('account', 'delete', '--yes')).toMatchObject({ code: 77 })
   const deleted = await cli.run(['account', 'delete', '--yes', '--password-stdin'], { stdin: other })
-  expect(deleted).toMatchObject({ code: 0, stdout: `The account ${login} is deleted.\n` })
+  expect(deleted).toMatchObject({ code: 0, stdout: `Deleted account ${login}.\n` })
   expect(cli.credentials()?.text).not.toContain('mst_')
 })
 

@@ -94,7 +94,7 @@ describe('muster pair', () => {
     await alice.api.contexts.create({ name: 'open', description: '', note: '', format: 'plain', body })
     const machine = await issueMachine(coordinator.url)
     const ended = await muster(['pair', machine.pin, '--context', 'open', '--yes', '--set', 'user=Ada Lovelace'])
-    expect(ended).toMatchObject({ code: 65, stderr: expect.stringContaining('The value of "user" cannot be used') })
+    expect(ended).toMatchObject({ code: 65, stderr: expect.stringContaining('Invalid parameter "user"') })
     expect((await machine.api.pairings.messages(machine.pairing.pairingId)).state).toBe('waiting')
   })
 
@@ -145,7 +145,7 @@ describe('muster pair', () => {
       muster(['pair', machine.pin, '--context', 'atlas', '--yes']),
       machine.serve(script),
     ])
-    expect(ended).toMatchObject({ code: 1, stdout: expect.stringContaining('is as it was before') })
+    expect(ended).toMatchObject({ code: 1, stdout: expect.stringContaining('All changes were rolled back') })
     expect(ended.stderr).toContain('muster machine history testbed')
   })
 

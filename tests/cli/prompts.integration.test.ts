@@ -103,7 +103,7 @@ describe.runIf(hasPseudoTerminal())('at a terminal', () => {
     const screen = screenAfter(ended.stdout)
     expect(screen).toMatch(/^Passphrase: *$/m)
     expect(screen).toMatch(/Is this your machine\? \[y\/N\] y$/m)
-    expect(screen).toMatch(/Apply this to testbed\? \[y\/N\] yes$/m)
+    expect(screen).toMatch(/Apply these changes to testbed\? \[y\/N\] yes$/m)
     expect(ended.stdout).not.toContain(PASSPHRASE)
     expect(served.received.map(({ type }) => type)).toEqual(['plan', 'apply'])
   })
@@ -163,9 +163,9 @@ describe.runIf(hasPseudoTerminal())('at a terminal', () => {
     const publishing = ['context', 'publish', file, '--name', 'asked', '--seal']
     const first = { prompt: 'New passphrase: ', typed: PASSPHRASE }
     const different = await atTerminal(publishing, [first, { prompt: 'Repeat the passphrase: ', typed: 'another one' }])
-    expect(different).toMatchObject({ code: 64, stdout: expect.stringContaining('differ') })
+    expect(different).toMatchObject({ code: 64, stdout: expect.stringContaining('do not match') })
     const equal = await atTerminal(publishing, [first, { prompt: 'Repeat the passphrase: ', typed: PASSPHRASE }])
-    expect(equal).toMatchObject({ code: 0, stdout: expect.stringContaining('Published asked@1 (sealed)') })
+    expect(equal).toMatchObject({ code: 0, stdout: expect.stringContaining('Saved asked@1 (sealed)') })
     expect(different.stdout + equal.stdout).not.toContain(PASSPHRASE)
   })
 })

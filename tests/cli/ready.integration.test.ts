@@ -16,7 +16,7 @@ describe('muster context new', () => {
     expect(code).toBe(0)
     const { contexts } = JSON.parse(stdout) as { readonly contexts: readonly { readonly name: string }[] }
     expect(contexts.map(({ name }) => name)).toEqual(LIBRARY)
-    expect((await cli.run(['context', 'new'])).stdout).toMatch(/^squid-cache +A web proxy/m)
+    expect((await cli.run(['context', 'new'])).stdout).toMatch(/^squid-cache +An HTTP proxy/m)
   })
 
   test('writes one of them for its owner alone, and says how to go on', async () => {
@@ -58,7 +58,7 @@ describe('muster cluster new', () => {
   test('makes no folder that looks like a file', async () => {
     const out = join(cli.folder, 'mine.yaml')
     const ended = await cli.run(['cluster', 'new', '--from', 'slurm', '--out', out])
-    expect(ended).toMatchObject({ code: 64, stderr: expect.stringContaining('--out is for a folder') })
+    expect(ended).toMatchObject({ code: 64, stderr: expect.stringContaining('--out must be a folder') })
     expect(readdirSync(cli.folder)).not.toContain('mine.yaml')
   })
 

@@ -26,14 +26,14 @@ test('jobs of the past say how many workers are useful', async () => {
   const ended = await simulate('10', JOBS)
   expect(ended).toMatchObject({ code: 0, stderr: '' })
   expect(ended.stdout).toMatch(/^jobs +3\n/)
-  expect(ended.stdout).toMatch(/^machines +2 at once, 3 started$/m)
+  expect(ended.stdout).toMatch(/^machines +2 at peak, 3 launched$/m)
   expect(ended.stdout).toMatch(/^machines +█+ +▄* +2$/m)
 })
 
 test('lines that are left out are counted, each with its reason', async () => {
   const { stdout, stderr } = await simulate('10', '0,60,1\n0,0,1\n5,0,1\n9000000,60,1\n', '--json')
-  expect(stderr).toContain('jobs.csv: 2 lines left out: no run time')
-  expect(stderr).toContain('jobs.csv: 1 line left out: submitted more than 31 days after the first job')
+  expect(stderr).toContain('jobs.csv: skipped 2 lines: no run time')
+  expect(stderr).toContain('jobs.csv: skipped 1 line: submitted more than 31 days after the first job')
   expect(JSON.parse(stdout)).toMatchObject({ jobs: 1, leftOut: [{ lines: 2 }, { lines: 1 }] })
 })
 
@@ -47,10 +47,12 @@ test('a budget of machine hours follows the days of the trace, and what is not a
   const run = (keys: string, ...more: readonly string[]) =>
     cli.run(['cluster', 'simulate', cli.file('farm.yaml', CLUSTER.replace('MAX', '2') + keys), '--jobs', jobs, ...more])
   const hours = await run('budget: { machineHours: 1, per: day }')
-  expect(hours.stdout).toMatch(/^Budget: 1 machine hours a day, .* spent for 2 h, in which no workers were started\.$/m)
-  expect(hours.stdout).not.toContain('Not applied')
+  expect(hours.stdout).toMatch(
+    /^Budget: 1 machine hours a day, .* exhausted for 2 h, during which no workers were launched\.$/m,
+  )
+  expect(hours.stdout).not.toContain('Not simulated')
   const others = 'budget: { amount: 5, currency: USD, per: day }\nendsAt: 2027-01-01T00:00:00Z'
-  expect((await run(others)).stdout).toMatch(/\n\nNot applied: budget \(prices .*\nNot applied: endsAt /)
+  expect((await run(others)).stdout).toMatch(/\n\nNot simulated: budget \(prices .*\nNot simulated: endsAt /)
   expect(JSON.parse((await run(others, '--json')).stdout).notApplied).toMatchObject([
     { key: 'budget' },
     { key: 'endsAt' },
@@ -79,14 +81,14 @@ clouds:
 `
   const jobs = cli.file('jobs.csv', '0,3600,1\n'.repeat(4))
   const { stdout } = await cli.run(['cluster', 'simulate', cli.file('farm.yaml', definition), '--jobs', jobs])
-  expect(stdout).toContain('\nAfter 2 min: opened south: 3 machines found no room in north for 2 min\n')
-  expect(stdout).toMatch(/^Services of those clouds: 1\.\d machine hours\.$/m)
+  expect(stdout).toContain('\nAfter 2 min: opened south: no capacity for 3 machines in north for 2 min\n')
+  expect(stdout).toMatch(/^Services in overflow clouds: 1\.\d machine hours\.$/m)
 })
 
 test('workers without a queue are not simulated as if they had one', async () => {
   const ended = await simulate('10, vacuum: true', JOBS)
   expect(ended.code).not.toBe(0)
-  expect(ended.stderr).toContain('has workers without a queue, which cannot be simulated')
+  expect(ended.stderr).toContain('has vacuum workers, which cannot be simulated')
 })
 
 test('jobs that no machine can run are an error, and the others are simulated', async () => {
@@ -98,8 +100,8 @@ test('jobs that no machine can run are an error, and the others are simulated', 
 })
 
 test.each([
-  ['a file without jobs', '10', 'nothing here\n', 'has no jobs that could be read'],
-  ['a boot time of no seconds', '10', JOBS, 'Write the seconds', '--boot', '0'],
+  ['a file without jobs', '10', 'nothing here\n', 'contains no valid jobs'],
+  ['a boot time of no seconds', '10', JOBS, 'Expected a number of seconds', '--boot', '0'],
 ])('%s is refused', async (_, max, jobs, message, ...more) => {
   const ended = await simulate(max, jobs, ...more)
   expect(ended.code).toBeGreaterThan(1)

@@ -4,7 +4,7 @@ import { createCommandLine } from './harness/command-line.ts'
 const PEER = '12D3KooWAwGGhbEud18fiMbb2fmehejoTXoirFtp9iixcfaZa4Zq'
 
 test.each([
-  ['an address without a PeerId', ['--via', '/ip4/192.0.2.7/tcp/4002'], 64, 'is not the address of a cloud agent'],
+  ['an address without a PeerId', ['--via', '/ip4/192.0.2.7/tcp/4002'], 64, 'is not a valid cloud agent address'],
   ['no address of a cluster that was never looked at', ['--via'], 1, 'No cached cloud agent address for "farm"'],
   ['no key that an agent could know', ['--via', `/ip4/192.0.2.7/tcp/4002/p2p/${PEER}`], 77, 'muster client link'],
 ])('a cloud agent is not asked with %s', async (_, via, code, args) => {
@@ -16,7 +16,7 @@ test.each([
 test('a cloud is written off at the coordinator only', async () => {
   using cli = createCommandLine('http://127.0.0.1:1')
   const ended = await cli.run(['cluster', 'delete', 'farm', '--forget', 'cern', '--via'])
-  expect([ended.code, ended.stderr]).toEqual([64, expect.stringContaining('leave --via out')])
+  expect([ended.code, ended.stderr]).toEqual([64, expect.stringContaining('cannot be combined with --via')])
 })
 
 test.each([

@@ -21,11 +21,11 @@ const runWorld = (...args: string[]) => startWorld(args).ended
 
 /** What has to happen while there is no coordinator, in this order. */
 const WITHOUT_COORDINATOR = [
-  'a worker has come in meadow',
-  'harbor is used, too',
-  /is lost \(SIGKILL\)\n[\s\S]*?names the one in (meadow|harbor)/,
-  'has made a new machine',
-  'jobs run on worker-0@harbor, worker-0@meadow, worker-1@harbor',
+  'a worker started in meadow',
+  'the cluster overflowed to harbor',
+  /kill the data server's machine in \w+ \(SIGKILL\)\n[\s\S]*?now points to the server in (meadow|harbor)/,
+  'launched a replacement machine',
+  'jobs are running on worker-0@harbor, worker-0@meadow, worker-1@harbor',
   'all 4 jobs ran, on 3 workers',
   'no workers remain, and harbor is empty',
 ] as const
@@ -33,14 +33,14 @@ const WITHOUT_COORDINATOR = [
 test('the tour pairs a machine, deploys a cluster that follows its queue while the coordinator is dead, and deletes it', async () => {
   const { stdout, stderr, code } = await runWorld('--tour')
   expect(stdout.split('\n').filter((line) => line.includes('FAILED'))).toEqual([])
-  expect(stdout).toContain('every check held')
-  const [, rest = ''] = stdout.split('the coordinator is killed')
-  const [alone = '', after = ''] = rest.split('the coordinator is back')
+  expect(stdout).toContain('all checks passed')
+  const [, rest = ''] = stdout.split('kill the coordinator (SIGKILL)')
+  const [alone = '', after = ''] = rest.split('restart the coordinator')
   const positions = WITHOUT_COORDINATOR.map((text) => alone.search(text))
   expect(positions).toEqual(positions.filter((position) => position >= 0).toSorted((one, other) => one - other))
   expect(alone).toMatch(/target 5 s: (met|MISSED)/)
-  expect(after).toMatch(/opened harbor: .* found no room in meadow[\s\S]*closed harbor: it had no workers/)
-  expect(after).toContain('nothing of it is left')
+  expect(after).toMatch(/opened harbor: no capacity for .* in meadow[\s\S]*closed harbor: it had no workers/)
+  expect(after).toContain('both clouds report no remaining machines')
   expect(stderr).toBe('')
   expect(code).toBe(0)
 }, 600_000)
@@ -53,7 +53,7 @@ test('jobs run by the commands that are printed, also without the coordinator, w
   await printed('what --via needs before', /^ +(bin\/muster client link)$/m)
   const coordinator = await printed('the command that kills the coordinator', /^ +kill -9 (\d+)$/m)
   expect(await startProgram('kill', ['-9', coordinator]).ended).toMatchObject({ code: 0 })
-  await printed('word of its end', /(Press Enter here)/)
+  await printed('word of its end', /(Press Enter to restart)/)
 
   expect(await startProgram(submit, ['2', 'echo "$MACHINE read $ANALYSIS_WEB"']).ended).toMatchObject({ code: 0 })
   const folder = dirname(submit)
@@ -70,9 +70,9 @@ test('jobs run by the commands that are printed, also without the coordinator, w
   }
 
   world.child.stdin?.write('\n')
-  const next = await printed('its return', /The coordinator is back, .* kill -9 (\d+)\n/)
+  const next = await printed('its return', /The coordinator is back at .* kill -9 (\d+)\n/)
   expect(await startProgram('kill', ['-9', next]).ended).toMatchObject({ code: 0 })
-  await printed('word of its second end', /Press Enter here[\s\S]*(Press Enter here)/)
+  await printed('word of its second end', /Press Enter to restart[\s\S]*(Press Enter to restart)/)
   world.child.stdin?.write('\n')
   await printed('its second return', /coordinator is back[\s\S]*(coordinator is back)/)
   expect(await world.stop()).toMatchObject({ code: 0 })
@@ -121,7 +121,7 @@ function processesIn(folder: string): readonly { readonly pid: number; readonly 
 }
 
 const accountOf = (world: RunningProgram) =>
-  until('the account', () => /Pages +(\S+)\s+Account +(\S+)\s+Password +(\S+)/.exec(world.stdout())?.slice(1), LONG)
+  until('the account', () => /Web UI +(\S+)\s+Account +(\S+)\s+Password +(\S+)/.exec(world.stdout())?.slice(1), LONG)
 
 async function temporaryFolder(): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'muster-test-'))
@@ -153,7 +153,7 @@ test('two at once do not meet, one with --data goes on where it was, and says so
 
   const coordinator = processesIn(folder).find(({ line }) => line.includes('serve --listen'))
   process.kill(coordinator?.pid ?? 0, 'SIGTERM')
-  expect(await again.ended).toMatchObject({ code: 1, stderr: expect.stringContaining('The coordinator has ended') })
+  expect(await again.ended).toMatchObject({ code: 1, stderr: expect.stringContaining('The coordinator exited') })
   expect(processesIn(folder)).toEqual([])
 }, 900_000)
 

@@ -70,7 +70,7 @@ describe.skipIf(!hasProgram('strip') || !hasProgram('flock'))('the single execut
     for (const path of ['', 'usr', 'usr/lib', 'usr/lib/os-release']) chownSync(join(root(), path), NOBODY, NOBODY)
     const options = { uid: NOBODY, gid: NOBODY, encoding: 'utf8', cwd: folder } as const
     const own = spawnSync(agent, ['install', '--root', root()], options)
-    expect(own, own.stderr).toMatchObject({ status: 0, stderr: expect.stringContaining('belong to you') })
+    expect(own, own.stderr).toMatchObject({ status: 0, stderr: expect.stringContaining('you own the files') })
     expect(lstatSync(join(root(), 'usr/bin/muster-agent')).uid).toBe(NOBODY)
     chownSync(join(root(), 'usr/lib/muster'), 0, 0)
     writeFileSync(join(root(), 'usr/lib/muster/muster-agent'), 'other')
@@ -86,11 +86,11 @@ describe('the command line', () => {
   test.each([
     [['--agent', '/etc/passwd', '--coordinator', 'ftp://a', '--root', '/usr'], 64, 'https://muster.example.org'],
     [['--console', 'somewhere'], 64, 'full-screen'],
-    [['--start', '--root', '/usr'], 64, 'Leave --start out'],
-    [['--root', '/nonexistent'], 65, 'Give --root'],
+    [['--start', '--root', '/usr'], 64, 'Omit --start'],
+    [['--root', '/nonexistent'], 65, 'Set --root'],
     [['--root', '/usr'], 65, 'npm run build:bin'],
     [['--root', '/usr', '--agent', '/nonexistent'], 65, '--agent FILE'],
-    [['--root', '/usr', '--agent', '/etc/passwd'], 65, 'no /etc/os-release'],
+    [['--root', '/usr', '--agent', '/etc/passwd'], 65, '/etc/os-release is missing'],
     [['--root', '/usr', '--agent', '/etc/passwd', '--release-key', '/etc/passwd'], 64, 'Ed25519'],
   ])('install %j ends with %i and the next step', async (args, code, expected) => {
     // A built agent would have an agent to install: itself.

@@ -53,7 +53,7 @@ export function rejectInvalidValues(context: string, values: ParameterRecord): v
   const [found] = unusable(context, values)
   if (found === undefined) return
   const [name, { message, hint }] = found
-  throw new ContextError('invalid', `Invalid value for "${name}": ${message}`, hint === undefined ? {} : { hint })
+  throw new ContextError('invalid', `Invalid parameter "${name}": ${message}`, hint === undefined ? {} : { hint })
 }
 
 /**

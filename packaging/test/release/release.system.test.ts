@@ -57,7 +57,7 @@ test('another key, a cut file and a missing one are found', () => {
   writeFileSync(join(folder, 'other.keys'), release('keygen', '--out', 'other.pem').stdout)
   const strange = release('verify', '--keys', 'other.keys', '--dist', 'dist')
   expect(strange.status).toBe(1)
-  expect(strange.stderr).toContain('not signed by a key that is pinned here')
+  expect(strange.stderr).toContain('not signed by a pinned key')
   const [first = '', second = ''] = readdirSync(join(dist, 'sha256'))
   appendFileSync(join(dist, 'sha256', first), 'more')
   rmSync(join(dist, 'sha256', second))

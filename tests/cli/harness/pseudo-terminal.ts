@@ -30,7 +30,7 @@ while True:
     text = chunk.decode("utf-8", "replace")
     sys.stdout.write(text)
     seen += text
-    if replies and replies[0]["question"] in seen:
+    if replies and replies[0]["prompt"] in seen:
         typed = replies.pop(0)["typed"]
         os.write(fd, b"\\x03" if typed == "^C" else typed.encode() + b"\\n")
         seen = ""

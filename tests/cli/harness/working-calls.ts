@@ -34,7 +34,7 @@ export const CALLS: Readonly<Record<string, readonly string[]>> = {
   'context user-data': ['desk', '--format', 'script'],
   'context share': ['desk', 'bob'],
   'context unshare': ['desk', 'bob'],
-  'context take': ['OFFERED'],
+  'context take': ['TRANSFERRED'],
   'market publish': ['desk', '--license', 'MIT', '--tag', 'desk'],
   'market search': ['desk'],
   'market show': ['desk'],

@@ -1,7 +1,7 @@
 import type { AgentClient } from '@muster/clusters/operations/agent-client.ts'
 import { amendMachines, countMachines } from '@muster/clusters/operations/amend-machines.ts'
 import { requestConsole } from '@muster/clusters/operations/read-console.ts'
-import { changesNothing, deploymentSteps } from '@muster/clusters/planning/deployment-steps.ts'
+import { deploymentSteps, isNoOp } from '@muster/clusters/planning/deployment-steps.ts'
 import type { Amendment } from '@muster/protocol/wire/clusters/cluster-orders.ts'
 import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
@@ -50,9 +50,7 @@ export function createAgentControl(deps: CliDeps, { client, party, view }: OpenA
       // Skip past events, so that only this change's progress is shown.
       await source.newEvents()
       const machines = desired.filter(({ count }) => count > 0)
-      const changed = changesNothing(steps)
-        ? view
-        : await client.amend(view, { ...toAmendment(deployment, {}), machines })
+      const changed = isNoOp(steps) ? view : await client.amend(view, { ...toAmendment(deployment, {}), machines })
       const result = { cluster: name, machines: changed.deployment.machines, steps }
       if (!isWaiting) {
         terminal.print(`Updating ${name}. Check progress with "muster cluster show ${name} --via".`)

@@ -1,7 +1,7 @@
 import {
+  canReuseBundle,
   draftDeployment,
   findDeployment,
-  keepsContents,
   requireDeployable,
 } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { definitionToRevise, deployedDefinition } from '@muster/clusters/deploy/deployed-definition.ts'
@@ -61,7 +61,7 @@ export function createCoordinatorControl(deps: CliDeps, api: ApiClient, cluster:
       terminal.note([...stepLines(terminal, draft.steps), ...notes].join('\n'))
       requireDeployable(draft)
       const prompt = promptFor(draft.steps)
-      return await deploy(deps, client, draft, { prompt, isWaiting, keepsBundle: keepsContents(draft) })
+      return await deploy(deps, client, draft, { prompt, isWaiting, keepsBundle: canReuseBundle(draft) })
     },
 
     async terminate(forgottenClouds) {

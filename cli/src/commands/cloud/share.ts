@@ -174,7 +174,7 @@ async function withdraw(deps: CliDeps, name: string, person: string | undefined)
   const { cloud, client } = await openOwnCloud(deps, name)
   const { heir } = await readCloudUsers(client, cloud.id, deps.signal)
   if (heir === undefined || (person ?? heir.login) !== heir.login) {
-    throw new CliError('not-found', `${cloud.name} has no pending transfer to ${printable(person ?? 'anybody')}`, {
+    throw new CliError('not-found', `${cloud.name} has no pending transfer to ${printable(person ?? 'anyone')}`, {
       hint: `See who has access: muster cloud share ${cloud.name}`,
     })
   }

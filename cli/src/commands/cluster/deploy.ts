@@ -1,6 +1,6 @@
 import { type DeploymentDraft, draftDeployment, requireDeployable } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { definitionChanges } from '@muster/clusters/deploy/deployed-definition.ts'
-import { changesNothing } from '@muster/clusters/planning/deployment-steps.ts'
+import { isNoOp } from '@muster/clusters/planning/deployment-steps.ts'
 import { contextNotices, formatContextNotices } from '@muster/contexts/market/notices.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
@@ -65,7 +65,7 @@ async function run(deps: CliDeps, file: string, flags: DeployFlags): Promise<Exi
   for (const notice of formatContextNotices(notices)) terminal.note(printable(notice))
   requireDeployable(draft)
   const { passphraseFile, newSecrets, wait: isWaiting } = flags
-  const isSame = changesNothing(draft.steps) && changes.length === 0
+  const isSame = isNoOp(draft.steps) && changes.length === 0
   const prompt = flags.yes === true || isSame ? undefined : formatPrompt(draft)
   return await deploy(deps, client, draft, { passphraseFile, newSecrets, origin, notices, prompt, isWaiting })
 }

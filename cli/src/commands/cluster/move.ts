@@ -1,5 +1,5 @@
 import { isSelfScaling } from '@muster/clusters/definition/scalable-services.ts'
-import { leavingWithout, planMigration, planMove, stayingServices } from '@muster/clusters/operations/move-workers.ts'
+import { cancelEvacuation, pinnedServices, planMigration, planMove } from '@muster/clusters/operations/move-workers.ts'
 import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
@@ -47,7 +47,7 @@ async function move(deps: CliDeps, reference: string, flags: MoveFlags): Promise
     const { name } = control.cluster
     const { definition, deployment } = await control.deployed()
     const current = { definition, machines: deployment.machines }
-    const staying = stayingServices(current, from)
+    const staying = pinnedServices(current, from)
     if (isSelfScaling(definition.services)) {
       const revised = await control.revise(({ leaving = [] }) => planMigration(definition, leaving, { from, to }))
       return printMigration(deps, name, from, staying, revised)
@@ -75,7 +75,7 @@ async function reenableCloud(deps: CliDeps, reference: string, { to, via }: Move
     ({ cluster: { definition }, revise }) =>
       revise((current) => {
         if (isSelfScaling(definition.services))
-          return { leaving: leavingWithout(definition, current.leaving ?? [], to) }
+          return { leaving: cancelEvacuation(definition, current.leaving ?? [], to) }
         throw new CliError('usage', '--to alone only works for workers that scale with a queue; add --from CLOUD')
       }),
   )

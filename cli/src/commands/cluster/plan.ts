@@ -1,7 +1,7 @@
 import { checkContexts } from '@muster/clusters/deploy/context-bundle.ts'
 import { draftDeployment } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { definitionChanges } from '@muster/clusters/deploy/deployed-definition.ts'
-import { changesNothing } from '@muster/clusters/planning/deployment-steps.ts'
+import { isNoOp } from '@muster/clusters/planning/deployment-steps.ts'
 import { contextNotices, formatContextNotices } from '@muster/contexts/market/notices.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
@@ -47,5 +47,5 @@ async function plan(deps: CliDeps, file: string, { on }: PlanOptions): Promise<E
   if (draft.plan.missing.length > 0) terminal.note('Choose other clouds with --on, or change the definition.')
   terminal.printJson({ ...draftJson(draft), changes, notices })
   if (draft.plan.missing.length > 0) return EXIT.failed
-  return changesNothing(draft.steps) && changes.length === 0 ? EXIT.done : EXIT.differences
+  return isNoOp(draft.steps) && changes.length === 0 ? EXIT.done : EXIT.differences
 }

@@ -1,6 +1,6 @@
 import { quantileOf } from '@muster/clusters/autoscaler/boot-timeout.ts'
 import { formatBudget } from '@muster/clusters/costs/budget.ts'
-import { type JobTrace, readJobs } from '@muster/clusters/simulation/parse-job-trace.ts'
+import { type JobTrace, parseJobTrace } from '@muster/clusters/simulation/parse-job-trace.ts'
 import {
   type ClusterSimulation,
   type SimulationSample,
@@ -68,7 +68,7 @@ async function simulate(deps: CliDeps, file: string, { jobs: jobsFile, boot }: S
       hint: 'Remove "vacuum" to simulate workers that scale with a queue.',
     })
   }
-  const trace = readJobs(new TextDecoder().decode(await readBytes(terminal, jobsFile, MAX_FILE_BYTES)))
+  const trace = parseJobTrace(new TextDecoder().decode(await readBytes(terminal, jobsFile, MAX_FILE_BYTES)))
   reportTraceProblems(deps, displayName(jobsFile), trace)
   warnUnknownMemory(deps, definition, trace)
   const random = createSeededRandom(1).fraction
