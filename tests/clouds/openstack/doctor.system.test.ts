@@ -12,7 +12,7 @@ async function diagnose(name: keyof typeof PEOPLE, differences: Readonly<Record<
 test('doctor says what a member can have', async () => {
   const output = await diagnose('alice')
   expect(output).toMatch(/ok +credentials +account \w{32} in RegionOne/)
-  expect(output).toMatch(/ok +offer +1 flavors, 1 images/)
+  expect(output).toMatch(/ok +catalog +1 flavors, 1 images/)
 })
 
 test.each([
