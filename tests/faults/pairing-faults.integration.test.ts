@@ -81,7 +81,7 @@ describe.concurrent('a coordinator', () => {
   test('that is away when the agent starts: the console says so and why, and shows a PIN once it is there', async (context) => {
     const coordinator = await coordinatorOf(context, { isStarted: false })
     const machine = machineOf(context, coordinator.url)
-    await machine.shows(/no PIN to be had[\s\S]*(refused|nothing listens|not reach)/i)
+    await machine.shows(/cannot get a PIN[\s\S]*(refused|nothing listens|not reach)/i)
     await coordinator.start()
     const person = await signUp(coordinator.url)
     await pairAndApply(person, await machine.pin())
@@ -94,9 +94,9 @@ describe.concurrent('a coordinator', () => {
     const pin = await machine.pin()
     const interrupted = await claimByPin(person, pin)
     await coordinator.kill()
-    await machine.shows(/coordinator is away|no PIN to be had/i)
+    await machine.shows(/coordinator is currently unreachable|cannot get a PIN/i)
     await coordinator.start()
-    await machine.shows(/coordinator is there again|PIN +[A-Z]{4}-[A-Z]{4}[\s\S]*PIN +[A-Z]{4}-[A-Z]{4}/)
+    await machine.shows(/coordinator is reachable again|PIN +[A-Z]{4}-[A-Z]{4}[\s\S]*PIN +[A-Z]{4}-[A-Z]{4}/)
     // The claim was stored: the person goes on where she was, unless the machine has asked for a new PIN meanwhile.
     const current = await machine.pin()
     if (current === pin) {
@@ -113,9 +113,9 @@ describe.concurrent('a coordinator', () => {
     await pairAndApply(person, await machine.pin())
     await reportsItsContext(person)
     await coordinator.kill()
-    await machine.shows(/gets no reports/i, 60_000)
+    await machine.shows(/Cannot report to the coordinator/i, 60_000)
     await coordinator.start()
-    await machine.shows(/gets reports again/i, 60_000)
+    await machine.shows(/Reporting to the coordinator works again/i, 60_000)
     await reportsItsContext(person)
   })
 })

@@ -168,10 +168,10 @@ describe.skipIf(condorMissing() !== undefined)('an HTCondor pool of the ready co
       EVERY,
     )
     await head.submit(`${JOB}queue 1`)
-    expect(jobs.isLeft()).toBe(true)
+    expect(jobs.isPending()).toBe(true)
     expect(await head.output(['condor_q', '-allusers', '-af', 'ClusterId', 'JobStatus'])).toBe('1 2\n2 1\n')
     release('first')
-    await until('the end of its work', () => !jobs.isLeft() || undefined)
+    await until('the end of its work', () => !jobs.isPending() || undefined)
     expect(await history()).toBe('1 0 1\n')
     // Its queue tries once more to give the next job to the machine that has just finished one.
     await untilReport('the next job to wait', ({ waiting }) => waiting[0]?.jobs === 1)

@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { join } from 'node:path'
 import { PROJECT_ROOT } from '../program.ts'
 import type { KillWorld } from './kill-world.ts'
-import { askMachine } from './sight.ts'
+import { askMachine } from './snapshot.ts'
 
 /**
  * Writes down what programs, ledgers and machines say after a run that went wrong, before all of it is removed.
@@ -24,8 +24,8 @@ export async function keepEvidence({ api, coordinator, clouds }: KillWorld, run:
     write(`${name}.log`, output())
     for (const machine of readdirSync(machines)) {
       write(`${name}-${machine}.log`, readConsole(join(machines, machine, 'agent.log')))
-      for (const ask of ['members', 'trace'] as const) {
-        writeJson(`${name}-${machine}-${ask}`, await askMachine(machines, machine, { ask, follow: 'no' }))
+      for (const command of ['members', 'trace'] as const) {
+        writeJson(`${name}-${machine}-${command}`, await askMachine(machines, machine, { command, follow: 'no' }))
       }
     }
   }

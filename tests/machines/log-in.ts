@@ -24,14 +24,14 @@ export async function logIn(console: SerialConsole, user: string, password: stri
 
 /** One try at a login prompt; ends at the prompt of a shell, or at the next login prompt. */
 async function isLetIn(console: SerialConsole, user: string, password: string): Promise<boolean> {
-  const named = console.mark()
+  const named = console.position()
   console.type(`${user}\n`)
-  const [asked] = await console.expect(/Password: |^(?!Last )\S+ login: /m, { after: named })
-  if (!asked.startsWith('Password')) return false
-  const proved = console.mark()
+  const [requested] = await console.expect(/Password: |^(?!Last )\S+ login: /m, { after: named })
+  if (!requested.startsWith('Password')) return false
+  const proved = console.position()
   console.type(`${password}\n`)
-  const [answer] = await console.expect(/^\S+@\S+[$#] |^(?!Last )\S+ login: /m, { after: proved })
-  return !answer.endsWith('login: ')
+  const [response] = await console.expect(/^\S+@\S+[$#] |^(?!Last )\S+ login: /m, { after: proved })
+  return !response.endsWith('login: ')
 }
 
 function shellOn(console: SerialConsole): Shell {
@@ -39,16 +39,16 @@ function shellOn(console: SerialConsole): Shell {
   return {
     async run(command) {
       commands += 1
-      const from = console.mark()
+      const from = console.position()
       // The quotes keep the echo of what is typed from looking like what is printed.
       console.type(`echo '<'${commands}; ${command}; printf '\\n>'${commands}:%s'\\n' $?\n`)
       const pattern = new RegExp(`^<${commands}\\n([\\s\\S]*?)^>${commands}:(\\d+)$`, 'm')
-      const [, said = '', code] = await console.expect(pattern, { after: from })
-      if (code !== '0') throw new Error(`${command} ended with ${code}: ${said}`)
-      return said.trim()
+      const [, output = '', code] = await console.expect(pattern, { after: from })
+      if (code !== '0') throw new Error(`${command} ended with ${code}: ${output}`)
+      return output.trim()
     },
     async logOut() {
-      const from = console.mark()
+      const from = console.position()
       console.type('exit\n')
       await console.expect(LOGIN, { after: from })
     },

@@ -44,11 +44,11 @@ export interface MachineMaker {
   /** Why such machines cannot be made here; undefined when they can. */
   missing(): string | undefined
   /** Makes a machine; it is off. */
-  make(place: MachinePlace, parts: MachineParts): Promise<Machine>
+  make(location: MachineLocation, parts: MachineParts): Promise<Machine>
 }
 
 /** Where a machine stands. */
-export interface MachinePlace {
+export interface MachineLocation {
   /** Network namespace, whose `eth0` has the address. */
   readonly namespace: string
   readonly address: string
@@ -56,7 +56,7 @@ export interface MachinePlace {
   /** For its files; removed by its owner after the machine is off. */
   readonly folder: string
   /** Makes another place, for a clone. */
-  another(name: string): MachinePlace
+  another(name: string): MachineLocation
   /** Told how to switch the machine off in a hurry: at the end, whatever happened. */
   atEnd(stop: () => Promise<void>): void
 }

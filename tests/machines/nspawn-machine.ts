@@ -6,7 +6,7 @@ import { testImage } from '../image/test-image.ts'
 import { startProgram } from '../program.ts'
 import { until } from '../until.ts'
 import { ENTER_GROUP, removeGroup } from './control-groups.ts'
-import type { Machine, MachineMaker, MachineParts, MachinePlace, Seed } from './machine.ts'
+import type { Machine, MachineLocation, MachineMaker, MachineParts, Seed } from './machine.ts'
 import { offInTime } from './off-in-time.ts'
 import { createSerialConsole, type SerialConsole } from './serial-console.ts'
 
@@ -34,17 +34,17 @@ export const nspawnMaker: MachineMaker = {
     if (!hasRoot()) return 'systemd-nspawn needs root'
     return hasProgram('systemd-nspawn') ? undefined : 'needs systemd-nspawn of Debian package systemd-container'
   },
-  async make(place, parts) {
+  async make(location, parts) {
     const image = await testImage(parts.variant)
-    for (const folder of ['disk', 'work', 'root', 'seed']) mkdirSync(join(place.folder, folder), { recursive: true })
+    for (const folder of ['disk', 'work', 'root', 'seed']) mkdirSync(join(location.folder, folder), { recursive: true })
     const files = { '/etc/systemd/network/05-place.network': NETWORK, ...parts.files }
     for (const [path, text] of Object.entries(files)) {
-      const file = join(place.folder, 'disk', path)
+      const file = join(location.folder, 'disk', path)
       mkdirSync(dirname(file), { recursive: true })
       writeFileSync(file, text, { mode: path.startsWith('/etc/systemd/') ? 0o644 : 0o600 })
     }
-    writeSeed(place.folder, parts.seed)
-    return createNspawnMachine(place, parts, image.layers)
+    writeSeed(location.folder, parts.seed)
+    return createNspawnMachine(location, parts, image.layers)
   },
 }
 
@@ -80,7 +80,7 @@ interface Running {
   readonly pid: number
 }
 
-function createNspawnMachine(place: MachinePlace, { name }: MachineParts, layers: readonly string[]): Machine {
+function createNspawnMachine(location: MachineLocation, { name }: MachineParts, layers: readonly string[]): Machine {
   let running: Running | undefined
   const on = () => {
     if (running === undefined) throw new Error(`${name} is off`)
@@ -88,7 +88,7 @@ function createNspawnMachine(place: MachinePlace, { name }: MachineParts, layers
   }
   const off = async () => {
     running = undefined
-    await removeGroup(place.namespace)
+    await removeGroup(location.namespace)
   }
   const cutPower = async () => {
     if (running === undefined) return
@@ -97,15 +97,15 @@ function createNspawnMachine(place: MachinePlace, { name }: MachineParts, layers
     await ended
     await off()
   }
-  place.atEnd(cutPower)
+  location.atEnd(cutPower)
   return {
     name,
-    address: place.address,
+    address: location.address,
     console: () => on().console,
     async start() {
       if (running !== undefined) throw new Error(`${name} is on`)
-      const folder = place.folder
-      running = await boot(name, [layers.join(':'), folder, name, place.namespace], join(folder, 'pid'))
+      const folder = location.folder
+      running = await boot(name, [layers.join(':'), folder, name, location.namespace], join(folder, 'pid'))
     },
     cutPower,
     async shutDown() {
@@ -115,8 +115,8 @@ function createNspawnMachine(place: MachinePlace, { name }: MachineParts, layers
       await off()
     },
     async clone(parts) {
-      const next = place.another(parts.name)
-      await runTool('cp', ['-a', `${place.folder}/disk`, next.folder])
+      const next = location.another(parts.name)
+      await runTool('cp', ['-a', `${location.folder}/disk`, next.folder])
       for (const folder of ['work', 'root', 'seed']) mkdirSync(join(next.folder, folder), { recursive: true })
       writeSeed(next.folder, parts.seed)
       return createNspawnMachine(next, { name: parts.name, variant: 'baked' }, layers)

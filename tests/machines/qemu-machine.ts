@@ -5,7 +5,7 @@ import { hasProgram, hasRoot } from '../capabilities.ts'
 import { runTool } from '../image/run-tool.ts'
 import { testImage } from '../image/test-image.ts'
 import { type RunningProgram, startProgram } from '../program.ts'
-import type { Machine, MachineMaker, MachineParts, MachinePlace, Seed } from './machine.ts'
+import type { Machine, MachineLocation, MachineMaker, MachineParts, Seed } from './machine.ts'
 import { offInTime } from './off-in-time.ts'
 import { createSerialConsole, type SerialConsole } from './serial-console.ts'
 
@@ -34,13 +34,14 @@ export function createQemuMaker(options: QemuOptions = {}): MachineMaker {
       const lacking = Object.entries(packages).filter(([program]) => !hasProgram(program))
       return lacking.length === 0 ? undefined : `needs ${lacking.map(([, name]) => name).join(', ')}`
     },
-    async make(place, parts) {
+    async make(location, parts) {
       const { disk = '', kernel } = await testImage(parts.variant, { hasDisk: true })
-      await copyDisk(disk, place.folder)
-      const segment = options.hasSegment === true ? { '/etc/systemd/network/05-segment.network': segmentOf(place) } : {}
-      await writeIntoDisk(place.folder, { ...segment, ...parts.files })
-      await writeSeed(place.folder, parts.seed)
-      return createQemuMachine(place, parts, { ...options, kernel })
+      await copyDisk(disk, location.folder)
+      const segment =
+        options.hasSegment === true ? { '/etc/systemd/network/05-segment.network': segmentOf(location) } : {}
+      await writeIntoDisk(location.folder, { ...segment, ...parts.files })
+      await writeSeed(location.folder, parts.seed)
+      return createQemuMachine(location, parts, { ...options, kernel })
     },
   }
 }
@@ -81,7 +82,7 @@ interface Running {
 }
 
 function createQemuMachine(
-  place: MachinePlace,
+  location: MachineLocation,
   parts: MachineParts,
   options: QemuOptions & { readonly kernel: string },
 ): Machine {
@@ -95,14 +96,14 @@ function createQemuMachine(
     await running?.program.stop('SIGKILL')
     running = undefined
   }
-  place.atEnd(cutPower)
+  location.atEnd(cutPower)
   return {
     name,
-    address: segmentAddress(place),
+    address: segmentAddress(location),
     console: () => on().console,
     async start() {
       if (running !== undefined) throw new Error(`${name} is on`)
-      running = boot(place, name, [...argumentsOf(place, parts, options)])
+      running = boot(location, name, [...argumentsOf(location, parts, options)])
     },
     cutPower,
     async shutDown() {
@@ -115,8 +116,8 @@ function createQemuMachine(
       await (await on().qmp()).execute('screendump', { filename: path, format: 'png' })
     },
     async clone({ name: next, seed }) {
-      const other = place.another(next)
-      await copyDisk(join(place.folder, 'disk.raw'), other.folder)
+      const other = location.another(next)
+      await copyDisk(join(location.folder, 'disk.raw'), other.folder)
       await writeSeed(other.folder, seed)
       return createQemuMachine(other, { ...parts, name: next, seed }, options)
     },
@@ -124,25 +125,25 @@ function createQemuMachine(
 }
 
 function argumentsOf(
-  place: MachinePlace,
+  location: MachineLocation,
   { seed }: MachineParts,
   { kernel, hasScreen, hasSegment }: QemuOptions & { readonly kernel: string },
 ): readonly string[] {
   // The kernel's last console is /dev/console; each of them gets a login prompt.
   const consoles = hasScreen === true ? 'console=tty0 console=ttyS0' : 'console=ttyS0'
-  const noCloud = join(place.folder, 'seed.iso')
+  const noCloud = join(location.folder, 'seed.iso')
   return [
     ...CPU,
     ...['-nodefaults', '-no-user-config', '-display', 'none', '-serial', 'stdio'],
     ...(hasScreen === true ? ['-device', 'VGA'] : []),
-    ...['-qmp', `unix:${join(place.folder, 'qmp')},server=on,wait=off`],
+    ...['-qmp', `unix:${join(location.folder, 'qmp')},server=on,wait=off`],
     ...['-kernel', kernel, '-append', `${consoles} ${KERNEL_LINE}`],
     // What is not asked to be on the disk may wait; what QEMU has written stays when QEMU is killed.
-    ...['-drive', `file=${join(place.folder, 'disk.raw')},format=raw,if=none,id=d0,cache=unsafe`],
+    ...['-drive', `file=${join(location.folder, 'disk.raw')},format=raw,if=none,id=d0,cache=unsafe`],
     ...['-device', 'nvme,id=nvme,serial=muster', '-device', 'nvme-ns,drive=d0,bus=nvme,nsid=1'],
-    ...['-netdev', 'user,id=n0', '-device', `virtio-net-pci,netdev=n0,mac=${macOf(place, 1)}`],
+    ...['-netdev', 'user,id=n0', '-device', `virtio-net-pci,netdev=n0,mac=${macOf(location, 1)}`],
     ...(seed === undefined ? [] : seedArguments(noCloud)),
-    ...(hasSegment === true ? segmentArguments(place) : []),
+    ...(hasSegment === true ? segmentArguments(location) : []),
     ...['-device', 'virtio-rng-pci'],
   ]
 }
@@ -157,25 +158,25 @@ function seedArguments(file: string): readonly string[] {
 }
 
 /** Datagrams of the site's network carry the frames of the segment. */
-function segmentArguments(place: MachinePlace): readonly string[] {
+function segmentArguments(location: MachineLocation): readonly string[] {
   return [
-    ...['-netdev', `socket,id=n1,mcast=230.77.0.1:7701,localaddr=${place.address}`],
-    ...['-device', `virtio-net-pci,netdev=n1,mac=${macOf(place, 2)}`],
+    ...['-netdev', `socket,id=n1,mcast=230.77.0.1:7701,localaddr=${location.address}`],
+    ...['-device', `virtio-net-pci,netdev=n1,mac=${macOf(location, 2)}`],
   ]
 }
 
-function segmentAddress({ address }: MachinePlace): string {
+function segmentAddress({ address }: MachineLocation): string {
   return `192.168.77.${address.split('.').at(-1)}`
 }
 
 /** Questions to all go where their route leads: not to the way out, but to the neighbours. */
-function segmentOf(place: MachinePlace): string {
-  const card = `[Match]\nMACAddress=${macOf(place, 2)}\n\n[Network]\nAddress=${segmentAddress(place)}/24\n`
+function segmentOf(location: MachineLocation): string {
+  const card = `[Match]\nMACAddress=${macOf(location, 2)}\n\n[Network]\nAddress=${segmentAddress(location)}/24\n`
   return `${card}\n[Route]\nDestination=224.0.0.0/4\nScope=link\n`
 }
 
 /** Of the machine's first or second card. */
-function macOf({ address }: MachinePlace, card: 1 | 2): string {
+function macOf({ address }: MachineLocation, card: 1 | 2): string {
   return `52:54:00:77:0${card}:${Number(address.split('.').at(-1)).toString(16).padStart(2, '0')}`
 }
 
@@ -183,7 +184,7 @@ function macOf({ address }: MachinePlace, card: 1 | 2): string {
  * In the namespace of the place, so that the machine's network is that of the site and nothing else. It does not
  * outlive this process.
  */
-function boot({ namespace, folder }: MachinePlace, name: string, args: readonly string[]): Running {
+function boot({ namespace, folder }: MachineLocation, name: string, args: readonly string[]): Running {
   const inside = ['netns', 'exec', namespace, 'qemu-system-x86_64', ...args]
   const program = startProgram('ip', inside, { isStdinOpen: true })
   const feed = createSerialConsole(name, (text) => program.child.stdin?.write(text))

@@ -1,7 +1,7 @@
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { cachedBuild } from '@muster/packaging/cached-build.ts'
-import { DEFAULT_CHANNEL } from '@muster/protocol/wire/release-manifest.ts'
+import { DEFAULT_CHANNEL } from '@muster/protocol/wire/releases/release-manifest.ts'
 import { PROJECT_ROOT, startProgram } from '../program.ts'
 
 /** What a site's coordinator offers to machines, signed by a key of the site. */
@@ -31,8 +31,8 @@ export async function createReleases(folder: string): Promise<SiteReleases> {
   const publicKey = (await runRelease(['keygen', '--out', key])).trim()
   const publish = async ({ channel = DEFAULT_CHANNEL, version, file }: SiteRelease) => {
     // An executable for tests does not tell a commit.
-    const said = ['--release-version', version, '--commit', '000000000000', '--channel', channel]
-    await runRelease(['publish', '--key', key, '--dist', join(folder, 'dist'), ...said, file])
+    const output = ['--release-version', version, '--commit', '000000000000', '--channel', channel]
+    await runRelease(['publish', '--key', key, '--dist', join(folder, 'dist'), ...output, file])
   }
   await publish({ version: '0.1.0', file: (await cachedBuild()).file })
   return {

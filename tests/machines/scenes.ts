@@ -34,8 +34,8 @@ export async function publish(site: Site, name: string, text: string): Promise<v
 /** Reads the PIN from the console and pairs the machine, as a person would at a command line. */
 export async function pair(site: Site, machine: Machine, context: string): Promise<void> {
   const pin = await machine.console().pin()
-  const said = await site.musterDone(['pair', pin, '--context', context, '--yes'])
-  assert.match(said, new RegExp(`^Applied ${context}@1 `))
+  const output = await site.musterDone(['pair', pin, '--context', context, '--yes'])
+  assert.match(output, new RegExp(`^Applied ${context}@1 `))
   await machine.console().expect(/This machine belongs to alice/)
 }
 
@@ -65,8 +65,8 @@ export interface ListedMachine {
 
 /** The machines of the site's owner. */
 export async function listed(site: Site): Promise<readonly ListedMachine[]> {
-  const said: { readonly machines: readonly ListedMachine[] } = JSON.parse(
+  const output: { readonly machines: readonly ListedMachine[] } = JSON.parse(
     await site.musterDone(['machine', 'list', '--json']),
   )
-  return said.machines
+  return output.machines
 }

@@ -1,4 +1,4 @@
-import { createTextOfConsole, lastPin } from '@muster/cli/vm/console-text.ts'
+import { createConsoleFilter, lastPin } from '@muster/cli/vm/console-text.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 
 /** How long anything on a console may take before the test says that it does not come: machines may be emulated, and busy. */
@@ -8,7 +8,7 @@ const TAIL_LINES = 60
 
 /** How something on a console is waited for. */
 export interface ExpectOptions {
-  /** Only what comes behind this place; see `mark`. @default the start */
+  /** Only what comes behind this place; see `position`. @default the start */
   readonly after?: number
   readonly timeoutMs?: number
 }
@@ -18,7 +18,7 @@ export interface SerialConsole {
   /** All that it has shown, as a person reads it. */
   text(): string
   /** The place behind all that it has shown until now. */
-  mark(): number
+  position(): number
   /**
    * Waits for what matches.
    *
@@ -42,11 +42,11 @@ export interface ConsoleFeed {
 
 /** Makes a console. @param name - of the machine, for messages @param write - takes what is typed */
 export function createSerialConsole(name: string, write: (text: string) => void): ConsoleFeed {
-  const read = createTextOfConsole()
+  const read = createConsoleFilter()
   const watchers = new Set<() => void>()
   let text = ''
   let ended: string | undefined
-  const look = () => {
+  const poll = () => {
     for (const watcher of [...watchers]) watcher()
   }
 
@@ -75,7 +75,7 @@ export function createSerialConsole(name: string, write: (text: string) => void)
   return {
     console: {
       text: () => text,
-      mark: () => text.length,
+      position: () => text.length,
       expect: (pattern, { after = 0, timeoutMs = CONSOLE_LIMIT_MS } = {}) =>
         wait(`${pattern}`, () => pattern.exec(text.slice(after)) ?? undefined, timeoutMs),
       pin: (before) =>
@@ -91,11 +91,11 @@ export function createSerialConsole(name: string, write: (text: string) => void)
     },
     receive(piece) {
       text += read(piece)
-      look()
+      poll()
     },
     close(why) {
       ended = why
-      look()
+      poll()
     },
   }
 }

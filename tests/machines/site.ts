@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { type Ended, PROJECT_ROOT, type RunningProgram } from '../program.ts'
 import { createLab, type LabHost } from '../rig/lab.ts'
 import { until } from '../until.ts'
-import type { Machine, MachineMaker, MachineParts, MachinePlace } from './machine.ts'
+import type { Machine, MachineLocation, MachineMaker, MachineParts } from './machine.ts'
 import { createReleases, type SiteReleases } from './releases.ts'
 
 /** One network with a coordinator, its owner's command line, and machines. Nothing of it is visible outside. */
@@ -16,7 +16,7 @@ export interface Site {
   /** The same, of which success is expected. @throws when it ends with another code than 0 */
   musterDone(args: readonly string[], stdin?: string): Promise<string>
   /** Another program on that computer. */
-  onDesk(program: string, args: readonly string[]): Promise<Ended>
+  onLaptop(program: string, args: readonly string[]): Promise<Ended>
   /** A machine that is off. */
   machine(parts: MachineParts): Promise<Machine>
   /** Switches everything off and removes it. Works at any time, and more than once. */
@@ -37,7 +37,7 @@ const PASSWORD = 'a long enough password'
 const START_LIMIT_MS = 300_000
 
 /** Of a coordinator that does not answer yet. */
-const ASK_READY = `const url = process.argv[1] + '/readyz'
+const CHECK_READY = `const url = process.argv[1] + '/readyz'
 fetch(url, { signal: AbortSignal.timeout(5000) }).then((answer) => process.exit(answer.ok ? 0 : 1), () => process.exit(1))`
 
 const SIGN_UP = `const [url, login, password] = process.argv.slice(1)
@@ -64,20 +64,20 @@ export async function createSite(maker: MachineMaker): Promise<Site> {
     return removal
   }
   try {
-    const desk = lab.addHost('site', 'desk')
+    const laptop = lab.addHost('site', 'desk')
     const releases = await createReleases(folder)
-    const coordinator = createCoordinator(desk, folder)
+    const coordinator = createCoordinator(laptop, folder)
     stops.push(() => coordinator.stop())
-    const muster = createCommandLine(desk, coordinator.url, join(folder, 'config'))
+    const muster = createCommandLine(laptop, coordinator.url, join(folder, 'config'))
     const musterDone = async (args: readonly string[], stdin?: string) => {
       const { code, stdout, stderr } = await muster(args, stdin)
       if (code !== 0) throw new Error(`muster ${args.join(' ')} ended with ${code}: ${stdout}${stderr}`)
       return stdout
     }
     await coordinator.start()
-    await runNode(desk, SIGN_UP, [coordinator.url, 'alice', PASSWORD])
+    await runNode(laptop, SIGN_UP, [coordinator.url, 'alice', PASSWORD])
     await musterDone(['login', '--login', 'alice', '--password-stdin'], `${PASSWORD}\n`)
-    const place = (name: string): MachinePlace => {
+    const location = (name: string): MachineLocation => {
       const host = lab.addHost('site', name)
       const own = join(folder, name)
       mkdirSync(own)
@@ -86,13 +86,13 @@ export async function createSite(maker: MachineMaker): Promise<Site> {
         address: host.address,
         gateway: '10.77.1.1',
         folder: own,
-        another: place,
+        another: location,
         atEnd: (stop) => stops.push(stop),
       }
     }
-    const machine = (parts: MachineParts) => maker.make(place(parts.name), parts)
-    const onDesk: Site['onDesk'] = (program, args) => desk.start(program, args).ended
-    return { coordinator, releases, muster, musterDone, onDesk, machine, remove }
+    const machine = (parts: MachineParts) => maker.make(location(parts.name), parts)
+    const onLaptop: Site['onLaptop'] = (program, args) => laptop.start(program, args).ended
+    return { coordinator, releases, muster, musterDone, onLaptop, machine, remove }
   } catch (error) {
     await remove()
     throw error
@@ -114,14 +114,14 @@ function sweepFolders(): void {
   }
 }
 
-function createCoordinator(desk: LabHost, folder: string): SiteCoordinator {
-  const url = `http://${desk.address}:${PORT}`
+function createCoordinator(laptop: LabHost, folder: string): SiteCoordinator {
+  const url = `http://${laptop.address}:${PORT}`
   const args = [
     'serve',
-    ...['--listen', `${desk.address}:${PORT}`],
+    ...['--listen', `${laptop.address}:${PORT}`],
     ...['--data', join(folder, 'coordinator')],
     ...['--public-url', url],
-    ...['--mesh-listen', `/ip4/${desk.address}/tcp/4001`],
+    ...['--mesh-listen', `/ip4/${laptop.address}/tcp/4001`],
     ...['--dist-dir', join(folder, 'dist')],
   ]
   let program: RunningProgram | undefined
@@ -129,14 +129,14 @@ function createCoordinator(desk: LabHost, folder: string): SiteCoordinator {
     url,
     async start() {
       if (program !== undefined) return
-      const started = desk.start(join(PROJECT_ROOT, 'bin/muster-coordinator'), args)
+      const started = laptop.start(join(PROJECT_ROOT, 'bin/muster-coordinator'), args)
       program = started
-      const look = async () => {
+      const poll = async () => {
         if (started.child.exitCode !== null) throw new Error(`the coordinator ended:\n${started.stderr()}`)
-        const asked = await desk.start(process.execPath, ['-e', ASK_READY, url]).ended
-        return asked.code === 0 ? true : undefined
+        const requested = await laptop.start(process.execPath, ['-e', CHECK_READY, url]).ended
+        return requested.code === 0 ? true : undefined
       }
-      await until('the coordinator to be ready', look, { timeoutMs: START_LIMIT_MS })
+      await until('the coordinator to be ready', poll, { timeoutMs: START_LIMIT_MS })
     },
     async stop() {
       await program?.stop()
@@ -145,9 +145,9 @@ function createCoordinator(desk: LabHost, folder: string): SiteCoordinator {
   }
 }
 
-function createCommandLine(desk: LabHost, url: string, config: string): Site['muster'] {
+function createCommandLine(laptop: LabHost, url: string, config: string): Site['muster'] {
   const env = { XDG_CONFIG_HOME: config, XDG_STATE_HOME: config, MUSTER_SERVER: url, MUSTER_TOKEN: '' }
-  return (args, stdin = '') => desk.start(join(PROJECT_ROOT, 'bin/muster'), args, { env, stdin }).ended
+  return (args, stdin = '') => laptop.start(join(PROJECT_ROOT, 'bin/muster'), args, { env, stdin }).ended
 }
 
 async function runNode(host: LabHost, script: string, args: readonly string[]): Promise<void> {

@@ -85,7 +85,9 @@ describe.runIf(canBuildTrees())('SIGTERM during an apply', () => {
     expect((await machine.program.ended).code).toBe(0)
     expect(hostname()).toBe(before)
     expect(processesOf(context.fingerprint)).toEqual([])
-    expect(machine.console()).toMatch(/asked to stop[\s\S]*taken back[\s\S]*Last apply: [\s\S]*The agent has stopped/)
+    expect(machine.console()).toMatch(
+      /The agent is stopping[\s\S]*roll back[\s\S]*Last apply: [\s\S]*The agent has stopped/,
+    )
     const [listed] = (await person.api.machines.list()).items
     expect(listed?.status).toMatchObject({ state: 'failed', lastApply: { outcome: 'rolled-back' } })
   })
@@ -98,14 +100,14 @@ describe.runIf(canBuildTrees())('SIGTERM during an apply', () => {
     const context = contextWith("trap '' TERM")
     await applyUntilScriptRuns(scene, context)
     machine.program.child.kill('SIGTERM')
-    await machine.shows(/asked to stop/)
+    await machine.shows(/The agent is stopping/)
     machine.program.child.kill('SIGTERM')
     expect(await machine.program.ended).toMatchObject({ code: 1, signal: null })
     expect(hostname()).toBe('paired')
     await until('the script to be gone', () => (processesOf(context.fingerprint).length === 0 ? true : undefined))
     const next = startMachine(url, machine.root)
     stops.push(() => next.stop())
-    await next.shows(/An apply that had been interrupted was taken back/)
+    await next.shows(/An interrupted apply was rolled back/)
     expect(hostname()).toBe(before)
     expect(existsSync(join(machine.root, 'var/lib/muster/journal'))).toBe(true)
     expect(readdirSync(join(machine.root, 'var/lib/muster/journal'))).toEqual([])

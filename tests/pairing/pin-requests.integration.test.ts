@@ -61,7 +61,7 @@ test('a machine without a context shows its owner a PIN when a new browser asks,
   const before = agent.pins()
   await send()
   const pin = await newPin(before)
-  expect(agent.serial()).toContain('Sign in as alice and type this PIN to make another browser')
+  expect(agent.serial()).toContain('Sign in as alice and enter this PIN to add a trusted browser')
   const eve = await world.signUp('eve')
   await expect(send(eve)).rejects.toMatchObject({ code: 'not-found' })
   await expect(claim(eve, pin)).rejects.toMatchObject({ code: 'pin-unknown' })

@@ -94,8 +94,8 @@ function inside(root: string, command: string): void {
   expect(status, stderr).toBe(0)
 }
 
-const APPLIED = /"msg":"apply ended"/
-const APPLIED_BEFORE = /was applied before/
+const APPLIED = /"msg":"apply finished"/
+const APPLIED_BEFORE = /was already applied/
 
 describe.skipIf(!canBuildTrees() || !hasProgram('unshare'))(
   'a script in user-data, with the cloud-init of Debian',

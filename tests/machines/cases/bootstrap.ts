@@ -6,13 +6,13 @@ import type { MachineCase } from './case.ts'
 export const bootstrap: MachineCase = {
   key: 'b',
   title: 'a stock image with the generated user-data installs the agent, shows a PIN, and is paired by it',
-  async run(site, say) {
+  async run(site, report) {
     await publish(site, 'case-b', contextText())
     const userData = await site.musterDone(['context', 'user-data'])
     const machine = await site.machine({ name: 'b', variant: 'stock', seed: { instanceId: 'instance-b', userData } })
     await machine.start()
     await machine.console().pin()
-    say('the agent has installed itself, and shows a PIN')
+    report('the agent has installed itself, and shows a PIN')
     await pair(site, machine, 'case-b')
     const shell = await logInAsUser(machine)
     assert.equal(await scriptRuns(shell), 1)
@@ -21,6 +21,6 @@ export const bootstrap: MachineCase = {
     await machine.shutDown()
     await machine.start()
     await machine.console().expect(/This machine belongs to alice/)
-    say('after a reboot it is the same machine')
+    report('after a reboot it is the same machine')
   },
 }

@@ -10,5 +10,5 @@ export interface MachineCase {
   /** A sentence about what holds. */
   readonly title: string
   /** @throws when it does not hold; the message shows the console */
-  run(site: Site, say: Progress): Promise<void>
+  run(site: Site, report: Progress): Promise<void>
 }

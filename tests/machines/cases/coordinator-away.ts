@@ -7,12 +7,12 @@ import type { MachineCase } from './case.ts'
 export const coordinatorAway: MachineCase = {
   key: 'f',
   title: 'without a coordinator the console says why there is no PIN, and shows one when the coordinator is back',
-  async run(site, say) {
+  async run(site, report) {
     await site.coordinator.stop()
     try {
       const machine = await startBaked(site, { name: 'f' })
-      await machine.console().expect(/no PIN to be had[\s\S]*Nothing accepts connections[\s\S]*login: /)
-      say('the console says why there is no PIN')
+      await machine.console().expect(/cannot get a PIN[\s\S]*refused the connection[\s\S]*login: /)
+      report('the console says why there is no PIN')
       assert.equal(lastPin(machine.console().text()), undefined)
       await site.coordinator.start()
       await machine.console().pin()

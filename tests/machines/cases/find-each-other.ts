@@ -22,16 +22,16 @@ clouds:
 export const findEachOther: MachineCase = {
   key: 'g',
   title: 'two machines of a cluster on one network segment find each other by multicast, without the coordinator',
-  async run(site, say) {
+  async run(site, report) {
     const file = ['cluster', 'create', '-']
     await site.musterDone(file, DEFINITION)
     const machines = [await authorized(site, 'g-one'), await authorized(site, 'g-two')] as const
     await Promise.all(machines.map((machine) => machine.start()))
     for (const machine of machines)
-      await machine.console().expect(/This machine works in a cluster[\s\S]*Cluster.*case-g|Cluster: /)
+      await machine.console().expect(/This machine is a member of a cluster[\s\S]*Cluster.*case-g|Cluster: /)
     await allSeeEachOther(machines)
-    say('both have joined')
-    await tellMemory(machines[0], say)
+    report('both have joined')
+    await reportMemory(machines[0], report)
     await site.coordinator.stop()
     try {
       for (const machine of machines) await machine.shutDown()
@@ -45,17 +45,17 @@ export const findEachOther: MachineCase = {
 
 /** A machine that joins the cluster by a section of its own, as `muster cluster authorize` prints it. */
 async function authorized(site: Site, name: string): Promise<Machine> {
-  const wish = ['--service', 'worker', '--cloud', 'here']
-  const section = await site.musterDone(['cluster', 'authorize', 'case-g', ...wish])
+  const flags = ['--service', 'worker', '--cloud', 'here']
+  const section = await site.musterDone(['cluster', 'authorize', 'case-g', ...flags])
   assert.match(section, /^\[muster\]/)
   const seed = { instanceId: `instance-${name}`, userData: ROOT_CLOUD_CONFIG }
   return site.machine({ name, variant: 'baked', seed, files: { '/etc/muster/join.conf': section } })
 }
 
 /** For the documents: what a member takes of a machine of its own. */
-async function tellMemory(machine: Machine, say: (line: string) => void): Promise<void> {
+async function reportMemory(machine: Machine, report: (line: string) => void): Promise<void> {
   const shell = await logIn(machine.console(), ROOT.name, ROOT.password)
-  for (const line of await agentMemory(shell)) say(line)
+  for (const line of await agentMemory(shell)) report(line)
   await shell.logOut()
 }
 

@@ -9,12 +9,12 @@ const WRONG_TRIES = 3
 export const pairByPin: MachineCase = {
   key: 'a',
   title: 'a baked image without user-data shows a PIN above its login prompt, and is paired and configured by it',
-  async run(site, say) {
+  async run(site, report) {
     await publish(site, 'case-a', contextText())
     const machine = await startBaked(site, { name: 'a' })
     const console = machine.console()
     const pin = await console.pin()
-    say('the console shows a PIN')
+    report('the console shows a PIN')
     await console.expect(new RegExp(`PIN {2}${pin}[\\s\\S]*login: `))
 
     const wrong = pin.slice(0, -1) + (pin.endsWith('B') ? 'C' : 'B')
@@ -22,11 +22,11 @@ export const pairByPin: MachineCase = {
       assert.equal((await site.muster(['pair', wrong, '--context', 'case-a', '--yes'])).code, 75)
     }
     const next = await console.pin(pin)
-    say('after three wrong tries it shows another PIN')
+    report('after three wrong tries it shows another PIN')
     await console.expect(new RegExp(`PIN {2}${next}[\\s\\S]*login: `))
 
     await pair(site, machine, 'case-a')
-    say('paired, and the context is applied')
+    report('paired, and the context is applied')
     const shell = await logInAsUser(machine)
     assert.equal(await shell.run('id -un'), USER.name)
     assert.equal(await scriptRuns(shell), 1)

@@ -26,7 +26,7 @@ users:
 export const powerCut: MachineCase = {
   key: 'e',
   title: 'after a power cut in the middle of an apply the next boot takes it back and says so',
-  async run(site, say) {
+  async run(site, report) {
     await publish(site, 'case-e', contextText(ENDLESS))
     const machine = await startBaked(site, { name: 'e', seed: { instanceId: 'instance-e', userData: CLOUD_CONFIG } })
     const pin = await machine.console().pin()
@@ -34,15 +34,13 @@ export const powerCut: MachineCase = {
     site.muster(['pair', pin, '--context', 'case-e', '--yes']).catch(() => undefined)
     await machine.console().expect(/physicist:[\s\S]*the script has begun/)
     await machine.cutPower()
-    say('the power was cut when the user was made and the script ran')
+    report('the power was cut when the user was made and the script ran')
 
     await machine.start()
-    await machine
-      .console()
-      .expect(/An apply that had been interrupted was taken back[\s\S]*This machine belongs to alice/)
-    say('the next boot says that it has taken the apply back')
+    await machine.console().expect(/An interrupted apply was rolled back[\s\S]*This machine belongs to alice/)
+    report('the next boot says that it has taken the apply back')
     await until('the owner to see it', () => isTakenBack(site), { timeoutMs: CONSOLE_LIMIT_MS })
-    say('and the owner sees it in her list')
+    report('and the owner sees it in her list')
     const shell = await logIn(machine.console(), WITNESS.name, WITNESS.password)
     await shell.run('cloud-init status --wait || true')
     assert.equal(await shell.run(`getent passwd ${USER.name} || echo none`), 'none')

@@ -7,13 +7,13 @@ import type { MachineCase } from './case.ts'
 export const rebootAndClone: MachineCase = {
   key: 'd',
   title: 'a reboot does nothing twice and keeps the identity; a copy of the disk as another instance gets a new one',
-  async run(site, say) {
+  async run(site, report) {
     await publish(site, 'case-d', contextText())
     const machine = await startBaked(site, { name: 'd', seed: { instanceId: 'instance-one' } })
     await pair(site, machine, 'case-d')
     const before = await listed(site)
     await machine.shutDown()
-    say('paired and switched off')
+    report('paired and switched off')
 
     await machine.start()
     await machine.console().expect(/This machine belongs to alice[\s\S]*login: /)
@@ -25,14 +25,14 @@ export const rebootAndClone: MachineCase = {
       (await listed(site)).map(({ id }) => id),
       before.map(({ id }) => id),
     )
-    say('after the reboot it is the same machine')
+    report('after the reboot it is the same machine')
 
     await machine.shutDown()
     const copy = await machine.clone({ name: 'd-copy', seed: { instanceId: 'instance-two' } })
     await copy.start()
     await copy.console().pin()
     assert.doesNotMatch(copy.console().text(), /This machine belongs to alice/)
-    say('the copy asks for an owner of its own')
+    report('the copy asks for an owner of its own')
     await machine.start()
     await machine.console().expect(/This machine belongs to alice/)
   },

@@ -17,13 +17,13 @@ case $1 in --version) echo ${BROKEN_VERSION} ;; self-test) ;; *) exit 1 ;; esac
 /** A line of the list of processes for each that belongs to the agent, watchers over a trial included. */
 const PROCESSES = "pgrep -f '/muster-agent run'"
 /** Each look is a fifth of a second; machines may be busy. */
-const LOOKS = 600
+const MAX_POLLS = 600
 
 /** The executable in the image is replaced by newer ones, good and bad. */
 export const selfUpdate: MachineCase = {
   key: 'h',
   title: 'a machine becomes a newer signed version, and stays it when the next one does not work and over a reboot',
-  async run(site, say) {
+  async run(site, report) {
     const newer = cachedBuild({ version: NEWER_VERSION })
     const machine = await startBaked(site, {
       name: 'h',
@@ -37,19 +37,22 @@ export const selfUpdate: MachineCase = {
     const shell = await logInAsRoot(machine)
     await expectAgent(shell, '0.1.0', '/usr/lib/muster/muster-agent')
     await site.releases.publish({ channel: CHANNEL, version: NEWER_VERSION, file: (await newer).file })
-    assert.match(await shell.run('muster-agent update'), new RegExp(`^${NEWER_VERSION} runs and is confirmed\\.$`, 'm'))
+    assert.match(
+      await shell.run('muster-agent update'),
+      new RegExp(`^${NEWER_VERSION} is running and confirmed\\.$`, 'm'),
+    )
     await expectAgent(shell, NEWER_VERSION)
     await shell.logOut()
     const later = await machine.console().pin(pin)
-    say('the newer version is confirmed, and shows a PIN')
+    report('the newer version is confirmed, and shows a PIN')
 
     const again = await logInAsRoot(machine)
     await site.releases.publishScript({ channel: CHANNEL, version: BROKEN_VERSION, script: BROKEN })
     await expectTakenBack(again)
     await again.logOut()
-    await machine.console().expect(new RegExp(`\\* Version ${BROKEN_VERSION} was tried and taken back`))
+    await machine.console().expect(new RegExp(`\\* Version ${BROKEN_VERSION} was tried and rolled back`))
     await machine.console().pin(later)
-    say('a version that does not work was taken back, and the console says so')
+    report('a version that does not work was taken back, and the console says so')
 
     await machine.shutDown()
     await machine.start()
@@ -60,7 +63,7 @@ export const selfUpdate: MachineCase = {
     assert.equal(await last.run(`journalctl -u muster-agent | grep -c ${shown} || true`), '0')
     await last.run('systemctl stop muster-agent')
     assert.equal(await last.run(`${PROCESSES} || true`), '')
-    say('after a reboot the newer version runs, and can be stopped')
+    report('after a reboot the newer version runs, and can be stopped')
   },
 }
 
@@ -89,25 +92,19 @@ async function expectAgent(shell: Shell, version: string, program?: string): Pro
 /** The next version is tried, given up, told of, and not tried again. */
 async function expectTakenBack(shell: Shell): Promise<void> {
   const tried = await shell.run('muster-agent update || echo "it ended with $?"')
-  assert.match(
-    tried,
-    new RegExp(`^${BROKEN_VERSION} was tried and taken back: it did not stay up\\.\\nit ended with 1$`, 'm'),
-  )
+  assert.match(tried, new RegExp(`^${BROKEN_VERSION} was tried and rolled back: it crashed\\.\\nit ended with 1$`, 'm'))
   await expectAgent(shell, NEWER_VERSION)
-  assert.match(
-    await shell.run('muster-agent status'),
-    new RegExp(`^update: +${BROKEN_VERSION} .*it did not stay up`, 'm'),
-  )
+  assert.match(await shell.run('muster-agent status'), new RegExp(`^update: +${BROKEN_VERSION} .*it crashed`, 'm'))
   const restarts = await shell.run('systemctl show -P NRestarts muster-agent')
   assert.match(
     await shell.run('muster-agent update || true'),
-    new RegExp(`^${BROKEN_VERSION} is offered and not taken: `, 'm'),
+    new RegExp(`^${BROKEN_VERSION} is available but was rejected: `, 'm'),
   )
   assert.equal(await shell.run('systemctl show -P NRestarts muster-agent'), restarts)
   assert.equal(await shell.run(`ls /var/lib/muster/versions | grep -c ${BROKEN_VERSION} || true`), '0')
 }
 
 async function waitFor(shell: Shell, condition: string): Promise<void> {
-  const looks = `for look in $(seq ${LOOKS}); do if ${condition}; then echo so it is; break; fi; sleep 0.2; done`
-  assert.equal(await shell.run(looks), 'so it is', condition)
+  const pollScript = `for look in $(seq ${MAX_POLLS}); do if ${condition}; then echo so it is; break; fi; sleep 0.2; done`
+  assert.equal(await shell.run(pollScript), 'so it is', condition)
 }

@@ -24,12 +24,12 @@ function multipart(cloudConfig: string, context: string): string {
 export const userData: MachineCase = {
   key: 'c',
   title: 'of user-data with a cloud-config and a context, cloud-init and the agent each do their part, once',
-  async run(site, say) {
+  async run(site, report) {
     const userData = multipart(CLOUD_CONFIG, contextText())
     const machine = await startBaked(site, { name: 'c', seed: { instanceId: 'instance-c', userData } })
     await machine.console().expect(/User-data: .*applied/)
     await machine.console().pin()
-    say('the context of the user-data is applied, and the machine can be paired')
+    report('the context of the user-data is applied, and the machine can be paired')
     for (const boot of ['first', 'second']) {
       const shell = await logInAsUser(machine)
       await shell.run('cloud-init status')
@@ -37,7 +37,7 @@ export const userData: MachineCase = {
       assert.equal(await shell.run('grep -c run /var/log/commands-of-cloud-init'), '1')
       assert.equal(await scriptRuns(shell), 1)
       await shell.logOut()
-      say(`after the ${boot} boot each part was done once`)
+      report(`after the ${boot} boot each part was done once`)
       if (boot === 'second') return
       await machine.shutDown()
       await machine.start()

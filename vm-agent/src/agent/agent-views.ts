@@ -48,14 +48,14 @@ export function consoleSource(base: MachineViewSource, { cluster, userData }: Vi
     async changed(signal) {
       const notifier = createNotifier()
       const turn = new AbortController()
-      const either = AbortSignal.any([signal, turn.signal])
+      const combined = AbortSignal.any([signal, turn.signal])
       const notify = () => notifier.notify()
       const stops = [
         cluster.membership.onChange(notify),
         cluster.assignments.onChange(notify),
         userData?.onChange(notify),
       ]
-      const waits = [base.changed(either), notifier.next(either)]
+      const waits = [base.changed(combined), notifier.next(combined)]
       try {
         await Promise.race(waits)
       } finally {

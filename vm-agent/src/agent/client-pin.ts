@@ -67,7 +67,7 @@ export function createClientPin(deps: ClientPinDeps): ClientPin {
     if (requestedBy !== undefined) return
     const limit = timeoutSignal(deps.clock, PIN_TTL_MS, signal)
     const done = new AbortController()
-    const either = AbortSignal.any([limit.signal, done.signal])
+    const combined = AbortSignal.any([limit.signal, done.signal])
     const hide = () => done.abort(new DOMException('the PIN is no longer needed', 'AbortError'))
     const own: PairingDeps = {
       ...deps,
@@ -91,9 +91,9 @@ export function createClientPin(deps: ClientPinDeps): ClientPin {
       ...{ facts, notices: [] },
     })
     shown = { pairing, requester, owner: owner.login, hide }
-    const watched = watch(shown, either)
+    const watched = watch(shown, combined)
     try {
-      await pairing.service.run({ signal: either, ready: () => undefined })
+      await pairing.service.run({ signal: combined, ready: () => undefined })
     } finally {
       shown = undefined
       hide()

@@ -122,7 +122,7 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
   }
 
   function request() {
-    const isBusy = store.state().isApplying || deps.work.some((one) => one.isLeft())
+    const isBusy = store.state().isApplying || deps.work.some((one) => one.isPending())
     const eviction = evictionOf(deps.evictions.notice())
     const isDrained = assignment()?.isDraining === true && !isBusy
     return {
@@ -134,15 +134,15 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
   }
 
   /** Sends one request, or waits until there is a cloud agent to poll. */
-  async function turn(session: ReturnType<Membership['session']>, tasks: TaskGroup, signal: AbortSignal) {
+  async function runOnce(session: ReturnType<Membership['session']>, tasks: TaskGroup, signal: AbortSignal) {
     const agents = session === undefined ? [] : agentsFor(session.mesh)
     if (session === undefined || agents.length === 0) return notifier.next(signal)
     const isLeaving = assignment()?.isDraining === true || isEvicted(deps.evictions)
     session.node.setState(isLeaving ? 'draining' : 'ready')
     const requested = request()
     const isChanged = () => membership.session() !== session || JSON.stringify(request()) !== JSON.stringify(requested)
-    const send = async (either: AbortSignal) => {
-      const response = await pollAssignment({ node: session.node, agents, request: requested }, either)
+    const send = async (combined: AbortSignal) => {
+      const response = await pollAssignment({ node: session.node, agents, request: requested }, combined)
       if (response === undefined) return
       if (response.digest !== requested.received)
         log.info(factsOf(response), 'received a new assignment from the cloud agent')
@@ -158,7 +158,7 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
       if (session !== undefined && session !== joined)
         await take({ type: 'joined', cluster: session.mesh.cluster }, tasks)
       joined = session
-      if (membership.session() === session) await turn(session, tasks, signal)
+      if (membership.session() === session) await runOnce(session, tasks, signal)
     }
   }
 

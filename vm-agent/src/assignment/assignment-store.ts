@@ -11,61 +11,6 @@ import { readStateText, writeStateText } from '../apply/state/state-text.ts'
 import { type AssignmentRecord, type AssignmentState, PendingMove, restoredState } from './assignment-state.ts'
 import { type AssignmentEffect, type AssignmentEvent, nextAssignment } from './next-assignment.ts'
 
-/** This machine's assignment state, in memory and on disk. */
-export interface AssignmentStore {
-  state(): AssignmentState
-  /** Loads the state of an earlier run. Call it only after the agent has checked that this machine is not a clone. */
-  restore(): Promise<void>
-  /** Applies an event and saves the new state. @returns the effects to run */
-  take(event: AssignmentEvent): Promise<readonly AssignmentEffect[]>
-}
-
-/** Creates a store without an assignment. */
-export function createAssignmentStore({
-  clock,
-  log,
-  stateDirectory,
-}: {
-  readonly clock: Clock
-  readonly log: Log
-  readonly stateDirectory: string
-}): AssignmentStore {
-  const mutex = createMutex()
-  let state = restoredState(undefined)
-
-  /** Only logs a failure: a full disk must not stop the machine. At worst, the context is reapplied after a restart. */
-  async function keep(next: AssignmentRecord | undefined): Promise<void> {
-    try {
-      await writeAssignment(stateDirectory, next)
-    } catch (error) {
-      if (!(error instanceof ApplyError)) throw error
-      log.error({ code: error.code, error }, 'cannot save the assignment')
-    }
-  }
-
-  return {
-    state: () => state,
-    async restore() {
-      try {
-        state = restoredState(await readAssignment(stateDirectory))
-      } catch (error) {
-        if (!(error instanceof ApplyError)) throw error
-        log.warn(
-          { code: error.code, error },
-          'cannot read the saved assignment; fetching it from the cloud agent again',
-        )
-      }
-    },
-    take: (event) =>
-      mutex(async () => {
-        const next = nextAssignment(state, event, clock.monotonic())
-        if (next.state.record !== state.record) await keep(next.state.record)
-        state = next.state
-        return next.effects
-      }),
-  }
-}
-
 /** Name of the assignment file in the state directory. It has mode 0600 because it contains cluster secrets. */
 const ASSIGNMENT_FILE = 'assignment.json'
 
@@ -90,6 +35,61 @@ const Stored = Type.Object({
   isRestored: Type.Optional(Type.Boolean()),
   move: Type.Optional(PendingMove),
 })
+
+/** This machine's assignment state, in memory and on disk. */
+export interface AssignmentStore {
+  state(): AssignmentState
+  /** Loads the state of an earlier run. Call it only after the agent has checked that this machine is not a clone. */
+  restore(): Promise<void>
+  /** Applies an event and saves the new state. @returns the effects to run */
+  take(event: AssignmentEvent): Promise<readonly AssignmentEffect[]>
+}
+
+/** Creates a store without an assignment. */
+export function createAssignmentStore({
+  clock,
+  log,
+  stateDirectory,
+}: {
+  readonly clock: Clock
+  readonly log: Log
+  readonly stateDirectory: string
+}): AssignmentStore {
+  const mutex = createMutex()
+  let state = restoredState(undefined)
+
+  /** Only logs a failure: a full disk must not stop the machine. At worst, the context is reapplied after a restart. */
+  async function save(next: AssignmentRecord | undefined): Promise<void> {
+    try {
+      await writeAssignment(stateDirectory, next)
+    } catch (error) {
+      if (!(error instanceof ApplyError)) throw error
+      log.error({ code: error.code, error }, 'cannot save the assignment')
+    }
+  }
+
+  return {
+    state: () => state,
+    async restore() {
+      try {
+        state = restoredState(await readAssignment(stateDirectory))
+      } catch (error) {
+        if (!(error instanceof ApplyError)) throw error
+        log.warn(
+          { code: error.code, error },
+          'cannot read the saved assignment; fetching it from the cloud agent again',
+        )
+      }
+    },
+    take: (event) =>
+      mutex(async () => {
+        const next = nextAssignment(state, event, clock.monotonic())
+        if (next.state.record !== state.record) await save(next.state.record)
+        state = next.state
+        return next.effects
+      }),
+  }
+}
 
 /**
  * Reads this machine's assignment. An invalid file counts as none: the cloud agent resends it, and reapplying a context

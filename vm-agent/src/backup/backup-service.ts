@@ -36,7 +36,7 @@ export function createBackupService(deps: BackupServiceDeps): BackupService {
    */
   let isTriedAtEnd = false
 
-  const turn = async (copy: BackUpFolders, signal: AbortSignal) => {
+  const runOnce = async (copy: BackUpFolders, signal: AbortSignal) => {
     const session = membership.session()
     const folders = backupSpec()
     const isAtEnd = isDraining()
@@ -60,14 +60,14 @@ export function createBackupService(deps: BackupServiceDeps): BackupService {
       const pause = timeoutSignal(clock, intervalMs, signal)
       const rung = changed(backupSpec() === undefined ? signal : pause.signal).catch(() => undefined)
       if (backupSpec() !== undefined) copy ??= (await import('./upload-backup.ts')).createFolderBackup(deps)
-      if (copy !== undefined) await turn(copy, signal)
+      if (copy !== undefined) await runOnce(copy, signal)
       await rung
       pause.cancel()
     }
   }
 
   return {
-    isLeft: () => isDraining() && backupSpec() !== undefined && !isTriedAtEnd,
+    isPending: () => isDraining() && backupSpec() !== undefined && !isTriedAtEnd,
     onChange(listener) {
       listeners.add(listener)
       return () => void listeners.delete(listener)

@@ -33,7 +33,7 @@ export interface QueueDeps {
 /** The head's access to a batch system. It may keep state between calls. */
 export interface BatchQueue {
   /** Lists the pending jobs and the machines. Called every few seconds. @throws {QueueError} */
-  read(demand: Demand, signal: AbortSignal): Promise<QueueSnapshot>
+  read(demand: Demand, signal: AbortSignal): Promise<QueuePoll>
   /**
    * Removes deleted machines, so that their jobs are requeued immediately. Omit it if the batch system notices lost
    * machines quickly enough by itself.
@@ -49,7 +49,7 @@ export interface BatchQueue {
 }
 
 /** The result of one poll of the queue. */
-export interface QueueSnapshot extends QueueReport {
+export interface QueuePoll extends QueueReport {
   /** Addresses of all machines that the batch system tracks, responsive or not. Required for `removeMachines`. */
   readonly awaited?: readonly string[]
 }

@@ -45,7 +45,7 @@ export function createBatchJobs({ name, clock, isDraining, changed, step }: Batc
   }
 
   return {
-    isLeft: () => isDraining() && settled !== true,
+    isPending: () => isDraining() && settled !== true,
     onChange(listener) {
       listeners.add(listener)
       return () => void listeners.delete(listener)

@@ -1,12 +1,12 @@
 import type { WorkerShape } from '@muster/clusters/autoscaler/worker-shapes.ts'
 import type { Demand } from '@muster/protocol/wire/clusters/clusters.ts'
-import type { BatchQueue, QueueDeps, QueueSnapshot } from './batch-system.ts'
+import type { BatchQueue, QueueDeps, QueuePoll } from './batch-system.ts'
 import { batchSystemFor } from './registry.ts'
 
 /** Forwards each call to the `BatchQueue` of the batch system that `demand` names. Unsupported calls do nothing. */
 export interface QueueClient {
   /** See `BatchQueue.read`. */
-  readQueue(demand: Demand, signal: AbortSignal): Promise<QueueSnapshot>
+  readQueue(demand: Demand, signal: AbortSignal): Promise<QueuePoll>
   /** See `BatchQueue.removeMachines`. */
   removeMachines(demand: Demand, addresses: ReadonlySet<string>, signal: AbortSignal): Promise<void>
   /** See `BatchQueue.reconcilePlaceholders`. */

@@ -109,11 +109,11 @@ export function createMembership(deps: MembershipDeps): Membership {
   /** Reads the join file and acts on it until it changes. */
   async function turn(signal: AbortSignal): Promise<void> {
     const over = new AbortController()
-    const either = AbortSignal.any([signal, over.signal])
+    const combined = AbortSignal.any([signal, over.signal])
     const file = await readJoinFile(deps.root)
-    const change = joinFileChange({ root: deps.root, clock, touched }, file, either)
+    const change = joinFileChange({ root: deps.root, clock, touched }, file, combined)
     try {
-      if (file.kind === 'join') await takePart(file.settings, change, either)
+      if (file.kind === 'join') await takePart(file.settings, change, combined)
       else {
         show(file.kind === 'absent' ? undefined : badFile(file))
         forget()

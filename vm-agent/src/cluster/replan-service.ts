@@ -123,9 +123,9 @@ export function createReplanning(deps: ReplanDeps): Replanning {
   async function idle(signal: AbortSignal): Promise<void> {
     const due = dueAt(state)
     const turn = new AbortController()
-    const either = AbortSignal.any([signal, turn.signal])
-    const waits = [notifier.next(either)]
-    if (due !== undefined) waits.push(clock.sleep(Math.max(0, due - clock.monotonic()), either))
+    const combined = AbortSignal.any([signal, turn.signal])
+    const waits = [notifier.next(combined)]
+    if (due !== undefined) waits.push(clock.sleep(Math.max(0, due - clock.monotonic()), combined))
     await Promise.race(waits).finally(() => turn.abort())
     await Promise.allSettled(waits)
   }

@@ -95,12 +95,12 @@ interface AgentProblem {
 }
 
 /** The agent's response, or the reason for its absence. The state on disk is shown either way. */
-interface PeerResponse {
+interface AgentStatusResult {
   readonly status?: StatusMessage
   readonly problem?: AgentProblem
 }
 
-async function fetchStatus(location: AgentLocation, signal: AbortSignal): Promise<PeerResponse> {
+async function fetchStatus(location: AgentLocation, signal: AbortSignal): Promise<AgentStatusResult> {
   const limit = timeoutSignal(systemClock, RESPONSE_TIMEOUT_MS, signal)
   try {
     for await (const status of requestAgent(location, { command: 'status' }, limit.signal)) return { status }
@@ -213,7 +213,7 @@ function timeOf(epochMs: number): string {
 }
 
 /** `assignment` of `status --json`; without text and secrets. */
-export function assignmentFacts(record: AssignmentRecord | undefined) {
+function assignmentFacts(record: AssignmentRecord | undefined) {
   if (record === undefined) return null
   const { cluster, assignment, outcome, move = null } = record
   const { text: _, ...context } = assignment.context ?? { text: '' }
@@ -223,7 +223,7 @@ export function assignmentFacts(record: AssignmentRecord | undefined) {
 }
 
 /** Formats the assignment as labeled lines; empty if there is none. */
-export function assignmentLines(record: AssignmentRecord | undefined): readonly (readonly [string, string])[] {
+function assignmentLines(record: AssignmentRecord | undefined): readonly (readonly [string, string])[] {
   const view = assignmentViewOf(record)
   if (view === undefined) return []
   const { context, notice, draining } = view
@@ -276,7 +276,7 @@ export function ordersLines(status: OrdersStatus | undefined): readonly (readonl
 }
 
 /** `identity` of `status --json`. */
-export function identityFacts(identity: IdentityRecord | undefined) {
+function identityFacts(identity: IdentityRecord | undefined) {
   if (identity === undefined) return null
   const { since, clone } = identity
   return {
@@ -286,7 +286,7 @@ export function identityFacts(identity: IdentityRecord | undefined) {
 }
 
 /** Formats a line for a machine that is a clone of another one. */
-export function identityLines(identity: IdentityRecord | undefined): readonly (readonly [string, string])[] {
+function identityLines(identity: IdentityRecord | undefined): readonly (readonly [string, string])[] {
   const clone = identity?.clone
   if (clone === undefined) return []
   const when = `detected at ${new Date(clone.noticedAt).toISOString()}`

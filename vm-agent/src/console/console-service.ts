@@ -68,12 +68,12 @@ export function createConsoleService(deps: ConsoleDeps): Service {
       try {
         while (!signal.aborted) {
           const turn = new AbortController()
-          const either = AbortSignal.any([signal, turn.signal])
+          const combined = AbortSignal.any([signal, turn.signal])
           // Listening starts before drawing, so that a change in between is not missed.
-          const change = source.changed(either)
+          const change = source.changed(combined)
           const redrawInMs = await drawAll(signal)
           ready()
-          const redraw = redrawInMs === undefined ? [] : [clock.sleep(redrawInMs, either)]
+          const redraw = redrawInMs === undefined ? [] : [clock.sleep(redrawInMs, combined)]
           const wakes = [change, ...redraw]
           await Promise.race(wakes).catch((error: unknown) => {
             if (!signal.aborted) throw error

@@ -77,10 +77,10 @@ export async function checkIdentity(deps: IdentityDeps, options: IdentityOptions
     await saveIdentity(stateDir, { evidence: now, since: deps.clock.now(), clone: undefined })
     return []
   }
-  if (known.clone?.isPutAway === false) return resetClone(deps, options, { now, clone: known.clone })
+  if (known.clone?.isReset === false) return resetClone(deps, options, { now, clone: known.clone })
   const { verdict, changed } = compareEvidence(known.evidence, now)
   if (verdict === 'clone') {
-    const clone: CloneNote = { noticedAt: deps.clock.now(), changed, isPutAway: false }
+    const clone: CloneNote = { noticedAt: deps.clock.now(), changed, isReset: false }
     await saveIdentity(stateDir, { ...known, clone })
     deps.onStep?.('noticed')
     return resetClone(deps, options, { now, clone })
@@ -114,7 +114,7 @@ async function resetClone(
   } finally {
     await lock.release()
   }
-  await saveIdentity(stateDir, { evidence: now, since: clock.now(), clone: { ...clone, isPutAway: true } })
+  await saveIdentity(stateDir, { evidence: now, since: clock.now(), clone: { ...clone, isReset: true } })
   onStep?.('done')
   log.warn({ changed: clone.changed }, "this machine is a clone; removed the original's keys and pairing")
   return [formatCloneNotice(clone.changed)]

@@ -21,7 +21,7 @@ export interface CloneNote {
   readonly noticedAt: number
   readonly changed: readonly ChangedEvidence[]
   /** False until the original machine's state has been deleted. */
-  readonly isPutAway: boolean
+  readonly isReset: boolean
 }
 
 /** Name of the record in the state directory, mode 0600. */
@@ -36,7 +36,7 @@ const Stored = Type.Object({
   machineId: Known,
   since: Timestamp,
   clone: Type.Union([
-    Type.Object({ noticedAt: Timestamp, changed: Type.Array(Changed), isPutAway: Type.Boolean() }),
+    Type.Object({ noticedAt: Timestamp, changed: Type.Array(Changed), isReset: Type.Boolean() }),
     Type.Null(),
   ]),
 })

@@ -135,7 +135,7 @@ export function createExchangeService(deps: ExchangeDeps): Service {
   /** Whether the last report was for another pairing. */
   const isOther = (report: Report | undefined) => report === undefined || token?.equals(report.token) !== true
 
-  async function turn(signal: AbortSignal): Promise<void> {
+  async function runOnce(signal: AbortSignal): Promise<void> {
     const report = deps.report()
     if (report === undefined) return deps.changed(signal)
     if (isOther(report)) {
@@ -149,13 +149,13 @@ export function createExchangeService(deps: ExchangeDeps): Service {
         const now = deps.report()
         return now === undefined || isOther(now) || hasUnsent(now)
       }
-      return unless(hasUpdate, (either) => waitForOrders(report, either), signal)
+      return unless(hasUpdate, (combined) => waitForOrders(report, combined), signal)
     }
     const gapMs = failures > 0 ? retryDelayMs(failures - 1, RETRY, deps.random) : MIN_INTERVAL_MS
     const dueInMs = triedAt + gapMs - clock.monotonic()
     if (dueInMs > 0) {
       const isOtherNow = () => isOther(deps.report())
-      return unless(isOtherNow, (either) => clock.sleep(dueInMs, either), signal)
+      return unless(isOtherNow, (combined) => clock.sleep(dueInMs, combined), signal)
     }
     await pace(signal)
     await send(report, 0, signal)
@@ -174,7 +174,7 @@ export function createExchangeService(deps: ExchangeDeps): Service {
       ready()
       while (!signal.aborted) {
         try {
-          await turn(signal)
+          await runOnce(signal)
         } catch (error) {
           if (!signal.aborted) throw error
         }

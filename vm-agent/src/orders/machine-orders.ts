@@ -113,11 +113,11 @@ export function createMachineOrders(deps: MachineOrdersDeps, first: OrdersState 
     if (state === undefined) return
     const next = nextOrders(state, event)
     // Save the state before responding or running effects.
-    const isKept = await keep(next.state).then(() => true, noteFailure)
+    const isSaved = await save(next.state).then(() => true, noteFailure)
     const { accountId, heir } = next.state.authority
     if (accountId !== state.authority.accountId && heir !== undefined) {
       // The coordinator will resend the transfer.
-      if (!isKept) return
+      if (!isSaved) return
       await deps.onNewOwner({ accountId, login: heir }).catch(noteFailure)
     }
     state = next.state
@@ -126,7 +126,7 @@ export function createMachineOrders(deps: MachineOrdersDeps, first: OrdersState 
   }
 
   /** A machine without trusted clients has nothing to save. */
-  async function keep(next: OrdersState): Promise<void> {
+  async function save(next: OrdersState): Promise<void> {
     if (next.authority.keyring.clients.length === 0) return
     const text = encodeOrders(next)
     if (text !== written) await saveOrders(deps.stateDir, text)
@@ -150,7 +150,7 @@ export function createMachineOrders(deps: MachineOrdersDeps, first: OrdersState 
     }
     const { keys } = await openEnvelopes()
     const next = nextOrders(state, { type: 'introduced', keyring }).state
-    await keep(next)
+    await save(next)
     state = next
     return keys
   }

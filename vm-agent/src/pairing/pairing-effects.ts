@@ -109,7 +109,10 @@ export function createEffects(deps: EffectsDeps): Effects {
    * the reason.
    */
   let lastCall: Promise<void> = Promise.resolve()
-  function callInTurn(pairingId: string, call: (client: MachineClient, signal: AbortSignal) => Promise<void>): void {
+  function callSerialized(
+    pairingId: string,
+    call: (client: MachineClient, signal: AbortSignal) => Promise<void>,
+  ): void {
     if (current?.pairingId !== pairingId) return
     const { client } = current
     const before = lastCall
@@ -157,9 +160,11 @@ export function createEffects(deps: EffectsDeps): Effects {
       case 'drop-keys':
         return claims.drop(effect.claimId)
       case 'reject':
-        return callInTurn(effect.pairingId, (client, signal) => calls.reject(client, effect.pairingId, effect, signal))
+        return callSerialized(effect.pairingId, (client, signal) =>
+          calls.reject(client, effect.pairingId, effect, signal),
+        )
       case 'burn':
-        return callInTurn(effect.pairingId, (client, signal) => calls.burn(client, effect.pairingId, signal))
+        return callSerialized(effect.pairingId, (client, signal) => calls.burn(client, effect.pairingId, signal))
       case 'complete':
         return complete(effect)
       case 'remember':

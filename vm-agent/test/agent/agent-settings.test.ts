@@ -38,8 +38,8 @@ test('flags come before the file, the file before the defaults', async () => {
 
 test.each([
   ['colour = red', /agent\.conf:1:1: unknown key "colour"/],
-  ['# x\ncoordinator = ftp://x', /agent\.conf:2:15: coordinator must be an address/],
-  ['coordinator = https://user:pw@x', /coordinator must be an address/],
+  ['# x\ncoordinator = ftp://x', /agent\.conf:2:15: coordinator must be a URL/],
+  ['coordinator = https://user:pw@x', /coordinator must be a URL/],
   ['root = relative', /root must be an absolute path/],
   ['console_mode = loud', /console_mode must be one of/],
   ['dns_listen = 10.0.0.1:53', /dns_listen must be off, or a loopback address/],

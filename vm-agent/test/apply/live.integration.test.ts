@@ -73,7 +73,7 @@ describe.runIf(isRoot)('an apply to the running system', () => {
     expect(result.account).toMatch(/^mustertest:x:\d+:\d+::\/home\/mustertest:\/bin\/bash$/)
     expect(result.shadow).toMatch(/^mustertest:\$6\$/)
     expect(result.script).toMatch(/^file:\/var\/lib\/muster-live-test\/run\/amiconfig-\w+\n$/)
-    expect(result.irreversible).toEqual(['not taken back: script (after)'])
+    expect(result.irreversible).toEqual(['not rolled back: script (after)'])
     expect(result.isBack).toBe(true)
     expect(result.givenUp).toMatchObject({ failures: 0, isNamed: true })
     expect(result.givenUp.shadow).toMatch(/^mustertest:!:\d+:\d+:\d+:\d+::1:$/)

@@ -161,7 +161,7 @@ describe('a machine that a cloud agent has made', () => {
       await expect.poll(() => reportsOf()?.summary?.outcome, patient).toBe('waiting')
       expect(reportsOf()?.context).toBe('applying')
       const waitingFor = () => machine.cluster.replanning.standing()?.waitingFor
-      await expect.poll(waitingFor, patient).toEqual(['secret pool of the cluster'])
+      await expect.poll(waitingFor, patient).toEqual(['cluster secret pool'])
       cloud.assign({ secrets: { pool: 'another' } })
       await expect.poll(() => reportsOf()?.context, patient).toBe('configured')
       expect(await cacheOf(machine)).toBe('/srv/1/another')

@@ -16,8 +16,8 @@ test('status tells in words what the cloud agent wants, and shows neither text n
   await writeAssignment(state, { cluster: 'clu_a', assignment, outcome, isRestored: true, move })
   const { stdout } = await runAgent(['status', '--root', root])
   expect(stdout).toMatch(/^assigned: +condor-worker, version 2: applied$/m)
-  expect(stdout).toMatch(/^draining: +it takes no more work/m)
-  expect(stdout).toMatch(/^move: +asked for at .*: disk errors$/m)
+  expect(stdout).toMatch(/^draining: +not accepting new work/m)
+  expect(stdout).toMatch(/^move: +requested at .*: disk errors$/m)
   const json = await runAgent(['status', '--root', root, '--json'])
   expect(JSON.parse(json.stdout).assignment).toEqual({
     ...{ cluster: 'clu_a', context: { name: 'condor-worker', version: 2 }, phase: 'configured', summary: null },
@@ -32,6 +32,6 @@ test('status tells in words what the cloud agent wants, and shows neither text n
   } as const
   await writeAssignment(state, { cluster: 'clu_a', outcome, isRestored: true, ...waiting })
   expect((await runAgent(['status', '--root', root])).stdout).toMatch(
-    /disk errors\n +Accepted, but no cloud in use has room/,
+    /disk errors\n +Accepted, but no cloud in use has capacity/,
   )
 })

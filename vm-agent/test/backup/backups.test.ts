@@ -91,11 +91,11 @@ function machine(name: string) {
 function startDraining(deps: BackupDeps) {
   const membership = { session: () => agents.session }
   const reported = { backupSpec: () => kept, isDraining: () => true, onAssignment: () => () => undefined }
-  const { service, isLeft } = createBackupService({ ...deps, membership, ...reported })
+  const { service, isPending } = createBackupService({ ...deps, membership, ...reported })
   const stop = new AbortController()
   const ended = service.run({ signal: stop.signal, ready: () => undefined })
   return {
-    isLeft,
+    isPending,
     async [Symbol.asyncDispose]() {
       stop.abort()
       await ended
@@ -207,9 +207,9 @@ test('a machine is not drained while the agent that is to have its last copy is 
   await passUntil(head.clock, () => agents.stored.length === 1)
   head.write('12')
   await passUntil(head.clock, () => agents.stored.length > 1)
-  expect(keep.isLeft()).toBe(true)
+  expect(keep.isPending()).toBe(true)
   agents.silent.clear()
-  await passUntil(head.clock, () => !keep.isLeft())
+  await passUntil(head.clock, () => !keep.isPending())
   expect(agents.holders()).toContain('near')
 })
 
@@ -218,6 +218,6 @@ test('a machine whose agent refuses the last copy is drained all the same, and i
   head.write('jobs')
   agents.unanswered.add('store')
   await using keep = head.drain()
-  await passUntil(head.clock, () => !keep.isLeft())
-  expect(agents.reported).toEqual([expect.stringContaining('last copy')])
+  await passUntil(head.clock, () => !keep.isPending())
+  expect(agents.reported).toEqual([expect.stringContaining('final backup')])
 })

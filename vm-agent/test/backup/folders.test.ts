@@ -221,6 +221,6 @@ test('folders that are too large are refused with their size and the largest fil
   truncateSync(join(from, QUEUE, 'core'), 70 * 1024 * 1024)
   await expect(copy()).rejects.toMatchObject({
     code: 'too-large',
-    message: expect.stringMatching(/have 71 MiB, and 64 MiB are copied: \/var\/spool\/queue\/core \(70 MiB\)/),
+    message: expect.stringMatching(/contain 71 MiB, but the limit is 64 MiB: \/var\/spool\/queue\/core \(70 MiB\)/),
   })
 })

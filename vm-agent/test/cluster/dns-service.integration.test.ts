@@ -136,7 +136,7 @@ describe('DNS of the agent', () => {
     const reported = Promise.withResolvers<string>()
     const warn = (_: LogFields, message: string) => reported.resolve(message)
     const { listening } = await start({ ...silentLog, warn }, { host: '127.0.0.1', port })
-    expect(await reported.promise).toContain(`127.0.0.1:${port} (EADDRINUSE: another program`)
+    expect(await reported.promise).toContain(`127.0.0.1:${port} (EADDRINUSE: the address is in use`)
     other.close()
     expect(await listening).toEqual({ host: '127.0.0.1', port })
   })

@@ -83,7 +83,9 @@ describe('an agent whose join file is wrong', () => {
   test('goes on, and tells what is wrong with it', async () => {
     await writeJoinFile('[muster]\ncluster=clu_rig\n')
     const agent = await startAgent('--coordinator', 'http://127.0.0.1:9')
-    await expect.poll(status, patient).toMatchObject({ phase: 'problem', hint: expect.stringContaining('Correct it') })
+    await expect
+      .poll(status, patient)
+      .toMatchObject({ phase: 'problem', hint: expect.stringContaining('Fix the file') })
     expect(printed).toContain('NOT A MEMBER: /etc/muster/join.conf')
     expect(agent.exitCode).toBeNull()
   }, 120_000)

@@ -57,7 +57,7 @@ function member(more: Partial<MemberView> & Pick<MemberView, 'peer' | 'role' | '
 
 test('services are shown best first, as a table and as JSON; one that nobody provides ends with 1', async () => {
   const { state, command: send } = await start()
-  expect((await send('services')).stdout).toBe('No services of cluster analysis is known here yet.\n')
+  expect((await send('services')).stdout).toBe('No services of cluster analysis are known here yet.\n')
   state('ann', 'squid', { address: '10.0.0.1', ports: [{ name: 'http', port: 3128 }] })
   state('bob', 'squid', { address: '10.1.0.2', cloud: 'south', health: 'failing' })
   const table = await send('services')
@@ -74,7 +74,7 @@ test('services are shown best first, as a table and as JSON; one that nobody pro
     services: [{ service: 'squid', endpoints: [{ address: '10.0.0.1' }, { address: '10.1.0.2' }] }],
   })
   const none = await send('services', 'nobody')
-  expect(none).toEqual({ code: 1, stdout: '', stderr: 'No member provides nobody now.\n' })
+  expect(none).toEqual({ code: 1, stdout: '', stderr: 'No member currently provides nobody.\n' })
 })
 
 test('what a member says about itself cannot steer the terminal', async () => {

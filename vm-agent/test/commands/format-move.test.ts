@@ -8,9 +8,9 @@ const linesOf = (change: Partial<MoveMessage>) =>
 
 test('a request is shown with its answer, and with the name of the cluster', () => {
   expect(linesOf({ move: { since, status: { state: 'deferred', why: 'too many ask' } } })).toEqual([
-    'This worker requested a move.',
-    'Deferred: too many ask. The request stands.',
-    'Run "muster-agent status" to follow its progress; the owner can use "muster cluster events farm" for the owner.',
+    'Requested a move of this worker.',
+    'Deferred: too many ask. The request remains pending.',
+    'Run "muster-agent status" to follow its progress; the owner can use "muster cluster events farm".',
   ])
   expect(linesOf({ move: { since } })[1]).toBe('Its cloud agent has not responded yet.')
   expect(linesOf({ move: { since, status: { state: 'refused', why: 'no\u001b' } } }).slice(1)).toEqual([
@@ -19,6 +19,6 @@ test('a request is shown with its answer, and with the name of the cluster', () 
 })
 
 test('withdrawing says whether there was a request', () => {
-  expect(linesOf({ wasRequested: true })).toEqual(['This worker withdrew its move request.'])
+  expect(linesOf({ wasRequested: true })).toEqual(['The move request was withdrawn.'])
   expect(linesOf({})).toEqual(['There is no request to withdraw.'])
 })

@@ -75,7 +75,7 @@ test('a command that meets an agent of another version says so, and ends with 75
   await run(root, later)
   const status = await runAgent(['status', '--root', root])
   expect(status).toMatchObject({ code: 0, stderr: '' })
-  expect(status.stdout).toMatch(/^ +NO ANSWER: .*muster-agent 9\.0\.0.*\n +This command is .*systemctl restart/m)
+  expect(status.stdout).toMatch(/^ +NO RESPONSE: .*muster-agent 9\.0\.0.*\n +This command is .*systemctl restart/m)
   expect(status.stdout).toMatch(/^paired: +no$/m)
   const { agentProblem, paired } = JSON.parse((await runAgent(['status', '--json', '--root', root])).stdout)
   expect({ agentProblem, paired }).toMatchObject({ agentProblem: { code: 'other-version' }, paired: null })
@@ -118,7 +118,7 @@ test('an apply through an agent that hangs can be stopped: the second time it is
   process.kill(pid, 'SIGINT')
   const ended = await running
   expect(ended.code).toBe(75)
-  expect(ended.stderr).toMatch(/has not said how the apply ended.*\n.*muster-agent status/)
+  expect(ended.stderr).toMatch(/did not report the result of the apply.*\n.*muster-agent status/)
 })
 
 test('commands find the agent whose state directory is named in its configuration', async () => {

@@ -35,7 +35,7 @@ describe('the PIN screen at 80 by 24', () => {
     expect(lines.filter((line) => line.includes('████'))).not.toHaveLength(0)
     expect(lines).toContainEqual(`  PIN  ${PIN}`)
     expect(lines.some((line) => /^ {4}muster\.example\.org\/pair +\S/.test(line))).toBe(true)
-    expect(drawn(viewOf(pinBody), screen)).toContain('A new PIN comes in 14 minutes.')
+    expect(drawn(viewOf(pinBody), screen)).toContain('This PIN expires in 14 minutes.')
     expect(lines).toHaveLength(24)
   })
 
@@ -79,7 +79,7 @@ describe('the PIN screen at 80 by 24', () => {
     const text = drawn(viewOf({ ...pinBody, outage }, { clockSkewMs: 3 * 3_600_000 }), { ...ascii, rows: 40 })
     expect(text).toContain("The coordinator's host name was not found.")
     expect(text).toContain('/etc/resolv.conf')
-    expect(text).toContain('Next try in 12 seconds.')
+    expect(text).toContain('Retrying in 12 seconds.')
     expect(text).toContain('3 hours behind')
   })
 })
@@ -131,7 +131,9 @@ test('names from the network cannot steer the terminal', () => {
 test('the cluster and what the context waits for stand beside the coordinator, or alone without one', () => {
   const cluster = { phase: 'refused', cluster: 'clu_1', cause: 'token-used' } as const
   const paired = drawn(viewOf(pairedBody, { cluster, waitingFor: ['service head'] }), screen)
-  expect(paired).toMatch(/Coordinator +https:.*\n +Cluster +clu_1 \(REFUSED: token-used\)\n +Another machine has used/)
+  expect(paired).toMatch(
+    /Coordinator +https:.*\n +Cluster +clu_1 \(REFUSED: token-used\)\n +Another machine already used/,
+  )
   expect(paired).toMatch(/Waiting for +service head/)
   const alone = drawn(viewOf({ kind: 'member' }, { cluster, coordinatorUrl: undefined }), screen)
   expect(alone).toContain('This machine is a member of a cluster.')

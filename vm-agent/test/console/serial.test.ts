@@ -36,8 +36,8 @@ test('a countdown, another try or a claim that was given up says nothing', () =>
 test('an outage and its end are said once each', () => {
   const away = viewOf({ ...pinBody, outage })
   const text = printed(viewOf(pinBody), away, { ...away }, viewOf(pinBody), viewOf(pinBody))
-  expect(text.match(/is away just now/g)).toHaveLength(1)
-  expect(text.match(/is there again/g)).toHaveLength(1)
+  expect(text.match(/is currently unreachable/g)).toHaveLength(1)
+  expect(text.match(/is reachable again/g)).toHaveLength(1)
 })
 
 test('another cause of an outage is news', () => {
@@ -65,7 +65,7 @@ test('a context that becomes outdated is said once, with what to take instead', 
   const outdated = viewOf({ ...pairedBody, notice })
   const text = printed(viewOf(pairedBody), outdated, { ...outdated }, viewOf(pairedBody))
   expect(text.replaceAll(/\s+/g, ' ').match(/Deprecated: [^:]*/g)).toEqual([
-    'Deprecated: ATLAS has left this release. Take alice/atlas-25 instead. Withdrawn',
+    'Deprecated: ATLAS has left this release. Use alice/atlas-25 instead. Withdrawn',
   ])
 })
 
@@ -107,7 +107,7 @@ test('of the cluster its state is said, and not each member that comes and goes'
     'Cluster: c (joining: nobody answers)',
     'Cluster: lab (worker-3 in a, 7 members)',
   ])
-  expect(text.match(/waits for service head/g)).toHaveLength(1)
+  expect(text.match(/is waiting for service head/g)).toHaveLength(1)
 })
 
 test('what the cloud agent wants is said when it changes, and that the machine is to go', () => {
@@ -118,12 +118,12 @@ test('what the cloud agent wants is said when it changes, and that the machine i
     viewOf({ kind: 'member' }),
     assigned(),
     assigned(),
-    assigned('it takes no more work'),
+    assigned('not accepting new work'),
     assigned(),
   )
   expect(text.match(/^(?:Assigned|Draining|The machine).*$/gm)).toEqual([
     `Assigned: ${context}`,
-    'Draining: it takes no more work',
+    'Draining: not accepting new work',
     'The machine is accepting work again.',
   ])
 })
@@ -146,7 +146,7 @@ test('of user-data its begin and its end are said, and not each step', () => {
 test('a machine that its cluster refuses is told what to do', () => {
   const cluster = { phase: 'refused', cluster: 'clu_1', cause: 'token-used' } as const
   const text = printed(viewOf({ kind: 'member' }), viewOf({ kind: 'member' }, { cluster }))
-  expect(text).toContain('Cluster: clu_1 (REFUSED: token-used)\nAnother machine has used this join token')
+  expect(text).toContain('Cluster: clu_1 (REFUSED: token-used)\nAnother machine already used this join token')
 })
 
 test('a certificate that is not valid yet shows what time the machine believes it is, and what comes by itself', () => {

@@ -49,7 +49,7 @@ export const bodies: readonly ConsoleBody[] = [
   { kind: 'forgotten', owner: 'alice' },
   { kind: 'member' },
   { kind: 'alone' },
-  { kind: 'stopped', reason: 'it was asked to.' },
+  { kind: 'stopped', reason: 'shutdown was requested.' },
 ]
 
 export function viewOf(body: ConsoleBody, change: Partial<ConsoleView> = {}): ConsoleView {

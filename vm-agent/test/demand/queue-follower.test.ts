@@ -92,8 +92,8 @@ test('the agents of a quiet cluster hear from the head often enough to believe i
   const { run } = startHead()
   await run(MINUTE)
   const requests = await run(15 * MINUTE)
-  const text = requests.filter(({ targets }) => targets !== undefined)
-  expect(text).toHaveLength(30)
+  const decisions = requests.filter(({ targets }) => targets !== undefined)
+  expect(decisions).toHaveLength(30)
   expect(requests).toHaveLength(60)
 })
 
@@ -135,7 +135,7 @@ test('an agent that does not answer is asked again and again', async () => {
 })
 
 const SILENT = new QueueError('no-queue', 'squeue cannot read the queue: it timed out')
-const RUBBISH = new QueueError('bad-report', 'What /opt/report prints is not a queue report: it is not JSON')
+const RUBBISH = new QueueError('bad-report', 'The output of /opt/report is not a valid queue report: it is not JSON')
 const messagesIn = (requests: readonly ScaleRequest[]) => requests.filter(({ targets }) => targets !== undefined)
 
 test.each([SILENT, RUBBISH])(
@@ -145,11 +145,11 @@ test.each([SILENT, RUBBISH])(
     queue.jobs = 8
     await run(MINUTE)
     Object.assign(queue, { jobs: 40, fault })
-    const text = messagesIn(await run(20 * MINUTE))
-    expect(text.length).toBeGreaterThanOrEqual(20)
-    for (const token of text) {
-      expect(token).toMatchObject({ problem: fault.message, targets: [{ count: 2 }] })
-      expect(token.targets?.[0]?.why[0]).toBe(fault.message)
+    const decisions = messagesIn(await run(20 * MINUTE))
+    expect(decisions.length).toBeGreaterThanOrEqual(20)
+    for (const decision of decisions) {
+      expect(decision).toMatchObject({ problem: fault.message, targets: [{ count: 2 }] })
+      expect(decision.targets?.[0]?.why[0]).toBe(fault.message)
     }
     queue.fault = undefined
     const last = messagesIn(await run(MINUTE)).at(-1)

@@ -83,32 +83,32 @@ describe('the state directory of a machine', () => {
   })
 
   test.each([
-    ['another instance id', 'var/lib/cloud/data/instance-id', 'i-2\n', 'its cloud instance ID is another'],
+    ['another instance id', 'var/lib/cloud/data/instance-id', 'i-2\n', 'its cloud instance ID has changed'],
     [
       'other hardware',
       'sys/class/dmi/id/product_uuid',
       '5f0c7d10-1111-4b52-9c2b-57a5b1b0f5aa\n',
-      'its hardware UUID is another',
+      'its hardware UUID has changed',
     ],
   ])('is emptied of what makes the original on a copy with %s, and the copy says so', async (_, path, text, reason) => {
     const key = await usedMachine()
     put(path, text)
     const [reported = ''] = await settle()
-    expect(reported).toContain('is a copy of another one')
+    expect(reported).toContain('is a clone of another one')
     expect(reported).toContain(reason)
     for (const name of MACHINE_SPECIFIC_STATE) expect(isThere(name), name).toBe(false)
     for (const name of STAYS) expect(isThere(name), name).toBe(true)
     expect((await loadAgentKey(stateDir)).publicKey).not.toBe(key)
-    expect(logged).toContain('is a copy of another')
+    expect(logged).toContain('this machine is a clone')
     expect(logged + reported).not.toMatch(new RegExp(`secret-of|${UUID}|i-1`))
     expect(await settle()).toEqual([])
-    expect(await loadIdentity(stateDir)).toMatchObject({ clone: { isPutAway: true } })
+    expect(await loadIdentity(stateDir)).toMatchObject({ clone: { isReset: true } })
   })
 
   test('is not emptied when the machine id alone is another, and the person is told once', async () => {
     const key = await usedMachine()
     put('etc/machine-id', `${'cd'.repeat(16)}\n`)
-    expect(await settle()).toEqual([expect.stringContaining('/etc/machine-id is another')])
+    expect(await settle()).toEqual([expect.stringContaining('/etc/machine-id has changed')])
     expect(await settle()).toEqual([])
     expect((await loadAgentKey(stateDir)).publicKey).toBe(key)
   })
@@ -123,7 +123,7 @@ describe('the state directory of a machine', () => {
   test.each(['', '{', '{"version":1}', '{"version":2}'])('is refused when its record is damaged: %j', async (text) => {
     await usedMachine()
     writeFileSync(join(stateDir, IDENTITY_FILE), text)
-    await expect(settle()).rejects.toMatchObject({ code: 'state-damaged', hint: expect.stringContaining('copy') })
+    await expect(settle()).rejects.toMatchObject({ code: 'state-damaged', hint: expect.stringContaining('clone') })
   })
 })
 
@@ -141,7 +141,7 @@ describe('a copy that was stopped while it put the original away', () => {
       expect((await loadAgentKey(stateDir)).publicKey).not.toBe(key)
       expect(await loadIdentity(stateDir)).toMatchObject({
         evidence: { instanceId: 'i-2' },
-        clone: { isPutAway: true },
+        clone: { isReset: true },
       })
     },
   )
@@ -149,7 +149,7 @@ describe('a copy that was stopped while it put the original away', () => {
   const pending = () => {
     const path = join(stateDir, IDENTITY_FILE)
     const stored = JSON.parse(readFileSync(path, 'utf8'))
-    const clone = { noticedAt: '2026-11-22T12:00:00.000Z', changed: ['instance-id'], isPutAway: false }
+    const clone = { noticedAt: '2026-11-22T12:00:00.000Z', changed: ['instance-id'], isReset: false }
     writeFileSync(path, JSON.stringify({ ...stored, clone }))
   }
 
@@ -160,11 +160,11 @@ describe('a copy that was stopped while it put the original away', () => {
       pending()
       for (const name of MACHINE_SPECIFIC_STATE.slice(0, removed)) rmSync(join(stateDir, name), { recursive: true })
       // Even when nothing looks like a copy any more: what is left is half of the original.
-      expect(await settle()).toEqual([expect.stringContaining('is a copy')])
+      expect(await settle()).toEqual([expect.stringContaining('is a clone')])
       for (const name of MACHINE_SPECIFIC_STATE) expect(isThere(name), name).toBe(false)
       expect(await loadIdentity(stateDir)).toMatchObject({
         evidence: { instanceId: 'i-1' },
-        clone: { isPutAway: true },
+        clone: { isReset: true },
       })
       expect(await settle()).toEqual([])
     },

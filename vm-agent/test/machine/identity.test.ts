@@ -73,7 +73,7 @@ test.each([
   ['not JSON', (text: string) => text.slice(0, -20)],
   ['not JSON', () => ''],
   ['/machineId', (text: string) => text.replace('mch_', 'other_')],
-  ['not as the agent writes it', () => '[]'],
+  ['is invalid', () => '[]'],
   ['1100', () => undefined],
 ])('a damaged record is refused: %s', async (problem, damage) => {
   await savePairingRecord(state, record)

@@ -69,13 +69,13 @@ test('a machine without any address names its network cards, and how far each is
       { name: 'eth2', mac: undefined, isConnected: undefined },
     ),
   ).toBe(
-    `This machine has no network address yet: eth0 (${mac}) is not connected; eth1 waits for an address; eth2 is switched off.`,
+    `This machine has no network address yet: eth0 (${mac}) is not connected; eth1 is waiting for an address; eth2 is down.`,
   )
 })
 
 test('name servers that are silent are told from a name that they do not know', () => {
-  expect(problemOf(failedFetch('EAI_AGAIN')).detail).toContain('No name server answers')
-  expect(problemOf(failedFetch('ENOTFOUND')).detail).toContain('is not known')
+  expect(problemOf(failedFetch('EAI_AGAIN')).detail).toContain('No DNS server responded')
+  expect(problemOf(failedFetch('ENOTFOUND')).detail).toContain('was not found')
 })
 
 test('an answer of something else is not taken for an answer about the pairing', () => {

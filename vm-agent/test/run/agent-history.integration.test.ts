@@ -51,7 +51,7 @@ test('an apply that was killed is taken back before anything else, and the conso
   const [, killedBy] = await once(child, 'close')
   expect(killedBy).toBe('SIGKILL')
   const { notices } = await readAgentHistory(deps, signal)
-  expect(notices).toEqual([expect.stringContaining('was taken back: the machine is as before it')])
+  expect(notices).toEqual([expect.stringContaining('was rolled back: the machine is back in its previous state')])
   expect(await readFile(join(root, 'etc/hostname'), 'utf8')).toBe('before\n')
   const later = await readAgentHistory(deps, signal)
   expect(later.notices).toEqual([])
@@ -71,7 +71,7 @@ test('a rollback that was killed is finished, and the machine has the context no
   }
   await expect(rollbackApply({ ...deps, onJournalStep })).rejects.toThrow('killed')
   const { notices } = await readAgentHistory(deps, signal)
-  expect(notices).toEqual([expect.stringContaining('was taken back')])
+  expect(notices).toEqual([expect.stringContaining('was rolled back')])
   expect(await readFile(join(root, 'etc/hostname'), 'utf8')).toBe('before\n')
   expect(await readAgentHistory(deps, signal)).toMatchObject({ context: undefined, notices: [] })
 })

@@ -39,7 +39,7 @@ test('a paired machine stays that of its owner over reboots, and a copy on other
 
   machine.put(UUID, '5f0c7d10-1111-4b52-9c2b-57a5b1b0f5aa\n')
   const copy = machine.start()
-  await copy.shows('is a copy of another one: its hardware UUID is another.')
+  await copy.shows('is a clone of another one: its hardware UUID has changed.')
   await copy.shows('Not paired, and cannot get a PIN.')
   expect(copy.console()).not.toContain('alice')
   expect(copy.console() + copy.log()).not.toContain('token-of-the-original')
@@ -49,8 +49,8 @@ test('a paired machine stays that of its owner over reboots, and a copy on other
   await copy.stop()
 
   const again = machine.start()
-  await again.shows('no PIN to be had')
-  expect(again.console()).not.toContain('copy of another')
+  await again.shows('cannot get a PIN')
+  expect(again.console()).not.toContain('clone of another')
   await again.stop()
 })
 
@@ -67,7 +67,7 @@ test('an apply that the original had not ended is taken back on the copy, before
   machine.boot('i-2')
   machine.put(UUID, '5f0c7d10-1111-4b52-9c2b-57a5b1b0f5aa\n')
   const copy = machine.start()
-  await copy.shows(/An apply that had been interrupted was taken back.*is a copy of another one/)
+  await copy.shows(/An interrupted apply was rolled back.*is a clone of another one/)
   expect(machine.read('etc/hostname')).toBe('before\n')
   expect(await machine.status()).toMatchObject({ hasOpenJournal: false, paired: null })
   await copy.stop()

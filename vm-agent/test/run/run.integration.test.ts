@@ -95,7 +95,7 @@ describe('muster-agent run', () => {
     await writeFile(join(stateDir, 'machine.json'), '{')
     const { ended, printed } = startAgent('run', '--coordinator', 'http://127.0.0.1:9', '--root', root)
     expect(await ended).toBe(78)
-    expect(printed.err).toMatch(/machine\.json is damaged[\s\S]*paired again/)
+    expect(printed.err).toMatch(/machine\.json is damaged[\s\S]*pair the machine again/)
     expect(printed.out).toBe('')
   })
 })
@@ -117,7 +117,7 @@ describe('two agents on one state directory', () => {
     expect(second.printed.out).toBe('')
     const status = startAgent('status', '--root', root)
     expect(await status.ended).toBe(0)
-    expect(status.printed.out).toMatch(new RegExp(`^agent: +runs as process ${first.child.pid}$`, 'm'))
+    expect(status.printed.out).toMatch(new RegExp(`^agent: +running as process ${first.child.pid}$`, 'm'))
     first.child.kill('SIGTERM')
     expect(await first.ended).toBe(0)
     const after = startAgent('status', '--root', root, '--json')
@@ -140,7 +140,7 @@ describe('a console that is the journal', () => {
     const file = await open(join(root, 'journal'), 'w')
     try {
       const { dev, ino } = await file.stat()
-      expect(() => refuseJournal(`${dev}:${ino}`, file.fd)).toThrow(/must not be there/)
+      expect(() => refuseJournal(`${dev}:${ino}`, file.fd)).toThrow(/would expose the PIN/)
       expect(() => refuseJournal(`${dev}:${ino + 1}`, file.fd)).not.toThrow()
       expect(() => refuseJournal(undefined, file.fd)).not.toThrow()
     } finally {

@@ -33,9 +33,9 @@ test(
     // The same disk, with the same token in it.
     machine.boot('i-2')
     const copy = machine.start('--config', config)
-    await copy.shows('is a copy of another one')
+    await copy.shows('is a clone of another one')
     await copy.shows(/Cluster: clu_rig \(REFUSED: /)
-    const tries = () => copy.log().split('opened the mesh').length - 1
+    const tries = () => copy.log().split('started the cluster mesh').length - 1
     expect(tries()).toBe(1)
     await copy.stop()
   },

@@ -27,8 +27,8 @@ test('the context in user-data is applied beside pairing, said on the console an
   // A person has changed it since: the next boot does nothing twice.
   machine.put('etc/hostname', 'by-hand\n')
   const second = machine.start()
-  await second.shows('no PIN to be had')
-  await expect.poll(() => second.log(), patient).toContain('was applied before')
+  await second.shows('cannot get a PIN')
+  await expect.poll(() => second.log(), patient).toContain('was already applied')
   expect(second.console()).not.toContain('User-data')
   expect(machine.read('etc/hostname')).toBe('by-hand\n')
   expect(await second.stop()).toBe(0)
@@ -43,11 +43,11 @@ test('another instance of the image applies it again', async () => {
   machine.put('etc/hostname', 'of-the-original\n')
   machine.boot('i-2', HOSTNAME)
   const second = machine.start()
-  await second.shows('is a copy of another one: its cloud instance ID is another')
+  await second.shows('is a clone of another one: its cloud instance ID has changed')
   await second.shows('User-data: applied: 1 change')
   expect(machine.read('etc/hostname')).toBe('from-user-data\n')
   expect(await machine.status()).toMatchObject({
-    identity: { clone: { changed: ['instance-id'], isPutAway: true } },
+    identity: { clone: { changed: ['instance-id'], isReset: true } },
     userData: { instance: 'i-2' },
   })
   await second.stop()
@@ -68,7 +68,7 @@ test('user-data that is all for cloud-init is no error, and nothing is said', as
   const machine = makeCloudMachine()
   machine.boot('i-1', '#cloud-config\nhostname: from-cloud-config\n')
   const agent = machine.start()
-  await agent.shows('no PIN to be had')
+  await agent.shows('cannot get a PIN')
   await expect.poll(() => agent.log(), patient).toContain('no context for the agent')
   expect(agent.console()).not.toContain('User-data')
   expect(await machine.status()).toMatchObject({ userData: null })
@@ -126,7 +126,7 @@ describe.runIf(isRoot)('a script in raw user-data', () => {
       await agent.cut()
     }
     const last = machine.start()
-    await last.shows('User-data: NOT APPLIED: it did not end at 5 starts of this machine.')
+    await last.shows('User-data: NOT APPLIED: it was interrupted on 5 consecutive starts of this machine.')
     await last.shows('It will not be retried.')
     await last.stop()
   })
@@ -144,7 +144,7 @@ describe.runIf(isRoot)('a script in raw user-data', () => {
     // The next boot, before cloud-init has had its turn in the one before.
     machine.put(script, context)
     const second = machine.start()
-    await expect.poll(() => second.log(), patient).toContain('was applied before')
+    await expect.poll(() => second.log(), patient).toContain('was already applied')
     await second.stop()
     expect(machine.read('root/runs')).toBe('run\n')
     expect(existsSync(join(machine.root, script))).toBe(false)

@@ -39,16 +39,26 @@ describe('a release', () => {
     ['of the same version and another commit is newer', release({ version: '1.1.0+fff0000' }), facts(), 'newer'],
     ['that the launcher has started is current', release(), facts({ runs: `1.2.0-${SHA.slice(0, 12)}` }), 'current'],
     ['of an older version is refused', release({ version: '1.0.9' }), facts(), 'older than 1.1.0'],
-    ['before one that was seen is refused', release(), seen('1.2.0', NOW), 'was seen before'],
-    ['of a version below one that was seen is refused', release(), seen('1.3.0', NOW - 2 * DAY), '1.3.0 was seen'],
+    ['before one that was seen is refused', release(), seen('1.2.0', NOW), 'was already seen'],
+    [
+      'of a version below one that was seen is refused',
+      release(),
+      seen('1.3.0', NOW - 2 * DAY),
+      '1.3.0 was already seen',
+    ],
     ['for other machines is refused', release({}, { arch: 'arm64' }), facts(), 'no agent for linux x64'],
     ['of another program is refused', release({}, { name: 'muster' }), facts(), 'no agent for linux x64'],
     ['that is too large is refused', release({}, { bytes: 300 * 1024 * 1024 }), facts(), 'bytes'],
-    ['from far ahead is refused', release({ publishedAt: timeOf(NOW + 8 * DAY) }), facts(), 'far ahead of the clock'],
-    ['that has crashed is never tried again', release(), failed('crashed', NOW - 99 * DAY, 1), 'taken back: so'],
-    ['that found nobody is not tried again at once', release(), failed('unreached', NOW - 1000, 1), 'taken back'],
+    [
+      'from far ahead is refused',
+      release({ publishedAt: timeOf(NOW + 8 * DAY) }),
+      facts(),
+      "far ahead of this machine's clock",
+    ],
+    ['that has crashed is never tried again', release(), failed('crashed', NOW - 99 * DAY, 1), 'rolled back: so'],
+    ['that found nobody is not tried again at once', release(), failed('unreached', NOW - 1000, 1), 'rolled back'],
     ['that found nobody is tried again a day later', release(), failed('unreached', NOW - DAY, 1), 'newer'],
-    ['that found nobody three times is left alone', release(), failed('unreached', NOW - DAY, 3), 'taken back'],
+    ['that found nobody three times is left alone', release(), failed('unreached', NOW - DAY, 3), 'rolled back'],
   ])('%s', (_, available, judged, expected) => {
     const found = evaluateRelease(available, judged)
     if (found.verdict === 'refused') expect(found.why).toContain(expected)

@@ -83,6 +83,6 @@ test('status tells an apply that is under way from one that has not ended', () =
   const begun = { ...entry, phase: 'begun' } as const
   expect(userDataLines(undefined, false)).toEqual([])
   expect(userDataLines(begun, true)[0]?.[1]).toMatch(/^being applied/)
-  expect(userDataLines(begun, false)[0]?.[1]).toMatch(/^NOT applied .*1 try.*will retry at the next start/)
+  expect(userDataLines(begun, false)[0]?.[1]).toMatch(/^NOT applied .*1 attempt.*will retry at the next start/)
   expect(userDataLines({ ...entry, script: 'cloud-init' }, false)[0]?.[1]).toMatch(/^applied .*left to cloud-init/)
 })

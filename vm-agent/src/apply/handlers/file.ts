@@ -34,8 +34,8 @@ export const fileHandler: ResourceHandler<'file'> = {
     if (isSame && !attributes.differs) return { ...UP_TO_DATE, notDone }
     const finding = { action: entry === undefined ? 'create' : 'update', notes, notDone } as const
     // The previous owner may still have the file open: a new owner gets a new file.
-    const isKept = isSame && (owner === undefined || owner.uid === present.uid)
-    const mutation = isKept
+    const isUnchanged = isSame && (owner === undefined || owner.uid === present.uid)
+    const mutation = isUnchanged
       ? ({ do: 'attributes', path, mode: desired.mode, owner } as const)
       : ({ do: 'write', path, content, mode: desired.mode, owner } as const)
     return {

@@ -10,7 +10,7 @@ import type { InventoryDraft } from './inventory-draft.ts'
 import { recordAccountChange } from './record-account.ts'
 
 /** Maximum size of an original that is saved when a context replaces it. Larger ones could fill the disk. */
-const MAX_BACKUP_FILE_BYTES = 8 * 1024 * 1024
+const MAX_ORIGINAL_BYTES = 8 * 1024 * 1024
 /** Maximum size of a line-edited file, matching the limit of the handlers. */
 const MAX_LINES_BYTES = 4 * 1024 * 1024
 
@@ -154,8 +154,8 @@ async function readEntryAndContent(machine: Machine, path: string, withContent: 
   const seen = await machine.tree.entry(path)
   if (seen?.type !== 'file') return { present: seen }
   if (seen.isForeign) return {}
-  if (!withContent || seen.size > MAX_BACKUP_FILE_BYTES) return { present: seen }
-  const { entry, content } = await machine.tree.file(path, MAX_BACKUP_FILE_BYTES)
+  if (!withContent || seen.size > MAX_ORIGINAL_BYTES) return { present: seen }
+  const { entry, content } = await machine.tree.file(path, MAX_ORIGINAL_BYTES)
   return entry.isForeign ? {} : { present: entry, bytes: content }
 }
 

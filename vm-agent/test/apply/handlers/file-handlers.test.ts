@@ -27,7 +27,7 @@ describe('a file', () => {
   test('with other content is replaced, and comes back with its time', async () => {
     const root = makeTree()
     const { changes } = await roundTrip(root, [file('/etc/hostname', 'after\n')])
-    expect(changes[0]).toMatchObject({ action: 'update', notes: ['other content'], undo: 'exact' })
+    expect(changes[0]).toMatchObject({ action: 'update', notes: ['content differs'], undo: 'exact' })
   })
 
   test('that is named after an account has its numeric id in the path', async () => {
@@ -41,7 +41,7 @@ describe('a file', () => {
     const { changes } = await roundTrip(root, [file('/etc/hostname', 'before\n', 0o4755)], () => {
       expect(lstatSync(join(root, 'etc/hostname')).mode & 0o7777).toBe(0o4755)
     })
-    expect(changes[0]?.notes).toEqual(['mode 0644, wanted 4755'])
+    expect(changes[0]?.notes).toEqual(['mode 0644, expected 4755'])
   })
 
   test('behind a link is written where the link leads inside the tree, and the link stays', async () => {
@@ -209,7 +209,7 @@ describe('an edit of a file', () => {
     const { notDone } = await applyText(deps, context)
     expect(existsSync(join(root, 'etc/squid/squid.conf'))).toBe(false)
     expect(notDone.map(({ reason }) => reason)).toContainEqual(
-      expect.stringContaining('/etc/squid/squid.conf does not exist, and is not made'),
+      expect.stringContaining('/etc/squid/squid.conf does not exist and was not created'),
     )
     fillTree(root, { 'etc/squid/squid.conf': 'http_port 3128\n' })
     await applyText(deps, context)

@@ -167,7 +167,7 @@ describe.runIf(isRoot)('a script in a tree', () => {
     expect(readTree(root, 'direct')).toBe('direct\n')
     expect(await applied.transaction.rollback()).toEqual({
       problems: [],
-      irreversible: ['not taken back: script (after)'],
+      irreversible: ['not rolled back: script (after)'],
     })
     expect(readTree(root, 'direct')).toBe('direct\n')
     expect(scratchNames()).toEqual([])
@@ -199,14 +199,14 @@ describe('a script that cannot be run', () => {
     const { actions, notDone } = await applyResources(depsFor(makeTree()), [script('true')], { isRoot: true })
     expect(actions).toEqual(['none'])
     expect(notDone).toEqual([
-      { address: 'script:after', reason: expect.stringContaining('no shell'), needsRoot: false },
+      { address: 'script:after', reason: expect.stringContaining('its shell is not installed'), needsRoot: false },
     ])
   })
 
   test('for want of root is told as not done', async () => {
     const { notDone } = await applyResources(depsFor(makeTree()), [script('true')], { isRoot: false })
     expect(notDone).toEqual([
-      { address: 'script:after', reason: expect.stringContaining('only root'), needsRoot: true },
+      { address: 'script:after', reason: expect.stringContaining('requires root'), needsRoot: true },
     ])
   })
 })
@@ -253,12 +253,15 @@ describe.runIf(isRoot)('a command in a tree', () => {
     const failing = ['/bin/bash', '-c', 'exit 5']
     await expect(applyResources(depsFor(root), [command(failing)])).rejects.toMatchObject({ code: 'command-failed' })
     const { warnings } = await applyResources(depsFor(root), [command(failing, { onFailure: 'continue' })])
-    expect(warnings[0]).toMatchObject({ code: 'command-failed', message: expect.stringContaining('exit code 5') })
+    expect(warnings[0]).toMatchObject({
+      code: 'command-failed',
+      message: expect.stringContaining('exited with code 5'),
+    })
   })
 
   test('that the machine does not have is told as not done', async () => {
     const request = command(['squid', '-z'], { onFailure: 'continue' })
     const { notDone } = await applyResources(depsFor(makeShellTree()), [request])
-    expect(notDone[0]?.reason).toContain('no squid')
+    expect(notDone[0]?.reason).toContain('squid is not installed')
   })
 })

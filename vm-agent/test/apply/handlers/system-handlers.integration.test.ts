@@ -232,8 +232,8 @@ describe('a whole context', () => {
     const report = await applyText(depsFor(root), CONTEXT.replace('[hostname]\n', `${odd}[hostname]\n`))
     expect(report.summary).toMatchObject({ outcome: 'applied', notDone: 3 })
     const reasons = report.notDone.map(({ reason }) => reason).join()
-    expect(reasons).toMatch(/hostname is a directory.*no user eve/)
-    expect(report.lines.join('\n')).toMatch(/not done: line \d+: .*swap file/)
+    expect(reasons).toMatch(/hostname is a directory.*user eve does not exist/)
+    expect(report.lines.join('\n')).toMatch(/not done: line \d+: .*swap size/)
     expect(readTree(root, 'etc/passwd')).toContain('ann:')
   })
 

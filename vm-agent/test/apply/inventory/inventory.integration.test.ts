@@ -59,7 +59,7 @@ describe('another context', () => {
     expect(snapshot(deps.root, { withTimes: true })).toEqual(before)
     const report = await applyText(deps, SECOND)
     expect(report.changes).toEqual(preview.changes)
-    expect(report.lines.join('\n')).toContain('is locked; its home /home/ann stays')
+    expect(report.lines.join('\n')).toContain('is locked; its home /home/ann is kept')
     expect(JSON.stringify(report)).not.toMatch(/of-the-first|saltsalt/)
     expect(readTree(deps.root, 'etc/hostname')).toBe('before\n')
     expect(readTree(deps.root, 'etc/cernvm/environment.conf')).toBe('B=2\n')

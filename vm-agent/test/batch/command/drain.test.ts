@@ -25,10 +25,10 @@ test('a program of the context keeps jobs away, and says when none is left', asy
     await ended
   })
   await shared.clock.advance(10_000)
-  expect(jobs.isLeft()).toBe(true)
+  expect(jobs.isPending()).toBe(true)
   state.hasJobs = false
   await shared.clock.advance(5_000)
-  expect(jobs.isLeft()).toBe(false)
+  expect(jobs.isPending()).toBe(false)
   expect(new Set(reported)).toEqual(new Set(['drain']))
   state.isDraining = false
   shared.changed.notify()
@@ -38,5 +38,5 @@ test('a program of the context keeps jobs away, and says when none is left', asy
   Object.assign(state, { isDraining: true, isThere: false, hasJobs: true })
   shared.changed.notify()
   await shared.clock.advance(1)
-  expect(jobs.isLeft()).toBe(false)
+  expect(jobs.isPending()).toBe(false)
 })

@@ -24,13 +24,13 @@ test.each([
   ['a number that is none', '{"waiting": [{"slots": 1, "jobs": "2"}], "machines": []}', '/waiting/0/jobs'],
 ])('%s is refused with its place', async (_, text, location) => {
   await expect(print(text)).rejects.toMatchObject({ code: 'bad-report', message: expect.stringContaining(location) })
-  await expect(print(text)).rejects.toThrow('What /bin/echo prints')
+  await expect(print(text)).rejects.toThrow('The output of /bin/echo')
 })
 
 test('a program that fails, and a queue that nobody can read, are named', async () => {
   const command = ['/bin/sh', '-c', 'echo the queue is away >&2; exit 3']
   await expect(readQueue({ source: 'command', command }, signal)).rejects.toThrow('the queue is away')
-  await expect(readQueue({ source: 'pigeons' }, signal)).rejects.toThrow('cannot read the queue of "pigeons"')
+  await expect(readQueue({ source: 'pigeons' }, signal)).rejects.toThrow('does not support the queue source "pigeons"')
 })
 
 test('a program that hangs is ended after 20 seconds, and named', async () => {

@@ -32,7 +32,7 @@ function start(running: Set<string>) {
 test('a machine without HTCondor has no jobs to end', async () => {
   const { jobs, clock, reported } = start(new Set())
   await clock.advance(1)
-  expect(jobs.isLeft()).toBe(false)
+  expect(jobs.isPending()).toBe(false)
   expect(reported).toEqual([])
 })
 
@@ -40,11 +40,11 @@ test('HTCondor is told once, its last job is waited for, and it is switched on a
   const running = new Set(['condor_master', 'condor_startd'])
   const { jobs, clock, reported, state, changed } = start(running)
   await clock.advance(60_000)
-  expect(jobs.isLeft()).toBe(true)
+  expect(jobs.isPending()).toBe(true)
   expect(reported).toEqual(['condor_off -peaceful -daemon startd'])
   running.delete('condor_startd')
   await clock.advance(5_000)
-  expect(jobs.isLeft()).toBe(false)
+  expect(jobs.isPending()).toBe(false)
   state.isDraining = false
   changed.notify()
   await clock.advance(1)
@@ -55,9 +55,9 @@ test('a machine whose HTCondor does not obey is not given up, not even between t
   const { jobs, clock, reported, state } = start(new Set(['condor_master']))
   state.isResponsive = false
   await clock.advance(10_000)
-  expect(jobs.isLeft()).toBe(true)
+  expect(jobs.isPending()).toBe(true)
   expect(reported.length).toBeGreaterThan(2)
   state.isResponsive = true
   await clock.advance(5_000)
-  expect(jobs.isLeft()).toBe(false)
+  expect(jobs.isPending()).toBe(false)
 })

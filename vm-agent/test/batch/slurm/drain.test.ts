@@ -47,7 +47,7 @@ function start(name: string | undefined, run: (program: string) => string | unde
 test('a machine without Slurm has no jobs to end', async () => {
   const { jobs, clock } = start(undefined, () => undefined)
   await clock.advance(1)
-  expect(jobs.isLeft()).toBe(false)
+  expect(jobs.isPending()).toBe(false)
 })
 
 test('a worker without jobs is drained as soon as the head was told', async () => {
@@ -57,7 +57,7 @@ test('a worker without jobs is drained as soon as the head was told', async () =
     return state
   })
   await clock.advance(1)
-  expect(jobs.isLeft()).toBe(false)
+  expect(jobs.isPending()).toBe(false)
 })
 
 test('while the head is silent, the jobs that run are waited for, and the machine itself sees to it that no others begin', async () => {
@@ -69,10 +69,10 @@ test('while the head is silent, the jobs that run are waited for, and the machin
     return program === 'pgrep' ? running : undefined
   })
   await clock.advance(60_000)
-  expect(jobs.isLeft()).toBe(true)
+  expect(jobs.isPending()).toBe(true)
   expect(printed).not.toContain('systemctl')
   running = undefined
   await clock.advance(10_000)
-  expect(jobs.isLeft()).toBe(false)
+  expect(jobs.isPending()).toBe(false)
   expect(printed.slice(-3)).toEqual(['pgrep', 'systemctl', 'pgrep'])
 })
