@@ -194,7 +194,7 @@ function createStreams(attachment: Attachment, { clock, connect, reach }: Traffi
         throw new MeshError('unreachable', `No connection to ${peer}`)
       }
       if (protocol.isOpenToNonMembers !== true && (await reach(attachment, peer)) === undefined) {
-        throw new MeshError('refused', `${peer} and this node do not admit each other`)
+        throw new MeshError('refused', `This node and ${peer} have not admitted each other`)
       }
       return attachment.raw.open(peer, protocol, options)
     },

@@ -92,7 +92,7 @@ export function createSimulatedStreams(
       }
       const isOpen = protocol.isOpenToNonMembers === true
       if (!isOpen && (self.gate?.isAdmitted(peer) === false || other.gate?.isAdmitted(self.peer) === false)) {
-        throw new MeshError('refused', `${peer} and this node do not admit each other`)
+        throw new MeshError('refused', `This node and ${peer} have not admitted each other`)
       }
       const served = other.served.get(protocol.name)
       if (served === undefined) throw new MeshError('unreachable', `${peer} does not speak ${protocol.name}`)

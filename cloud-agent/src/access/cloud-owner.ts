@@ -33,9 +33,9 @@ export interface CloudOwner {
 const TransferredOwner = Type.Object({ enrollment: Type.String(), owner: Type.String() })
 type TransferredOwner = Static<typeof TransferredOwner>
 
-const FACT = 'cloud owner'
+const JOURNAL_KEY = 'cloud owner'
 
-/** The components that an ownership transfer updates. */
+/** The components that are updated when ownership is transferred. */
 export interface TransferTargets {
   readonly keyrings: Pick<OwnerKeyrings, 'adopt'>
   readonly signedUsers: Pick<SignedUsers, 'apply' | 'pendingTransfer'>
@@ -44,11 +44,11 @@ export interface TransferTargets {
 /** Loads the owner from the enrollment, or from a later transfer stored in the journal. */
 export function openCloudOwner(
   { owner, cloudId, token }: Pick<EnrolledAgent, 'owner' | 'cloudId' | 'token'>,
-  journal: Pick<Journal, 'factOf' | 'saveFact'>,
+  journal: Pick<Journal, 'getEntry' | 'setEntry'>,
   log: Log,
 ): CloudOwner {
   const enrollment = digestText(token)
-  const stored = decodeJson(TransferredOwner, JSON.stringify(journal.factOf(FACT) ?? null))
+  const stored = decodeJson(TransferredOwner, JSON.stringify(journal.getEntry(JOURNAL_KEY) ?? null))
   let id = stored?.enrollment === enrollment ? stored.owner : owner
   return {
     id: () => id,
@@ -57,9 +57,9 @@ export function openCloudOwner(
       signedUsers.apply(accessList)
       const keyring = acceptedKeyring(takeOver, cloudId, signedUsers.pendingTransfer())
       if (keyring === undefined) return false
-      // Store the keyring first. If the new owner had no known clients, the coordinator could inject its own.
+      // Store the keyring first. If the new owner had no known clients, the coordinator could add a client of its own.
       keyrings.adopt(keyring)
-      journal.saveFact(FACT, { enrollment, owner: keyring.accountId } satisfies TransferredOwner)
+      journal.setEntry(JOURNAL_KEY, { enrollment, owner: keyring.accountId } satisfies TransferredOwner)
       id = keyring.accountId
       log.info({ owner: id }, 'cloud ownership was transferred')
       return true

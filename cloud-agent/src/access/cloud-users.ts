@@ -5,7 +5,7 @@ import type { Journal } from '../journal/journal.ts'
 import type { AgentState } from '../lifecycle/agent-state.ts'
 import { reportedUntil } from '../lifecycle/costs.ts'
 import { type CloudLimits, type ClusterUser, NO_LIMIT } from '../lifecycle/limits.ts'
-import { NOTHING_USED, usageOf } from '../lifecycle/usage.ts'
+import { usageOf, ZERO_USAGE } from '../lifecycle/usage.ts'
 
 /** The owner of a cluster, as signed by the coordinator: account ID and login name. */
 export interface ClusterOwner {
@@ -33,7 +33,7 @@ export interface CloudUsers {
   report(state: Pick<AgentState, 'records' | 'spending'>, now: number, userOf: CloudLimits['userOf']): CloudUser[]
 }
 
-const FACT = 'account of '
+const KEY_PREFIX = 'account of '
 
 /**
  * Creates the access checks for this cloud.
@@ -42,42 +42,43 @@ const FACT = 'account of '
  * @param owner - returns the account ID of the cloud's owner, who has no per-user limits
  */
 export function openCloudUsers(
-  allowed: () => readonly AllowedAccount[],
+  getAllowedAccounts: () => readonly AllowedAccount[],
   owner: () => string,
-  journal: Pick<Journal, 'factOf' | 'saveFact'>,
+  journal: Pick<Journal, 'getEntry' | 'setEntry'>,
 ): CloudUsers {
   // Group names and account IDs are never reassigned, so they need no pinning.
   const idOf = ({ account, id }: AllowedAccount) =>
-    id ?? (/^acc_|[/:]/.test(account) ? account : journal.factOf(FACT + account))
+    id ?? (/^acc_|[/:]/.test(account) ? account : journal.getEntry(KEY_PREFIX + account))
   return {
     refusalOf({ owner: id, login, groups }) {
-      const all = allowed()
-      if (id === owner() || all.some((item) => idOf(item) === id || groups.includes(item.account))) return undefined
-      const named = all.find(({ account }) => account === login)
-      if (named === undefined) return `the owner of this cloud has not granted access to ${login}`
-      if (idOf(named) !== undefined) {
+      const allowedAccounts = getAllowedAccounts()
+      if (id === owner() || allowedAccounts.some((item) => idOf(item) === id || groups.includes(item.account)))
+        return undefined
+      const entry = allowedAccounts.find(({ account }) => account === login)
+      if (entry === undefined) return `the owner of this cloud has not granted access to ${login}`
+      if (idOf(entry) !== undefined) {
         return `the name ${login} now belongs to a different account than the one with access; the cloud's owner can allow ${id}`
       }
-      journal.saveFact(FACT + login, id)
+      journal.setEntry(KEY_PREFIX + login, id)
       return undefined
     },
     userOf({ owner: account, groups } = { owner: '', groups: [] }) {
       if (account === owner()) return { account, allowance: NO_LIMIT }
-      const all = allowed()
-      const found = all.find((item) => idOf(item) === account)
+      const allowedAccounts = getAllowedAccounts()
+      const found = allowedAccounts.find((item) => idOf(item) === account)
       if (found !== undefined) return { account, allowance: found.allowance }
-      const group = all.find((item) => groups.includes(item.account))
+      const group = allowedAccounts.find((item) => groups.includes(item.account))
       return { account: group?.account ?? account, allowance: group?.allowance }
     },
     report(state, now, userOf) {
-      const all = allowed()
-      if (all.length === 0) return []
+      const allowedAccounts = getAllowedAccounts()
+      if (allowedAccounts.length === 0) return []
       const { accounts } = usageOf(state, reportedUntil(now), userOf)
-      return all.map((item) => {
-        const { recent: _, spent, ...taken } = accounts.get(String(idOf(item))) ?? NOTHING_USED
+      return allowedAccounts.map((item) => {
+        const { recentLaunches: _, spent, ...usage } = accounts.get(String(idOf(item))) ?? ZERO_USAGE
         const { account, isSigned } = item
-        const named = isSigned === undefined ? { account } : { account, isSigned }
-        return { ...named, allowance: withoutUndefined(item.allowance), ...taken, spent: spent.map(roundCosts) }
+        const entry = isSigned === undefined ? { account } : { account, isSigned }
+        return { ...entry, allowance: withoutUndefined(item.allowance), ...usage, spent: spent.map(roundCosts) }
       })
     },
   }

@@ -21,7 +21,7 @@ export interface OwnerKeyrings {
    * The highest keyring version received for each account, trusted or not. The cloud's owner is always included; other
    * accounts only once they have a trusted keyring.
    */
-  seenOf(accounts: Iterable<string>): SeenKeyring[]
+  latestVersionsOf(accounts: Iterable<string>): SeenKeyring[]
   /** Whether any keyring contains this client. */
   knows(signingKey: string): boolean
   /**
@@ -35,8 +35,8 @@ export interface OwnerKeyrings {
    */
   apply(statements: readonly string[]): void
   /**
-   * Replaces an account's keyring with the one that accepted an ownership transfer. The stored one could have been
-   * forged by the coordinator on first use. Later versions are then fetched again.
+   * Replaces an account's keyring with the one that accepted an ownership transfer, because the coordinator could have
+   * forged the stored keyring on first use. Later versions are then fetched again.
    */
   adopt(keyring: Keyring): void
   /**
@@ -55,77 +55,82 @@ const StoredKeyring = Type.Object({
 })
 type StoredKeyring = Type.Static<typeof StoredKeyring>
 
-const FACT = 'keyring '
-/** Legacy fact name from when the agent stored only one keyring. */
-const LEGACY_FACT = 'keyring'
+const KEY_PREFIX = 'keyring '
+/** Legacy journal key, from when the agent stored only one keyring. */
+const LEGACY_JOURNAL_KEY = 'keyring'
 
 /**
- * How long a keyring is retained after its account's last cluster, so that the coordinator cannot substitute other
- * clients for the next one. After that it is trusted on first use again, because the coordinator may no longer have the
- * intermediate versions.
+ * How long a keyring is retained after its account's last cluster is removed. This stops the coordinator from
+ * substituting its own clients when the account deploys again. Afterwards the keyring is trusted on first use again,
+ * because the coordinator may no longer have the intermediate versions.
  */
 const RETENTION_MS = 30 * 86_400_000
-const MAX_UNUSED = 200
+const MAX_UNUSED_KEYRINGS = 200
 
 /** Loads the keyrings from the journal. @param cloudOwner - returns the account ID of the cloud's owner */
 export function openOwnerKeyrings(
-  journal: Pick<Journal, 'factOf' | 'factNames' | 'saveFact' | 'removeFact'>,
+  journal: Pick<Journal, 'getEntry' | 'entryKeys' | 'setEntry' | 'deleteEntry'>,
   clock: Pick<Clock, 'now'>,
   cloudOwner: () => string,
 ): OwnerKeyrings {
   const stored = readStored(journal)
-  const received = new Map<string, number>()
+  const receivedVersions = new Map<string, number>()
   const save = (next: StoredKeyring) => {
     const { accountId } = next.keyring
-    journal.saveFact(FACT + accountId, next)
+    journal.setEntry(KEY_PREFIX + accountId, next)
     stored.set(accountId, next)
   }
   const forget = (account: string) => {
-    journal.removeFact(FACT + account)
+    journal.deleteEntry(KEY_PREFIX + account)
     stored.delete(account)
-    received.delete(account)
+    receivedVersions.delete(account)
   }
-  const applyUpdates = (known: StoredKeyring, statements: readonly string[]) => {
-    const keyring = applyKeyrings(known.keyring, statements.map(decodeBase64url))
-    if (keyring !== known.keyring) save({ ...known, keyring })
+  const applyUpdates = (existing: StoredKeyring, statements: readonly string[]) => {
+    const keyring = applyKeyrings(existing.keyring, statements.map(decodeBase64url))
+    if (keyring !== existing.keyring) save({ ...existing, keyring })
   }
   return {
     of: (account) => stored.get(account)?.keyring,
-    seenOf(accounts) {
-      const known = [...new Set([cloudOwner(), ...accounts])].flatMap((account) => {
+    latestVersionsOf(accounts) {
+      const existing = [...new Set([cloudOwner(), ...accounts])].flatMap((account) => {
         const version = stored.get(account)?.keyring.version ?? (account === cloudOwner() ? 0 : undefined)
-        return version === undefined ? [] : [{ account, version: Math.max(version, received.get(account) ?? 0) }]
+        return version === undefined
+          ? []
+          : [{ account, version: Math.max(version, receivedVersions.get(account) ?? 0) }]
       })
-      return known.slice(0, MAX_AGENT_CLUSTERS)
+      return existing.slice(0, MAX_AGENT_CLUSTERS)
     },
     knows: (signingKey) => [...stored.values()].some(({ keyring }) => knowsClient(keyring, signingKey)),
     importFrom({ owner, keyring: statement } = { owner: '', keyring: undefined }) {
       const first = statement === undefined ? undefined : readKeyring(statement)
       if (statement === undefined || first?.accountId !== owner) return
-      const known = stored.get(owner)
+      const existing = stored.get(owner)
       // If intermediate versions are missing, the coordinator supplies them later.
-      if (known === undefined) save({ keyring: first })
-      else applyUpdates(known, [statement])
+      if (existing === undefined) save({ keyring: first })
+      else applyUpdates(existing, [statement])
     },
     apply(statements) {
-      const read = statements.flatMap((statement) => {
+      const decoded = statements.flatMap((statement) => {
         const keyring = readKeyring(statement)
         return keyring === undefined ? [] : [{ statement, keyring }]
       })
-      for (const [account, versions] of Map.groupBy(read, ({ keyring }) => keyring.accountId)) {
+      for (const [account, versions] of Map.groupBy(decoded, ({ keyring }) => keyring.accountId)) {
         const [first] = versions
         if (!stored.has(account) && account === cloudOwner() && first !== undefined) save({ keyring: first.keyring })
-        const known = stored.get(account)
-        if (known === undefined) continue
+        const existing = stored.get(account)
+        if (existing === undefined) continue
         applyUpdates(
-          known,
+          existing,
           versions.map(({ statement }) => statement),
         )
-        received.set(account, Math.max(received.get(account) ?? 0, ...versions.map(({ keyring }) => keyring.version)))
+        receivedVersions.set(
+          account,
+          Math.max(receivedVersions.get(account) ?? 0, ...versions.map(({ keyring }) => keyring.version)),
+        )
       }
     },
     adopt(keyring) {
-      received.delete(keyring.accountId)
+      receivedVersions.delete(keyring.accountId)
       save({ keyring })
     },
     prune(owners) {
@@ -138,21 +143,21 @@ export function openOwnerKeyrings(
       const unused = [...stored.values()]
         .filter(({ unusedSince }) => unusedSince !== undefined)
         .toSorted((left, right) => (right.unusedSince ?? 0) - (left.unusedSince ?? 0))
-      const isOver = ({ unusedSince = 0 }: StoredKeyring, index: number) =>
-        index >= MAX_UNUSED || now - unusedSince > RETENTION_MS
-      for (const { keyring } of unused.filter(isOver)) forget(keyring.accountId)
+      const isExpired = ({ unusedSince = 0 }: StoredKeyring, index: number) =>
+        index >= MAX_UNUSED_KEYRINGS || now - unusedSince > RETENTION_MS
+      for (const { keyring } of unused.filter(isExpired)) forget(keyring.accountId)
     },
   }
 }
 
-function readStored(journal: Pick<Journal, 'factOf' | 'factNames' | 'saveFact' | 'removeFact'>) {
-  const previous = decodeJson(Keyring, JSON.stringify(journal.factOf(LEGACY_FACT) ?? null))
-  if (previous !== undefined) {
-    journal.saveFact(FACT + previous.accountId, { keyring: previous })
-    journal.removeFact(LEGACY_FACT)
+function readStored(journal: Pick<Journal, 'getEntry' | 'entryKeys' | 'setEntry' | 'deleteEntry'>) {
+  const legacyKeyring = decodeJson(Keyring, JSON.stringify(journal.getEntry(LEGACY_JOURNAL_KEY) ?? null))
+  if (legacyKeyring !== undefined) {
+    journal.setEntry(KEY_PREFIX + legacyKeyring.accountId, { keyring: legacyKeyring })
+    journal.deleteEntry(LEGACY_JOURNAL_KEY)
   }
-  const stored = journal.factNames(FACT).flatMap((name) => {
-    const item = decodeJson(StoredKeyring, JSON.stringify(journal.factOf(name) ?? null))
+  const stored = journal.entryKeys(KEY_PREFIX).flatMap((name) => {
+    const item = decodeJson(StoredKeyring, JSON.stringify(journal.getEntry(name) ?? null))
     return item === undefined ? [] : [[item.keyring.accountId, item] as const]
   })
   return new Map<string, StoredKeyring>(stored)

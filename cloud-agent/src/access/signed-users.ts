@@ -41,7 +41,7 @@ export interface SignedUsers {
 
 /** Dependencies of `openSignedUsers`. */
 export interface SignedUsersDeps {
-  readonly journal: Pick<Journal, 'factOf' | 'saveFact'>
+  readonly journal: Pick<Journal, 'getEntry' | 'setEntry'>
   readonly keyrings: Pick<OwnerKeyrings, 'of'>
   readonly cloudId: string
   /** Account ID of the cloud's owner. */
@@ -53,63 +53,68 @@ interface SignedList extends Statement<CloudAccess> {
   readonly users: readonly AllowedAccount[]
 }
 
-const FACT = 'cloud access'
-const NOBODY: readonly AllowedAccount[] = []
+const JOURNAL_KEY = 'cloud access'
+const NO_USERS: readonly AllowedAccount[] = []
 
 /** Loads the signed access list from the journal. */
 export function openSignedUsers({ journal, keyrings, cloudId, owner, log }: SignedUsersDeps): SignedUsers {
-  const stored = journal.factOf(FACT)
-  let effective = typeof stored === 'string' ? readList(stored) : undefined
+  const stored = journal.getEntry(JOURNAL_KEY)
+  let activeList = typeof stored === 'string' ? readList(stored) : undefined
   /** The newest list that is not trusted yet. */
-  let waiting: { readonly list: SignedList; readonly statement: string } | undefined
+  let untrusted: { readonly list: SignedList; readonly statement: string } | undefined
   const isTrusted = ({ by, value }: SignedList) =>
     value.accountId === owner() && value.cloudId === cloudId && knowsClient(keyrings.of(owner()), by)
-  const version = () => effective?.value.version ?? 0
+  const version = () => activeList?.value.version ?? 0
 
   return {
-    all: () => (effective !== undefined && isTrusted(effective) ? effective.users : NOBODY),
+    all: () => (activeList !== undefined && isTrusted(activeList) ? activeList.users : NO_USERS),
     version,
     pendingTransfer() {
-      const { heir, version: received } = effective !== undefined && isTrusted(effective) ? effective.value : {}
+      const { heir, version: received } = activeList !== undefined && isTrusted(activeList) ? activeList.value : {}
       return heir && received !== undefined ? { heir, version: received } : undefined
     },
-    latestVersion: () => Math.max(version(), waiting?.list.value.version ?? 0),
+    latestVersion: () => Math.max(version(), untrusted?.list.value.version ?? 0),
     apply(statement) {
       const list = statement === undefined ? undefined : readList(statement)
       if (statement !== undefined && list === undefined) return false
-      const received = statement === undefined || list === undefined ? waiting : { list, statement }
+      const received = statement === undefined || list === undefined ? untrusted : { list, statement }
       if (received === undefined || received.list.value.version <= version()) return true
       const { version: number } = received.list.value
       if (!isTrusted(received.list)) {
-        if (received !== waiting)
-          log.warn({ version: number }, 'ignoring an access list that no known client of the owner has signed')
-        waiting = received
+        if (received !== untrusted)
+          log.warn(
+            { version: number },
+            "ignoring an access list that is not signed by one of the owner's known clients",
+          )
+        untrusted = received
         return true
       }
-      journal.saveFact(FACT, received.statement)
-      effective = received.list
-      waiting = undefined
-      log.info({ version: number, users: effective.users.length }, 'applied an access list signed by the owner')
+      journal.setEntry(JOURNAL_KEY, received.statement)
+      activeList = received.list
+      untrusted = undefined
+      log.info({ version: number, users: activeList.users.length }, 'applied an access list signed by the owner')
       return true
     },
   }
 }
 
 /** Merges the users from the configuration file with those on the signed list. The file takes precedence. */
-export function withSigned(
-  inFile: readonly AllowedAccount[],
+export function mergeSignedUsers(
+  configuredUsers: readonly AllowedAccount[],
   signed: Pick<SignedUsers, 'all'> | undefined,
 ): () => readonly AllowedAccount[] {
-  const named = new Set(inFile.map(({ account }) => account))
+  const configuredNames = new Set(configuredUsers.map(({ account }) => account))
   // Cache the merged list, because it is consulted for every machine.
-  let last = { signed: NOBODY, all: inFile }
+  let cache = { signed: NO_USERS, all: configuredUsers }
   return () => {
-    const latest = signed?.all() ?? NOBODY
-    if (latest !== last.signed) {
-      const others = latest.filter(({ account, id }) => !named.has(account) && (id === undefined || !named.has(id)))
-      last = { signed: latest, all: [...inFile, ...others].slice(0, MAX_CLOUD_USERS) }
+    const latest = signed?.all() ?? NO_USERS
+    if (latest !== cache.signed) {
+      const signedOnly = latest.filter(
+        ({ account, id }) => !configuredNames.has(account) && (id === undefined || !configuredNames.has(id)),
+      )
+      cache = { signed: latest, all: [...configuredUsers, ...signedOnly].slice(0, MAX_CLOUD_USERS) }
     }
-    return last.all
+    return cache.all
   }
 }
 

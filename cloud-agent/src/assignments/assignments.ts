@@ -164,6 +164,6 @@ function contextStatus(
   if (context === undefined || state === 'none') return undefined
   // A context that was applied with a failed script or a skipped step counts as failed.
   const hasFailed = state === 'configured' && summary !== undefined && !hasSucceeded(summary)
-  const { text: _, ...named } = context
-  return { ...named, state: hasFailed ? 'failed' : state }
+  const { text: _, ...contextFields } = context
+  return { ...contextFields, state: hasFailed ? 'failed' : state }
 }

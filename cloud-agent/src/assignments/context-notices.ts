@@ -14,14 +14,15 @@ export interface ContextNotices {
   apply(notices: readonly VersionNotice[]): boolean
 }
 
-const FACT = 'context-notices'
-const Stored = Type.Array(VersionNotice)
+const JOURNAL_KEY = 'context-notices'
+const StoredNotices = Type.Array(VersionNotice)
 
 /**
  * Loads the notices from the journal. Without persistence, each restart would change every machine's assignment twice.
  */
-export function openContextNotices(journal: Pick<Journal, 'factOf' | 'saveFact'>): ContextNotices {
-  let notices: readonly VersionNotice[] = decodeJson(Stored, JSON.stringify(journal.factOf(FACT) ?? [])) ?? []
+export function openContextNotices(journal: Pick<Journal, 'getEntry' | 'setEntry'>): ContextNotices {
+  let notices: readonly VersionNotice[] =
+    decodeJson(StoredNotices, JSON.stringify(journal.getEntry(JOURNAL_KEY) ?? [])) ?? []
   return {
     of(id, version) {
       const found = notices.find((item) => item.id === id && item.version === version)
@@ -33,7 +34,7 @@ export function openContextNotices(journal: Pick<Journal, 'factOf' | 'saveFact'>
     apply(next) {
       if (isDeepStrictEqual(next, notices)) return false
       notices = next
-      journal.saveFact(FACT, next)
+      journal.setEntry(JOURNAL_KEY, next)
       return true
     },
   }

@@ -22,24 +22,24 @@ export interface MachineStatuses {
   prune(records: { readonly size: number; has(name: string): boolean }): void
 }
 
-const FACT = 'context '
+const KEY_PREFIX = 'context '
 const Context = MachineReport.properties.context
 
 /** Loads the machine statuses from the journal. */
 export function openMachineStatuses(
-  journal: Pick<Journal, 'factOf' | 'factNames' | 'saveFact' | 'removeFact'>,
+  journal: Pick<Journal, 'getEntry' | 'entryKeys' | 'setEntry' | 'deleteEntry'>,
 ): MachineStatuses {
   const statuses = new Map<string, MachineStatus>()
-  for (const name of journal.factNames(FACT)) {
-    const context = decodeJson(Context, JSON.stringify(journal.factOf(name)))
-    if (context !== undefined) statuses.set(name.slice(FACT.length), { at: 0, context, summary: undefined })
+  for (const name of journal.entryKeys(KEY_PREFIX)) {
+    const context = decodeJson(Context, JSON.stringify(journal.getEntry(name)))
+    if (context !== undefined) statuses.set(name.slice(KEY_PREFIX.length), { at: 0, context, summary: undefined })
   }
   return {
     of: (record) => statuses.get(record),
     update(record, status) {
       const hasChanged = JSON.stringify(statuses.get(record)?.context) !== JSON.stringify(status.context)
       statuses.set(record, status)
-      if (hasChanged) journal.saveFact(FACT + record, status.context)
+      if (hasChanged) journal.setEntry(KEY_PREFIX + record, status.context)
       return hasChanged
     },
     prune(records) {
@@ -47,7 +47,7 @@ export function openMachineStatuses(
       for (const name of statuses.keys()) {
         if (records.has(name)) continue
         statuses.delete(name)
-        journal.removeFact(FACT + name)
+        journal.deleteEntry(KEY_PREFIX + name)
       }
     },
   }

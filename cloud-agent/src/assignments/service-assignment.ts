@@ -26,12 +26,12 @@ export function serviceAssignment(
   if (bundle === undefined) return withVariants({ secrets: {} })
   const seed = new Secret(bundle.seed)
   // The slash makes this name invalid in a context, so no context can obtain the backup key.
-  const sealing = clusterSecret(seed, `keep/${name}`).reveal()
-  const keep = service?.keep === undefined ? {} : { keep: { folders: service.keep, key: sealing } }
+  const backupKey = clusterSecret(seed, `keep/${name}`).reveal()
+  const keep = service?.keep === undefined ? {} : { keep: { folders: service.keep, key: backupKey } }
   if (found === undefined) return withVariants({ secrets: {}, ...keep })
-  const { reference: _, ...written } = found
+  const { reference: _, ...template } = found
   // The owner's client has already validated the placeholders.
-  const context = { ...written, text: renderServiceContext(written.text, service ?? {}).text ?? written.text }
+  const context = { ...template, text: renderServiceContext(template.text, service ?? {}).text ?? template.text }
   const secrets = secretNamesIn(context.text).map((item) => [item, clusterSecret(seed, item).reveal()] as const)
   const notice = notices.of(context.id, context.version)
   return withVariants({
@@ -42,9 +42,9 @@ export function serviceAssignment(
   })
 }
 
-function withVariants(rest: Omit<Assignment, 'digest' | 'isDraining'>): ServiceAssignment {
+function withVariants(fields: Omit<Assignment, 'digest' | 'isDraining'>): ServiceAssignment {
   const withDigest = (isDraining: boolean): Assignment => {
-    const content = { ...rest, isDraining }
+    const content = { ...fields, isDraining }
     return { digest: digestText(JSON.stringify(content)), ...content }
   }
   return { working: withDigest(false), draining: withDigest(true) }

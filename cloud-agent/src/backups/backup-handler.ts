@@ -18,10 +18,10 @@ import { peerAgentsOf } from '../mesh/peer-agents.ts'
 import { type BackupStore, openBackupStore } from './backup-store.ts'
 import { findNewestBackup } from './find-newest-backup.ts'
 
-/** Stores backups of the folders listed in a service's `keep`, and serves them to replacement machines. */
+/** Stores backups of the folders in a service's `keep` setting, and serves them to replacement machines. */
 export interface BackupHandler {
   /**
-   * Handles a request from a machine with such folders, or from a peer agent.
+   * Handles a backup request from a machine or a peer agent.
    *
    * @throws {MeshError} refused, malformed
    */
@@ -69,7 +69,7 @@ export function createBackupHandler(deps: BackupHandlerDeps): BackupHandler {
   const { clock, log } = deps
   const stores = new Map<string, BackupStore>()
   /** When each machine started searching for a backup. */
-  const searches = new Map<string, number>()
+  const searchStartedAt = new Map<string, number>()
   const mutex = createMutex()
   const mayEmit = createRateLimit(clock, EVENT_RATE)
 
@@ -98,30 +98,38 @@ export function createBackupHandler(deps: BackupHandlerDeps): BackupHandler {
     return (await store.backups()).filter(({ digest }) => !except.includes(digest))
   }
 
-  const newestHere = async (request: BackupQuery): Promise<NewestBackup> => {
+  const newestLocalBackup = async (request: BackupQuery): Promise<NewestBackup> => {
     const [backup] = await usableBackups(request)
     return { type: 'newest', ...(backup === undefined ? {} : { copy: backup }), isWaiting: false }
   }
 
   /** Finds the newest backup across all clouds for the machine that now occupies the slot. */
-  const newestFor = async (request: BackupQuery, node: MeshNode, signal: AbortSignal): Promise<NewestBackup> => {
+  const newestAcrossClouds = async (
+    request: BackupQuery,
+    node: MeshNode,
+    signal: AbortSignal,
+  ): Promise<NewestBackup> => {
     const { deployment, slot } = request
     const [local] = await usableBackups(request)
-    const { copy: backup, sealed, silent } = await findNewestBackup({ ...request, local, node }, clock, signal)
+    const {
+      copy: backup,
+      sealed,
+      unreachableClouds,
+    } = await findNewestBackup({ ...request, local, node }, clock, signal)
     const key = `${deployment.cluster} ${slotFolderName(deployment, slot)} ${slot.generation}`
-    const since = searches.get(key) ?? clock.now()
-    searches.set(key, since)
+    const since = searchStartedAt.get(key) ?? clock.now()
+    searchStartedAt.set(key, since)
     if (backup === undefined) {
-      const isWaiting = slot.generation > 1 && silent.length > 0 && clock.now() - since < SEARCH_TIMEOUT_MS
-      if (!isWaiting && silent.length > 0 && slot.generation > 1) {
-        const text = `is starting with empty folders: there is no backup here, and the agent of ${silent.join(', ')} is unreachable`
+      const isWaiting = slot.generation > 1 && unreachableClouds.length > 0 && clock.now() - since < SEARCH_TIMEOUT_MS
+      if (!isWaiting && unreachableClouds.length > 0 && slot.generation > 1) {
+        const text = `is starting with empty folders: there is no backup here, and the agent of ${unreachableClouds.join(', ')} is unreachable`
         emitEvent(deployment, slot, text, true)
       }
       return { type: 'newest', isWaiting }
     }
-    // The machine wrote this backup itself and has only lost track of it. Its folders are newer than any backup.
+    // This machine wrote the backup itself, so its folders are at least as new and must not be overwritten.
     if (backup.slot.generation >= slot.generation) return { type: 'newest', isWaiting: false }
-    if (sealed !== undefined) await mutex(() => addWhole(storeOf(deployment, slot), backup, sealed))
+    if (sealed !== undefined) await mutex(() => storeCompleteBackup(storeOf(deployment, slot), backup, sealed))
     return { type: 'newest', copy: backup, isWaiting: false }
   }
 
@@ -137,22 +145,22 @@ export function createBackupHandler(deps: BackupHandlerDeps): BackupHandler {
   }
 
   const execute = async (
-    { deployment, slot: own }: Caller,
+    { deployment, slot: callerSlot }: Caller,
     request: BackupRequest,
     node: MeshNode,
     signal: AbortSignal,
   ): Promise<BackupResponse> => {
     if (request.type === 'event') {
-      if (own !== undefined) emitEvent(deployment, own, printable(request.text), request.isProblem)
+      if (callerSlot !== undefined) emitEvent(deployment, callerSlot, printable(request.text), request.isProblem)
       return { type: 'event' }
     }
     const slot = request.type === 'store' ? request.copy.slot : request.slot
-    if (own !== undefined && !isSameSlot(own, slot))
+    if (callerSlot !== undefined && !isSameSlot(callerSlot, slot))
       throw refused('A machine can only access the backups of its own slot')
     if (request.type === 'store') return await store(deployment, request)
     if (request.type === 'newest') {
       const query = { deployment, slot, except: request.except }
-      return own === undefined ? await newestHere(query) : await newestFor(query, node, signal)
+      return callerSlot === undefined ? await newestLocalBackup(query) : await newestAcrossClouds(query, node, signal)
     }
     return await read(storeOf(deployment, slot), request)
   }
@@ -199,16 +207,21 @@ async function read(
   return { type: 'read', piece: Buffer.from(chunk).toString('base64url') }
 }
 
-async function addWhole(store: BackupStore, backup: Backup, sealed: Uint8Array): Promise<void> {
+async function storeCompleteBackup(store: BackupStore, backup: Backup, sealed: Uint8Array): Promise<void> {
   for (let offset = 0; offset < sealed.length; offset += CHUNK_BYTES) {
     await store.add(backup, offset, sealed.subarray(offset, offset + CHUNK_BYTES))
   }
 }
 
-/** @param key - the slot's folder, which already exists if its first upload has started @throws {MeshError} refused */
+/**
+ * Enforces `MAX_SLOTS`.
+ *
+ * @param key - name of the slot's folder, which already exists if its first upload has started
+ * @throws {MeshError} refused
+ */
 async function requireFreeSlot(folder: string, key: string): Promise<void> {
-  const others = (await readdir(folder).catch(() => [])).filter((name) => name !== key)
-  if (others.length >= MAX_SLOTS) throw refused('The cluster has backups for too many slots')
+  const otherSlots = (await readdir(folder).catch(() => [])).filter((name) => name !== key)
+  if (otherSlots.length >= MAX_SLOTS) throw refused('The cluster has backups for too many slots')
 }
 
 function refused(message: string): MeshError {

@@ -26,15 +26,15 @@ type Metadata = Static<typeof Metadata>
 
 /** Number of backups retained per slot. */
 const RETAINED_BACKUPS = 2
-const ARRIVING = 'arriving'
+const UPLOAD_FILE = 'arriving'
 const MAX_METADATA_BYTES = 4096
 
 /** Opens the store for one slot. @param folder - used only for this slot, and created on the first upload */
 export function openBackupStore(folder: string): BackupStore {
   const pathOf = (digest: string) => join(folder, `${digest}.copy`)
-  const arriving = join(folder, ARRIVING)
+  const uploadPath = join(folder, UPLOAD_FILE)
 
-  const known = async (): Promise<readonly Metadata[]> => {
+  const listMetadata = async (): Promise<readonly Metadata[]> => {
     const names = (await namesIn(folder)).filter((name) => name.endsWith('.json'))
     const allMetadata = await Promise.all(names.map((name) => readMetadata(join(folder, name))))
     const generationOf = ({ copy: backup }: Metadata) => backup.slot.generation
@@ -43,9 +43,9 @@ export function openBackupStore(folder: string): BackupStore {
       .toSorted((left, right) => generationOf(right) - generationOf(left) || right.order - left.order)
   }
 
-  const backups = async () => (await known()).map(({ copy: backup }) => backup)
+  const backups = async () => (await listMetadata()).map(({ copy: backup }) => backup)
 
-  const forget = async ({ digest }: Backup) => {
+  const deleteBackup = async ({ digest }: Backup) => {
     await rm(join(folder, `${digest}.json`), { force: true })
     await rm(pathOf(digest), { force: true })
   }
@@ -53,19 +53,19 @@ export function openBackupStore(folder: string): BackupStore {
   /** Also removes partial files left behind by a crash. */
   const keepOnly = async (kept: readonly Backup[]) => {
     const isKept = (name: string) => kept.some(({ digest }) => name.startsWith(digest))
-    for (const old of await backups()) if (!isKept(old.digest)) await forget(old)
+    for (const old of await backups()) if (!isKept(old.digest)) await deleteBackup(old)
     for (const name of await namesIn(folder)) if (!isKept(name)) await rm(join(folder, name), { force: true })
   }
 
-  const finish = async (backup: Backup) => {
-    if ((await digestOf(arriving)) !== backup.digest) {
-      await rm(arriving, { force: true })
+  const commitUpload = async (backup: Backup) => {
+    if ((await digestOf(uploadPath)) !== backup.digest) {
+      await rm(uploadPath, { force: true })
       return 0
     }
-    await syncPath(arriving)
-    await rename(arriving, pathOf(backup.digest))
+    await syncPath(uploadPath)
+    await rename(uploadPath, pathOf(backup.digest))
     // The metadata is written last and commits the backup.
-    const order = Math.max(0, ...(await known()).map((metadata) => metadata.order)) + 1
+    const order = Math.max(0, ...(await listMetadata()).map((metadata) => metadata.order)) + 1
     await replaceFile(join(folder, `${backup.digest}.json`), JSON.stringify({ order, copy: backup } satisfies Metadata))
     await keepOnly((await backups()).slice(0, RETAINED_BACKUPS))
     return backup.bytes
@@ -77,22 +77,22 @@ export function openBackupStore(folder: string): BackupStore {
       const all = await backups()
       const digests = await Promise.all(all.map(({ digest }) => digestOf(pathOf(digest))))
       const damaged = all.filter(({ digest }, index) => digests[index] !== digest)
-      for (const backup of damaged) await forget(backup)
+      for (const backup of damaged) await deleteBackup(backup)
       return damaged
     },
     async add(backup, offset, chunk) {
       await openPrivateFolder(folder)
-      if ((await known()).some((metadata) => metadata.copy.digest === backup.digest)) return backup.bytes
-      const have = offset === 0 ? 0 : await sizeOf(arriving)
-      if (offset !== have || offset + chunk.length > backup.bytes) return 0
-      const file = await open(arriving, offset === 0 ? 'w' : 'a', 0o600)
+      if ((await listMetadata()).some((metadata) => metadata.copy.digest === backup.digest)) return backup.bytes
+      const receivedBytes = offset === 0 ? 0 : await sizeOf(uploadPath)
+      if (offset !== receivedBytes || offset + chunk.length > backup.bytes) return 0
+      const file = await open(uploadPath, offset === 0 ? 'w' : 'a', 0o600)
       try {
         await file.writeFile(chunk)
       } finally {
         await file.close()
       }
       const size = offset + chunk.length
-      return size === backup.bytes ? await finish(backup) : size
+      return size === backup.bytes ? await commitUpload(backup) : size
     },
     async read(digest, offset) {
       try {

@@ -23,7 +23,7 @@ export interface FoundBackup {
   /** The backup's content, unless it is already stored locally. */
   readonly sealed?: Uint8Array
   /** Names of the clouds whose agents did not respond. */
-  readonly silent: readonly string[]
+  readonly unreachableClouds: readonly string[]
 }
 
 const RESPONSE_TIMEOUT_MS = 10_000
@@ -39,30 +39,30 @@ export async function findNewestBackup(
   clock: Clock,
   signal: AbortSignal,
 ): Promise<FoundBackup> {
-  const requests = createBackupClient(node.programs)
+  const client = createBackupClient(node.programs)
   const peerAgents = peerAgentsOf(deployment)
   const responses = await Promise.all(
     peerAgents.map(({ peer }) =>
-      within(clock, RESPONSE_TIMEOUT_MS, signal, (deadline) => requests.newest(peer, slot, except, deadline)),
+      tryWithTimeout(clock, RESPONSE_TIMEOUT_MS, signal, (deadline) => client.newest(peer, slot, except, deadline)),
     ),
   )
-  const silent = peerAgents.filter((_, index) => responses[index] === undefined).map(({ cloud }) => cloud)
+  const unreachableClouds = peerAgents.filter((_, index) => responses[index] === undefined).map(({ cloud }) => cloud)
   const candidates = peerAgents.flatMap(({ peer, cloud }, index) => {
     const backup = responses[index]?.copy
     return backup === undefined ? [] : [{ copy: backup, peer, cloud }]
   })
-  const better = candidates
+  const newerBackups = candidates
     .filter(({ copy: backup }) => local === undefined || isNewer(backup, local))
     .toSorted((left, right) => (isNewer(left.copy, right.copy) ? -1 : 1))
-  for (const { copy: backup, peer, cloud } of better) {
-    const sealed = await within(clock, READ_TIMEOUT_MS, signal, (deadline) =>
-      requests.read(peer, slot, backup, deadline),
+  for (const { copy: backup, peer, cloud } of newerBackups) {
+    const sealed = await tryWithTimeout(clock, READ_TIMEOUT_MS, signal, (deadline) =>
+      client.read(peer, slot, backup, deadline),
     )
-    if (sealed !== undefined) return { copy: backup, sealed, silent }
+    if (sealed !== undefined) return { copy: backup, sealed, unreachableClouds }
     // This agent may have the only backup, so it is worth waiting for.
-    silent.push(cloud)
+    unreachableClouds.push(cloud)
   }
-  return { copy: local, silent }
+  return { copy: local, unreachableClouds }
 }
 
 /** A later generation wins. Within a generation, the later timestamp wins. */
@@ -72,7 +72,7 @@ function isNewer(left: Backup, right: Backup): boolean {
 }
 
 /** Returns undefined if the request fails or times out. */
-async function within<T>(
+async function tryWithTimeout<T>(
   clock: Clock,
   timeoutMs: number,
   signal: AbortSignal,

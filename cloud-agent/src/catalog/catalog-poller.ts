@@ -42,7 +42,7 @@ export interface PriceTable {
 /** Dependencies of `createCatalogPoller`. */
 export interface CatalogPollerDeps {
   readonly cloud: Pick<Cloud, 'catalog' | 'account'>
-  readonly journal: Pick<Journal, 'factOf' | 'saveFact'>
+  readonly journal: Pick<Journal, 'getEntry' | 'setEntry'>
   readonly prices: PriceTable
   limits(): Allowance
   /** All instance records of this agent. */
@@ -50,8 +50,8 @@ export interface CatalogPollerDeps {
   readonly clock: Clock
   readonly log: Log
   onAccount(account: CloudAccount): void
-  /** Called when polling recovers after a failure. Whatever blocked launches may have been fixed too. */
-  onRepaired(): void
+  /** Called when polling recovers after a failure. The same fix may also have unblocked launches. */
+  onRecovered(): void
   onChange(): void
 }
 
@@ -60,13 +60,13 @@ const POLL_INTERVAL_MS = 5 * 60_000
 /** Minimum interval between polls, even if `refresh` is called more often. */
 const MIN_INTERVAL_MS = 30_000
 const READ_TIMEOUT_MS = 120_000
-const FACT = 'flavors'
+const JOURNAL_KEY = 'flavors'
 
 /** Creates the poller. It polls every few minutes, and sooner after errors and refresh requests. */
 export function createCatalogPoller(deps: CatalogPollerDeps): CatalogPoller {
   const { cloud, journal, clock, log } = deps
   const refreshRequested = createNotifier()
-  let flavors = readFlavors(journal.factOf(FACT))
+  let flavors = readFlavors(journal.getEntry(JOURNAL_KEY))
   let last: { readonly catalog: CloudCatalog; readonly requestedAt: number } | undefined
   let problem: CatalogProblem | undefined
 
@@ -79,10 +79,10 @@ export function createCatalogPoller(deps: CatalogPollerDeps): CatalogPoller {
     }))
     if (JSON.stringify(sizes) === JSON.stringify(flavors)) return
     flavors = sizes
-    journal.saveFact(FACT, sizes)
+    journal.setEntry(JOURNAL_KEY, sizes)
   }
 
-  const read = async (signal: AbortSignal) => {
+  const poll = async (signal: AbortSignal) => {
     const deadline = timeoutSignal(clock, READ_TIMEOUT_MS, signal)
     try {
       deps.onAccount(await cloud.account(deadline.signal))
@@ -94,7 +94,7 @@ export function createCatalogPoller(deps: CatalogPollerDeps): CatalogPoller {
       }
       if (problem !== undefined) {
         log.info({}, 'flavor and image listing recovered')
-        deps.onRepaired()
+        deps.onRecovered()
       }
       problem = undefined
       saveFlavors()
@@ -129,7 +129,7 @@ export function createCatalogPoller(deps: CatalogPollerDeps): CatalogPoller {
       async run({ signal, ready }) {
         ready()
         const runOnce = async () => {
-          await read(signal)
+          await poll(signal)
           await clock.sleep(MIN_INTERVAL_MS, signal)
           if (problem !== undefined) refreshRequested.notify()
         }
@@ -144,6 +144,6 @@ function withPrice(flavor: Flavor, { hourly, currency }: PriceTable): Flavor {
   return amount === undefined ? flavor : { ...flavor, price: { amount, currency } }
 }
 
-function readFlavors(fact: unknown): readonly MachineSize[] {
-  return Array.isArray(fact) ? (fact as readonly MachineSize[]) : []
+function readFlavors(stored: unknown): readonly MachineSize[] {
+  return Array.isArray(stored) ? (stored as readonly MachineSize[]) : []
 }

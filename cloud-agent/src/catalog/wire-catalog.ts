@@ -3,7 +3,7 @@ import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { CloudCatalog, Flavor, Image } from '../cloud/cloud.ts'
 
 /** Catalog fields that come from the settings and the driver's traits. */
-export interface CatalogFacts {
+export interface CatalogExtras {
   /** Image ID or name, as configured. */
   readonly defaultImage: string | undefined
   readonly maxUserDataBytes: number
@@ -20,20 +20,20 @@ const MAX_TAG_CHARS = 60
  * Converts the catalog to its wire format for cluster planning. Entries that exceed the wire limits are dropped or
  * truncated.
  */
-export function toWireCatalog({ flavors, images, quota }: CloudCatalog, facts: CatalogFacts): WireCatalog {
-  const { defaultImage: requested, maxUserDataBytes, hasSpot } = facts
-  const chosen = images.find(({ id }) => id === requested) ?? images.find(({ name }) => name === requested)
+export function toWireCatalog({ flavors, images, quota }: CloudCatalog, extras: CatalogExtras): WireCatalog {
+  const { defaultImage: requested, maxUserDataBytes, hasSpot } = extras
+  const image = images.find(({ id }) => id === requested) ?? images.find(({ name }) => name === requested)
   return {
-    flavors: flavors.filter(isNamed).slice(0, MAX_FLAVORS).map(toFlavor),
-    images: images.filter(isNamed).slice(0, MAX_IMAGES).map(toImage),
-    ...(chosen === undefined ? {} : { defaultImage: chosen.id }),
+    flavors: flavors.filter(hasValidIdAndName).slice(0, MAX_FLAVORS).map(toFlavor),
+    images: images.filter(hasValidIdAndName).slice(0, MAX_IMAGES).map(toImage),
+    ...(image === undefined ? {} : { defaultImage: image.id }),
     quota: withoutUndefined(quota),
     ...(hasSpot ? { hasSpot } : {}),
     maxUserDataBytes,
   }
 }
 
-function isNamed({ id, name }: Pick<Flavor, 'id' | 'name'>): boolean {
+function hasValidIdAndName({ id, name }: Pick<Flavor, 'id' | 'name'>): boolean {
   return id !== '' && id.length <= MAX_NAME_CHARS && name !== ''
 }
 
@@ -49,7 +49,7 @@ function toFlavor({
 }: Flavor): WireCatalog['flavors'][number] {
   return {
     id,
-    name: cut(name),
+    name: truncateName(name),
     cpus,
     memoryMiB,
     tags: toTags(tags),
@@ -58,10 +58,10 @@ function toFlavor({
 }
 
 function toImage({ id, name, tags, minDiskGiB, minMemoryMiB }: Image): WireCatalog['images'][number] {
-  return { id, name: cut(name), tags: toTags(tags), ...withoutUndefined({ minDiskGiB, minMemoryMiB }) }
+  return { id, name: truncateName(name), tags: toTags(tags), ...withoutUndefined({ minDiskGiB, minMemoryMiB }) }
 }
 
-function cut(name: string): string {
+function truncateName(name: string): string {
   return name.slice(0, MAX_NAME_CHARS)
 }
 

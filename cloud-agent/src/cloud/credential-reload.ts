@@ -2,7 +2,7 @@ import type { Cloud, CloudAccount } from './cloud.ts'
 import { CloudError, type CloudErrorCode } from './cloud-error.ts'
 
 /** Errors that trigger a reload. `denied` is included because new permissions may require a new session. */
-const REFUSALS: ReadonlySet<CloudErrorCode> = new Set(['auth', 'denied'])
+const RELOAD_ERROR_CODES: ReadonlySet<CloudErrorCode> = new Set(['auth', 'denied'])
 
 /**
  * Wraps a driver so that it is reopened after an authentication or permission error. Rotated credentials then take
@@ -14,22 +14,22 @@ const REFUSALS: ReadonlySet<CloudErrorCode> = new Set(['auth', 'denied'])
  */
 export async function withCredentialReload(open: () => Promise<Cloud>): Promise<Cloud> {
   let current = await open()
-  let isRefused = false
-  let owner: CloudAccount | undefined
+  let needsReload = false
+  let originalAccount: CloudAccount | undefined
 
-  const renew = async (signal: AbortSignal) => {
+  const reload = async (signal: AbortSignal) => {
     const next = await open().catch(() => current)
-    if (owner !== undefined) requireSame(owner, await next.account(signal))
+    if (originalAccount !== undefined) requireSameAccount(originalAccount, await next.account(signal))
     current = next
-    isRefused = false
+    needsReload = false
   }
 
   const call = async <T>(operation: (cloud: Cloud) => Promise<T>, signal: AbortSignal): Promise<T> => {
-    if (isRefused) await renew(signal)
+    if (needsReload) await reload(signal)
     try {
       return await operation(current)
     } catch (error) {
-      isRefused ||= error instanceof CloudError && REFUSALS.has(error.code)
+      needsReload ||= error instanceof CloudError && RELOAD_ERROR_CODES.has(error.code)
       throw error
     }
   }
@@ -37,8 +37,8 @@ export async function withCredentialReload(open: () => Promise<Cloud>): Promise<
   return {
     traits: current.traits,
     async account(signal) {
-      owner = await call((cloud) => cloud.account(signal), signal)
-      return owner
+      originalAccount = await call((cloud) => cloud.account(signal), signal)
+      return originalAccount
     },
     catalog: (signal) => call((cloud) => cloud.catalog(signal), signal),
     create: (request, signal) => call((cloud) => cloud.create(request, signal), signal),
@@ -51,11 +51,11 @@ export async function withCredentialReload(open: () => Promise<Cloud>): Promise<
   }
 }
 
-function requireSame(known: CloudAccount, found: CloudAccount): void {
-  if (found.id === known.id && found.region === known.region) return
+function requireSameAccount(expected: CloudAccount, found: CloudAccount): void {
+  if (found.id === expected.id && found.region === expected.region) return
   throw new CloudError(
     'auth',
-    `The new credentials belong to account ${found.id}, but the machines belong to account ${known.id}`,
+    `The new credentials belong to account ${found.id}, but the machines belong to account ${expected.id}`,
     {
       hint: 'Use credentials for the original account. To use a different account, add it as a new cloud: muster cloud add.',
     },

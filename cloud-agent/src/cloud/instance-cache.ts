@@ -17,18 +17,18 @@ export interface InstanceCache {
  */
 export function createInstanceCache(cloud: Cloud, onSeen: () => void): InstanceCache {
   let listed: ReadonlyMap<string, Instance> = new Map()
-  const single = new Map<string, Instance>()
+  const fetchedSinceList = new Map<string, Instance>()
   const remember = (instance: Instance | undefined) => {
-    if (instance !== undefined) single.set(instance.id, instance)
+    if (instance !== undefined) fetchedSinceList.set(instance.id, instance)
   }
   return {
-    instance: (id) => single.get(id) ?? listed.get(id),
+    instance: (id) => fetchedSinceList.get(id) ?? listed.get(id),
     cloud: {
       ...cloud,
       async list(signal) {
         const instances = await cloud.list(signal)
         listed = new Map(instances.map((instance) => [instance.id, instance]))
-        single.clear()
+        fetchedSinceList.clear()
         onSeen()
         return instances
       },

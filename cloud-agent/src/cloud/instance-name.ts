@@ -4,11 +4,11 @@ import type { Slot } from '@muster/mesh/mesh.ts'
 const PREFIX = 'muster-'
 const CLUSTER_CHARS = 7
 const GENERATION_CHARS = 4
-const REST_CHARS = 9
+const HASH_CHARS = 9
 /** Lowercase base32 (RFC 4648), which is valid in the host names, tags, tokens and labels of all clouds. */
 const ALPHABET = 'abcdefghijklmnopqrstuvwxyz234567'
 const NAME = new RegExp(
-  `^${PREFIX}([${ALPHABET}]{${CLUSTER_CHARS}})([${ALPHABET}]{${GENERATION_CHARS}})[${ALPHABET}]{${REST_CHARS}}$`,
+  `^${PREFIX}([${ALPHABET}]{${CLUSTER_CHARS}})([${ALPHABET}]{${GENERATION_CHARS}})[${ALPHABET}]{${HASH_CHARS}}$`,
 )
 /**
  * Highest generation that a name can encode. Later generations still get unique names, because the hash covers the
@@ -23,8 +23,8 @@ const MAX_GENERATION = ALPHABET.length ** GENERATION_CHARS - 1
  * the instances it finds. The rest is a hash, so the name reveals only which instances belong together.
  */
 export function instanceName(cluster: string, { service, cloud, slot, generation }: Slot): string {
-  const rest = digestOf([cluster, service, cloud, slot, generation]).slice(0, REST_CHARS)
-  return PREFIX + clusterTag(cluster) + encodeGeneration(generation) + rest
+  const suffix = digestOf([cluster, service, cloud, slot, generation]).slice(0, HASH_CHARS)
+  return PREFIX + clusterTag(cluster) + encodeGeneration(generation) + suffix
 }
 
 /** Cache of the last result. The same tag is needed many times in each reconcile step. */
@@ -63,7 +63,7 @@ function digestOf(parts: readonly unknown[]): string {
 /** Encodes only as many characters as the longest part of a name needs. */
 function toBase32(bytes: Uint8Array): string {
   let text = ''
-  for (let bit = 0; bit < REST_CHARS * 5; bit += 5) {
+  for (let bit = 0; bit < HASH_CHARS * 5; bit += 5) {
     const byte = Math.floor(bit / 8)
     const pair = ((bytes[byte] ?? 0) << 8) | (bytes[byte + 1] ?? 0)
     text += ALPHABET[(pair >> (11 - (bit % 8))) & 31]

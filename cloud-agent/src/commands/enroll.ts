@@ -30,7 +30,7 @@ export function registerEnroll(program: Command, io: AgentIo): void {
   withAgentOptions(
     program.command('enroll').description("enroll this agent for a cloud, using a token from the cloud's owner"),
   )
-    .requiredOption('--coordinator <url>', 'URL of the coordinator', addressOf)
+    .requiredOption('--coordinator <url>', 'URL of the coordinator', parseCoordinatorUrl)
     .option('--token-file <file>', 'read the token from a file that only you can read')
     .addHelpText('after', HELP)
     .action((flags: EnrollFlags) => runCommand(io, false, () => enroll(io, flags)))
@@ -52,16 +52,16 @@ async function enroll(io: AgentIo, flags: EnrollFlags): Promise<ExitCode> {
   print(io, `This agent is now enrolled for cloud ${agent.name} at ${flags.coordinator}.`)
   if (driver === undefined)
     print(io, `Next, configure the driver in ${config}. See docs/guides/clouds for the settings.`)
-  const options = optionsAgain(flags)
+  const options = formatAgentFlags(flags)
   print(io, `${driver === undefined ? 'Then' : 'Next,'} check everything:  muster-cloud-agent doctor${options}`)
   print(io, `And start it:             muster-cloud-agent run${options}`)
   return EXIT.done
 }
 
 /** Repeats `--config` and `--state` for the suggested follow-up commands. */
-function optionsAgain({ config, state }: AgentFlags): string {
-  const given = Object.entries({ config, state }).filter((item): item is [string, string] => item[1] !== undefined)
-  return given.map(([name, path]) => ` --${name} ${quoteShell(path)}`).join('')
+function formatAgentFlags({ config, state }: AgentFlags): string {
+  const flags = Object.entries({ config, state }).filter((item): item is [string, string] => item[1] !== undefined)
+  return flags.map(([name, path]) => ` --${name} ${quoteShell(path)}`).join('')
 }
 
 async function exchangeToken(coordinatorUrl: string, token: Secret, keys: Enrollment): Promise<EnrolledAgent> {
@@ -76,7 +76,7 @@ async function exchangeToken(coordinatorUrl: string, token: Secret, keys: Enroll
   }
 }
 
-function addressOf(value: string): string {
+function parseCoordinatorUrl(value: string): string {
   const url = URL.parse(value)
   const isValid = url !== null && /^https?:$/.test(url.protocol) && url.username === '' && url.search === ''
   if (!isValid) throw new InvalidArgumentError('It must be a URL such as https://muster.example.org.')

@@ -50,7 +50,7 @@ async function showInstances(io: AgentIo, flags: InstancesFlags): Promise<ExitCo
   const settings = await loadAgentSettings(flags)
   const machines = await findMachines(io, settings, flags)
   if (flags.json === true) printJson(io, { machines })
-  else for (const line of textTable(HEAD, machines.map(rowOf))) print(io, line)
+  else for (const line of textTable(COLUMNS, machines.map(rowOf))) print(io, line)
   return EXIT.done
 }
 
@@ -73,7 +73,7 @@ function findMachines(io: AgentIo, settings: AgentSettings, flags: AgentFlags): 
   })
 }
 
-const HEAD = ['KIND', 'CLUSTER', 'MACHINE', 'PHASE', 'INSTANCE', 'CLOUD STATE', 'ADDRESSES'] as const
+const COLUMNS = ['KIND', 'CLUSTER', 'MACHINE', 'PHASE', 'INSTANCE', 'CLOUD STATE', 'ADDRESSES'] as const
 
 function rowOf({ kind, cluster, machine, phase, instance, state, addresses, name }: ListedMachine) {
   return [kind, cluster ?? '', machine ?? name, phase ?? '', instance ?? '', state ?? '', addresses.join(' ')]

@@ -15,8 +15,8 @@ const MAX_TOKEN_CHARS = 1000
  * @throws {AgentError} no-token; {ConfigError} the file is unreadable or not private
  */
 export async function readToken(io: AgentIo, file: string | undefined): Promise<Secret> {
-  const given = file !== undefined ? await readCredentialsFile(file) : await readInput(io)
-  const token = given.trim()
+  const rawToken = file !== undefined ? await readCredentialsFile(file) : await readInput(io)
+  const token = rawToken.trim()
   if (token !== '' && token.length <= MAX_TOKEN_CHARS && !/\s/.test(token)) return new Secret(token)
   throw new AgentError('no-token', token === '' ? 'No token was given' : 'This is not a valid token', {
     hint: 'Get one with "muster cloud add NAME", then enter it here or pass --token-file.',

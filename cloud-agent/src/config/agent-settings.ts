@@ -33,7 +33,7 @@ import {
 export interface AgentSettings {
   readonly stateFolder: string
   /** Undefined if no driver is configured. */
-  readonly driver: ChosenDriver | undefined
+  readonly driver: ConfiguredDriver | undefined
   /** ID or name of the image for services that do not specify one. */
   readonly defaultImage: string | undefined
   /** Limits on the total across all accounts. */
@@ -57,7 +57,7 @@ export interface AgentSettings {
 }
 
 /** The configured driver and the settings from its section. */
-export interface ChosenDriver extends Driver {
+export interface ConfiguredDriver extends Driver {
   readonly name: string
   readonly settings: Readonly<Record<string, unknown>>
 }
@@ -125,17 +125,17 @@ export function decodeAgentSettings(content: string, path: string): AgentSetting
   const driver = DRIVERS.get(name)
   const sections = { ...sectionFields(name, driver?.fields ?? {}), ...userFields(content) }
   const file = decodeConfigText(content, path, { ...FIELDS, ...sections })
-  const all: Readonly<Record<string, unknown>> = file
+  const values: Readonly<Record<string, unknown>> = file
   return {
     stateFolder: file.state,
-    driver: driver && { ...driver, name, settings: sectionValues(name, driver.fields, all) },
+    driver: driver && { ...driver, name, settings: sectionValues(name, driver.fields, values) },
     defaultImage: file.default_image,
     limits: {
       ...toAllowance(file),
       launchesPerMinute: file.launches_per_minute ?? DEFAULT_LIMITS.launchesPerMinute,
       maxConcurrentRequests: file.requests_at_once,
     },
-    users: allowedAccounts(file.users, all),
+    users: allowedAccounts(file.users, values),
     hasRemoteUsers: file.remote_users,
     prices: { hourly: file.prices, currency: file.currency },
     listIntervalMs: file.list_every_seconds * 1000,
@@ -148,7 +148,7 @@ export function decodeAgentSettings(content: string, path: string): AgentSetting
 }
 
 /** Returns the configured driver. @throws {ConfigError} missing - no driver is configured */
-export function requireDriver({ driver }: AgentSettings, path = DEFAULT_CONFIG_PATH): ChosenDriver {
+export function requireDriver({ driver }: AgentSettings, path = DEFAULT_CONFIG_PATH): ConfiguredDriver {
   if (driver !== undefined) return driver
   throw new ConfigError('missing', 'No driver is configured', {
     hint: `Add "driver = NAME" to ${path} and put its settings under [NAME]. Available drivers: ${[...DRIVERS.keys()].join(', ')}.`,

@@ -54,7 +54,8 @@ export const accounts: FieldDecoder<readonly string[]> = (value) => {
   const isValid = found.every((account) => USER.test(account))
   if (!isValid)
     return {
-      problem: 'must be accounts, groups (OWNER/NAME) or groups of identity providers (PROVIDER:NAME), with commas',
+      problem:
+        'must be a comma-separated list of accounts, groups (OWNER/NAME) or identity provider groups (PROVIDER:NAME)',
     }
   return found.length <= MAX_CLOUD_USERS ? { value: found } : { problem: `must be at most ${MAX_CLOUD_USERS} accounts` }
 }

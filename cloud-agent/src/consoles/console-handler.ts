@@ -29,7 +29,7 @@ export async function handleConsoleRequest(
   deps: ConsoleHandlerDeps,
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  const statement = read(request)
+  const statement = decodeRequest(request)
   if (statement === undefined) return undefined
   const response = await responseFor(statement, deps, signal).catch((error: unknown): ConsoleResponse => {
     if (!(error instanceof ConsoleError)) throw error
@@ -39,7 +39,7 @@ export async function handleConsoleRequest(
   return sealFor([statement.value.sealing], encodeJson(response))
 }
 
-function read(request: string): Statement<ConsoleQuery> | undefined {
+function decodeRequest(request: string): Statement<ConsoleQuery> | undefined {
   try {
     return readStatement('console', ConsoleQuery, decodeBase64url(request))
   } catch (error) {

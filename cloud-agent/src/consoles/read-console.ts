@@ -17,7 +17,7 @@ import type { AgentState } from '../lifecycle/agent-state.ts'
 export type ReadConsole = (cluster: string, machine: ClusterSlot, signal: AbortSignal) => Promise<string>
 
 /** Dependencies of `createConsoleReader`. */
-export interface ConsoleSources {
+export interface ConsoleReaderDeps {
   readonly clock: Clock
   readonly cloud: Pick<Cloud, 'console' | 'traits'>
   readonly settings: { readonly driver: { readonly name: string } }
@@ -28,7 +28,7 @@ export interface ConsoleSources {
 const CALL_TIMEOUT_MS = 8_000
 
 /** Creates a reader for the consoles of machines that have an instance record. */
-export function createConsoleReader({ clock, cloud, settings, state }: ConsoleSources): ReadConsole {
+export function createConsoleReader({ clock, cloud, settings, state }: ConsoleReaderDeps): ReadConsole {
   const read = async (instance: string, signal: AbortSignal) => {
     const deadline = timeoutSignal(clock, CALL_TIMEOUT_MS, signal)
     try {

@@ -9,8 +9,8 @@ import { isoTime } from '@muster/runtime/time/iso-time.ts'
 export type RequireFresh = (request: Statement<ConsoleQuery>) => void
 
 /**
- * Window in which a repeat is not a replay. The coordinator redelivers a request for up to ten seconds until it gets a
- * response.
+ * How long a repeated request counts as a redelivery rather than a replay. The coordinator redelivers a request for up
+ * to ten seconds until it gets a response.
  */
 const REDELIVERY_WINDOW_MS = 15_000
 const MAX_REMEMBERED = 10_000

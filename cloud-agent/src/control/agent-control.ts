@@ -23,7 +23,7 @@ export interface AgentControlDeps {
   readonly stateFolder: string
   /** @throws {CloudError} if the instances cannot be listed */
   machines(signal: AbortSignal): Promise<readonly ListedMachine[]>
-  /** Clears the backoffs that wait for an operator's fix. */
+  /** Clears the backoffs for errors that an operator has to fix, so that launches are retried now. */
   retryNow(): void
 }
 

@@ -32,8 +32,8 @@ export function listMachines(
   instances: readonly Instance[],
   agent: string,
 ): readonly ListedMachine[] {
-  const own = [...records.values()]
-  const recorded = own.map((record): ListedMachine => {
+  const allRecords = [...records.values()]
+  const recorded = allRecords.map((record): ListedMachine => {
     const listed = instances.find(({ id, tags }) => id === record.instance || tags?.name === record.name)
     return {
       kind: record.instance !== undefined && listed === undefined ? 'missing' : 'own',
@@ -46,15 +46,15 @@ export function listMachines(
       addresses: [...(listed?.addresses ?? [])],
     }
   })
-  const known = new Set(own.map(({ instance }) => instance))
-  const names = new Set(own.map(({ name }) => name))
-  const others = instances.flatMap(({ id, tags, state, addresses }): ListedMachine[] => {
-    if (tags === undefined || known.has(id) || (tags.agent === agent && names.has(tags.name))) return []
-    const isKnown = deployed.has(parseInstanceName(tags.name)?.clusterTag ?? '')
-    const kind = tags.agent !== agent ? 'foreign' : isKnown ? 'surplus' : 'former'
+  const recordedIds = new Set(allRecords.map(({ instance }) => instance))
+  const names = new Set(allRecords.map(({ name }) => name))
+  const unrecorded = instances.flatMap(({ id, tags, state, addresses }): ListedMachine[] => {
+    if (tags === undefined || recordedIds.has(id) || (tags.agent === agent && names.has(tags.name))) return []
+    const isClusterDeployed = deployed.has(parseInstanceName(tags.name)?.clusterTag ?? '')
+    const kind = tags.agent !== agent ? 'foreign' : isClusterDeployed ? 'surplus' : 'former'
     return [{ kind, name: tags.name, instance: id, state, addresses: [...addresses] }]
   })
-  return [...recorded.toSorted(byMachine), ...others.toSorted(byMachine)]
+  return [...recorded.toSorted(byMachine), ...unrecorded.toSorted(byMachine)]
 }
 
 function byMachine(left: ListedMachine, right: ListedMachine): number {

@@ -11,23 +11,23 @@ import type { CatalogPoller } from '../catalog/catalog-poller.ts'
 import { toWireCatalog } from '../catalog/wire-catalog.ts'
 import type { InstanceCache } from '../cloud/instance-cache.ts'
 import { PROGRAM } from '../config/agent-version.ts'
-import { type Deployment, hasOwnScaling } from '../deployments/open-deployment.ts'
+import { type Deployment, isAutoscaled } from '../deployments/open-deployment.ts'
 import type { EventLog } from '../events/event-log.ts'
 import { outageOf } from '../health/outages.ts'
 import { clusterCosts, reportedUntil } from '../lifecycle/costs.ts'
 import { type InstanceRecord, mayExist } from '../lifecycle/instance-record.ts'
-import { budgetSpent, type CloudLimits } from '../lifecycle/limits.ts'
+import { type CloudLimits, whyOverSpendingLimit } from '../lifecycle/limits.ts'
 import { type Usage, usageOf } from '../lifecycle/usage.ts'
 import { whyPending } from '../lifecycle/why-pending.ts'
 import type { ClusterNodes } from '../mesh/cluster-nodes.ts'
 import type { Reconciler } from '../reconciler/reconciler.ts'
-import { phaseHere } from '../scaling/overflow-cloud.ts'
+import { overflowPhaseOf } from '../scaling/overflow-cloud.ts'
 import type { ScalingTargets } from '../scaling/scaling-targets.ts'
 import { cloudProblems } from './cloud-problems.ts'
-import { clusterReport, type ReportFacts } from './cluster-report.ts'
-import { clusterUse } from './cluster-usage.ts'
+import { clusterReport, type MachineLookups } from './cluster-report.ts'
+import { clusterUsage } from './cluster-usage.ts'
 import type { AgentStatus } from './next-exchange.ts'
-import { neededReport } from './scaling-report.ts'
+import { scalingTargetReport } from './scaling-report.ts'
 
 /** The components that the agent's status is collected from. */
 export interface StatusSources {
@@ -41,14 +41,14 @@ export interface StatusSources {
   readonly assignments: Pick<Assignments, 'statusOf'>
   readonly catalogPoller: Pick<CatalogPoller, 'current' | 'problem'>
   readonly events: Pick<EventLog, 'pending'>
-  readonly keyrings: Pick<OwnerKeyrings, 'seenOf'>
+  readonly keyrings: Pick<OwnerKeyrings, 'latestVersionsOf'>
   readonly signedUsers: Pick<SignedUsers, 'latestVersion' | 'version'> | undefined
   readonly owner: Pick<CloudOwner, 'id'>
   readonly scaling: Pick<ScalingTargets, 'of'>
   deployments(): ReadonlyMap<string, Deployment>
   /** Why the cluster's latest deployment was rejected, if it was. */
   refusalOf(cluster: string): string | undefined
-  /** The owner's launch switch and limits. */
+  /** Whether the owner has enabled launches in this cloud, and the owner's limits. */
   readonly power: { isOn(): boolean; limits(): CloudLimits }
   readonly users: Pick<CloudUsers, 'report'>
   /** Epoch milliseconds. */
@@ -66,14 +66,14 @@ export function collectStatus(sources: StatusSources): AgentStatus {
   const state = reconciler.state()
   const { records } = state
   const limits = power.limits()
-  const facts = { defaultImage, maxUserDataBytes, hasSpot }
+  const inputs = { defaultImage, maxUserDataBytes, hasSpot }
   const now = sources.now()
   const usage = usageOf(state, now, limits.userOf)
   // Group once, instead of scanning all records for each cluster.
   const byCluster = Map.groupBy(records.values(), ({ cluster }) => cluster)
   return {
     report: cloudReport(sources),
-    catalog: catalog && toWireCatalog(catalog, facts),
+    catalog: catalog && toWireCatalog(catalog, inputs),
     clusters: deployments.map((deployment) =>
       reportOf(deployment, byCluster.get(deployment.cluster) ?? [], usage, sources),
     ),
@@ -90,7 +90,7 @@ export function collectStatus(sources: StatusSources): AgentStatus {
     failovers: deployments
       .flatMap(({ cluster, failovers }) => failovers.map((failover) => ({ cluster, failover })))
       .slice(0, MAX_FAILOVERS),
-    keyrings: sources.keyrings.seenOf(deployments.map(({ owner }) => owner)),
+    keyrings: sources.keyrings.latestVersionsOf(deployments.map(({ owner }) => owner)),
     ...(sources.signedUsers === undefined
       ? {}
       : { access: sources.signedUsers.latestVersion(), owner: sources.owner.id() }),
@@ -148,21 +148,22 @@ export function reportOf(
   const limits = sources.power.limits()
   const contextOf = (record: string) => assignments.statusOf(record)?.context
   const mesh = clusters.nodeOf(cluster)?.mesh
-  const facts: ReportFacts = {
+  const inputs: MachineLookups = {
     instance: instanceCache.instance,
     contextOf,
     outageOf: (record) => outageOf(record, { silent: state.silent, mesh, contextOf }),
     whyPending: (record) => whyPending(state, usage, record, { limits, now: sources.now() }),
   }
-  const problem = sources.refusalOf(cluster) ?? clusters.problemOf(cluster) ?? budgetSpent(limits, usage, cluster)
-  const known = hasOwnScaling(deployment) ? scaling.of(cluster) : undefined
-  const needed = known?.targets.map((target) =>
-    neededReport(deployment, target, sources.catalogPoller.current()?.flavors ?? [], limits),
+  const problem =
+    sources.refusalOf(cluster) ?? clusters.problemOf(cluster) ?? whyOverSpendingLimit(limits, usage, cluster)
+  const latestTargets = isAutoscaled(deployment) ? scaling.of(cluster) : undefined
+  const needed = latestTargets?.targets.map((target) =>
+    scalingTargetReport(deployment, target, sources.catalogPoller.current()?.flavors ?? [], limits),
   )
-  const phase = phaseHere(deployment, known)
+  const phase = overflowPhaseOf(deployment, latestTargets)
   const report = {
-    ...clusterReport({ cluster, revision }, records, facts),
-    use: clusterUse(deployment, records, known, sources.now()),
+    ...clusterReport({ cluster, revision }, records, inputs),
+    use: clusterUsage(deployment, records, latestTargets, sources.now()),
     ...withoutUndefined({ needed, phase }),
   }
   return problem === undefined ? report : { ...report, problem: problem.slice(0, MAX_MESSAGE_LENGTH) }

@@ -30,9 +30,9 @@ export interface ResponseTargets {
  */
 export async function applyResponse(response: AgentExchangeResponse, targets: ResponseTargets): Promise<boolean> {
   const { deployments, reconciler, events, refusals, keyrings, signedUsers } = targets
-  const isOwnerKnown = applyOwnership(response, targets)
-  const isListRead = signedUsers?.apply(response.access) ?? true
-  let isApplied = isOwnerKnown && isListRead
+  const isOwnerVerified = applyOwnership(response, targets)
+  const isAccessListValid = signedUsers?.apply(response.access) ?? true
+  let isApplied = isOwnerVerified && isAccessListValid
   for (const request of response.deployments) {
     const refusal = await deployments.accept(request)
     isApplied &&= refusal === undefined
@@ -45,7 +45,7 @@ export async function applyResponse(response: AgentExchangeResponse, targets: Re
   }
   for (const cluster of response.ended) {
     const hasRecords = recordsOf(reconciler.state(), cluster).length > 0
-    // Keep the deployment while machines remain. Only a signed deployment can terminate them, so they would leak
+    // Keep the deployment while machines remain. Terminating them requires a signed deployment, so they would leak
     // without it.
     isApplied &&= !hasRecords
     if (!hasRecords) deployments.forget(cluster)
@@ -61,14 +61,14 @@ function applyOwnership(
 ): boolean {
   const applyTransfer = () =>
     newOwner === undefined || signedUsers === undefined || owner.applyTransfer(newOwner, { keyrings, signedUsers })
-  // Try before and after the keyring update: the client that signed the transfer may since have been removed, or may be
-  // new.
-  const isDone = applyTransfer()
+  // Try both before and after the keyring update, because the update may remove or add the client that signed the
+  // transfer.
+  const isTransferApplied = applyTransfer()
   keyrings.apply(newer)
-  if (isDone || applyTransfer()) return true
+  if (isTransferApplied || applyTransfer()) return true
   log.error(
     {},
-    'the coordinator reports a new owner for this cloud without proof; if that is correct, enroll this agent again',
+    'the coordinator reports an ownership transfer that cannot be verified; if the transfer is genuine, enroll this agent again',
   )
   return false
 }

@@ -9,7 +9,7 @@ import { formatTermination } from '../events/instance-events.ts'
 import type { InstanceRecord } from '../lifecycle/instance-record.ts'
 
 /** Machine information that is not in the instance records. */
-export interface ReportFacts {
+export interface MachineLookups {
   instance(id: string): Pick<Instance, 'addresses'> | undefined
   contextOf(record: string): MachineReport['context']
   /** Why a joined machine is unhealthy, if it is. */
@@ -26,21 +26,21 @@ const MAX_ADDRESS_CHARS = 100
 export function clusterReport(
   { cluster, revision }: Pick<ClusterReport, 'cluster' | 'revision'>,
   records: readonly InstanceRecord[],
-  facts: ReportFacts,
+  lookups: MachineLookups,
 ): ClusterReport {
-  const own = records.toSorted(bySlot)
-  return { cluster, revision, machines: own.slice(0, MAX_MACHINES).map((record) => machineReport(record, facts)) }
+  const sorted = records.toSorted(bySlot)
+  return { cluster, revision, machines: sorted.slice(0, MAX_MACHINES).map((record) => machineReport(record, lookups)) }
 }
 
-function machineReport(record: InstanceRecord, facts: ReportFacts): MachineReport {
+function machineReport(record: InstanceRecord, lookups: MachineLookups): MachineReport {
   const { slot, phase, maintenance, since, instance, peer, termination } = record
-  const cached = instance === undefined ? [] : (facts.instance(instance)?.addresses ?? [])
+  const cached = instance === undefined ? [] : (lookups.instance(instance)?.addresses ?? [])
   // The cached instance often predates its IP assignment, so fall back to the address that the member reported.
   const addresses = cached.length === 0 && record.address !== undefined ? [record.address] : cached
-  const context = facts.contextOf(record.name)
+  const context = lookups.contextOf(record.name)
   const reason =
     termination === undefined
-      ? (facts.outageOf(record) ?? pendingReason(record, facts))
+      ? (lookups.outageOf(record) ?? pendingReason(record, lookups))
       : formatTermination(termination)
   return {
     service: slot.service,
@@ -56,7 +56,7 @@ function machineReport(record: InstanceRecord, facts: ReportFacts): MachineRepor
   }
 }
 
-function pendingReason(record: InstanceRecord, { whyPending }: ReportFacts): string | undefined {
+function pendingReason(record: InstanceRecord, { whyPending }: MachineLookups): string | undefined {
   if (record.phase === 'ambiguous') return 'the cloud has not confirmed the create request'
   return record.phase === 'pending' ? whyPending(record) : undefined
 }

@@ -4,7 +4,7 @@ import type { ClusterUse } from '@muster/protocol/wire/clusters/usage.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
 import { type InstanceRecord, isActive, mayExist, priceOf } from '../lifecycle/instance-record.ts'
 import { deploymentInPhase } from '../scaling/overflow-cloud.ts'
-import type { KnownTargets } from '../scaling/scaling-targets.ts'
+import type { StoredTargets } from '../scaling/scaling-targets.ts'
 
 /** Maximum age of a queue report for it to count as current demand. */
 const MAX_REPORT_AGE_MS = 120_000
@@ -14,20 +14,22 @@ const MAX_REPORT_AGE_MS = 120_000
  *
  * @param known - the head's latest targets, if the cluster has a queue
  */
-export function clusterUse(
+export function clusterUsage(
   deployment: Deployment,
   records: readonly InstanceRecord[],
-  known: KnownTargets | undefined,
+  latestTargets: StoredTargets | undefined,
   now: number,
 ): ClusterUse {
   const { definition, cloud, isEnding } = deployment
-  const planned = deploymentInPhase(deployment, known).machines.filter((item) => item.cloud === cloud)
+  const planned = deploymentInPhase(deployment, latestTargets).machines.filter((item) => item.cloud === cloud)
   const desiredOf = (service: string) =>
-    known?.targets.find((item) => item.service === service)?.count ??
+    latestTargets?.targets.find((item) => item.service === service)?.count ??
     planned.find((item) => item.service === service)?.count ??
     0
   const demand =
-    known === undefined || now - known.at > MAX_REPORT_AGE_MS ? undefined : demandOf(definition.services, known)
+    latestTargets === undefined || now - latestTargets.at > MAX_REPORT_AGE_MS
+      ? undefined
+      : demandOf(definition.services, latestTargets)
   const prices = records.filter(mayExist).flatMap((record) => priceOf(record) ?? [])
   return {
     ...(demand === undefined ? {} : { demand }),
@@ -38,7 +40,7 @@ export function clusterUse(
   }
 }
 
-function demandOf(services: Deployment['definition']['services'], { loads }: KnownTargets): number | undefined {
+function demandOf(services: Deployment['definition']['services'], { loads }: StoredTargets): number | undefined {
   return loads?.reduce((sum, { service, waiting }) => {
     const slots = scalableServices(services).find(({ name }) => name === service)?.slots ?? 1
     return sum + Math.ceil(waiting / slots)

@@ -6,16 +6,16 @@ const DUPLICATE_TTL_MS = 5 * 60_000
  * delete machines in one account, each from its own journal.
  *
  * @param run - the run ID that this agent sends to the coordinator
- * @returns a function that takes the run ID of the coordinator's previous request and the time, and returns whether a
- * duplicate exists
+ * @returns a function that reports whether a duplicate exists, given the run ID of the previous request that the
+ * coordinator received and the current time
  */
-export function createDuplicateAgentDetector(run: string): (formerRun: string | undefined, now: number) => boolean {
-  let isKnown = false
+export function createDuplicateAgentDetector(run: string): (previousRun: string | undefined, now: number) => boolean {
+  let hasSeenResponse = false
   let seenAt = Number.NEGATIVE_INFINITY
-  return (formerRun, now) => {
+  return (previousRun, now) => {
     // Ignore the first response, which refers to this agent's own previous run.
-    if (isKnown && formerRun !== undefined && formerRun !== run) seenAt = now
-    isKnown = true
+    if (hasSeenResponse && previousRun !== undefined && previousRun !== run) seenAt = now
+    hasSeenResponse = true
     return now - seenAt < DUPLICATE_TTL_MS
   }
 }

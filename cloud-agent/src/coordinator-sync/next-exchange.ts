@@ -8,13 +8,13 @@ import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 
 /** The agent's full status, whether or not it has changed. */
 export interface AgentStatus extends Omit<AgentExchange, 'catalog' | 'isEnabled' | 'waitMs'> {
-  /** The switch position last received from the coordinator. */
+  /** Whether launches are enabled, as last received from the coordinator. */
   readonly isEnabled: boolean
   readonly catalog: AgentExchange['catalog'] | undefined
 }
 
 /** The status that the coordinator has acknowledged, as JSON strings for comparison. */
-export interface Confirmed {
+export interface AcknowledgedStatus {
   readonly report: string
   readonly catalog: string
   readonly clusters: ReadonlyMap<string, string>
@@ -25,7 +25,7 @@ export interface Confirmed {
 }
 
 /** The baseline at startup and after a failed request. It causes the full status to be sent. */
-export const NOTHING_CONFIRMED: Confirmed = {
+export const NOTHING_ACKNOWLEDGED: AcknowledgedStatus = {
   report: '',
   catalog: '',
   clusters: new Map(),
@@ -39,7 +39,7 @@ export interface NextExchange {
   /** Whether the request contains changes. If so, it is sent as an immediate request rather than a long poll. */
   readonly hasChanged: boolean
   /** The new baseline once the request succeeds. */
-  readonly confirmed: Confirmed
+  readonly acknowledged: AcknowledgedStatus
 }
 
 /**
@@ -49,67 +49,67 @@ export interface NextExchange {
 const MAX_REPORT_CHARS = 1_500_000
 
 /** Diffs the current status against the acknowledged one. Reports that do not fit are left for the next request. */
-export function nextExchange(status: AgentStatus, confirmed: Confirmed): NextExchange {
+export function nextExchange(status: AgentStatus, acknowledged: AcknowledgedStatus): NextExchange {
   const { report, catalog, events, received, isEnabled, keyrings = [], amendments = [], failovers = [] } = status
-  const reported = JSON.stringify(report)
-  const catalogJson = catalog === undefined ? confirmed.catalog : JSON.stringify(catalog)
-  const { clusters, known } = changedReports(status.clusters, confirmed.clusters)
-  const costs = changedDays(status.costs ?? [], confirmed.costs)
+  const reportJson = JSON.stringify(report)
+  const catalogJson = catalog === undefined ? acknowledged.catalog : JSON.stringify(catalog)
+  const { clusters, baseline } = changedReports(status.clusters, acknowledged.clusters)
+  const costs = changedDays(status.costs ?? [], acknowledged.costs)
   const changes = [...amendments, ...failovers.map(({ failover }) => failover.signature)].join(' ')
-  const hasChanges = changes !== '' && changes !== confirmed.changes
-  const hasCatalog = catalog !== undefined && catalogJson !== confirmed.catalog
+  const hasNewAmendmentsOrFailovers = changes !== '' && changes !== acknowledged.changes
+  const hasNewCatalog = catalog !== undefined && catalogJson !== acknowledged.catalog
   return {
     body: {
       report,
-      ...(hasCatalog ? { catalog } : {}),
+      ...(hasNewCatalog ? { catalog } : {}),
       clusters,
       events,
       received,
       isEnabled,
       ...(costs.days.length === 0 ? {} : { costs: costs.days }),
-      ...(hasChanges ? { amendments, failovers } : {}),
+      ...(hasNewAmendmentsOrFailovers ? { amendments, failovers } : {}),
       ...(keyrings.length === 0 ? {} : { keyrings }),
       ...withoutUndefined({ access: status.access, owner: status.owner }),
     },
     hasChanged:
-      hasCatalog ||
-      hasChanges ||
+      hasNewCatalog ||
+      hasNewAmendmentsOrFailovers ||
       [clusters, costs.days, events].some(({ length }) => length > 0) ||
-      reported !== confirmed.report,
-    confirmed: { report: reported, catalog: catalogJson, clusters: known, costs: costs.known, changes },
+      reportJson !== acknowledged.report,
+    acknowledged: { report: reportJson, catalog: catalogJson, clusters: baseline, costs: costs.baseline, changes },
   }
 }
 
 /** Returns the changed reports that fit (at least one), and the baseline after they are acknowledged. */
-function changedReports(reports: readonly ClusterReport[], confirmed: Confirmed['clusters']) {
+function changedReports(reports: readonly ClusterReport[], acknowledged: AcknowledgedStatus['clusters']) {
   const clusters: ClusterReport[] = []
-  const known = new Map<string, string>()
+  const baseline = new Map<string, string>()
   let charsLeft = MAX_REPORT_CHARS
   for (const report of reports) {
-    const [text, before] = [JSON.stringify(report), confirmed.get(report.cluster)]
-    const isFitting = clusters.length === 0 || text.length <= charsLeft
-    if (text !== before && isFitting) {
+    const [text, before] = [JSON.stringify(report), acknowledged.get(report.cluster)]
+    const fits = clusters.length === 0 || text.length <= charsLeft
+    if (text !== before && fits) {
       clusters.push(report)
       charsLeft -= text.length
     }
-    const latest = isFitting ? text : before
-    if (latest !== undefined) known.set(report.cluster, latest)
+    const latest = fits ? text : before
+    if (latest !== undefined) baseline.set(report.cluster, latest)
   }
-  return { clusters, known }
+  return { clusters, baseline }
 }
 
 /** Returns the changed daily costs that fit, and the baseline after they are acknowledged. */
-function changedDays(all: readonly ClusterDayCosts[], confirmed: Confirmed['costs']) {
+function changedDays(all: readonly ClusterDayCosts[], acknowledged: AcknowledgedStatus['costs']) {
   const texts = all.map((item) => ({
     costs: item,
     key: `${item.cluster} ${item.day}`,
     text: JSON.stringify(item.services),
   }))
-  const changed = texts.filter(({ key, text }) => confirmed.get(key) !== text)
+  const changed = texts.filter(({ key, text }) => acknowledged.get(key) !== text)
   const sent = new Set(changed.slice(0, MAX_REPORTED_DAYS))
-  const known = texts.flatMap((item) => {
-    const text = sent.has(item) ? item.text : confirmed.get(item.key)
+  const baseline = texts.flatMap((item) => {
+    const text = sent.has(item) ? item.text : acknowledged.get(item.key)
     return text === undefined ? [] : [[item.key, text] as const]
   })
-  return { days: Array.from(sent, ({ costs }) => costs), known: new Map(known) }
+  return { days: Array.from(sent, ({ costs }) => costs), baseline: new Map(baseline) }
 }

@@ -10,7 +10,7 @@ import type { CloudLimits } from '../lifecycle/limits.ts'
  *
  * @param flavors - this cloud's flavors
  */
-export function neededReport(
+export function scalingTargetReport(
   deployment: Deployment,
   { service, count, why }: NeededMachines,
   flavors: readonly (Pick<MachineSize, 'price'> & { readonly id: string })[],

@@ -11,10 +11,10 @@ import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { retryDelayMs } from '@muster/runtime/time/retry.ts'
 import {
+  type AcknowledgedStatus,
   type AgentStatus,
-  type Confirmed,
   type NextExchange,
-  NOTHING_CONFIRMED,
+  NOTHING_ACKNOWLEDGED,
   nextExchange,
 } from './next-exchange.ts'
 
@@ -46,10 +46,10 @@ const DEBOUNCE_MS = 100
  * overload the coordinator.
  */
 const RETRY = { baseMs: 1_000, maxMs: 10_000 } as const
-/** Pause after a response that an immediate retry would not change. */
+/** Delay before the next request when an immediate retry would fail in the same way. */
 const COOLDOWN_MS = 30_000
 /** Rate limit that prevents a busy loop if the coordinator responds to every poll immediately. */
-const PACE = { burst: 60, perSecond: 1 } as const
+const RATE_LIMIT = { burst: 60, perSecond: 1 } as const
 const MAX_COOLDOWN_MS = 60_000
 
 /**
@@ -58,12 +58,12 @@ const MAX_COOLDOWN_MS = 60_000
  */
 export function createSyncService(deps: SyncDeps): Service {
   const { clock, random, log, changed } = deps
-  const pace = createPace(clock, PACE)
-  let confirmed: Confirmed = NOTHING_CONFIRMED
+  const pace = createPace(clock, RATE_LIMIT)
+  let acknowledged: AcknowledgedStatus = NOTHING_ACKNOWLEDGED
   let failures = 0
 
-  const confirm = (next: NextExchange) => {
-    confirmed = next.confirmed
+  const acknowledge = (next: NextExchange) => {
+    acknowledged = next.acknowledged
     const last = next.body.events.at(-1)
     if (last !== undefined) deps.onEventsAcknowledged(last.number)
   }
@@ -75,7 +75,7 @@ export function createSyncService(deps: SyncDeps): Service {
     failures = 0
     deps.onConnectionChange(true)
     const isStored = response.isFull !== true
-    if (isStored) confirm(next)
+    if (isStored) acknowledge(next)
     else log.warn({}, "the coordinator's disk is full; retrying later")
     const isApplied = await deps.apply(response, signal)
     // An immediate retry would fail in the same way.
@@ -88,7 +88,7 @@ export function createSyncService(deps: SyncDeps): Service {
       await changed.next(pollSignal)
       await clock.sleep(DEBOUNCE_MS, pollSignal)
     }
-    const isOver = () => nextExchange(deps.status(), confirmed).hasChanged
+    const isOver = () => nextExchange(deps.status(), acknowledged).hasChanged
     await runUnless((pollSignal) => send(next, MAX_EXCHANGE_WAIT_MS, pollSignal), {
       isOver,
       changed: nextChange,
@@ -100,10 +100,10 @@ export function createSyncService(deps: SyncDeps): Service {
     if (!(error instanceof ApiError)) throw error
     // Check the code rather than the status, because a proxy may return 401 too.
     if (error.code === 'not-signed-in') await deps.onTokenRejected()
-    const isFull = error.code === 'too-many-streams'
-    if (isFull) return clock.sleep(Math.min(error.retryAfterMs ?? COOLDOWN_MS, MAX_COOLDOWN_MS), signal)
+    const hasTooManyStreams = error.code === 'too-many-streams'
+    if (hasTooManyStreams) return clock.sleep(Math.min(error.retryAfterMs ?? COOLDOWN_MS, MAX_COOLDOWN_MS), signal)
     // The request may not have arrived, and the coordinator may have lost its state, so resend everything.
-    confirmed = NOTHING_CONFIRMED
+    acknowledged = NOTHING_ACKNOWLEDGED
     if (failures === 0) log.warn({ error }, 'coordinator unreachable; retrying')
     failures += 1
     deps.onConnectionChange(false)
@@ -112,7 +112,7 @@ export function createSyncService(deps: SyncDeps): Service {
   }
 
   const runOnce = async (signal: AbortSignal) => {
-    const next = nextExchange(deps.status(), confirmed)
+    const next = nextExchange(deps.status(), acknowledged)
     if (!next.hasChanged) return longPoll(next, signal)
     await send(next, 0, signal)
     await clock.sleep(MIN_INTERVAL_MS, signal)

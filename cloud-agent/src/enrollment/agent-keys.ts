@@ -25,7 +25,8 @@ const SEED_FILE = 'mesh.key'
 const SEALING_FILE = 'sealing.key'
 const SEED_BYTES = 32
 const MAX_SEALING_BYTES = 200
-const HINT = 'Restore it from a backup. Or remove it, enroll again, and redeploy the clusters that use this cloud.'
+const HINT =
+  'Restore the key file from a backup. Or remove it, enroll again, and redeploy the clusters that use this cloud.'
 
 /**
  * Loads the keys from the state folder for enrollment, generating any that are missing.
@@ -52,39 +53,39 @@ export async function generateAgentKeys(stateFolder: string, random: Pick<Random
 export async function requireAgentKeys(stateFolder: string, { agent, peer }: Enrollment): Promise<AgentKeys> {
   const keys = await readKeys(stateFolder, agent.name)
   if (keys.identity.peer === (peer ?? keys.identity.peer)) return keys
-  throw noKey(`${join(stateFolder, SEED_FILE)} does not match the key that this agent enrolled with`, agent.name)
+  throw noKeyError(`${join(stateFolder, SEED_FILE)} does not match the key that this agent enrolled with`, agent.name)
 }
 
 /** @param cloud - cloud name for the hint that is shown if a key is missing */
 async function readKeys(stateFolder: string, cloud = 'NAME'): Promise<AgentKeys> {
   const [seedPath, sealingPath] = [join(stateFolder, SEED_FILE), join(stateFolder, SEALING_FILE)]
   const seed = decodeSeed(await readKey(seedPath, MAX_BYTES.seed, cloud))
-  if (seed === undefined) throw damaged(seedPath)
+  if (seed === undefined) throw damagedKeyError(seedPath)
   const secret = await readKey(sealingPath, MAX_SEALING_BYTES, cloud)
   const party = await openParty({ signing: encodeBase64url(seed), sealing: secret.trim() }).catch((cause: unknown) => {
-    throw damaged(sealingPath, cause)
+    throw damagedKeyError(sealingPath, cause)
   })
   return { seed, identity: createIdentity(seed), sealing: party.keys.sealing, sealingSecret: party.identity }
 }
 
-async function generateIfMissing(path: string, maxBytes: number, draw: () => Promise<string>): Promise<void> {
+async function generateIfMissing(path: string, maxBytes: number, generate: () => Promise<string>): Promise<void> {
   // If another process creates the file first, its key wins.
-  if ((await readPrivateFile(path, maxBytes)) === undefined) await createPrivateFile(path, await draw())
+  if ((await readPrivateFile(path, maxBytes)) === undefined) await createPrivateFile(path, await generate())
 }
 
 async function readKey(path: string, maxBytes: number, cloud: string): Promise<string> {
   const bytes = await readPrivateFile(path, maxBytes)
-  if (bytes === undefined) throw noKey(`The agent's key file ${path} is missing`, cloud)
+  if (bytes === undefined) throw noKeyError(`The agent's key file ${path} is missing`, cloud)
   return Buffer.from(bytes).toString('utf8')
 }
 
-function noKey(message: string, cloud: string): AgentError {
+function noKeyError(message: string, cloud: string): AgentError {
   return new AgentError('no-key', message, {
     hint: `Restore it from a backup. Or enroll again with a new token ("muster cloud token ${cloud}") and redeploy the clusters that use this cloud.`,
   })
 }
 
-function damaged(path: string, cause?: unknown): StorageError {
+function damagedKeyError(path: string, cause?: unknown): StorageError {
   return new StorageError('damaged', `${path} does not contain a valid key`, {
     hint: HINT,
     ...(cause === undefined ? {} : { cause }),

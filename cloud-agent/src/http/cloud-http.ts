@@ -59,17 +59,17 @@ export type CloudHttp = (request: CloudRequest) => Promise<CloudResponse>
 export function createCloudHttp(options: CloudHttpOptions): CloudHttp {
   // Writes always use a new connection. The server may close a kept-alive one just as a request is sent, leaving the
   // outcome unknown.
-  const agents = { reading: agentsFor(options, true), changing: agentsFor(options, false) }
+  const agents = { read: agentsFor(options, true), write: agentsFor(options, false) }
   return async (request) => {
     const deadline = timeoutSignal(options.clock, RESPONSE_TIMEOUT_MS, request.signal)
     const sent = { isSent: false }
     try {
-      const { plain, tls } = onlyReads(request) ? agents.reading : agents.changing
+      const { plain, tls } = isReadOnly(request) ? agents.read : agents.write
       const agent = request.url.startsWith('https:') ? tls : plain
       return await exchange(request, { agent, signal: deadline.signal, options, sent })
     } catch (error) {
       request.signal.throwIfAborted()
-      throw error instanceof CloudError ? error : broken(request, sent.isSent, error)
+      throw error instanceof CloudError ? error : toConnectionError(request, sent.isSent, error)
     } finally {
       deadline.cancel()
     }
@@ -85,14 +85,14 @@ function agentsFor(options: CloudHttpOptions, keepAlive: boolean) {
     ...(options.clientCertificate === undefined
       ? {}
       : { cert: options.clientCertificate.certificate, key: options.clientCertificate.key }),
-    // `trustConnection` checks the fingerprint before anything is sent. Session caching is off because a resumed
+    // `verifyFingerprint` checks the fingerprint before anything is sent. Session caching is off because a resumed
     // session presents no certificate.
     ...(options.fingerprint === undefined ? {} : { rejectUnauthorized: false, maxCachedSessions: 0 }),
   })
   return { plain, tls }
 }
 
-function onlyReads({ method }: CloudRequest): boolean {
+function isReadOnly({ method }: CloudRequest): boolean {
   return method === 'GET' || method === 'HEAD'
 }
 
@@ -117,7 +117,7 @@ function exchange({ method, url, headers, body }: CloudRequest, deps: Exchange):
     request.on('socket', (socket) => {
       const start = () => {
         try {
-          if (options.fingerprint !== undefined) trustConnection(socket as TLSSocket, options.fingerprint)
+          if (options.fingerprint !== undefined) verifyFingerprint(socket as TLSSocket, options.fingerprint)
         } catch (error) {
           request.destroy(error as Error)
           return
@@ -131,12 +131,12 @@ function exchange({ method, url, headers, body }: CloudRequest, deps: Exchange):
   })
 }
 
-function trustConnection(socket: TLSSocket, fingerprint: string): void {
+function verifyFingerprint(socket: TLSSocket, fingerprint: string): void {
   const { raw } = socket.getPeerCertificate()
   const actual = createHash('sha256').update(raw).digest('hex')
   if (actual === fingerprint.toLowerCase().replaceAll(':', '')) return
   throw new CloudError('unavailable', "The cloud's certificate does not match the configured fingerprint", {
-    hint: `If the cloud has a new certificate, set fingerprint to ${actual}.`,
+    hint: `If the cloud has a new certificate, set "fingerprint" to ${actual}.`,
   })
 }
 
@@ -152,13 +152,13 @@ async function readResponse(response: IncomingMessage): Promise<CloudResponse> {
   return { status: response.statusCode ?? 0, headers: response.headers, text: Buffer.concat(chunks).toString('utf8') }
 }
 
-function broken(request: CloudRequest, isSent: boolean, cause: unknown): CloudError {
-  const why = cause instanceof Error ? cause.message : 'the connection failed'
+function toConnectionError(request: CloudRequest, isSent: boolean, cause: unknown): CloudError {
+  const reason = cause instanceof Error ? cause.message : 'the connection failed'
   const { host } = new URL(request.url)
-  const { isRepeatable = onlyReads(request) } = request
+  const { isRepeatable = isReadOnly(request) } = request
   if (isSent && !isRepeatable)
-    return new CloudError('ambiguous', `No complete response from ${host}: ${why}`, { cause })
-  return new CloudError('unavailable', `Cannot reach the cloud API at ${host}: ${why}`, {
+    return new CloudError('ambiguous', `No complete response from ${host}: ${reason}`, { cause })
+  return new CloudError('unavailable', `Cannot reach the cloud API at ${host}: ${reason}`, {
     cause,
     hint: 'Check the URL, the network connection and the certificate.',
   })

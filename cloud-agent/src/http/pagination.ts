@@ -32,12 +32,12 @@ export async function readAllPages<T extends { readonly id: string }>(
     const before = found.size
     for (const row of rows) found.set(row.id, row)
     if (isLast) return [...found.values()]
-    if (found.size === before) throw endless(`repeats itself after ${before} entries`)
-    if (found.size > MAX_ROWS) throw endless(`has more than ${MAX_ROWS} entries`)
+    if (found.size === before) throw endlessListError(`repeats itself after ${before} entries`)
+    if (found.size > MAX_ROWS) throw endlessListError(`has more than ${MAX_ROWS} entries`)
     start = { after: rows.at(-1), offset: start.offset + rows.length }
   }
 }
 
-function endless(what: string): CloudError {
-  return new CloudError('unavailable', `A list from the cloud ${what}`)
+function endlessListError(problem: string): CloudError {
+  return new CloudError('unavailable', `A list from the cloud ${problem}`)
 }

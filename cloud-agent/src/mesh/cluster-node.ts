@@ -91,7 +91,7 @@ export async function openClusterNode(deployment: MeshDocuments, deps: ClusterNo
 
 /** Starts the node. `started` rejects if the node fails before it is ready. */
 function runNode(node: MeshNode, log: Log) {
-  const stopper = new AbortController()
+  const stopController = new AbortController()
   const started = Promise.withResolvers<void>()
   let hasStarted = false
   let isRunning = true
@@ -100,10 +100,10 @@ function runNode(node: MeshNode, log: Log) {
     started.resolve()
   }
   const ended = node.service
-    .run({ signal: stopper.signal, ready })
+    .run({ signal: stopController.signal, ready })
     .catch((error: unknown) => {
       if (!hasStarted) started.reject(error)
-      else if (!stopper.signal.aborted) log.error({ error }, 'mesh node failed; restarting')
+      else if (!stopController.signal.aborted) log.error({ error }, 'mesh node failed; restarting')
     })
     .finally(() => {
       isRunning = false
@@ -112,7 +112,7 @@ function runNode(node: MeshNode, log: Log) {
     started: started.promise,
     isRunning: () => isRunning,
     async stop() {
-      stopper.abort(new DOMException('the agent is leaving this cluster', 'AbortError'))
+      stopController.abort(new DOMException('the agent is leaving this cluster', 'AbortError'))
       await ended
     },
   }

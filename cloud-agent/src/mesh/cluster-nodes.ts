@@ -50,9 +50,9 @@ export function createClusterNodes(deps: ClusterNodesDeps): ClusterNodes {
 
   const ensureNode = async (deployment: Deployment, network: NetworkHost) => {
     const { cluster } = deployment
-    const known = nodes.get(cluster)
-    if (known?.isRunning() === true) return known.update(deployment)
-    await known?.close()
+    const existing = nodes.get(cluster)
+    if (existing?.isRunning() === true) return existing.update(deployment)
+    await existing?.close()
     const opened = await openClusterNode(deployment, { ...deps, host: network })
     nodes.set(cluster, opened)
     deps.onOpen(opened.node)
@@ -68,13 +68,13 @@ export function createClusterNodes(deps: ClusterNodesDeps): ClusterNodes {
   }
 
   /** Runs one step for a cluster. A failure is logged and retried later, and does not affect other clusters. */
-  const attempt = async (cluster: string, what: string, work: () => Promise<void>) => {
+  const attempt = async (cluster: string, action: string, work: () => Promise<void>) => {
     try {
       await work()
       problems.delete(cluster)
     } catch (error) {
       const message = messageOf(error)
-      if (problems.get(cluster) !== message) log.error({ error, cluster }, `failed to ${what}; retrying`)
+      if (problems.get(cluster) !== message) log.error({ error, cluster }, `failed to ${action}; retrying`)
       problems.set(cluster, message)
     }
   }

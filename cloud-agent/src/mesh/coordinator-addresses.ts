@@ -7,19 +7,19 @@ import type { Journal } from '../journal/journal.ts'
 export interface CoordinatorMesh {
   /** The coordinator's multiaddrs. Until the first refresh, these are the ones stored by the previous run. */
   addresses(): readonly string[]
-  /** Fetches the addresses, unless this run already has some. Never throws. */
+  /** Fetches the addresses, unless they were already fetched since the agent started. Never throws. */
   refresh(signal: AbortSignal): Promise<void>
 }
 
-const FACT = 'coordinator addresses'
+const JOURNAL_KEY = 'coordinator addresses'
 
-/** Loads the stored addresses from the journal. `refresh` refreshes them from the coordinator. */
+/** Loads the stored addresses from the journal. `refresh` fetches the current ones from the coordinator. */
 export function createCoordinatorMesh(
   api: Pick<ApiClient, 'meta'>,
-  journal: Pick<Journal, 'factOf' | 'saveFact'>,
+  journal: Pick<Journal, 'getEntry' | 'setEntry'>,
   log: Log,
 ): CoordinatorMesh {
-  const stored = journal.factOf(FACT)
+  const stored = journal.getEntry(JOURNAL_KEY)
   let addresses: readonly string[] = Array.isArray(stored) ? stored.map(String) : []
   let isFetched = false
   return {
@@ -31,7 +31,7 @@ export function createCoordinatorMesh(
         addresses = mesh?.addresses ?? []
         // The coordinator opens its mesh port only once it has a cluster.
         isFetched = addresses.length > 0
-        journal.saveFact(FACT, addresses)
+        journal.setEntry(JOURNAL_KEY, addresses)
       } catch (error) {
         log.debug({ error }, "failed to fetch the coordinator's mesh addresses")
       }

@@ -27,15 +27,16 @@ export type SendToPeer = <Request extends PeerRequest>(
 ) => Promise<Extract<PeerResponse, { readonly type: Request['type'] }> | undefined>
 
 /**
- * Request timeout. It is short because a user may be waiting. Console requests get longer because they call the cloud.
+ * Request timeout. It is short because a user may be waiting. Console requests have a longer one because they call the
+ * cloud.
  */
 const REQUEST_TIMEOUT_MS = 5_000
 const CONSOLE_TIMEOUT_MS = 12_000
 
 /** Lists the agents of a cluster's other clouds. */
-export function peerAgentsOf({ definition, cloud: own }: Deployment): readonly PeerAgent[] {
+export function peerAgentsOf({ definition, cloud: localCloud }: Deployment): readonly PeerAgent[] {
   return definition.clouds.flatMap(({ name, agents = [] }) =>
-    name === own ? [] : agents.map(({ peer }) => ({ peer, cloud: name })),
+    name === localCloud ? [] : agents.map(({ peer }) => ({ peer, cloud: name })),
   )
 }
 

@@ -10,14 +10,14 @@ import type { Deployment } from '../deployments/open-deployment.ts'
 export class RefusedOrder extends CodedError<OrderRefusal> {}
 
 /** Inputs of `checkOrder`. */
-export interface OrderFacts {
+export interface CheckOrderInputs {
   /** Peer ID of this agent. */
   readonly self: string
   /** The keyring of an account, or undefined if the agent has none. */
   keyringOf(account: string): Keyring | undefined
   readonly deployments: Iterable<Deployment>
   /** Sequence number of a client's last order, or 0 if there was none. */
-  numberOf(client: string): number
+  lastSequenceOf(client: string): number
   /** Epoch milliseconds. */
   readonly now: number
 }
@@ -33,30 +33,30 @@ export interface CheckedOrder extends Statement<ClusterOrder> {
  *
  * @throws {RefusedOrder} protocol, forged, unknown-client, expired, repeated, unknown-cluster
  */
-export function checkOrder(bytes: Uint8Array, facts: OrderFacts): CheckedOrder {
-  const order = read(bytes)
+export function checkOrder(bytes: Uint8Array, inputs: CheckOrderInputs): CheckedOrder {
+  const order = decodeOrder(bytes)
   const { agent, account, cluster, number } = order.value
-  if (agent !== facts.self) throw new RefusedOrder('forged', 'The order is addressed to a different agent')
-  if (!knowsClient(facts.keyringOf(account), order.by)) {
+  if (agent !== inputs.self) throw new RefusedOrder('forged', 'The order is addressed to a different agent')
+  if (!knowsClient(inputs.keyringOf(account), order.by)) {
     throw new RefusedOrder('unknown-client', 'The agent does not recognize this browser or CLI', {
       hint: 'Use a client that you have deployed with. Or authorize this one ("muster client link") while the coordinator is reachable.',
     })
   }
-  requireTime(order.value, facts.now)
-  if (number <= facts.numberOf(order.by)) {
+  requireValidExpiry(order.value, inputs.now)
+  if (number <= inputs.lastSequenceOf(order.by)) {
     throw new RefusedOrder('repeated', 'The agent has already received this order or a later one', {
       hint: 'Try again.',
     })
   }
   const matches = (item: Deployment) => item.cluster === cluster || item.name === cluster
-  const deployment = [...facts.deployments].find((item) => matches(item) && item.owner === account)
+  const deployment = [...inputs.deployments].find((item) => matches(item) && item.owner === account)
   if (deployment !== undefined) return { ...order, deployment }
   throw new RefusedOrder('unknown-cluster', `You have no cluster "${cluster}" on this agent`, {
     hint: 'Check the name, or try the agent of another cloud.',
   })
 }
 
-function read(bytes: Uint8Array): Statement<ClusterOrder> {
+function decodeOrder(bytes: Uint8Array): Statement<ClusterOrder> {
   try {
     return readStatement('cluster-order', ClusterOrder, bytes)
   } catch (cause) {
@@ -67,9 +67,9 @@ function read(bytes: Uint8Array): Statement<ClusterOrder> {
 }
 
 /** Also rejects orders that expire too far in the future, because they could be withheld and used later. */
-function requireTime({ expiresAt }: ClusterOrder, now: number): void {
-  const left = Date.parse(expiresAt) - now
-  if (left > 0 && left <= MAX_ORDER_TTL_MS) return
+function requireValidExpiry({ expiresAt }: ClusterOrder, now: number): void {
+  const remaining = Date.parse(expiresAt) - now
+  if (remaining > 0 && remaining <= MAX_ORDER_TTL_MS) return
   throw new RefusedOrder('expired', `The order has expired or is not valid yet: the agent's time is ${isoTime(now)}`, {
     hint: 'Try again. If that time differs from yours, correct whichever clock is wrong.',
   })

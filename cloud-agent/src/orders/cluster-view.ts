@@ -35,8 +35,8 @@ export function reportKey(cluster: string, { peer }: PeerAgent): string {
   return `${cluster} ${peer}`
 }
 
-/** This cloud's part of a cluster, in the same format that the coordinator uses. */
-export function ownCloud(deployment: Deployment, { reportOf, now }: ViewSources): DeployedCloud {
+/** Reports this cloud's share of a cluster, in the same format that the coordinator uses. */
+export function localCloudReport(deployment: Deployment, { reportOf, now }: ViewSources): DeployedCloud {
   const { cluster: _cluster, ...report } = reportOf(deployment)
   const ending = report.machines.length === 0 ? 'gone' : 'waiting'
   return {
@@ -55,9 +55,11 @@ export async function viewCluster(
   signal: AbortSignal,
 ): Promise<ClusterView> {
   const { cluster, name, definition, definitionVersion, revision, isEnding, machines, drained, signedAt } = deployment
-  const others = peerAgentsOf(deployment).map((peerAgent) => cloudOf(peerAgent, deployment, sources, signal))
-  const clouds = [ownCloud(deployment, sources), ...(await Promise.all(others))]
-  const isOver = clouds.every(({ ending }) => ending === 'gone')
+  const peerResults = peerAgentsOf(deployment).map((peerAgent) =>
+    peerCloudReport(peerAgent, deployment, sources, signal),
+  )
+  const clouds = [localCloudReport(deployment, sources), ...(await Promise.all(peerResults))]
+  const isTerminated = clouds.every(({ ending }) => ending === 'gone')
   const replacements = deployment.amendment === undefined ? [] : replacementsOf(deployment.amendment.amendment)
   return {
     id: cluster,
@@ -69,7 +71,7 @@ export async function viewCluster(
     ...(replacements.length === 0 ? {} : { replacements }),
     deployment: {
       revision,
-      state: isOver ? 'ended' : isEnding ? 'ending' : 'running',
+      state: isTerminated ? 'ended' : isEnding ? 'ending' : 'running',
       definitionVersion,
       changedAt: isoTime(signedAt),
       machines: isEnding ? [] : [...machines],
@@ -82,8 +84,8 @@ export async function viewCluster(
   }
 }
 
-/** Fetches another cloud's part, falling back to its last report if its agent is unreachable. */
-async function cloudOf(
+/** Fetches another cloud's report, falling back to the cached one if its agent is unreachable. */
+async function peerCloudReport(
   peerAgent: PeerAgent,
   deployment: Deployment,
   { sendToPeer, peerReports }: ViewSources,
@@ -100,12 +102,12 @@ async function cloudOf(
   if (peerReports.size > MAX_CACHED_REPORTS && oldest !== undefined) peerReports.delete(oldest)
   // Omit the revision if the peer has a different amendment, because it is not up to date.
   const { revision, ...cloud } = response.cloud
-  const isSame = response.amendment === amendmentNumberOf(deployment) && revision !== undefined
-  return { ...cloud, name, isOnline: latest !== undefined, ...(isSame ? { revision } : {}) }
+  const isUpToDate = response.amendment === amendmentNumberOf(deployment) && revision !== undefined
+  return { ...cloud, name, isOnline: latest !== undefined, ...(isUpToDate ? { revision } : {}) }
 }
 
 /** A cluster's events in this cloud after the given number. */
-export function ownEvents(
+export function localEvents(
   { cluster, cloud }: Deployment,
   after: number,
   { events }: Pick<ViewSources, 'events'>,
@@ -120,17 +122,19 @@ export async function collectEvents(
   sources: ViewSources,
   signal: AbortSignal,
 ): Promise<ClusterLogEntry[]> {
-  const others = peerAgentsOf(deployment).map(async (peerAgent) => {
+  const peerResults = peerAgentsOf(deployment).map(async (peerAgent) => {
     const request = { type: 'events', after: after[peerAgent.cloud] ?? 0 } as const
     const response = await sources.sendToPeer(deployment.cluster, peerAgent, request, signal)
     return (response?.events ?? []).map((event) => ({ ...event, cloud: peerAgent.cloud }))
   })
-  const own = ownEvents(deployment, after[deployment.cloud] ?? 0, sources)
-  return [own, ...(await Promise.all(others))].flat().toSorted((left, right) => compareStrings(left.at, right.at))
+  const localResults = localEvents(deployment, after[deployment.cloud] ?? 0, sources)
+  return [localResults, ...(await Promise.all(peerResults))]
+    .flat()
+    .toSorted((left, right) => compareStrings(left.at, right.at))
 }
 
 /** A cluster's daily costs in this cloud. @param since - the first day to include */
-export function ownCosts(
+export function localCosts(
   { cluster }: Deployment,
   since: string,
   { costsOf }: Pick<ViewSources, 'costsOf'>,
@@ -145,10 +149,12 @@ export async function collectCosts(
   sources: ViewSources,
   signal: AbortSignal,
 ): Promise<CloudDayCosts[]> {
-  const others = peerAgentsOf(deployment).map(async (peerAgent) => {
+  const peerResults = peerAgentsOf(deployment).map(async (peerAgent) => {
     const response = await sources.sendToPeer(deployment.cluster, peerAgent, { type: 'costs', since }, signal)
     return (response?.days ?? []).map((day) => ({ cloud: peerAgent.cloud, ...day }))
   })
-  const own = ownCosts(deployment, since, sources).map((day) => ({ cloud: deployment.cloud, ...day }))
-  return [own, ...(await Promise.all(others))].flat().toSorted((left, right) => compareStrings(left.day, right.day))
+  const localResults = localCosts(deployment, since, sources).map((day) => ({ cloud: deployment.cloud, ...day }))
+  return [localResults, ...(await Promise.all(peerResults))]
+    .flat()
+    .toSorted((left, right) => compareStrings(left.day, right.day))
 }

@@ -36,7 +36,7 @@ export interface OrderHandler {
 export interface OrderHandlerDeps extends PeerHandlerDeps {
   readonly clock: Clock
   readonly log: Log
-  readonly journal: Pick<Journal, 'factOf' | 'saveFact'>
+  readonly journal: Pick<Journal, 'getEntry' | 'setEntry'>
   /** Peer ID of this agent. */
   readonly self: string
   readonly events: Pick<EventLog, 'ofCluster' | 'add'>
@@ -49,7 +49,7 @@ const LOG_RATE = { perSecond: 0.1, burst: 10 } as const
 /** Creates the handler and loads the sequence numbers of past orders from the journal. */
 export function createOrderHandler(deps: OrderHandlerDeps): OrderHandler {
   const { clock, log, deployments } = deps
-  const numbers = openOrderNumbers(deps)
+  const numbers = openSequenceNumbers(deps)
   const refusals = new Map<OrderRefusal, number>()
   const mayLog = createRateLimit(clock, LOG_RATE)
 
@@ -83,15 +83,15 @@ export function createOrderHandler(deps: OrderHandlerDeps): OrderHandler {
   return {
     refusals: () => refusals,
     async handle(bytes, signal) {
-      const facts = {
+      const inputs = {
         self: deps.self,
         keyringOf: deps.keyrings.of,
         deployments: deployments.all().values(),
-        numberOf: numbers.last,
+        lastSequenceOf: numbers.last,
         now: clock.now(),
       }
       try {
-        return encode(await execute(checkOrder(bytes, facts), signal))
+        return encode(await execute(checkOrder(bytes, inputs), signal))
       } catch (error) {
         signal.throwIfAborted()
         return encode(refuse(error))
@@ -162,16 +162,16 @@ function amend(
   if (verified.by !== by || cluster !== before.cluster)
     throw new RefusedOrder('forged', "The change does not match the order's signer or cluster")
   if (before.isEnding) throw new RefusedOrder('ending', `The machines of ${before.name} are being deleted`)
-  const isSeen = revision === before.revision && after === amendmentNumberOf(before)
-  if (!isSeen || !deps.deployments.amend(verified)) {
+  const isBasedOnLatest = revision === before.revision && after === amendmentNumberOf(before)
+  if (!isBasedOnLatest || !deps.deployments.amend(verified)) {
     throw new RefusedOrder('changed', `${before.name} was changed by someone else in the meantime`, {
       hint: 'Try again.',
     })
   }
   const latest = deps.deployments.all().get(cluster) ?? before
-  const who = deps.keyrings.of(before.owner)?.clients.find(({ signing }) => signing === by)?.name ?? 'The owner'
+  const clientName = deps.keyrings.of(before.owner)?.clients.find(({ signing }) => signing === by)?.name ?? 'The owner'
   const at = isoTime(deps.clock.now())
-  deps.events.add({ cluster, at, text: formatChange(who, before, latest), isProblem: false })
+  deps.events.add({ cluster, at, text: formatChange(clientName, before, latest), isProblem: false })
 }
 
 function refusalOf(error: unknown): CodedError<OrderRefusal> {
@@ -190,15 +190,15 @@ const NUMBERS = 'order numbers'
 /**
  * Tracks each client's last sequence number. Read-only orders are not persisted, because replaying them is harmless.
  */
-function openOrderNumbers({ journal, keyrings }: Pick<OrderHandlerDeps, 'journal' | 'keyrings'>) {
-  const known = journal.factOf(NUMBERS)
-  const numbers = new Map(Object.entries((known ?? {}) as Readonly<Record<string, number>>))
+function openSequenceNumbers({ journal, keyrings }: Pick<OrderHandlerDeps, 'journal' | 'keyrings'>) {
+  const stored = journal.getEntry(NUMBERS)
+  const numbers = new Map(Object.entries((stored ?? {}) as Readonly<Record<string, number>>))
   return {
     last: (client: string) => numbers.get(client) ?? 0,
-    use(client: string, number: number, isKept: boolean) {
+    use(client: string, number: number, shouldPersist: boolean) {
       // Drop removed clients, or the map would grow without bound.
       for (const previous of [...numbers.keys()].filter((item) => !keyrings.knows(item))) numbers.delete(previous)
-      if (isKept) journal.saveFact(NUMBERS, Object.fromEntries([...numbers, [client, number]]))
+      if (shouldPersist) journal.setEntry(NUMBERS, Object.fromEntries([...numbers, [client, number]]))
       numbers.set(client, number)
     },
   }

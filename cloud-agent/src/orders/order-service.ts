@@ -32,7 +32,10 @@ export function createOrderService({
   orderHandler,
   sendToPeer,
 }: OrderServiceDeps): Service {
-  /** The amendment last sent to each peer agent, when it was sent and whether it was applied, by cluster and peer. */
+  /**
+   * The last amendment sent to each peer agent, with its send time and whether it was applied. Keyed by cluster and
+   * peer.
+   */
   const sent = new Map<string, { readonly signed: string; readonly isFollowed: boolean; readonly at: number }>()
 
   const forward = async ({ cluster, revision, amendment }: Deployment, peerAgent: PeerAgent, signal: AbortSignal) => {

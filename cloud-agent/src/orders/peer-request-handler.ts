@@ -7,7 +7,7 @@ import type { Deployment } from '../deployments/open-deployment.ts'
 import { departureStatus } from '../failover/departure-status.ts'
 import type { CapacityVerdict } from '../failover/singleton-capacity.ts'
 import type { AgentState } from '../lifecycle/agent-state.ts'
-import { ownCloud, ownCosts, ownEvents, type ViewSources } from './cluster-view.ts'
+import { localCloudReport, localCosts, localEvents, type ViewSources } from './cluster-view.ts'
 
 /** Dependencies of `handlePeerRequest`. */
 export interface PeerHandlerDeps extends ViewSources {
@@ -31,20 +31,20 @@ export async function handlePeerRequest(
   const latest = () => deps.deployments.all().get(cluster) ?? deployment
   switch (request.type) {
     case 'report':
-      return { type: 'report', cloud: ownCloud(deployment, deps), amendment: amendmentNumberOf(deployment) }
+      return { type: 'report', cloud: localCloudReport(deployment, deps), amendment: amendmentNumberOf(deployment) }
     case 'events':
-      return { type: 'events', events: ownEvents(deployment, request.after, deps) }
+      return { type: 'events', events: localEvents(deployment, request.after, deps) }
     case 'costs':
-      return { type: 'costs', days: ownCosts(deployment, request.since, deps) }
+      return { type: 'costs', days: localCosts(deployment, request.since, deps) }
     case 'console': {
       const response = await deps.handleConsole(request.request, signal)
       return { type: 'console', ...(response === undefined ? {} : { response }) }
     }
     case 'amendment': {
       const verified = openAmendment(request.signed)
-      const isOurs =
+      const isSignedByOwner =
         verified.amendment.cluster === cluster && knowsClient(deps.keyrings.of(deployment.owner), verified.by)
-      if (isOurs) deps.deployments.amend(verified)
+      if (isSignedByOwner) deps.deployments.amend(verified)
       const { amendment, revision } = latest()
       return { type: 'amendment', isFollowed: amendment?.signed === verified.signed, revision }
     }

@@ -19,12 +19,12 @@ const AGENT = { owner: OWNER, cloudId: CLOUD, token: 'msc_first' }
 /** The cloud belongs to `OWNER`, whose laptop offers it to bob; he has a phone. */
 async function start() {
   const [laptop, phone] = [await drawClient(), await drawClient()]
-  const facts = new Map<string, unknown>()
+  const entries = new Map<string, unknown>()
   const journal = {
-    factNames: (prefix: string) => [...facts.keys()].filter((name) => name.startsWith(prefix)),
-    factOf: (name: string) => facts.get(name),
-    saveFact: (name: string, value: unknown) => void facts.set(name, structuredClone(value)),
-    removeFact: (name: string) => void facts.delete(name),
+    entryKeys: (prefix: string) => [...entries.keys()].filter((name) => name.startsWith(prefix)),
+    getEntry: (name: string) => entries.get(name),
+    setEntry: (name: string, value: unknown) => void entries.set(name, structuredClone(value)),
+    deleteEntry: (name: string) => void entries.delete(name),
   }
   const open = (agent = AGENT) => {
     const owner = openCloudOwner(agent, journal, silentLog)
@@ -97,7 +97,7 @@ test('clients that the coordinator has made up for the heir before count no long
   expect(applyTransfer(pendingTransfer(1), accept(1))).toBe(true)
   agent.signedUsers.apply(list(2, stranger, { accountId: BOB }))
   expect(agent.signedUsers.all()).toEqual([])
-  expect(agent.keyrings.seenOf([])).toEqual([{ account: BOB, version: 1 }])
+  expect(agent.keyrings.latestVersionsOf([])).toEqual([{ account: BOB, version: 1 }])
   agent.signedUsers.apply(list(3, phone, { accountId: BOB }))
   expect(agent.signedUsers.all()).toHaveLength(1)
 })

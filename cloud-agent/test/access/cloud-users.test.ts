@@ -2,7 +2,7 @@ import { CloudUser } from '@muster/protocol/wire/clusters/clouds.ts'
 import { Value } from 'typebox/value'
 import { expect, test } from 'vitest'
 import { openCloudUsers } from '../../src/access/cloud-users.ts'
-import { withSigned } from '../../src/access/signed-users.ts'
+import { mergeSignedUsers } from '../../src/access/signed-users.ts'
 import { decodeAgentSettings } from '../../src/config/agent-settings.ts'
 import type { AllowedAccount } from '../../src/config/user-settings.ts'
 import { NO_LIMIT } from '../../src/lifecycle/limits.ts'
@@ -14,13 +14,13 @@ const CAROL = { owner: `acc_${'c'.repeat(26)}`, login: 'carol', groups: [] }
 const HOUR = 60 * 60_000
 const NOW = Date.parse('2026-01-31T12:00:00Z')
 
-function open(text: string, facts = new Map<string, unknown>(), signed: readonly AllowedAccount[] = []) {
+function open(text: string, entries = new Map<string, unknown>(), signed: readonly AllowedAccount[] = []) {
   const journal = {
-    factOf: (name: string) => facts.get(name),
-    saveFact: (name: string, value: unknown) => void facts.set(name, value),
+    getEntry: (name: string) => entries.get(name),
+    setEntry: (name: string, value: unknown) => void entries.set(name, value),
   }
   const { users } = decodeAgentSettings(text, 'agent.conf')
-  return openCloudUsers(withSigned(users, { all: () => signed }), () => OWNER.owner, journal)
+  return openCloudUsers(mergeSignedUsers(users, { all: () => signed }), () => OWNER.owner, journal)
 }
 
 test('without a word of its owner, a cloud is his alone', () => {
@@ -40,9 +40,9 @@ test('others come by name or id, each with limits', () => {
 })
 
 test('a name stands for the account that came first, also when somebody else gets it', () => {
-  const facts = new Map()
-  open('users = alice', facts).refusalOf(ALICE)
-  const users = open('users = alice', facts)
+  const entries = new Map()
+  open('users = alice', entries).refusalOf(ALICE)
+  const users = open('users = alice', entries)
   const heir = { owner: 'acc_heir', login: 'alice', groups: [] }
   expect(users.refusalOf(heir)).toContain("the cloud's owner can allow acc_heir")
   expect([users.userOf(heir).allowance, users.userOf(ALICE).allowance]).toEqual([undefined, NO_LIMIT])

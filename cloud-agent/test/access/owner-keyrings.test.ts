@@ -9,19 +9,19 @@ import { drawClient, keyringOf, OWNER } from '../orders/owner-world.ts'
 const CLOUD_OWNER = 'acc_01jd0000000000000000000007'
 const BOB = 'acc_01jd0000000000000000000009'
 
-async function start(facts = new Map<string, unknown>()) {
+async function start(entries = new Map<string, unknown>()) {
   const [laptop, phone] = [await drawClient(), await drawClient()]
   const clock = createVirtualClock()
   const journal = {
-    factNames: (prefix: string) => [...facts.keys()].filter((name) => name.startsWith(prefix)),
-    factOf: (name: string) => facts.get(name),
-    saveFact: (name: string, value: unknown) => void facts.set(name, structuredClone(value)),
-    removeFact: (name: string) => void facts.delete(name),
+    entryKeys: (prefix: string) => [...entries.keys()].filter((name) => name.startsWith(prefix)),
+    getEntry: (name: string) => entries.get(name),
+    setEntry: (name: string, value: unknown) => void entries.set(name, structuredClone(value)),
+    deleteEntry: (name: string) => void entries.delete(name),
   }
   const open = () => openOwnerKeyrings(journal, clock, () => CLOUD_OWNER)
   const signed = (version: number, clients: readonly Party[], by: Party, account = OWNER) =>
     signKeyring(keyringOf(version, clients, account), by.signer)
-  return { laptop, phone, clock, facts, open, signed }
+  return { laptop, phone, clock, entries, open, signed }
 }
 
 test('each account has a list of its own, which only its own clients change', async () => {
@@ -36,7 +36,7 @@ test('each account has a list of its own, which only its own clients change', as
     expect([known.of(OWNER)?.version, known.of(BOB)?.version]).toEqual([1, 5])
   }
   // What is not believed is not asked for again and again.
-  expect(keyrings.seenOf([OWNER, BOB, 'acc_other'])).toEqual([
+  expect(keyrings.latestVersionsOf([OWNER, BOB, 'acc_other'])).toEqual([
     { account: CLOUD_OWNER, version: 0 },
     { account: OWNER, version: 2 },
     { account: BOB, version: 5 },
@@ -60,13 +60,13 @@ test('a deployment does not hide the versions that lead to its list', async () =
   const keyrings = open()
   keyrings.importFrom({ owner: OWNER, keyring: signed(1, [laptop], laptop) })
   keyrings.importFrom({ owner: OWNER, keyring: signed(3, [phone], phone) })
-  expect(keyrings.seenOf([OWNER])[1]).toEqual({ account: OWNER, version: 1 })
+  expect(keyrings.latestVersionsOf([OWNER])[1]).toEqual({ account: OWNER, version: 1 })
   keyrings.apply([signed(2, [laptop, phone], laptop), signed(3, [phone], phone)])
   expect(keyrings.of(OWNER)?.version).toBe(3)
 })
 
 test('a list is forgotten a month after the last cluster of its account, also over restarts', async () => {
-  const { laptop, phone, clock, open, signed, facts } = await start()
+  const { laptop, phone, clock, open, signed, entries } = await start()
   const first = open()
   first.importFrom({ owner: OWNER, keyring: signed(1, [laptop], laptop) })
   first.importFrom({ owner: BOB, keyring: signed(1, [phone], phone, BOB) })
@@ -85,13 +85,13 @@ test('a list is forgotten a month after the last cluster of its account, also ov
     false,
     true,
   ])
-  expect([...facts.keys()]).toEqual([`keyring ${OWNER}`])
+  expect([...entries.keys()]).toEqual([`keyring ${OWNER}`])
 })
 
 test('the one list of an earlier version becomes that of its account', async () => {
   const client = await drawClient()
-  const { open, facts } = await start(new Map([['keyring', keyringOf(3, [client])]]))
+  const { open, entries } = await start(new Map([['keyring', keyringOf(3, [client])]]))
   expect(open().of(OWNER)?.version).toBe(3)
   expect(open().of(OWNER)?.version).toBe(3)
-  expect([...facts.keys()]).toEqual([`keyring ${OWNER}`])
+  expect([...entries.keys()]).toEqual([`keyring ${OWNER}`])
 })

@@ -14,12 +14,12 @@ const FOREIGN = `cld_${'2'.repeat(26)}`
 
 async function start() {
   const [laptop, phone, stranger] = [await drawClient(), await drawClient(), await drawClient()]
-  const facts = new Map<string, unknown>()
+  const entries = new Map<string, unknown>()
   const journal = {
-    factNames: (prefix: string) => [...facts.keys()].filter((name) => name.startsWith(prefix)),
-    factOf: (name: string) => facts.get(name),
-    saveFact: (name: string, value: unknown) => void facts.set(name, structuredClone(value)),
-    removeFact: (name: string) => void facts.delete(name),
+    entryKeys: (prefix: string) => [...entries.keys()].filter((name) => name.startsWith(prefix)),
+    getEntry: (name: string) => entries.get(name),
+    setEntry: (name: string, value: unknown) => void entries.set(name, structuredClone(value)),
+    deleteEntry: (name: string) => void entries.delete(name),
   }
   const keyrings = openOwnerKeyrings(journal, createVirtualClock(), () => OWNER)
   const know = (version: number, clients: readonly Party[], by: Party) =>

@@ -1,7 +1,7 @@
-import { type TrialOutcome, verdictOf } from '@muster/cloud-agent/commands/doctor/machine.ts'
+import { type TestMachineOutcome, toCheckResult } from '@muster/cloud-agent/commands/doctor/machine.ts'
 import { expect, test } from 'vitest'
 
-const OUTCOME: TrialOutcome = {
+const OUTCOME: TestMachineOutcome = {
   progress: 'silent',
   instance: { state: 'running', failure: undefined },
   seconds: 900,
@@ -20,7 +20,7 @@ test.each([
   ],
   [{ instance: undefined }, 'disappeared', "the cloud's dashboard"],
 ] as const)('says at which step a machine was lost: %#', (change, message, hint) => {
-  const verdict = verdictOf({ ...OUTCOME, ...change })
+  const verdict = toCheckResult({ ...OUTCOME, ...change })
   expect(verdict).toMatchObject({ isOk: false, details: 'login:' })
   expect([verdict.message, verdict.hint]).toEqual([expect.stringContaining(message), expect.stringContaining(hint)])
 })

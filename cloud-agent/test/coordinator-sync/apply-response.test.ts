@@ -9,13 +9,13 @@ import { sampleRecord } from '../lifecycle/sample-record.ts'
 
 test('a word that nobody has signed ends no machine; without machines the cluster is forgotten', async () => {
   const parties = await drawParties()
-  const facts = new Map<string, unknown>()
+  const entries = new Map<string, unknown>()
   const deployments = await openDeployments({
     journal: {
-      factNames: () => [...facts.keys()],
-      factOf: (name) => facts.get(name),
-      saveFact: (name, value) => void facts.set(name, value),
-      removeFact: (name) => void facts.delete(name),
+      entryKeys: () => [...entries.keys()],
+      getEntry: (name) => entries.get(name),
+      setEntry: (name, value) => void entries.set(name, value),
+      deleteEntry: (name) => void entries.delete(name),
     },
     recipient: parties.recipient,
     users: { refusalOf: () => undefined },
@@ -43,5 +43,5 @@ test('a word that nobody has signed ends no machine; without machines the cluste
   expect(deployments.all().get(CLUSTER)).toMatchObject({ revision: 1, isEnding: false })
   records = []
   expect(await applyResponse(ended, targets)).toBe(true)
-  expect([deployments.all().size, facts.size]).toEqual([0, 0])
+  expect([deployments.all().size, entries.size]).toEqual([0, 0])
 })

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { clusterUse } from '../../src/coordinator-sync/cluster-usage.ts'
+import { clusterUsage } from '../../src/coordinator-sync/cluster-usage.ts'
 import { terminationOf } from '../../src/lifecycle/instance-record.ts'
 import { sampleDeployment } from '../deployments/sample-deployment.ts'
 import { machines } from '../deployments/signed-deployment.ts'
@@ -27,8 +27,8 @@ test('a cluster tells what it has and wants, and what its queue needs', () => {
   const targets = [{ service: 'worker', count: 2, idle: [], why: [] }]
   const known = { generation: 1, number: 1, at: 0, targets, loads: [{ service: 'worker', waiting: 9, unused: 0 }] }
   const use = { desired: 3, running: 2, draining: 1, hourly: [{ amount: 1.5, currency: 'EUR' }] }
-  expect(clusterUse(DEPLOYMENT, RECORDS, known, 60_000)).toEqual({ ...use, demand: 3 })
-  expect(clusterUse(DEPLOYMENT, RECORDS, known, 600_000)).toEqual(use)
-  expect(clusterUse(DEPLOYMENT, RECORDS, undefined, 0).desired).toBe(1)
-  expect(clusterUse({ ...DEPLOYMENT, isEnding: true }, RECORDS, known, 0).desired).toBe(0)
+  expect(clusterUsage(DEPLOYMENT, RECORDS, known, 60_000)).toEqual({ ...use, demand: 3 })
+  expect(clusterUsage(DEPLOYMENT, RECORDS, known, 600_000)).toEqual(use)
+  expect(clusterUsage(DEPLOYMENT, RECORDS, undefined, 0).desired).toBe(1)
+  expect(clusterUsage({ ...DEPLOYMENT, isEnding: true }, RECORDS, known, 0).desired).toBe(0)
 })

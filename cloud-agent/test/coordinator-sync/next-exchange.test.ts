@@ -1,7 +1,7 @@
 import type { ClusterReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { type AgentStatus, NOTHING_CONFIRMED, nextExchange } from '../../src/coordinator-sync/next-exchange.ts'
+import { type AgentStatus, NOTHING_ACKNOWLEDGED, nextExchange } from '../../src/coordinator-sync/next-exchange.ts'
 
 const STATUS: AgentStatus = {
   report: { driver: 'process', program: 'p', addresses: [], problems: [], machines: 0 },
@@ -15,13 +15,13 @@ const reportOf = (cluster: string, revision: number): ClusterReport => ({ cluste
 
 test('tells all at first, then what has changed, and nothing while nothing has', () => {
   const status = { ...STATUS, clusters: [reportOf('a', 1), reportOf('b', 1)] }
-  const first = nextExchange(status, NOTHING_CONFIRMED)
+  const first = nextExchange(status, NOTHING_ACKNOWLEDGED)
   expect(first).toMatchObject({ hasChanged: true, body: { catalog: STATUS.catalog, clusters: status.clusters } })
-  const second = nextExchange(status, first.confirmed)
+  const second = nextExchange(status, first.acknowledged)
   expect([second.hasChanged, second.body.clusters, 'catalog' in second.body]).toEqual([false, [], false])
-  const changed = nextExchange({ ...status, clusters: [reportOf('a', 1), reportOf('b', 2)] }, second.confirmed)
+  const changed = nextExchange({ ...status, clusters: [reportOf('a', 1), reportOf('b', 2)] }, second.acknowledged)
   expect([changed.hasChanged, changed.body.clusters]).toEqual([true, [reportOf('b', 2)]])
-  expect(nextExchange({ ...status, catalog: undefined }, second.confirmed).hasChanged).toBe(false)
+  expect(nextExchange({ ...status, catalog: undefined }, second.acknowledged).hasChanged).toBe(false)
 })
 
 test('tells of large clusters one by one, since the coordinator takes no request without end', () => {
@@ -30,8 +30,8 @@ test('tells of large clusters one by one, since the coordinator takes no request
   const machines = Array.from({ length: 1200 }, (_, slot) => ({ ...machine, slot, addresses: [] }))
   const clusters = ['a', 'b', 'c'].map((cluster) => ({ cluster, revision: 1, machines }))
   const reported: string[][] = []
-  let next = nextExchange({ ...STATUS, clusters }, NOTHING_CONFIRMED)
-  for (; next.hasChanged; next = nextExchange({ ...STATUS, clusters }, next.confirmed)) {
+  let next = nextExchange({ ...STATUS, clusters }, NOTHING_ACKNOWLEDGED)
+  for (; next.hasChanged; next = nextExchange({ ...STATUS, clusters }, next.acknowledged)) {
     reported.push(next.body.clusters.map(({ cluster }) => cluster))
   }
   expect(reported).toEqual([['a'], ['b'], ['c']])
@@ -45,12 +45,12 @@ test('who follows all answers knows the newest state, however often requests are
     fc.property(steps, (all) => {
       const reported = new Map<string, ClusterReport>()
       const state = new Map<string, ClusterReport>()
-      let confirmed = NOTHING_CONFIRMED
+      let acknowledged = NOTHING_ACKNOWLEDGED
       const exchange = (isLost: boolean) => {
-        const next = nextExchange({ ...STATUS, clusters: [...state.values()] }, confirmed)
+        const next = nextExchange({ ...STATUS, clusters: [...state.values()] }, acknowledged)
         if (isLost) return
         for (const report of next.body.clusters) reported.set(report.cluster, report)
-        ;({ confirmed } = next)
+        ;({ acknowledged } = next)
       }
       for (const [index, { cluster, isLost }] of all.entries()) {
         state.set(cluster, reportOf(cluster, index + 1))

@@ -1,6 +1,6 @@
 import { budgetMismatch } from '@muster/clusters/costs/budget.ts'
 import { expect, test } from 'vitest'
-import { neededReport } from '../../src/coordinator-sync/scaling-report.ts'
+import { scalingTargetReport } from '../../src/coordinator-sync/scaling-report.ts'
 import { sampleDeployment } from '../deployments/sample-deployment.ts'
 
 test('an agent tells what holds workers back, by the price of their flavor, before the head has asked for more', () => {
@@ -10,7 +10,7 @@ test('an agent tells what holds workers back, by the price of their flavor, befo
   const target = { service: 'worker', count: 3, why: ['no jobs are pending'] }
   const flavors = [{ id: 'large' }, { id: 'small', price: { amount: 1, currency: 'EUR' } }]
   const reportWith = (currency: string) =>
-    neededReport(deployment, target, flavors, {
+    scalingTargetReport(deployment, target, flavors, {
       suspensionOf: (_cluster, _service, price) => budgetMismatch({ amount: 5, currency, per: 'day' }, price),
     })
   expect(reportWith('EUR')).toStrictEqual(target)

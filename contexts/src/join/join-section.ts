@@ -133,7 +133,12 @@ function checkPattern(option: Option | undefined, pattern: RegExp, what: string,
 
 function checkPeer(option: Option | undefined, problems: ProblemList): void {
   if (option === undefined || option.value === '' || isPeerIdText(option.value)) return
-  problems.add('invalid-value', option.valueSpan, 'This is not a PeerId', 'A PeerId has 52 characters, 12D3Koo….')
+  problems.add(
+    'invalid-value',
+    option.valueSpan,
+    'This is not a PeerId',
+    'A PeerId has 52 characters and starts with 12D3Koo.',
+  )
 }
 
 function readPeers(option: Option | undefined, issuer: string, problems: ProblemList) {

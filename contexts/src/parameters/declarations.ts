@@ -114,7 +114,7 @@ function readOne(option: Option, all: ReadonlyMap<string, Option>, problems: Pro
   }
   if (schema.type === 'choice' && choices.length === 0) {
     const hint = `Write ${key}.choices = ONE, ANOTHER`
-    problems.add('parameter-invalid', valueSpan, `"${key}" has the type choice, but lists no choices`, hint)
+    problems.add('parameter-invalid', valueSpan, `"${key}" has the type "choice", but lists no choices`, hint)
   }
   return [withDefault(schema, attribute('default'), problems)]
 }
@@ -138,7 +138,7 @@ function limitOf(name: 'minimum' | 'maximum', option: Option | undefined, proble
   if (option === undefined) return {}
   const number = parseInteger(option.value)
   if (number !== undefined) return { [name]: number }
-  problems.add('parameter-invalid', option.valueSpan, `The ${name} is not an integer`)
+  problems.add('parameter-invalid', option.valueSpan, `The "${name}" attribute is not an integer`)
   return {}
 }
 

@@ -28,7 +28,7 @@ export function findMissingAccounts(
     }
     const where = accounts === undefined ? 'if the account already exists' : 'if the script creates the account'
     const message = `This context does not create the account "${owner}": ${describeAddress(resource)} is applied only ${where}`
-    const hint = `Add ${owner} to users in the [cernvm] section, for example ${owner}:${owner}:PASSWORD.`
+    const hint = `Add ${owner} to "users" in the [cernvm] section, for example ${owner}:${owner}:PASSWORD.`
     problems.add('account-missing', resource.origin.span ?? START, message, hint)
   }
   return problems.all()

@@ -191,7 +191,7 @@ function chosenValue(found: Placeholder, spanOf: () => Span, work: Work): string
   const description = formatPlaceholder(name)
   if (source.kind === 'no-cluster' && !work.canJoin) {
     const hint = 'Apply this context to a machine in a cluster, or write the literal value.'
-    const message = `Cannot resolve ${description} because this machine is not in a cluster; whatever uses it is left out`
+    const message = `Cannot resolve ${description} because this machine is not in a cluster; options and scripts that use it are left out`
     problems.add('placeholder-without-cluster', spanOf(), message, hint)
     return undefined
   }

@@ -56,7 +56,7 @@ const KEYS: readonly KeySchema[] = [
     type: 'text',
     default: DEFAULT_UID_DOMAIN,
     description:
-      'Domain within which an account name means the same user on every machine. It must be the same across the pool.',
+      'Domain in which the same account name refers to the same user on every machine. It must be the same across the pool.',
     example: 'example.org',
   },
   {
@@ -82,7 +82,7 @@ const KEYS: readonly KeySchema[] = [
     type: 'integer',
     minimum: 1024,
     maximum: 65535,
-    description: `Lowest port that HTCondor may use besides 9618. Defaults to ${DEFAULT_PORTS.low} if only highport is set.`,
+    description: `Lowest port that HTCondor may use besides 9618. Defaults to ${DEFAULT_PORTS.low} if only "highport" is set.`,
     example: '9600',
   },
   {
@@ -90,7 +90,7 @@ const KEYS: readonly KeySchema[] = [
     type: 'integer',
     minimum: 1024,
     maximum: 65535,
-    description: `Highest port that HTCondor may use. Defaults to ${DEFAULT_PORTS.high} if only lowport is set.`,
+    description: `Highest port that HTCondor may use. Defaults to ${DEFAULT_PORTS.high} if only "lowport" is set.`,
     example: '9700',
   },
   {
@@ -113,7 +113,7 @@ const IGNORED: readonly KeySchema[] = [
     key: 'use_ips',
     type: 'text',
     ignored: 'the pool always uses IP addresses',
-    description: 'Formerly chose between IP addresses and host names.',
+    description: 'Formerly selected whether the pool used IP addresses or host names.',
   },
   ...['condor_user', 'condor_group', 'condor_dir'].map(
     (key): KeySchema => ({
@@ -238,7 +238,8 @@ function readPorts(
   if (option === undefined || option.value === '') return []
   const from = parseInteger(low?.value ?? '') ?? DEFAULT_PORTS.low
   const to = parseInteger(high?.value ?? '') ?? DEFAULT_PORTS.high
-  if (from > to) problems.add('invalid-value', option.valueSpan, `lowport (${from}) is greater than highport (${to})`)
+  if (from > to)
+    problems.add('invalid-value', option.valueSpan, `"lowport" (${from}) is greater than "highport" (${to})`)
   return [
     ['LOWPORT', `${from}`],
     ['HIGHPORT', `${to}`],

@@ -81,7 +81,7 @@ function checkList(option: Option, type: ListType, problems: ProblemList): void 
     problems.add('invalid-value', rest, `The list has more than ${MAX_ENTRIES} entries`)
   }
   if (type !== 'environment' && type !== 'icons' && entries.length > option.value.split(',').length) {
-    problems.add('list-blanks', option.valueSpan, 'Entries are separated by spaces, which are treated as commas')
+    problems.add('list-blanks', option.valueSpan, 'Entries are separated by spaces; the spaces are treated as commas')
   }
   for (const { text, span } of entries) {
     if (CONTROL.test(text)) problems.add('invalid-value', span, `The entry contains control characters`)

@@ -8,7 +8,7 @@ export interface TextKind {
 }
 
 const CLOUD_INIT =
-  'Pass it to cloud-init as user-data. A context has sections such as [cernvm], and can be combined with it.'
+  'Pass it to cloud-init as user-data. A context has sections such as [cernvm]; user-data can contain both.'
 const CONTEXT = 'A context has sections such as [cernvm] with KEY=VALUE options. See docs/reference/contexts.md.'
 
 /** Patterns for texts that are commonly mistaken for a context. The first match wins. */

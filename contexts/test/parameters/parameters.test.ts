@@ -131,7 +131,7 @@ describe('a declaration', () => {
     expect(problemsOf('a = integer\na.maximun = 3')[0]).toContain(
       '3:1 Unknown parameter attribute "maximun". Did you mean',
     )
-    expect(problemsOf('a = integer\na.maximum = x')[0]).toContain('3:13 The maximum is not an integer')
+    expect(problemsOf('a = integer\na.maximum = x')[0]).toContain('3:13 The "maximum" attribute is not an integer')
     expect(problemsOf('a = integer\na.default = x')[0]).toContain('3:13 Invalid default for "a"')
     expect(problemsOf('a = choice')[0]).toContain('Write a.choices = ')
     expect(problemsOf('a = text\nb.help = x')[0]).toContain('The parameter "b" is not declared')

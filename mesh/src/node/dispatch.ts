@@ -90,7 +90,7 @@ function reportNotice(node: NodeState, effect: Notice): void {
       node.monitor.trace('isolated', `${effect.lost} of ${effect.of} members in cloud ${effect.cloud} appear lost`)
       node.deps.log.warn(
         { cloud: effect.cloud, lost: effect.lost, of: effect.of },
-        'many members appear lost at once; this machine is probably isolated, so none is declared gone',
+        'many members became unreachable at once; this machine is probably isolated, so none is marked as gone',
       )
       break
     case 'recovered':

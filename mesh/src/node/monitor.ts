@@ -108,7 +108,7 @@ function createListeners<T>(log: Log): Listeners<T> {
         try {
           listener(value)
         } catch (error) {
-          log.error({ error }, 'mesh listener threw')
+          log.error({ error }, 'a mesh event listener threw an error')
         }
       }
     },

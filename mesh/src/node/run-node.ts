@@ -44,7 +44,7 @@ export function onTransportEvent(node: NodeState, event: MemberTransportEvent): 
       break
     case 'disconnected':
       node.connections.delete(event.peer)
-      node.monitor.trace('disconnected', event.isGraceful ? 'on purpose' : 'lost', { peer: event.peer })
+      node.monitor.trace('disconnected', event.isGraceful ? 'graceful' : 'lost', { peer: event.peer })
       node.monitor.changed()
       break
     case 'routed': {

@@ -110,7 +110,7 @@ function checkTime(member: Membership, { now, expiredForMs = 0 }: CertificateCon
   }
   if (member.expiresAt + MAX_CLOCK_SKEW_MS + expiredForMs <= now) {
     throw refusal('certificate-expired', 'The certificate has expired', {
-      hint: 'The member renews it once it can reach its cloud agent.',
+      hint: 'The member will renew its certificate once it can reach its cloud agent.',
     })
   }
 }

@@ -124,7 +124,7 @@ export async function verifyDefinition(token: string, trust: Trust): Promise<Sig
  */
 export function newerDefinition(current: SignedDefinition, incoming: SignedDefinition): SignedDefinition {
   if (incoming.version < current.version)
-    throw refusal('definition-stale', 'The definition is older than the known one')
+    throw refusal('definition-stale', 'The definition is older than the current one')
   if (incoming.version === current.version && incoming.token !== current.token) {
     throw refusal('definition-conflict', `Two different definitions have version ${incoming.version}`, {
       hint: 'Save the definition again, and check whether a second coordinator uses the same key.',

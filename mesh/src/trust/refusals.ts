@@ -77,7 +77,7 @@ export function createRefusalCounter(log: Log): RefusalCounter {
       if (before > 0) return
       // Expected while a node has not joined yet.
       const level = cause === 'try-later' ? 'debug' : 'warn'
-      log[level]({ ...facts, cause }, 'refused a peer; further refusals for this cause are only counted')
+      log[level]({ ...facts, cause }, 'refused a peer; further refusals with this cause will not be logged')
     },
     totals: () => new Map(totals),
   }

@@ -85,7 +85,7 @@ export async function verifyRevocations(token: string, definition: SignedDefinit
 export function addRevocations(lists: RevocationLists, list: RevocationList): RevocationLists {
   const known = lists.get(list.issuer)
   if (known !== undefined && known.version >= list.version) {
-    throw refusal('revocations-stale', 'The revocation list is not newer than the known one')
+    throw refusal('revocations-stale', 'The revocation list is not newer than the current one')
   }
   return new Map(lists).set(list.issuer, list)
 }

@@ -71,7 +71,7 @@ export async function openTokenRegistry(journal: IssuerJournal): Promise<TokenRe
         if (cause !== undefined) throw refusal(cause, `The slot ${token.slot.service} ${token.slot.slot} is taken`)
         for (const { hash, slot } of openTokensOf(table, token.slot)) {
           const isAmbiguous = doubtful.has(hash) && slot.generation >= token.slot.generation
-          if (isAmbiguous) throw refusal('try-later', 'An earlier use of this slot may or may not be in the journal')
+          if (isAmbiguous) throw refusal('try-later', 'The last journal write for this slot has an unknown outcome')
           await record({ type: 'voided', hash })
         }
         await record({ type: 'issued', token })

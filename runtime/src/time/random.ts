@@ -17,7 +17,8 @@ function fromUint32(next: () => number, bytes: (length: number) => Uint8Array<Ar
   return {
     bytes,
     integer(below) {
-      if (!Number.isInteger(below) || below < 1 || below > UINT32) throw new RangeError('below must be 1 to 2^32')
+      if (!Number.isInteger(below) || below < 1 || below > UINT32)
+        throw new RangeError('the upper bound must be between 1 and 2^32')
       const limit = UINT32 - (UINT32 % below)
       let value = next()
       while (value >= limit) value = next()

@@ -62,7 +62,7 @@ export async function startAgentHere(cloud: Cloud, clock: Clock, { flavor, image
   const onAccount: Parameters<typeof createCatalogPoller>[0]['onAccount'] = (account) =>
     reconciler.dispatch({ type: 'account', account })
   const prices = { hourly: new Map(), currency: 'EUR' }
-  const hooks = { onAccount, onRepaired: () => undefined, onChange: () => undefined }
+  const hooks = { onAccount, onRecovered: () => undefined, onChange: () => undefined }
   const usage = { limits: () => DEFAULT_LIMITS, records: () => reconciler.state().records.values() }
   const catalogPoller = createCatalogPoller({ ...deps, prices, ...usage, ...hooks })
   const stop = new AbortController()
@@ -74,10 +74,10 @@ export async function startAgentHere(cloud: Cloud, clock: Clock, { flavor, image
     reconciler,
     desired(count) {
       const size = { flavor, cpus: 1, memoryMiB: 1024 }
-      const kind = { isFixed: false, isSingleton: false, awaited: 0, dependsOn: [] }
+      const kind = { isFixed: false, isSingleton: false, notReadyElsewhere: 0, dependsOn: [] }
       const services = [{ service: 'worker', count, specHash: '', size, ...kind }]
-      const desired = { cluster: CLUSTER, cloud: 'here', services, drained: new Set<string>() }
-      reconciler.dispatch({ type: 'desired-state', desired, facts: { isReady: () => true } })
+      const desired = { cluster: CLUSTER, cloud: 'here', services, cordoned: new Set<string>() }
+      reconciler.dispatch({ type: 'desired-state', desired, readiness: { isReady: () => true } })
     },
     async joined(count) {
       const records = () => [...reconciler.state().records.values()]

@@ -62,7 +62,9 @@ test('a machine begins only when it is written down which process it is', async 
     known = process
     throw new Error('the disk is full')
   }
-  await expect(startAgent(program, { folder, address: '127.0.0.1', keep })).rejects.toThrow('the disk is full')
+  await expect(startAgent(program, { folder, address: '127.0.0.1', saveProcess: keep })).rejects.toThrow(
+    'the disk is full',
+  )
   await until('its end', async () => (known !== undefined && (await isRunning(known)) ? undefined : true))
   expect(known).toBeDefined()
   expect(existsSync(join(folder, 'begun'))).toBe(false)

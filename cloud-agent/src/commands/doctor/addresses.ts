@@ -2,26 +2,26 @@ import { networkInterfaces } from 'node:os'
 import type { AgentSettings } from '../../config/agent-settings.ts'
 import type { CheckResult } from './check.ts'
 
-const ANY = /^\/ip[46]\/(0\.0\.0\.0|::)\//
+const WILDCARD = /^\/ip[46]\/(0\.0\.0\.0|::)\//
 const LOOPBACK = /^\/ip4\/127\.|^\/ip6\/::1\//
 
 /** Checks that the agent has an address that machines can reach. They receive its addresses at launch. */
 export async function checkAddresses({ listen, announce, driver }: AgentSettings): Promise<CheckResult> {
   const name = 'addresses'
-  const advertised = announce.length > 0 ? announce : listen.flatMap(resolveAny)
+  const advertised = announce.length > 0 ? announce : listen.flatMap(expandWildcard)
   const message = `machines connect to ${advertised.join(', ')}`
   // Machines of the `process` driver run on this host, so loopback is fine for them.
   if (driver?.name === 'process' || advertised.some((address) => !LOOPBACK.test(address)))
     return { name, isOk: true, message }
-  const hint = 'Set listen to a network address, or set announce to an address that forwards to this host.'
+  const hint = 'Set "listen" to a network address, or set "announce" to an address that forwards to this host.'
   return { name, isOk: false, message: 'the agent is reachable only from this host', hint }
 }
 
 /** Expands a wildcard address to this host's external IPv4 addresses. */
-function resolveAny(address: string): readonly string[] {
-  if (!ANY.test(address)) return [address]
+function expandWildcard(address: string): readonly string[] {
+  if (!WILDCARD.test(address)) return [address]
   const found = Object.values(networkInterfaces()).flatMap((list = []) => list)
   return found
     .filter(({ family, internal }) => family === 'IPv4' && !internal)
-    .map((item) => address.replace(ANY, `/ip4/${item.address}/`))
+    .map((item) => address.replace(WILDCARD, `/ip4/${item.address}/`))
 }

@@ -24,15 +24,19 @@ export async function checkCloud(settings: AgentSettings, io: AgentIo): Promise<
 
 async function checkCatalog(cloud: Cloud, { defaultImage }: AgentSettings, signal: AbortSignal) {
   let catalog: CloudCatalog | undefined
-  const read = await tryCheck('catalog', async () => {
+  const catalogCheck = await tryCheck('catalog', async () => {
     catalog = await cloud.catalog(signal)
     return `${catalog.flavors.length} flavors, ${catalog.images.length} images`
   })
-  if (catalog === undefined) return [read]
+  if (catalog === undefined) return [catalogCheck]
   const { flavors, images, quota } = catalog
   const isEmpty = flavors.length === 0 || images.length === 0
   const hint = "Check the driver's settings, and which flavors and images this account can access."
-  return [isEmpty ? { ...read, isOk: false, hint } : read, imageCheck(images, defaultImage), quotaCheck(quota)]
+  return [
+    isEmpty ? { ...catalogCheck, isOk: false, hint } : catalogCheck,
+    imageCheck(images, defaultImage),
+    quotaCheck(quota),
+  ]
 }
 
 /** Finds an image by ID or name. */
@@ -49,11 +53,12 @@ function imageCheck(images: CloudCatalog['images'], requested: string | undefine
       name,
       isOk: false,
       message: `image ${requested} was not found`,
-      hint: 'Set default_image to an image ID or name.',
+      hint: 'Set "default_image" to an image ID or name.',
     }
   }
   if (images.length <= 1) return { name, isOk: true, message: images[0]?.name ?? 'none' }
-  const hint = 'Set default_image to an image that includes muster-agent, so that clusters do not have to specify one.'
+  const hint =
+    'Set "default_image" to an image that includes muster-agent, so that clusters do not have to specify one.'
   return { name, isOk: false, message: `${images.length} images are available, but none is set as the default`, hint }
 }
 
@@ -65,7 +70,7 @@ function quotaCheck({ instances, cpus, memoryMiB }: CloudCatalog['quota']): Chec
   ]
   const name = 'quota'
   const message = parts.length === 0 ? 'the cloud reports no limit' : `remaining: ${parts.join(', ')}`
-  if ([instances, cpus, memoryMiB].every((left) => left !== 0)) return { name, isOk: true, message }
+  if ([instances, cpus, memoryMiB].every((remaining) => remaining !== 0)) return { name, isOk: true, message }
   return {
     name,
     isOk: false,

@@ -31,23 +31,23 @@ export function registerDoctor(program: Command, io: AgentIo): void {
   withAgentOptions(program.command('doctor').description('check configuration, cloud, coordinator and addresses'))
     .option('--json', 'print JSON')
     .option('--machine', 'launch a small test machine, wait for it to join, then delete it (stop the agent first)')
-    .option('--minutes <n>', 'how long to wait for the test machine to join', minutesOf, 15)
+    .option('--minutes <n>', 'how long to wait for the test machine to join', parseMinutes, 15)
     .addHelpText('after', HELP)
     .action((flags: DoctorFlags) => runCommand(io, flags.json === true, () => doctor(io, flags)))
 }
 
 async function doctor(io: AgentIo, flags: DoctorFlags): Promise<ExitCode> {
-  const settled = await examine(io, flags)
-  const allPassed = settled.every(({ isOk }) => isOk)
+  const results = await runChecks(io, flags)
+  const allPassed = results.every(({ isOk }) => isOk)
   const checks = allPassed
-    ? [...settled, await (flags.machine === true ? tryMachine : triggerRetry)(io, flags)]
-    : settled
+    ? [...results, await (flags.machine === true ? runMachineCheck : triggerRetry)(io, flags)]
+    : results
   if (flags.json === true) printJson(io, { checks })
-  else for (const check of checks) for (const line of linesOf(check)) print(io, line)
+  else for (const check of checks) for (const line of formatCheck(check)) print(io, line)
   return checks.every(({ isOk }) => isOk) ? EXIT.done : EXIT.failed
 }
 
-async function examine(io: AgentIo, flags: AgentFlags): Promise<readonly CheckResult[]> {
+async function runChecks(io: AgentIo, flags: AgentFlags): Promise<readonly CheckResult[]> {
   let settings: AgentSettings | undefined
   const configuration = await tryCheck('configuration', async () => {
     settings = await loadAgentSettings(flags)
@@ -75,10 +75,10 @@ async function triggerRetry(io: AgentIo, flags: DoctorFlags): Promise<CheckResul
   })
 }
 
-async function tryMachine(io: AgentIo, flags: DoctorFlags): Promise<CheckResult> {
+async function runMachineCheck(io: AgentIo, flags: DoctorFlags): Promise<CheckResult> {
   const settings = await loadAgentSettings(flags)
   if ((await requestAgent(settings, 'try-again', decodeResponse, io.signal)) !== undefined) {
-    const hint = 'Stop it for this check: systemctl stop muster-cloud-agent. Its machines keep running.'
+    const hint = 'Stop the agent for this check: systemctl stop muster-cloud-agent. Its machines keep running.'
     return {
       name: 'machine',
       isOk: false,
@@ -95,14 +95,14 @@ async function tryMachine(io: AgentIo, flags: DoctorFlags): Promise<CheckResult>
   }
 }
 
-function minutesOf(value: string): number {
+function parseMinutes(value: string): number {
   const minutes = Number(value)
   if (Number.isInteger(minutes) && minutes >= 1 && minutes <= MAX_MINUTES) return minutes
   throw new InvalidArgumentError(`It must be a number from 1 to ${MAX_MINUTES}.`)
 }
 
-function linesOf({ name, isOk, message, hint, details }: CheckResult): readonly string[] {
-  const more = [...(hint === undefined ? [] : [hint]), ...(details === undefined ? [] : details.split('\n'))]
-  const lines = more.map((line) => `${' '.repeat(23)}${printable(line)}`)
+function formatCheck({ name, isOk, message, hint, details }: CheckResult): readonly string[] {
+  const detailLines = [...(hint === undefined ? [] : [hint]), ...(details === undefined ? [] : details.split('\n'))]
+  const lines = detailLines.map((line) => `${' '.repeat(23)}${printable(line)}`)
   return [`${isOk ? 'ok     ' : 'problem'} ${name.padEnd(14)} ${message}`, ...lines]
 }

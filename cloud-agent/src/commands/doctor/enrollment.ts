@@ -11,8 +11,8 @@ export async function checkEnrollment(
 ): Promise<readonly CheckResult[]> {
   const state = await tryCheck('state folder', async () => {
     // There are no keys to check before the first enrollment.
-    const known = await readEnrollment(stateFolder)
-    if (known !== undefined) await requireAgentKeys(stateFolder, known)
+    const existing = await readEnrollment(stateFolder)
+    if (existing !== undefined) await requireAgentKeys(stateFolder, existing)
     return stateFolder
   })
   let enrollment: Enrollment | undefined
@@ -27,14 +27,15 @@ export async function checkEnrollment(
 async function checkCoordinator({ coordinatorUrl, agent }: Enrollment, signal: AbortSignal): Promise<CheckResult> {
   const result = await tryCheck('coordinator', async () => {
     const { version, mesh } = await openApi(coordinatorUrl).meta({ signal })
-    if (mesh !== undefined && mesh.peer !== agent.coordinator) throw new OtherKeyError()
+    if (mesh !== undefined && mesh.peer !== agent.coordinator) throw new KeyMismatchError()
     return `${coordinatorUrl} is reachable (${version})`
   })
   return result
 }
 
-class OtherKeyError extends Error {
-  readonly hint = 'Its operator must restore the original key. Otherwise, enroll again and recreate the clusters.'
+class KeyMismatchError extends Error {
+  readonly hint =
+    "The coordinator's operator must restore the original key. Otherwise, enroll again and recreate the clusters."
 
   constructor() {
     super('its signing key differs from the one that this agent trusts')

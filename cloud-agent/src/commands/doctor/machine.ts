@@ -10,7 +10,7 @@ import { openHost } from '../../mesh/open-host.ts'
 import type { AgentIo } from '../agent-io.ts'
 import type { CheckResult } from './check.ts'
 import { chooseImage } from './cloud.ts'
-import { openTrialCluster, type TrialCluster } from './trial-cluster.ts'
+import { openTemporaryCluster, type TemporaryCluster } from './temporary-cluster.ts'
 
 const NAME = 'machine'
 const POLL_INTERVAL_MS = 3_000
@@ -18,8 +18,8 @@ const POLL_INTERVAL_MS = 3_000
 const DELETE_TIMEOUT_MS = 300_000
 
 /** The state of the test machine when it joined, failed or timed out. */
-export interface TrialOutcome {
-  readonly progress: ReturnType<TrialCluster['progress']>
+export interface TestMachineOutcome {
+  readonly progress: ReturnType<TemporaryCluster['progress']>
   /** The instance as last seen, or undefined if the cloud reported that it does not exist. */
   readonly instance: Pick<Instance, 'state' | 'failure'> | undefined
   readonly seconds: number
@@ -42,22 +42,22 @@ export async function checkMachine(settings: AgentSettings, io: AgentIo, timeout
   const cloud = await driver.open(driver.settings, { clock: systemClock, environment: io.environment, stateFolder })
   // Use a separate tag, so that the real agent does not treat the test machine as an orphan.
   const agent = `doctor${agentTagOf(enrollment.agent)}`
-  await deleteFormer(cloud, agent, io)
+  await deleteLeftoverMachines(cloud, agent, io)
   const { flavor, image } = chooseMachine(await cloud.catalog(io.signal), settings.defaultImage)
   await using stack = new AsyncDisposableStack()
   const folder = await mkdtemp(join(settings.stateFolder, 'doctor-'))
   stack.defer(() => rm(folder, { recursive: true, force: true }))
   const host = stack.adopt(await openHost(settings, keys, silentLog), (open) => open.stop())
-  const trial = stack.use(await openTrialCluster(host, keys, { flavor: flavor.id, image: image.id, folder }))
+  const cluster = stack.use(await openTemporaryCluster(host, keys, { flavor: flavor.id, image: image.id, folder }))
   io.errors.write(`launching a test machine: flavor ${flavor.name}, image ${image.name}\n`)
-  const outcome = await tryMachine(cloud, trial, { name: trial.record.name, agent }, { io, limitMs: timeoutMs })
-  return verdictOf({ ...outcome, addresses: host.addresses() })
+  const outcome = await runTestMachine(cloud, cluster, { name: cluster.record.name, agent }, { io, timeoutMs })
+  return toCheckResult({ ...outcome, addresses: host.addresses() })
 }
 
 /** Deletes test machines left behind by an interrupted `doctor`. */
-async function deleteFormer(cloud: Cloud, agent: string, { signal }: AgentIo): Promise<void> {
-  const former = (await cloud.list(signal)).flatMap(({ id, tags }) => (tags?.agent === agent ? [{ id, tags }] : []))
-  for (const { id, tags } of former) {
+async function deleteLeftoverMachines(cloud: Cloud, agent: string, { signal }: AgentIo): Promise<void> {
+  const leftovers = (await cloud.list(signal)).flatMap(({ id, tags }) => (tags?.agent === agent ? [{ id, tags }] : []))
+  for (const { id, tags } of leftovers) {
     await cloud.delete(id, signal)
     await cloud.release(tags, undefined, signal)
   }
@@ -66,46 +66,46 @@ async function deleteFormer(cloud: Cloud, agent: string, { signal }: AgentIo): P
 /** @throws {Error} if no image is selected, or no flavor fits it */
 function chooseMachine({ flavors, images }: CloudCatalog, requested: string | undefined) {
   const image = chooseImage(images, requested) ?? (images.length === 1 ? images[0] : undefined)
-  const isFitting = (flavor: Flavor, { minDiskGiB = 0, minMemoryMiB = 0 }: Image) =>
+  const fitsImage = (flavor: Flavor, { minDiskGiB = 0, minMemoryMiB = 0 }: Image) =>
     flavor.memoryMiB >= minMemoryMiB && (flavor.diskGiB ?? Infinity) >= minDiskGiB
   const bySize = (left: Flavor, right: Flavor) => left.memoryMiB - right.memoryMiB || left.cpus - right.cpus
-  const flavor = image && flavors.filter((item) => isFitting(item, image)).toSorted(bySize)[0]
+  const flavor = image && flavors.filter((item) => fitsImage(item, image)).toSorted(bySize)[0]
   if (image === undefined || flavor === undefined)
     throw new Error('no image is selected, or no flavor is large enough for it')
   return { flavor, image }
 }
 
 /** Launches the test machine and always deletes it afterwards. */
-async function tryMachine(
+async function runTestMachine(
   cloud: Cloud,
-  trial: TrialCluster,
+  cluster: TemporaryCluster,
   tags: InstanceTags,
-  { io, limitMs: timeoutMs }: { readonly io: AgentIo; readonly limitMs: number },
-): Promise<Omit<TrialOutcome, 'addresses'>> {
+  { io, timeoutMs }: { readonly io: AgentIo; readonly timeoutMs: number },
+): Promise<Omit<TestMachineOutcome, 'addresses'>> {
   let reservation: Reservation | undefined
-  const reserve = async (made: Reservation) => {
-    reservation = made
+  const reserve = async (created: Reservation) => {
+    reservation = created
   }
-  const began = systemClock.monotonic()
+  const startedAt = systemClock.monotonic()
   try {
-    const request = await trial.buildLaunchSpec(cloud.traits.maxUserDataBytes)
+    const request = await cluster.buildLaunchSpec(cloud.traits.maxUserDataBytes)
     const id = await cloud.create({ ...request, tags, reservation, reserve }, io.signal)
     io.errors.write(`waiting for ${id} to join\n`)
     let instance = await cloud.get(id, io.signal)
-    while (!isDecided(trial, instance) && systemClock.monotonic() - began < timeoutMs) {
+    while (!hasJoinedOrFailed(cluster, instance) && systemClock.monotonic() - startedAt < timeoutMs) {
       await systemClock.sleep(POLL_INTERVAL_MS, io.signal)
       instance = await cloud.get(id, io.signal)
     }
-    const progress = trial.progress()
+    const progress = cluster.progress()
     const console = progress === 'joined' ? undefined : await cloud.console(id, io.signal).catch(() => undefined)
-    return { progress, instance, seconds: Math.round((systemClock.monotonic() - began) / 1000), console }
+    return { progress, instance, seconds: Math.round((systemClock.monotonic() - startedAt) / 1000), console }
   } finally {
     await deleteMachine(cloud, tags, reservation)
   }
 }
 
-function isDecided(trial: TrialCluster, instance: Instance | undefined): boolean {
-  return trial.progress() === 'joined' || instance?.state === 'failed'
+function hasJoinedOrFailed(cluster: TemporaryCluster, instance: Instance | undefined): boolean {
+  return cluster.progress() === 'joined' || instance?.state === 'failed'
 }
 
 /** Ignores Ctrl-C, because a leaked machine costs money. @throws {CloudError} the machine may still exist */
@@ -121,7 +121,7 @@ async function deleteMachine(cloud: Cloud, tags: InstanceTags, reservation: Rese
 }
 
 /** Converts the outcome to a check result with a suggested fix. */
-export function verdictOf({ progress, instance, seconds, addresses, console }: TrialOutcome): CheckResult {
+export function toCheckResult({ progress, instance, seconds, addresses, console }: TestMachineOutcome): CheckResult {
   const problem = (message: string, hint: string): CheckResult => ({
     name: NAME,
     isOk: false,

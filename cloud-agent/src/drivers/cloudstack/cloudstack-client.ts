@@ -17,14 +17,14 @@ export interface CloudstackClient {
   call(command: string, parameters: Parameters, signal: AbortSignal): Promise<unknown>
   /** Runs a list command and returns the entries of all pages. */
   list<S extends TSchema>(
-    which: { readonly command: string; readonly key: string; readonly row: S },
+    query: { readonly command: string; readonly key: string; readonly row: S },
     parameters: Parameters,
     signal: AbortSignal,
   ): Promise<readonly Static<S>[]>
 }
 
 /** Page size. CloudStack rejects larger pages by default. */
-const PAGE_ROWS = 500
+const PAGE_SIZE = 500
 
 /** Creates the client. @param readKey - called for each request, so a rotated key takes effect immediately */
 export function createCloudstackClient(
@@ -40,7 +40,7 @@ export function createCloudstackClient(
     const response = await http(
       /^(list|query)/.test(command)
         ? { method: 'GET', url: `${endpoint}?${query}`, signal }
-        : { method: 'POST', url: endpoint, headers: FORM, body: query, isRepeatable, signal },
+        : { method: 'POST', url: endpoint, headers: FORM_HEADERS, body: query, isRepeatable, signal },
     )
     const body = response.status === 200 ? parseJson(response.text) : undefined
     const name = `${command.toLowerCase()}response`
@@ -55,17 +55,17 @@ export function createCloudstackClient(
       let page = 0
       return readAllPages(async ({ offset }) => {
         page += 1
-        const part = { ...parameters, page: String(page), pagesize: String(PAGE_ROWS) }
-        const response = decodeResponse(schema, await call(command, part, signal), 'CloudStack')
+        const pageParameters = { ...parameters, page: String(page), pagesize: String(PAGE_SIZE) }
+        const response = decodeResponse(schema, await call(command, pageParameters, signal), 'CloudStack')
         const rows = (response[key] ?? []) as readonly (Static<typeof row> & { readonly id: string })[]
-        const { count = rows.length < PAGE_ROWS ? 0 : Number.POSITIVE_INFINITY } = response
+        const { count = rows.length < PAGE_SIZE ? 0 : Number.POSITIVE_INFINITY } = response
         return { rows, isLast: rows.length === 0 || offset + rows.length >= Number(count) }
       })
     },
   }
 }
 
-const FORM = { 'content-type': 'application/x-www-form-urlencoded' }
+const FORM_HEADERS = { 'content-type': 'application/x-www-form-urlencoded' }
 
 /** Whether an error means that the resource does not exist. */
 export function isNotFound(error: unknown): boolean {

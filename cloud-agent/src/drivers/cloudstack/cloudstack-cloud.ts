@@ -27,7 +27,7 @@ const MAX_USER_DATA_BYTES = 24 * 1024
 /** Maximum number of deploy job IDs to remember. Only the job records why a machine failed. */
 const MAX_JOBS = 10_000
 
-const Deployed = Type.Object({ id: Type.String({ minLength: 1 }), jobid: Type.Optional(Type.String()) })
+const DeployResponse = Type.Object({ id: Type.String({ minLength: 1 }), jobid: Type.Optional(Type.String()) })
 const Job = Type.Object({ jobstatus: Type.Number(), jobresult: Type.Optional(Type.Unknown()) })
 const Zone = Type.Object({ id: Type.String({ minLength: 1 }), name: Type.String() })
 const JOB_FAILED = 2
@@ -51,12 +51,12 @@ export async function openCloudstackCloud(settings: CloudstackSettings, clock: C
 
 /** Creates the driver. Host names are unique per network, so CloudStack rejects a second create for the same record. */
 export function createCloudstackCloud(client: CloudstackClient, settings: CloudstackSettings): Cloud {
-  const owner: Parameters = settings.project === undefined ? {} : { projectid: settings.project }
+  const projectScope: Parameters = settings.project === undefined ? {} : { projectid: settings.project }
   const jobs = new Map<string, string>()
 
   const listMachines = async (parameters: Parameters, signal: AbortSignal): Promise<readonly Instance[]> => {
-    const which = { command: 'listVirtualMachines', key: 'virtualmachine', row: VirtualMachine }
-    const found = await client.list(which, { ...owner, details: 'nics', ...parameters }, signal)
+    const query = { command: 'listVirtualMachines', key: 'virtualmachine', row: VirtualMachine }
+    const found = await client.list(query, { ...projectScope, details: 'nics', ...parameters }, signal)
     return found.map(decodeInstance).filter((instance) => instance !== undefined)
   }
   const find = async (name: string, signal: AbortSignal) =>
@@ -78,12 +78,12 @@ export function createCloudstackCloud(client: CloudstackClient, settings: Clouds
     catalog: (signal) => readCatalog(client, settings, signal),
     async create(request, signal) {
       const parameters = {
-        ...owner,
+        ...projectScope,
         ...deployRequest(request, settings),
         zoneid: (await findZone(client, settings, signal)).id,
       }
       try {
-        const response = decodeDeployed(await client.call('deployVirtualMachine', parameters, signal))
+        const response = decodeDeployResponse(await client.call('deployVirtualMachine', parameters, signal))
         if (response.jobid !== undefined) jobs.set(response.id, response.jobid)
         for (const oldest of jobs.keys()) if (jobs.size > MAX_JOBS) jobs.delete(oldest)
         return response.id
@@ -99,14 +99,14 @@ export function createCloudstackCloud(client: CloudstackClient, settings: Clouds
     find: async ({ name }, _reservation, signal) =>
       Promise.all((await find(name, signal)).map((instance) => withFailure(instance, signal))),
     async get(id, signal) {
-      const found = await orGone(listMachines({ id }, signal))
+      const found = await ignoreNotFound(listMachines({ id }, signal))
       const instance = found?.find((item) => item.id === id)
       return instance === undefined ? undefined : withFailure(instance, signal)
     },
     list: async (signal) =>
       (await listMachines({ keyword: 'muster-' }, signal)).filter(({ tags }) => tags !== undefined),
     async delete(id, signal) {
-      await orGone(
+      await ignoreNotFound(
         client.call('destroyVirtualMachine', { id, expunge: 'true' }, signal).catch((error: unknown) => {
           if (!(error instanceof CloudError) || error.code !== 'denied') throw error
           // Without permission to expunge, the machine counts against the quota for another day.
@@ -126,22 +126,22 @@ function deployRequest(
   settings: CloudstackSettings,
 ): Parameters {
   const { networks, public_networks: external, security_groups: groups, disk_gib: disk } = settings
-  const chosen = isPublic && external.length > 0 ? external : networks
+  const networkIds = isPublic && external.length > 0 ? external : networks
   return {
     name: tags.name,
     displayname: displayName(tags),
     serviceofferingid: flavor,
     templateid: image,
     userdata: Buffer.from(userData.reveal()).toString('base64'),
-    ...(chosen.length === 0 ? {} : { networkids: chosen.join(',') }),
+    ...(networkIds.length === 0 ? {} : { networkids: networkIds.join(',') }),
     ...(groups.length === 0 ? {} : { securitygroupids: groups.join(',') }),
     ...(disk === undefined ? {} : { rootdisksize: String(disk) }),
   }
 }
 
-function decodeDeployed(response: unknown): Static<typeof Deployed> {
+function decodeDeployResponse(response: unknown): Static<typeof DeployResponse> {
   try {
-    return decodeResponse(Deployed, response, 'CloudStack')
+    return decodeResponse(DeployResponse, response, 'CloudStack')
   } catch (cause) {
     throw new CloudError('ambiguous', 'CloudStack accepted the request but did not return a machine ID', {
       cause,
@@ -150,7 +150,7 @@ function decodeDeployed(response: unknown): Static<typeof Deployed> {
 }
 
 /** Returns the response, or undefined if CloudStack reports that the machine does not exist. */
-async function orGone<T>(response: Promise<T>): Promise<T | undefined> {
+async function ignoreNotFound<T>(response: Promise<T>): Promise<T | undefined> {
   try {
     return await response
   } catch (error) {
@@ -167,9 +167,9 @@ async function readFailure(client: CloudstackClient, jobid: string | undefined, 
 
 /** Reads the configured project, or else the account that the key belongs to. */
 async function readAccount(client: CloudstackClient, { project }: CloudstackSettings, signal: AbortSignal) {
-  const which = project === undefined ? {} : { id: project }
+  const query = project === undefined ? {} : { id: project }
   const list = project === undefined ? ACCOUNTS : PROJECTS
-  const [found] = await client.list(list, which, signal)
+  const [found] = await client.list(list, query, signal)
   if (found !== undefined) return found
   throw new CloudError('invalid', `CloudStack returned no ${project === undefined ? 'account' : `project ${project}`}`)
 }
@@ -184,18 +184,18 @@ async function findZone(client: CloudstackClient, { zone }: CloudstackSettings, 
   if (first !== undefined && found.length === 1) return first
   const missing = zone === undefined ? 'no single zone' : `no zone ${zone}`
   throw new CloudError('invalid', `CloudStack has ${missing} for this account`, {
-    hint: `Set zone to one of: ${zones.map(({ name }) => name).join(', ')}.`,
+    hint: `Set "zone" to one of: ${zones.map(({ name }) => name).join(', ')}.`,
   })
 }
 
 async function readCatalog(client: CloudstackClient, settings: CloudstackSettings, signal: AbortSignal) {
   const { id: zoneid } = await findZone(client, settings, signal)
-  const owner: Parameters = settings.project === undefined ? {} : { projectid: settings.project }
+  const projectScope: Parameters = settings.project === undefined ? {} : { projectid: settings.project }
   const offerings = { command: 'listServiceOfferings', key: 'serviceoffering', row: ServiceOffering }
   const templates = { command: 'listTemplates', key: 'template', row: Template }
   const [flavors, images, account] = await Promise.all([
-    client.list(offerings, { ...owner, zoneid }, signal),
-    client.list(templates, { ...owner, zoneid, templatefilter: settings.templates }, signal),
+    client.list(offerings, { ...projectScope, zoneid }, signal),
+    client.list(templates, { ...projectScope, zoneid, templatefilter: settings.templates }, signal),
     readAccount(client, settings, signal),
   ])
   return { flavors: decodeFlavors(flavors, settings), images: decodeImages(images), quota: decodeQuota(account) }

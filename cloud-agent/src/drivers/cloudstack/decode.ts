@@ -56,14 +56,14 @@ export function displayName({ name, agent }: InstanceTags): string {
 export function decodeInstance(machine: Static<typeof VirtualMachine>): Instance | undefined {
   const { id, state = '', created, publicip, nic = [] } = machine
   if (state === 'Destroyed') return undefined
-  const inside = nic.flatMap(({ ipaddress, ip6address }) => [ipaddress, ip6address])
+  const privateAddresses = nic.flatMap(({ ipaddress, ip6address }) => [ipaddress, ip6address])
   const createdAt = Date.parse(created ?? '')
   return {
     id,
     tags: tagsOf(machine),
     state: STATES[state] ?? 'unknown',
     failure: undefined,
-    addresses: [...inside, publicip].filter((address) => address !== undefined),
+    addresses: [...privateAddresses, publicip].filter((address) => address !== undefined),
     createdAt: Number.isNaN(createdAt) ? undefined : createdAt,
   }
 }
@@ -91,8 +91,8 @@ export function decodeFlavors(
   return offerings.flatMap(({ id, name, cpunumber: cpus, memory: memoryMiB, rootdisksize }) => {
     const isAllowed = flavors.size === 0 || flavors.has(name)
     if (cpus === undefined || memoryMiB === undefined || !isAllowed) return []
-    const money = flavors.get(name)
-    const price = money === undefined ? undefined : { amount: money, currency }
+    const hourlyPrice = flavors.get(name)
+    const price = hourlyPrice === undefined ? undefined : { amount: hourlyPrice, currency }
     return [{ id, name, cpus, memoryMiB, diskGiB: diskGiB ?? (rootdisksize || undefined), tags: [], price }]
   })
 }
@@ -110,10 +110,10 @@ export function decodeImages(templates: readonly Static<typeof Template>[]): rea
 
 /** Returns the remaining quota of the account or project. */
 export function decodeQuota({ vmavailable, cpuavailable, memoryavailable }: Static<typeof Account>): Quota {
-  return { instances: left(vmavailable), cpus: left(cpuavailable), memoryMiB: left(memoryavailable) }
+  return { instances: remaining(vmavailable), cpus: remaining(cpuavailable), memoryMiB: remaining(memoryavailable) }
 }
 
-function left(available: string | number | undefined): number | undefined {
+function remaining(available: string | number | undefined): number | undefined {
   const count = Number(available ?? Number.NaN)
   // The value is negative after a limit was lowered. Old versions use -1 for unlimited.
   return Number.isNaN(count) || count === -1 ? undefined : Math.max(0, count)

@@ -28,5 +28,8 @@ export function signedQuery(
 
 /** URL-encodes like Java, because the server re-encodes the parameters to verify the signature. */
 function encode(text: string): string {
-  return encodeURIComponent(text).replaceAll(/[!'()~]/g, (sign) => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`)
+  return encodeURIComponent(text).replaceAll(
+    /[!'()~]/g,
+    (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`,
+  )
 }

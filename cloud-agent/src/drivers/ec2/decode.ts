@@ -8,7 +8,7 @@ import type {
 import type { Flavor, Image, Instance, InstanceFailure, InstanceState, InstanceTags } from '../../cloud/cloud.ts'
 import { sanitizeCloudMessage } from '../../cloud/cloud-error.ts'
 import { isInstanceName } from '../../cloud/instance-name.ts'
-import { endingCodeOf } from './ec2-error.ts'
+import { terminationCodeOf } from './ec2-error.ts'
 import type { Ec2Settings } from './ec2-settings.ts'
 
 /** Tag key for the owning agent. The instance name is in the `Name` tag. */
@@ -66,22 +66,24 @@ function stateOf(name: InstanceStateName | undefined): InstanceState {
 /** Why EC2 terminated an instance, or undefined if its owner did. */
 function failureOf({ StateReason, StateTransitionReason }: Ec2Instance): InstanceFailure | undefined {
   const reason = StateReason?.Code ?? ''
-  const code = reason === '' ? undefined : endingCodeOf(reason)
+  const code = reason === '' ? undefined : terminationCodeOf(reason)
   return code && { code, message: sanitizeCloudMessage(StateReason?.Message ?? StateTransitionReason ?? reason) }
 }
 
 /** Falls back to the idempotency token if someone has renamed the instance. */
 function tagsOf({ Tags = [], ClientToken = '' }: Ec2Instance): InstanceTags | undefined {
-  const tagged = (key: string) => Tags.find(({ Key }) => Key === key)?.Value ?? ''
-  const name = [tagged('Name'), ClientToken].find(isInstanceName)
-  const agent = tagged(AGENT_TAG)
+  const tagValue = (key: string) => Tags.find(({ Key }) => Key === key)?.Value ?? ''
+  const name = [tagValue('Name'), ClientToken].find(isInstanceName)
+  const agent = tagValue(AGENT_TAG)
   return name === undefined || agent === '' ? undefined : { name, agent }
 }
 
 function addressesOf({ PrivateIpAddress, PublicIpAddress, NetworkInterfaces = [] }: Ec2Instance): readonly string[] {
-  const further = NetworkInterfaces.flatMap(({ Ipv6Addresses = [] }) => Ipv6Addresses.map((item) => item.Ipv6Address))
+  const ipv6Addresses = NetworkInterfaces.flatMap(({ Ipv6Addresses = [] }) =>
+    Ipv6Addresses.map((item) => item.Ipv6Address),
+  )
   // A missing address arrives as an empty string.
-  return [PrivateIpAddress, PublicIpAddress, ...further].flatMap((address) => (address ? [address] : []))
+  return [PrivateIpAddress, PublicIpAddress, ...ipv6Addresses].flatMap((address) => (address ? [address] : []))
 }
 
 /**

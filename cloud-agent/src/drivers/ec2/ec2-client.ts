@@ -55,7 +55,7 @@ export async function createEc2Client(
       return await request(client, { abortSignal: signal })
     } catch (error) {
       signal.throwIfAborted()
-      throw error instanceof CloudError ? error : libraryError(error)
+      throw error instanceof CloudError ? error : fromSdkError(error)
     }
   }
 }
@@ -63,13 +63,13 @@ export async function createEc2Client(
 /**
  * Converts an SDK error: either no credentials were found, or the response was unparsable and the outcome is unknown.
  */
-function libraryError(error: unknown): CloudError {
+function fromSdkError(error: unknown): CloudError {
   const { name, message } = error instanceof Error ? error : { name: '', message: String(error) }
   if (!/Credential|Token|Profile/i.test(name)) {
     return new CloudError('ambiguous', `EC2 returned a malformed response: ${sanitizeCloudMessage(message)}`)
   }
   return new CloudError('auth', `No credentials for EC2: ${message}`, {
-    hint: 'Set credentials or profile in the [ec2] settings, or attach an IAM role to this machine.',
+    hint: 'Set "credentials" or "profile" in the [ec2] section, or attach an IAM role to this machine.',
   })
 }
 
@@ -89,7 +89,7 @@ function createHandler(http: CloudHttp, clock: Clock): Handler {
         signal,
       })
       if (response.status !== 200) throw toCloudError(response, isRepeatable, clock.now())
-      checkForm(response, action, isRepeatable)
+      requireCompleteResponse(response, action, isRepeatable)
       return { response: { statusCode: 200, headers: {}, body: Buffer.from(response.text) } }
     },
     updateHttpClientConfig: () => undefined,
@@ -101,16 +101,16 @@ function createHandler(http: CloudHttp, clock: Clock): Handler {
  * Rejects incomplete responses. The SDK would parse a proxy's error page as an empty list, and a truncated response as
  * a shorter one.
  */
-function checkForm({ text }: CloudResponse, action: string, isRepeatable: boolean): void {
+function requireCompleteResponse({ text }: CloudResponse, action: string, isRepeatable: boolean): void {
   const start = text.slice(0, 500).replace(/^\s*<\?xml[^>]*>\s*/, '')
   if (start.startsWith(`<${action}Response`) && /(\/|Response)>\s*$/.test(text.slice(-200))) return
   throw new CloudError(isRepeatable ? 'unavailable' : 'ambiguous', `EC2 returned an incomplete response to ${action}`, {
-    hint: 'Check that endpoint points to the EC2 API, not to a web page or proxy.',
+    hint: 'Check that "endpoint" points to the EC2 API, not to a web page or proxy.',
   })
 }
 
-/** Lifetime reported to the SDK. It is short so that the SDK rereads the file and picks up rotated keys. */
-const TTL_MS = 1000
+/** Credential lifetime reported to the SDK. It is short so that the SDK rereads the file and picks up rotated keys. */
+const CREDENTIALS_TTL_MS = 1000
 
 /**
  * Creates a credential provider for a file in the format of `~/.aws/credentials`.
@@ -125,7 +125,7 @@ export async function openKeyFile(path: string, clock: Clock): Promise<NonNullab
       accessKeyId: keys.aws_access_key_id,
       secretAccessKey: keys.aws_secret_access_key,
       ...(sessionToken === undefined ? {} : { sessionToken }),
-      expiration: new Date(clock.now() + TTL_MS),
+      expiration: new Date(clock.now() + CREDENTIALS_TTL_MS),
     }
   }
   await read()

@@ -8,19 +8,19 @@ import { AGENT_TAG, decodeFlavors, decodeImages, decodeInstances, type ListedIns
 import { createEc2Client, openKeyFile, type SendEc2Request } from './ec2-client.ts'
 import type { Ec2Settings } from './ec2-settings.ts'
 import { readTokenPages } from './read-pages.ts'
-import { runRequest } from './run-request.ts'
+import { runInstancesRequest } from './run-request.ts'
 import { readSpotPrices } from './spot-prices.ts'
 
 const MAX_USER_DATA_BYTES = 16 * 1024
-const PAGE_ROWS = 1000
+const PAGE_SIZE = 1000
 /** Page size for instance types, which have a lower maximum. */
-const TYPE_ROWS = 100
+const INSTANCE_TYPE_PAGE_SIZE = 100
 const CONSOLE_LINES = 40
 /**
- * Maximum number of deleted instance IDs to remember. It exceeds what can be deleted in the hour that EC2 keeps listing
- * them.
+ * Maximum number of deleted instance IDs to remember. EC2 lists deleted instances for an hour, and the agent cannot
+ * delete this many in that time.
  */
-const MAX_REMOVED = 10_000
+const MAX_DELETED_IDS = 10_000
 const LISTED_STATES = ['pending', 'running', 'stopping', 'stopped', 'shutting-down']
 
 /**
@@ -38,22 +38,22 @@ export async function openEc2Cloud(settings: Ec2Settings, clock: Clock): Promise
 
 /** Creates the driver. The client token makes creates idempotent, so they can be retried after a lost response. */
 export function createEc2Cloud(call: SendEc2Request, settings: Ec2Settings, clock: Pick<Clock, 'now'>): Cloud {
-  const removed = new Set<string>()
+  const deletedIds = new Set<string>()
 
   const listBy = (filter: { Name: string; Values: string[] }, states: readonly string[], signal: AbortSignal) => {
     const Filters = [filter, ...(states.length === 0 ? [] : [{ Name: 'instance-state-name', Values: [...states] }])]
     return readTokenPages(async (NextToken) => {
-      const request = { Filters, MaxResults: PAGE_ROWS, ...(NextToken === undefined ? {} : { NextToken }) }
+      const request = { Filters, MaxResults: PAGE_SIZE, ...(NextToken === undefined ? {} : { NextToken }) }
       const page = await call((ec2, options) => ec2.describeInstances(request, options), signal)
       return { rows: decodeInstances(page.Reservations), next: page.NextToken || undefined }
     })
   }
   /** An instance that EC2 terminated stays visible, with its reason, until the agent deletes it. */
-  const isGone = ({ id, isGone, isTerminated }: ListedInstance) => isGone || (isTerminated && removed.has(id))
+  const isGone = ({ id, isGone, isTerminated }: ListedInstance) => isGone || (isTerminated && deletedIds.has(id))
 
   return {
     traits: { maxUserDataBytes: MAX_USER_DATA_BYTES, isCreateRepeatable: true, hasConsoles: true, hasSpot: true },
-    account: async (signal) => ({ id: await ownerOf(call, settings, signal), region: settings.region }),
+    account: async (signal) => ({ id: await readAccountId(call, settings, signal), region: settings.region }),
     async catalog(signal) {
       const [types, images, spotPrices] = await Promise.all([
         listTypes(call, settings, signal),
@@ -67,7 +67,7 @@ export function createEc2Cloud(call: SendEc2Request, settings: Ec2Settings, cloc
       }
     },
     async create(request, signal) {
-      const input = runRequest(request, await describeImage(call, request.image, signal), settings)
+      const input = runInstancesRequest(request, await describeImage(call, request.image, signal), settings)
       const { Instances } = await call((ec2, options) => ec2.runInstances(input, options), signal)
       const id = Instances?.[0]?.InstanceId
       if (id) return id
@@ -86,14 +86,16 @@ export function createEc2Cloud(call: SendEc2Request, settings: Ec2Settings, cloc
       return listed.filter(({ tags, isTerminated }) => tags !== undefined && !isTerminated)
     },
     async delete(id, signal) {
-      await orGone(call((ec2, options) => ec2.terminateInstances({ InstanceIds: [id] }, options), signal))
-      removed.add(id)
-      for (const oldest of removed) if (removed.size > MAX_REMOVED) removed.delete(oldest)
+      await ignoreNotFound(call((ec2, options) => ec2.terminateInstances({ InstanceIds: [id] }, options), signal))
+      deletedIds.add(id)
+      for (const oldest of deletedIds) if (deletedIds.size > MAX_DELETED_IDS) deletedIds.delete(oldest)
     },
     // Volumes and network interfaces are deleted with the instance.
     release: async () => undefined,
     async console(id, signal) {
-      const response = await orGone(call((ec2, options) => ec2.getConsoleOutput({ InstanceId: id }, options), signal))
+      const response = await ignoreNotFound(
+        call((ec2, options) => ec2.getConsoleOutput({ InstanceId: id }, options), signal),
+      )
       const text = Buffer.from(response?.Output ?? '', 'base64')
         .toString('utf8')
         .trimEnd()
@@ -103,7 +105,7 @@ export function createEc2Cloud(call: SendEc2Request, settings: Ec2Settings, cloc
 }
 
 /** Returns the response, or undefined if EC2 reports that the instance does not exist. */
-async function orGone<T>(response: Promise<T>): Promise<T | undefined> {
+async function ignoreNotFound<T>(response: Promise<T>): Promise<T | undefined> {
   try {
     return await response
   } catch (error) {
@@ -117,7 +119,9 @@ async function describeInstance(
   id: string,
   signal: AbortSignal,
 ): Promise<ListedInstance | undefined> {
-  const response = await orGone(call((ec2, options) => ec2.describeInstances({ InstanceIds: [id] }, options), signal))
+  const response = await ignoreNotFound(
+    call((ec2, options) => ec2.describeInstances({ InstanceIds: [id] }, options), signal),
+  )
   if (response === undefined) return undefined
   const found = decodeInstances(response.Reservations).find((instance) => instance.id === id)
   if (found !== undefined) return found
@@ -133,17 +137,17 @@ async function describeImage(call: SendEc2Request, id: string, signal: AbortSign
 }
 
 /** Reads the account ID from a security group, the one resource with an owner ID that every account has. */
-async function ownerOf(
+async function readAccountId(
   call: SendEc2Request,
   { security_groups: ids }: Ec2Settings,
   signal: AbortSignal,
 ): Promise<string> {
-  const which = ids.length > 0 ? { GroupIds: [...ids] } : { Filters: [{ Name: 'group-name', Values: ['default'] }] }
-  const { SecurityGroups } = await call((ec2, options) => ec2.describeSecurityGroups(which, options), signal)
+  const query = ids.length > 0 ? { GroupIds: [...ids] } : { Filters: [{ Name: 'group-name', Values: ['default'] }] }
+  const { SecurityGroups } = await call((ec2, options) => ec2.describeSecurityGroups(query, options), signal)
   const owner = SecurityGroups?.find(({ OwnerId }) => OwnerId)?.OwnerId
   if (owner !== undefined) return owner
   throw new CloudError('invalid', 'The account has no VPC with a default security group in this region', {
-    hint: 'Create a default VPC, or set subnet and security_groups.',
+    hint: 'Create a default VPC, or set "subnet" and "security_groups".',
   })
 }
 
@@ -154,7 +158,7 @@ async function listTypes(
 ): Promise<readonly InstanceTypeInfo[]> {
   const Filters = [{ Name: 'instance-type', Values: [...settings.flavors.keys()] }]
   const rows = await readTokenPages(async (NextToken) => {
-    const request = { Filters, MaxResults: TYPE_ROWS, ...(NextToken === undefined ? {} : { NextToken }) }
+    const request = { Filters, MaxResults: INSTANCE_TYPE_PAGE_SIZE, ...(NextToken === undefined ? {} : { NextToken }) }
     const page = await call((ec2, options) => ec2.describeInstanceTypes(request, options), signal)
     const types = (page.InstanceTypes ?? []).map((type) => ({ id: type.InstanceType ?? '', type }))
     return { rows: types, next: page.NextToken || undefined }
@@ -170,7 +174,7 @@ function listImages(call: SendEc2Request, { image_owners: owners, images: names 
   ]
   return readTokenPages(async (NextToken) => {
     const token = NextToken === undefined ? {} : { NextToken }
-    const request = { Owners: [...owners], Filters, MaxResults: PAGE_ROWS, ...token }
+    const request = { Owners: [...owners], Filters, MaxResults: PAGE_SIZE, ...token }
     const page = await call((ec2, options) => ec2.describeImages(request, options), signal)
     return { rows: decodeImages(page.Images), next: page.NextToken || undefined }
   })

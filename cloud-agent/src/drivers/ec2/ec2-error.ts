@@ -22,7 +22,7 @@ const CODES: readonly (readonly [code: CloudErrorCode, pattern: RegExp])[] = [
 const HINTS: Readonly<Partial<Record<CloudErrorCode, string>>> = {
   auth: 'Check the access key: it may be wrong, deactivated or expired.',
   denied: "Check the key's permissions against docs/guides/clouds/ec2.md.",
-  quota: "Request a higher quota from AWS (Service Quotas, EC2), or lower this agent's max_machines.",
+  quota: 'Request a higher quota from AWS (Service Quotas, EC2), or lower "max_machines" in this agent\'s settings.',
 }
 
 /** Converts an unsuccessful response to a `CloudError`. */
@@ -41,8 +41,8 @@ export function toCloudError(response: CloudResponse, isRepeatable: boolean, now
 }
 
 function codeOf(name: string | undefined, status: number, isRepeatable: boolean): CloudErrorCode {
-  const known = name === undefined ? undefined : CODES.find(([, pattern]) => pattern.test(name))
-  if (known !== undefined) return known[0]
+  const match = name === undefined ? undefined : CODES.find(([, pattern]) => pattern.test(name))
+  if (match !== undefined) return match[0]
   if (status === 429) return 'throttled'
   // After a server or proxy error, the request may still have been executed.
   if (status >= 500 || status === 408) return isRepeatable ? 'unavailable' : 'ambiguous'
@@ -63,7 +63,7 @@ function extractMessage(text: string): string {
 }
 
 /** Classifies the `StateReason.Code` of a terminated instance. Returns undefined if its owner terminated it. */
-export function endingCodeOf(reason: string): CloudErrorCode | undefined {
+export function terminationCodeOf(reason: string): CloudErrorCode | undefined {
   if (/UserInitiated|InstanceInitiatedShutdown|^Client\.InstanceTerminated/.test(reason)) return undefined
   const name = reason.slice(reason.indexOf('.') + 1)
   if (name.startsWith('SpotInstance')) return 'capacity'

@@ -7,7 +7,11 @@ import type { Ec2Settings } from './ec2-settings.ts'
  * Builds the `RunInstances` request. It must be deterministic: the instance name is the idempotency token, and EC2
  * rejects a reused token with different parameters.
  */
-export function runRequest(request: CreateRequest, image: Ec2Image, settings: Ec2Settings): RunInstancesCommandInput {
+export function runInstancesRequest(
+  request: CreateRequest,
+  image: Ec2Image,
+  settings: Ec2Settings,
+): RunInstancesCommandInput {
   const { tags, flavor, userData, isSpot } = request
   return {
     ImageId: request.image,
@@ -33,11 +37,11 @@ function disksOf(image: Ec2Image, { disk_gib: size, disk_type: type }: Ec2Settin
   return (image.BlockDeviceMappings ?? []).flatMap(({ DeviceName, Ebs }) => {
     if (DeviceName === undefined || Ebs === undefined) return []
     const isRoot = DeviceName === image.RootDeviceName
-    const chosen = {
+    const overrides = {
       ...(isRoot && size !== undefined ? { VolumeSize: size } : {}),
       ...(isRoot && type !== undefined ? { VolumeType: type } : {}),
     }
-    return [{ DeviceName, Ebs: { DeleteOnTermination: true, ...chosen } }]
+    return [{ DeviceName, Ebs: { DeleteOnTermination: true, ...overrides } }]
   })
 }
 

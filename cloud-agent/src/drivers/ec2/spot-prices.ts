@@ -5,7 +5,7 @@ import type { SendEc2Request } from './ec2-client.ts'
 import type { Ec2Settings } from './ec2-settings.ts'
 import { readTokenPages } from './read-pages.ts'
 
-const PAGE_ROWS = 1000
+const PAGE_SIZE = 1000
 /**
  * Errors that only mean that prices are unavailable: a missing permission, or an API without spot prices. Launches
  * still work.
@@ -26,7 +26,7 @@ export async function readSpotPrices(
     // An empty time range returns the current prices without history.
     StartTime: now,
     EndTime: now,
-    MaxResults: PAGE_ROWS,
+    MaxResults: PAGE_SIZE,
   }
   try {
     const rows = await readTokenPages(async (NextToken) => {

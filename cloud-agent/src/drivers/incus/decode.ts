@@ -6,15 +6,15 @@ import { isInstanceName } from '../../cloud/instance-name.ts'
 export const AGENT_KEY = 'user.muster-agent'
 
 const text = Type.Optional(Type.String())
-const Texts = Type.Record(Type.String(), Type.String())
-const Devices = Type.Record(Type.String(), Texts)
+const StringMap = Type.Record(Type.String(), Type.String())
+const Devices = Type.Record(Type.String(), StringMap)
 
 /** An instance. `state` is missing if its server is unreachable. */
 export const InstanceRow = Type.Object({
   name: Type.String({ minLength: 1 }),
   status: Type.String(),
   created_at: text,
-  config: Type.Optional(Type.Union([Texts, Type.Null()])),
+  config: Type.Optional(Type.Union([StringMap, Type.Null()])),
   state: Type.Optional(
     Type.Union([
       Type.Null(),
@@ -38,7 +38,7 @@ export const ImageRow = Type.Object({
   fingerprint: Type.String({ minLength: 1 }),
   type: text,
   aliases: Type.Optional(Type.Union([Type.Null(), Type.Array(Type.Object({ name: Type.String() }))])),
-  properties: Type.Optional(Type.Union([Type.Null(), Texts])),
+  properties: Type.Optional(Type.Union([Type.Null(), StringMap])),
 })
 
 /** A profile. Only its devices are used. */
@@ -64,13 +64,13 @@ const STATES: Readonly<Record<string, InstanceState>> = {
 /** Decodes an instance, using its name as the ID. Statuses such as `Error` and `Aborting` map to `unknown`. */
 export function decodeInstance({ name, status, created_at, config, state }: Static<typeof InstanceRow>): Instance {
   const createdAt = Date.parse(created_at ?? '')
-  const cards = Object.values(state?.network ?? {})
+  const nics = Object.values(state?.network ?? {})
   return {
     id: name,
     tags: tagsOf(name, config?.[AGENT_KEY]),
     state: STATES[status] ?? 'unknown',
     failure: undefined,
-    addresses: cards.flatMap(({ addresses }) =>
+    addresses: nics.flatMap(({ addresses }) =>
       addresses.flatMap((item) => (item.scope === 'global' ? item.address : [])),
     ),
     createdAt: Number.isNaN(createdAt) ? undefined : createdAt,
@@ -83,9 +83,9 @@ function tagsOf(name: string, agent: string | undefined): InstanceTags | undefin
 
 /** Decodes an image. Its first alias becomes the name; the other aliases and the type become tags. */
 export function decodeImage({ fingerprint, type, aliases, properties }: Static<typeof ImageRow>): Image {
-  const given = (aliases ?? []).map(({ name }) => name).filter((name) => name !== '')
-  const name = given[0] ?? properties?.['description'] ?? fingerprint.slice(0, 12)
-  const tags = [...given.slice(1), ...(type === undefined ? [] : [type])]
+  const aliasNames = (aliases ?? []).map(({ name }) => name).filter((name) => name !== '')
+  const name = aliasNames[0] ?? properties?.['description'] ?? fingerprint.slice(0, 12)
+  const tags = [...aliasNames.slice(1), ...(type === undefined ? [] : [type])]
   return { id: fingerprint, name, tags, minDiskGiB: undefined, minMemoryMiB: undefined }
 }
 
@@ -93,9 +93,9 @@ const MIB = 1024 ** 2
 
 /** Returns a project's remaining quota. A limit of -1 means unlimited. */
 export function decodeQuota({ resources }: Static<typeof ProjectState>): Quota {
-  const left = (name: string, unit = 1) => {
+  const remaining = (name: string, unit = 1) => {
     const { Limit: limit = -1, Usage: used = 0 } = resources[name] ?? {}
     return limit < 0 ? undefined : Math.max(0, Math.floor((limit - used) / unit))
   }
-  return { instances: left('instances'), cpus: left('cpu'), memoryMiB: left('memory', MIB) }
+  return { instances: remaining('instances'), cpus: remaining('cpu'), memoryMiB: remaining('memory', MIB) }
 }

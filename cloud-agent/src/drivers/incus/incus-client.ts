@@ -3,7 +3,7 @@ import { type Static, Type } from 'typebox'
 import { CloudError } from '../../cloud/cloud-error.ts'
 import type { CloudHttp, CloudRequest, CloudResponse } from '../../http/cloud-http.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
-import { failureOf, isNotFound, toCloudError, untrusted } from './incus-error.ts'
+import { failureOf, isNotFound, toCloudError, untrustedClientError } from './incus-error.ts'
 
 /** One request to the server. */
 export interface IncusRequest {
@@ -49,7 +49,7 @@ const Operation = Type.Object({ id: Type.String(), status_code: Type.Number(), e
 const SUCCESS = 200
 /** Duration of one wait request. It must be shorter than the HTTP response timeout. */
 const WAIT_SECONDS = 30
-const FROM = 'the server'
+const SERVER_LABEL = 'the server'
 
 /** Creates the client. @param endpoint - server URL without the API version */
 export function createIncusClient(endpoint: string, project: string, http: CloudHttp): IncusClient {
@@ -57,21 +57,21 @@ export function createIncusClient(endpoint: string, project: string, http: Cloud
     http({
       method,
       url: `${endpoint}/1.0${path}?${new URLSearchParams({ ...query, project }).toString()}`,
-      ...(body === undefined ? {} : { headers: JSON_BODY, body: JSON.stringify(body) }),
+      ...(body === undefined ? {} : { headers: JSON_HEADERS, body: JSON.stringify(body) }),
       isRepeatable,
       signal,
     })
 
   const server = async (signal: AbortSignal): Promise<IncusServer> => {
     const response = await send({ path: '' }, signal)
-    const found = decodeResponse(Server, bodyOf(response, {}).metadata, FROM)
-    if (found.auth !== 'trusted') throw untrusted()
+    const found = decodeResponse(Server, bodyOf(response, {}).metadata, SERVER_LABEL)
+    if (found.auth !== 'trusted') throw untrustedClientError()
     return found
   }
 
   /**
-   * Returns the body, or undefined for a missing resource. Untrusted and unauthorized clients get the same status, so
-   * `server` tells them apart.
+   * Returns the body, or undefined for a missing resource. Untrusted and unauthorized clients get the same HTTP status,
+   * so a call to `server` distinguishes them.
    */
   const exchange = async (request: IncusRequest, signal: AbortSignal) => {
     const response = await send(request, signal)
@@ -81,14 +81,14 @@ export function createIncusClient(endpoint: string, project: string, http: Cloud
   }
 
   /** Waits for an operation to finish. @returns the error, or undefined on success */
-  const finished = async (started: unknown, { secrets = [] }: IncusRequest, signal: AbortSignal) => {
-    let operation = decodeResponse(Operation, started, FROM)
+  const waitForOperation = async (started: unknown, { secrets = [] }: IncusRequest, signal: AbortSignal) => {
+    let operation = decodeResponse(Operation, started, SERVER_LABEL)
     while (operation.status_code < SUCCESS) {
       const path = `/operations/${encodeURIComponent(operation.id)}/wait`
       const response = await exchange({ path, query: { timeout: String(WAIT_SECONDS) } }, signal)
       // The server loses its operations when it restarts.
       if (response === undefined) throw new CloudError('unavailable', 'The server has lost track of this operation')
-      operation = decodeResponse(Operation, response.metadata, FROM)
+      operation = decodeResponse(Operation, response.metadata, SERVER_LABEL)
     }
     return operation.status_code === SUCCESS ? undefined : failureOf(operation.err ?? '', secrets)
   }
@@ -103,7 +103,7 @@ export function createIncusClient(endpoint: string, project: string, http: Cloud
     async run(request, signal) {
       const started = await exchange(request, signal)
       if (started === undefined) return false
-      const failure = await finished(started.metadata, request, signal).catch((cause: unknown) => {
+      const failure = await waitForOperation(started.metadata, request, signal).catch((cause: unknown) => {
         signal.throwIfAborted()
         if (request.isRepeatable !== false) throw cause
         throw new CloudError('ambiguous', 'The server started the operation, but its outcome is unknown', { cause })
@@ -114,7 +114,7 @@ export function createIncusClient(endpoint: string, project: string, http: Cloud
   }
 }
 
-const JSON_BODY = { 'content-type': 'application/json' }
+const JSON_HEADERS = { 'content-type': 'application/json' }
 
 /** The body of a successful response. */
 interface Body {

@@ -16,7 +16,7 @@ import { instanceRequest } from './instance-request.ts'
 /** Maximum user-data size. Incus has no limit, and this is more than any context needs. */
 const MAX_USER_DATA_BYTES = 1024 * 1024
 const CONSOLE_LINES = 40
-const FROM = 'the server'
+const SERVER_LABEL = 'the server'
 
 /**
  * Opens the driver for one project on an Incus or LXD server.
@@ -57,7 +57,7 @@ export function createIncusCloud(
   /** Instances that are being created. The server reports them as stopped until they are started. */
   const creating = new Set<string>()
   const instanceOf = (row: unknown): Instance => {
-    const instance = decodeInstance(decodeResponse(InstanceRow, row, FROM))
+    const instance = decodeInstance(decodeResponse(InstanceRow, row, SERVER_LABEL))
     return instance.state === 'stopped' && creating.has(instance.id) ? { ...instance, state: 'starting' } : instance
   }
   const get = async (id: string, signal: AbortSignal) => {
@@ -105,7 +105,7 @@ export function createIncusCloud(
     get,
     async list(signal) {
       const rows = await client.call({ path: '/instances', query: { recursion: '2' } }, signal)
-      return decodeResponse(Type.Array(Type.Unknown()), rows, FROM)
+      return decodeResponse(Type.Array(Type.Unknown()), rows, SERVER_LABEL)
         .map(instanceOf)
         .filter(({ tags }) => tags !== undefined)
     },
@@ -144,7 +144,7 @@ async function readCatalog(
   ])
   return {
     flavors: flavorsOf(settings),
-    images: decodeResponse(Type.Array(ImageRow), images, FROM).map(decodeImage),
-    quota: decodeQuota(decodeResponse(ProjectState, state, FROM)),
+    images: decodeResponse(Type.Array(ImageRow), images, SERVER_LABEL).map(decodeImage),
+    quota: decodeQuota(decodeResponse(ProjectState, state, SERVER_LABEL)),
   }
 }

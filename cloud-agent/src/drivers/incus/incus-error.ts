@@ -3,7 +3,7 @@ import { CloudError, type CloudErrorCode, sanitizeCloudMessage } from '../../clo
 import type { CloudResponse } from '../../http/cloud-http.ts'
 
 /** Context needed to classify a failed request. */
-export interface RefusedRequest {
+export interface FailedRequest {
   /** Whether the request is safe to retry. If not, it may have created an instance despite the error. */
   readonly isRepeatable: boolean
   /** Strings in the request that must be redacted from error messages. */
@@ -11,32 +11,35 @@ export interface RefusedRequest {
 }
 
 const HINTS: Readonly<Partial<Record<CloudErrorCode, string>>> = {
-  auth: "Add the certificate in the `credentials` file to the server's trust store: incus config trust add-certificate FILE",
+  auth: "Add the certificate from the credentials file to the server's trust store: incus config trust add-certificate FILE",
   denied: 'Check that the certificate has access to the configured project.',
-  quota: "Raise the project's limits, or lower this agent's max_machines.",
+  quota: 'Raise the project\'s limits, or lower "max_machines" in this agent\'s settings.',
 }
 
 /** Converts an unsuccessful response to a `CloudError`. */
-export function toCloudError(response: CloudResponse, { isRepeatable, secrets }: RefusedRequest): CloudError {
+export function toCloudError(response: CloudResponse, { isRepeatable, secrets }: FailedRequest): CloudError {
   const text = errorIn(response)
   // The response came from a proxy, which may have forwarded the request.
   if (text === undefined) {
     const message = sanitizeCloudMessage(response.text.slice(0, 10_000).replaceAll(/<[^>]{0,200}>/g, ' '), secrets)
-    return refusal(isRepeatable ? 'unavailable' : 'ambiguous', `The server returned ${response.status}: ${message}`)
+    return errorWithHint(
+      isRepeatable ? 'unavailable' : 'ambiguous',
+      `The server returned ${response.status}: ${message}`,
+    )
   }
   const message = sanitizeCloudMessage(text, secrets)
-  return refusal(codeOf(response.status, message), `The server returned ${response.status}: ${message}`)
+  return errorWithHint(codeOf(response.status, message), `The server returned ${response.status}: ${message}`)
 }
 
 /** Converts a failed operation to a `CloudError`. The server cleans up after such failures itself. */
 export function failureOf(error: string, secrets: readonly string[]): CloudError {
   const message = sanitizeCloudMessage(error, secrets)
-  return refusal(codeOf(undefined, message), `The operation failed: ${message}`)
+  return errorWithHint(codeOf(undefined, message), `The operation failed: ${message}`)
 }
 
 /** The error for a client certificate that the server does not trust. */
-export function untrusted(): CloudError {
-  return refusal('auth', "The server does not trust this agent's certificate")
+export function untrustedClientError(): CloudError {
+  return errorWithHint('auth', "The server does not trust this agent's certificate")
 }
 
 /** Whether the server reports that a resource does not exist. A missing project is a configuration error instead. */
@@ -45,7 +48,7 @@ export function isNotFound(response: CloudResponse): boolean {
   return text !== undefined && !/project/i.test(text)
 }
 
-function refusal(code: CloudErrorCode, message: string): CloudError {
+function errorWithHint(code: CloudErrorCode, message: string): CloudError {
   const hint = HINTS[code]
   return new CloudError(code, message, hint === undefined ? {} : { hint })
 }

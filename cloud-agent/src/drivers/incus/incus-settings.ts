@@ -29,10 +29,11 @@ type FlavorLine = Omit<Flavor, 'price'> & { readonly hourly: number | undefined 
  */
 const flavors: FieldDecoder<readonly FlavorLine[]> = (value) => {
   const found = value.split(',').map((entry) => flavorOf(entry.trim().replaceAll(/\s+/g, ' ')))
-  const known = found.filter((flavor) => flavor !== undefined)
-  const isValid = known.length === found.length && new Set(known.map(({ id }) => id)).size === known.length
+  const validFlavors = found.filter((flavor) => flavor !== undefined)
+  const isValid =
+    validFlavors.length === found.length && new Set(validFlavors.map(({ id }) => id)).size === validFlavors.length
   return isValid
-    ? { value: known }
+    ? { value: validFlavors }
     : { problem: 'must be uniquely named flavors, such as "small 1 2GiB, large 8 32GiB 100GiB 0.12"' }
 }
 
@@ -79,8 +80,8 @@ export const INCUS_FIELDS = {
 export type IncusSettings = ConfigOf<typeof INCUS_FIELDS>
 
 /** Converts the configured flavors to catalog entries. */
-export function flavorsOf({ flavors: lines, currency: money }: Pick<IncusSettings, 'flavors' | 'currency'>) {
+export function flavorsOf({ flavors: lines, currency: currencyCode }: Pick<IncusSettings, 'flavors' | 'currency'>) {
   return lines.map(({ hourly, ...flavor }): Flavor => {
-    return { ...flavor, price: hourly === undefined ? undefined : { amount: hourly, currency: money } }
+    return { ...flavor, price: hourly === undefined ? undefined : { amount: hourly, currency: currencyCode } }
   })
 }

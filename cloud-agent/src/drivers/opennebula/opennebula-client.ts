@@ -15,7 +15,7 @@ export interface OpennebulaCall {
   /** Strings in the call that must be redacted from error messages. */
   readonly secrets?: readonly string[]
   /** Error codes to tolerate. */
-  readonly allows?: readonly number[]
+  readonly toleratedCodes?: readonly number[]
 }
 
 /** An entry of a pool. */
@@ -26,12 +26,12 @@ export interface PoolEntry {
 
 /** An XML-RPC client authenticated as one user. */
 export interface OpennebulaClient {
-  /** Returns the call's result, or undefined for an error code in `allows`. */
+  /** Returns the call's result, or undefined for an error code in `toleratedCodes`. */
   call(call: OpennebulaCall, signal: AbortSignal): Promise<RpcValue | undefined>
   /**
    * Reads all pages of a pool. Returns undefined if the server does not support the method.
    *
-   * @param parameters - those that follow the two pagination parameters
+   * @param parameters - the call parameters that follow the filter and the two pagination parameters
    */
   pool(
     method: string,
@@ -46,7 +46,7 @@ const PAGE_SIZE = 200
 
 export function createOpennebulaClient(endpoint: string, session: Secret, http: CloudHttp): OpennebulaClient {
   const call = async (request: OpennebulaCall, signal: AbortSignal): Promise<RpcValue | undefined> => {
-    const { method, parameters, isRepeatable = true, secrets = [], allows = [] } = request
+    const { method, parameters, isRepeatable = true, secrets = [], toleratedCodes = [] } = request
     const response = await http({
       method: 'POST',
       url: endpoint,
@@ -55,24 +55,24 @@ export function createOpennebulaClient(endpoint: string, session: Secret, http: 
       isRepeatable,
       signal,
     })
-    const [isDone, value, code] = readValues(response, isRepeatable)
-    if (isDone === true) return value
-    if (allows.includes(Number(code))) return undefined
+    const [isSuccess, value, code] = readValues(response, isRepeatable)
+    if (isSuccess === true) return value
+    if (toleratedCodes.includes(Number(code))) return undefined
     throw toCloudError(Number(code), String(value), isRepeatable, [session.reveal(), ...secrets])
   }
   return {
     call,
     async pool(method, filter, parameters, signal) {
-      let isUnknown = false
+      let isUnsupported = false
       const entries = await readAllPages<PoolEntry>(async ({ offset }): Promise<Page<PoolEntry>> => {
         // A negative end ID selects pagination and gives the page size.
         const page = [filter, offset, -PAGE_SIZE, ...parameters]
-        const response = await call({ method, parameters: page, allows: [UNKNOWN_METHOD] }, signal)
-        isUnknown = response === undefined
-        const rows = isUnknown ? [] : parseXml(String(response)).children.map(entryOf)
+        const response = await call({ method, parameters: page, toleratedCodes: [UNKNOWN_METHOD] }, signal)
+        isUnsupported = response === undefined
+        const rows = isUnsupported ? [] : parseXml(String(response)).children.map(entryOf)
         return { rows, isLast: rows.length === 0 }
       })
-      return isUnknown ? undefined : entries
+      return isUnsupported ? undefined : entries
     },
   }
 }

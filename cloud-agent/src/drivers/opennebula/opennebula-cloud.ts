@@ -15,10 +15,10 @@ import { numberAt, parseXml, textAt, type XmlElement } from './xml.ts'
 /** Maximum user-data size. One database field stores the whole VM, and this leaves space for its other attributes. */
 const MAX_USER_DATA_BYTES = 48 * 1024
 /** Ownership filters for pool queries. */
-const OWN = -3
+const OWNED_BY_USER = -3
 const ALL_READABLE = -2
 const NOT_DONE = -1
-const SELF = -1
+const CURRENT_USER = -1
 
 /**
  * Opens the driver for one OpenNebula user.
@@ -30,8 +30,8 @@ export async function openOpennebulaCloud(
   { clock }: { readonly clock: Clock },
 ): Promise<Cloud> {
   if (settings.public_network !== undefined && settings.network === undefined) {
-    throw new ConfigError('missing', 'network is missing', {
-      hint: "If you set public_network, set network too. Together they replace the template's networks.",
+    throw new ConfigError('missing', 'The "network" setting is missing', {
+      hint: 'If you set "public_network", set "network" too. Together they replace the template\'s networks.',
     })
   }
   const text = (await readCredentialsFile(settings.credentials)).trim()
@@ -55,7 +55,7 @@ export function createOpennebulaCloud(
 ): Cloud {
   const client = createOpennebulaClient(settings.endpoint, session, http)
   const get = async (id: string, signal: AbortSignal): Promise<Instance | undefined> => {
-    const call = { method: 'one.vm.info', parameters: [Number(id)], allows: [NOT_FOUND] }
+    const call = { method: 'one.vm.info', parameters: [Number(id)], toleratedCodes: [NOT_FOUND] }
     const response = await client.call(call, signal)
     return response === undefined ? undefined : instanceOf(parseXml(String(response)))
   }
@@ -92,7 +92,7 @@ export function createOpennebulaCloud(
     list,
     async delete(id, signal) {
       const call = { method: 'one.vm.action', parameters: ['terminate-hard', Number(id)] }
-      const response = await client.call({ ...call, allows: [NOT_FOUND, WRONG_STATE] }, signal)
+      const response = await client.call({ ...call, toleratedCodes: [NOT_FOUND, WRONG_STATE] }, signal)
       if (response !== undefined) return
       // The VM is gone, already terminating, or in a transient state.
       const instance = await get(id, signal)
@@ -107,11 +107,11 @@ export function createOpennebulaCloud(
 
 /** Lists all VMs. Very old servers omit the tags from the list, so each VM is then fetched individually. */
 async function listMachines(client: OpennebulaClient, signal: AbortSignal): Promise<readonly XmlElement[]> {
-  const extended = await client.pool('one.vmpool.infoextended', OWN, [NOT_DONE], signal)
+  const extended = await client.pool('one.vmpool.infoextended', OWNED_BY_USER, [NOT_DONE], signal)
   if (extended !== undefined) return extended.map(({ element }) => element)
   const found: XmlElement[] = []
-  for (const { id } of (await client.pool('one.vmpool.info', OWN, [NOT_DONE], signal)) ?? []) {
-    const call = { method: 'one.vm.info', parameters: [Number(id)], allows: [NOT_FOUND] }
+  for (const { id } of (await client.pool('one.vmpool.info', OWNED_BY_USER, [NOT_DONE], signal)) ?? []) {
+    const call = { method: 'one.vm.info', parameters: [Number(id)], toleratedCodes: [NOT_FOUND] }
     const response = await client.call(call, signal)
     if (response !== undefined) found.push(parseXml(String(response)))
   }
@@ -119,7 +119,7 @@ async function listMachines(client: OpennebulaClient, signal: AbortSignal): Prom
 }
 
 async function readUser(client: OpennebulaClient, signal: AbortSignal): Promise<XmlElement> {
-  return parseXml(String(await client.call({ method: 'one.user.info', parameters: [SELF] }, signal)))
+  return parseXml(String(await client.call({ method: 'one.user.info', parameters: [CURRENT_USER] }, signal)))
 }
 
 function imageOf({ id, element }: PoolEntry): Image {
@@ -128,11 +128,11 @@ function imageOf({ id, element }: PoolEntry): Image {
 
 /** Returns the user's remaining quota. A limit of -1 means that the cloud's default applies, and -2 means unlimited. */
 export function quotaOf(user: XmlElement): Quota {
-  const left = (name: string) => {
-    const own = numberAt(user, 'VM_QUOTA', 'VM', name) ?? -1
-    const limit = own === -1 ? (numberAt(user, 'DEFAULT_USER_QUOTA', 'VM_QUOTA', 'VM', name) ?? -2) : own
+  const remaining = (name: string) => {
+    const userLimit = numberAt(user, 'VM_QUOTA', 'VM', name) ?? -1
+    const limit = userLimit === -1 ? (numberAt(user, 'DEFAULT_USER_QUOTA', 'VM_QUOTA', 'VM', name) ?? -2) : userLimit
     if (limit < 0) return undefined
     return Math.max(0, limit - (numberAt(user, 'VM_QUOTA', 'VM', `${name}_USED`) ?? 0))
   }
-  return { instances: left('VMS'), cpus: left('CPU'), memoryMiB: left('MEMORY') }
+  return { instances: remaining('VMS'), cpus: remaining('CPU'), memoryMiB: remaining('MEMORY') }
 }

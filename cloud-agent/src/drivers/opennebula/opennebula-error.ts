@@ -23,12 +23,12 @@ export function toCloudError(
   const clean = sanitizeCloudMessage(message, secrets)
   if (kind !== 'auth') return new CloudError(kind, `OpenNebula rejected the request: ${clean}`)
   return new CloudError(kind, `OpenNebula rejected the credentials: ${clean}`, {
-    hint: 'The file must contain user:password, or user:token with an unexpired token.',
+    hint: 'The credentials file must contain user:password, or user:token with an unexpired token.',
   })
 }
 
 function kindOf(code: number, message: string, isRepeatable: boolean): CloudErrorCode {
-  if (isFull(message)) return 'quota'
+  if (isQuotaExceeded(message)) return 'quota'
   switch (code) {
     case 256:
       return 'auth'
@@ -52,9 +52,9 @@ function kindOf(code: number, message: string, isRepeatable: boolean): CloudErro
 /** Classifies the error message that OpenNebula stores in a failed VM's template. */
 export function failureOf(message: string | undefined): InstanceFailure {
   const clean = sanitizeCloudMessage(message ?? 'no reason given')
-  return { code: isFull(clean) ? 'quota' : 'unavailable', message: clean }
+  return { code: isQuotaExceeded(clean) ? 'quota' : 'unavailable', message: clean }
 }
 
-function isFull(message: string): boolean {
+function isQuotaExceeded(message: string): boolean {
   return /limit of .{1,40} reached/i.test(message)
 }

@@ -62,20 +62,20 @@ function tagsOf(vm: XmlElement): InstanceTags | undefined {
 }
 
 function stateOf(vm: XmlElement, state: number): Pick<Instance, 'state' | 'failure'> {
-  const noHost = textAt(vm, 'USER_TEMPLATE', 'SCHED_MESSAGE')
+  const schedulerMessage = textAt(vm, 'USER_TEMPLATE', 'SCHED_MESSAGE')
   if (state === PENDING) {
     // A scheduler message means that no host has capacity. The VM would stay pending indefinitely.
-    const failure: InstanceFailure = { code: 'capacity', message: sanitizeCloudMessage(noHost ?? '') }
-    return noHost === undefined ? { state: 'starting', failure: undefined } : { state: 'failed', failure }
+    const failure: InstanceFailure = { code: 'capacity', message: sanitizeCloudMessage(schedulerMessage ?? '') }
+    return schedulerMessage === undefined ? { state: 'starting', failure: undefined } : { state: 'failed', failure }
   }
-  const now = state === ACTIVE ? (ACTIVE_STATES[numberAt(vm, 'LCM_STATE') ?? 0] ?? 'running') : STATES[state]
-  const failure = now === 'failed' ? failureOf(textAt(vm, 'USER_TEMPLATE', 'ERROR')) : undefined
-  return { state: now ?? 'unknown', failure }
+  const instanceState = state === ACTIVE ? (ACTIVE_STATES[numberAt(vm, 'LCM_STATE') ?? 0] ?? 'running') : STATES[state]
+  const failure = instanceState === 'failed' ? failureOf(textAt(vm, 'USER_TEMPLATE', 'ERROR')) : undefined
+  return { state: instanceState ?? 'unknown', failure }
 }
 
 function addressesOf(vm: XmlElement): readonly string[] {
-  const cards = childAt(vm, 'TEMPLATE')?.children.filter(({ name }) => name === 'NIC') ?? []
-  return cards.flatMap((card) => ['IP', 'IP6_GLOBAL', 'IP6', 'EXTERNAL_IP'].flatMap((name) => textAt(card, name) ?? []))
+  const nics = childAt(vm, 'TEMPLATE')?.children.filter(({ name }) => name === 'NIC') ?? []
+  return nics.flatMap((nic) => ['IP', 'IP6_GLOBAL', 'IP6', 'EXTERNAL_IP'].flatMap((name) => textAt(nic, name) ?? []))
 }
 
 /**
@@ -88,7 +88,7 @@ export function extraTemplate(
 ): string {
   const size = sizes.find(({ id }) => id === flavor)
   if (size === undefined) {
-    throw new CloudError('invalid', `There is no size ${flavor}`, { hint: 'Add it to sizes in the settings.' })
+    throw new CloudError('invalid', `There is no size ${flavor}`, { hint: 'Add it to the "sizes" setting.' })
   }
   const context = {
     NETWORK: 'YES',

@@ -20,7 +20,7 @@ const MAX_DEPTH = 32
 const MAX_ELEMENTS = 1_000_000
 /** Characters that are illegal in XML, but that OpenNebula copies from user input anyway. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for
-const UNWRITABLE = /[\u0000-\u0008\u000b\u000c\u000e-\u001f\ufffe\uffff]/g
+const ILLEGAL_XML_CHARS = /[\u0000-\u0008\u000b\u000c\u000e-\u001f\ufffe\uffff]/g
 
 /**
  * Parses an XML document. DOCTYPEs are rejected, which rules out entity expansion and external fetches.
@@ -36,11 +36,11 @@ export function parseXml(text: string): XmlElement {
     if (last !== undefined) last.text += piece
   }
   const parser = new SaxesParser()
-  parser.on('error', refuse)
-  parser.on('doctype', () => refuse(new Error('it has a document type')))
+  parser.on('error', throwInvalidXml)
+  parser.on('doctype', () => throwInvalidXml(new Error('it has a document type')))
   parser.on('opentag', ({ name }) => {
     elements += 1
-    if (open.length > MAX_DEPTH || elements > MAX_ELEMENTS) refuse(new Error('it has too many elements'))
+    if (open.length > MAX_DEPTH || elements > MAX_ELEMENTS) throwInvalidXml(new Error('it has too many elements'))
     const element = { name, text: '', children: [] }
     open.at(-1)?.children.push(element)
     open.push(element)
@@ -48,9 +48,9 @@ export function parseXml(text: string): XmlElement {
   parser.on('closetag', () => void open.pop())
   parser.on('text', add)
   parser.on('cdata', add)
-  parser.write(text.replace(UNWRITABLE, '')).close()
+  parser.write(text.replace(ILLEGAL_XML_CHARS, '')).close()
   const [root] = top.children
-  return root ?? refuse(new Error('it is empty'))
+  return root ?? throwInvalidXml(new Error('it is empty'))
 }
 
 /** Returns the descendant at a path of element names. */
@@ -74,8 +74,8 @@ export function escapeXml(text: string): string {
   return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;')
 }
 
-function refuse({ message }: Error): never {
+function throwInvalidXml({ message }: Error): never {
   throw new CloudError('unavailable', `The cloud's response is not valid XML: ${message}`, {
-    hint: 'Check that endpoint points to the XML-RPC API, not to a web page or proxy.',
+    hint: 'Check that "endpoint" points to the XML-RPC API, not to a web page or proxy.',
   })
 }

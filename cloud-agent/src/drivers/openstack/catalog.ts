@@ -43,13 +43,13 @@ function imageOf(row: unknown): Image {
 /** Returns the remaining quota. A limit of -1 means unlimited. */
 export function quotaOf(response: unknown): Quota {
   const { absolute } = decodeResponse(Limits, response, 'compute').limits
-  const left = (limit: string, used: string) => {
+  const remaining = (limit: string, used: string) => {
     const max = absolute[limit]
     return max === undefined || max < 0 ? undefined : Math.max(0, max - (absolute[used] ?? 0))
   }
   return {
-    instances: left('maxTotalInstances', 'totalInstancesUsed'),
-    cpus: left('maxTotalCores', 'totalCoresUsed'),
-    memoryMiB: left('maxTotalRAMSize', 'totalRAMUsed'),
+    instances: remaining('maxTotalInstances', 'totalInstancesUsed'),
+    cpus: remaining('maxTotalCores', 'totalCoresUsed'),
+    memoryMiB: remaining('maxTotalRAMSize', 'totalRAMUsed'),
   }
 }

@@ -5,9 +5,9 @@ import { type Static, Type } from 'typebox'
 import { CloudError } from '../../cloud/cloud-error.ts'
 import type { CloudHttp } from '../../http/cloud-http.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
-import type { Named, OpenstackCredentials, PasswordLogin } from './openstack-credentials.ts'
+import type { KeystoneRef, OpenstackCredentials, PasswordLogin } from './openstack-credentials.ts'
 import { toCloudError } from './openstack-error.ts'
-import { explainProject } from './usable-projects.ts'
+import { diagnoseProjectAccess } from './usable-projects.ts'
 
 /** The OpenStack services that the driver uses, by their type in the Keystone catalog. */
 export type ServiceType = 'compute' | 'network' | 'image'
@@ -47,25 +47,26 @@ export interface Session {
 }
 
 /** Selects which endpoints in the Keystone catalog to use. */
-export interface CatalogChoice {
+export interface EndpointFilter {
   readonly region: string | undefined
   readonly interface: 'public' | 'internal' | 'admin'
 }
 
 /** Shares one session among all requests. */
 export interface Keystone {
-  /** Returns the session. Authenticates first if there is none, or if the current one was passed as `refused`. */
-  session(refused: Session | undefined, signal: AbortSignal): Promise<Session>
+  /** Returns the session. Authenticates first if there is none, or if the current one is `rejectedSession`. */
+  session(rejectedSession: Session | undefined, signal: AbortSignal): Promise<Session>
 }
 
 /** Creates the session cache. @throws {CloudError} auth; denied - no project; invalid - the catalog lacks a service */
-export function createKeystone(credentials: OpenstackCredentials, choice: CatalogChoice, http: CloudHttp): Keystone {
+export function createKeystone(credentials: OpenstackCredentials, filter: EndpointFilter, http: CloudHttp): Keystone {
   const mutex = createMutex()
   let current: Session | undefined
   return {
-    session: (refused, signal) =>
+    session: (rejectedSession, signal) =>
       mutex(async () => {
-        if (current === undefined || current === refused) current = await signIn(credentials, choice, http, signal)
+        if (current === undefined || current === rejectedSession)
+          current = await signIn(credentials, filter, http, signal)
         return current
       }),
   }
@@ -73,7 +74,7 @@ export function createKeystone(credentials: OpenstackCredentials, choice: Catalo
 
 async function signIn(
   credentials: OpenstackCredentials,
-  choice: CatalogChoice,
+  filter: EndpointFilter,
   http: CloudHttp,
   signal: AbortSignal,
 ): Promise<Session> {
@@ -91,8 +92,8 @@ async function signIn(
   const secret = login.type === 'password' ? login.password : login.secret
   if (response.status !== 201) {
     if (response.status === 401 && login.type === 'password') {
-      const signInWithout = () => requestToken({ auth: { identity: passwordOf(login), scope: 'unscoped' } })
-      const reason = await explainProject(credentials, login, signInWithout, http, signal)
+      const signInUnscoped = () => requestToken({ auth: { identity: passwordOf(login), scope: 'unscoped' } })
+      const reason = await diagnoseProjectAccess(credentials, login, signInUnscoped, http, signal)
       if (reason !== undefined) throw reason
     }
     throw toCloudError(response, { service: 'keystone', isRepeatable: true, secrets: [secret.reveal()] })
@@ -106,7 +107,7 @@ async function signIn(
     })
   }
   const roles = (token.roles ?? []).map(({ name }) => name)
-  return { token: new Secret(text), project: token.project, roles, ...chooseServices(token.catalog ?? [], choice) }
+  return { token: new Secret(text), project: token.project, roles, ...chooseServices(token.catalog ?? [], filter) }
 }
 
 /** Builds the body of `POST /v3/auth/tokens`. */
@@ -115,14 +116,14 @@ export function signInBody({ login }: OpenstackCredentials): unknown {
     const credential = { id: login.id, secret: login.secret.reveal() }
     return { auth: { identity: { methods: ['application_credential'], application_credential: credential } } }
   }
-  return { auth: { identity: passwordOf(login), scope: { project: named(login.project) } } }
+  return { auth: { identity: passwordOf(login), scope: { project: toApiRef(login.project) } } }
 }
 
 function passwordOf({ user, password }: PasswordLogin): object {
-  return { methods: ['password'], password: { user: { ...named(user), password: password.reveal() } } }
+  return { methods: ['password'], password: { user: { ...toApiRef(user), password: password.reveal() } } }
 }
 
-function named(item: Named): object {
+function toApiRef(item: KeystoneRef): object {
   return 'id' in item ? { id: item.id } : { name: item.name, domain: item.domain }
 }
 
@@ -131,22 +132,22 @@ function named(item: Named): object {
  *
  * @throws {CloudError} invalid - a service is missing, or there are several regions and none is configured
  */
-export function chooseServices(catalog: Catalog, choice: CatalogChoice): Pick<Session, 'region' | 'services'> {
+export function chooseServices(catalog: Catalog, filter: EndpointFilter): Pick<Session, 'region' | 'services'> {
   const endpoints = catalog.flatMap(({ type, endpoints: all }) => all.map((item) => ({ type, ...item })))
   const regions = new Set(endpoints.filter(({ type }) => type === 'compute').map(({ region }) => region ?? ''))
-  const region = choice.region ?? (regions.size === 1 ? [...regions][0] : undefined)
+  const region = filter.region ?? (regions.size === 1 ? [...regions][0] : undefined)
   if (region === undefined || !regions.has(region)) {
     throw new CloudError('invalid', `The account has ${regions.size} compute regions`, {
-      hint: `Set region to one of: ${[...regions].join(', ') || '(none)'}.`,
+      hint: `Set "region" to one of: ${[...regions].join(', ') || '(none)'}.`,
     })
   }
   const find = (requested: ServiceType) => {
     const found = endpoints.find(
-      (item) => item.type === requested && (item.region ?? '') === region && item.interface === choice.interface,
+      (item) => item.type === requested && (item.region ?? '') === region && item.interface === filter.interface,
     )
     if (found !== undefined) return serviceRoot(requested, found.url)
-    throw new CloudError('invalid', `Region ${region} has no ${choice.interface} endpoint for ${requested}`, {
-      hint: 'Set interface to a different value.',
+    throw new CloudError('invalid', `Region ${region} has no ${filter.interface} endpoint for ${requested}`, {
+      hint: 'Set "interface" to a different value: public, internal or admin.',
     })
   }
   return { region, services: { compute: find('compute'), network: find('network'), image: find('image') } }

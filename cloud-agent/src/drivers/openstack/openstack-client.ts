@@ -19,22 +19,22 @@ export interface OpenstackRequest {
   /** Strings in the body that must be redacted from error messages. */
   readonly secrets?: readonly string[]
   /** HTTP error statuses to tolerate. */
-  readonly allows?: readonly number[]
+  readonly toleratedStatuses?: readonly number[]
 }
 
 /** A client for the services of one project. */
 export interface OpenstackClient {
   /** Authenticates again and returns the new session. */
   signIn(signal: AbortSignal): Promise<Session>
-  /** Sends a request and returns the parsed body: null if it is empty, undefined for a status in `allows`. */
+  /** Sends a request and returns the parsed body: null if it is empty, undefined for a status in `toleratedStatuses`. */
   call(request: OpenstackRequest, signal: AbortSignal): Promise<unknown>
   /**
-   * Reads all pages of a collection. Returns an empty list for a status in `allows`.
+   * Reads all pages of a collection. Returns an empty list for a status in `toleratedStatuses`.
    *
    * @param key - the response field that has the entries, such as `servers`
    */
   list(
-    request: Pick<OpenstackRequest, 'service' | 'path' | 'allows'> & { readonly key: string },
+    request: Pick<OpenstackRequest, 'service' | 'path' | 'toleratedStatuses'> & { readonly key: string },
     signal: AbortSignal,
   ): Promise<readonly Row[]>
 }
@@ -45,15 +45,18 @@ export interface Row {
   readonly id: string
 }
 
-/** The supported range of Nova microversions: the newest one tested, and the first that accepts tags at creation. */
-const NEWEST = 90
-const OLDEST = 52
+/**
+ * The supported range of Nova microversions. The maximum is the newest one tested; the minimum is the first that
+ * accepts tags at creation.
+ */
+const MAX_MICROVERSION = 90
+const MIN_MICROVERSION = 52
 const PAGE_SIZE = 1000
 
 const Version = Type.Object({ version: Type.Object({ version: Type.String({ pattern: '^(2\\.\\d{1,4})?$' }) }) })
 
 export function createOpenstackClient(keystone: Keystone, http: CloudHttp): OpenstackClient {
-  let last: Session | undefined
+  let lastSession: Session | undefined
   /** Nova's microversion, once negotiated. */
   let microversion: string | undefined
 
@@ -77,15 +80,15 @@ export function createOpenstackClient(keystone: Keystone, http: CloudHttp): Open
   }
 
   const call = async (request: OpenstackRequest, signal: AbortSignal): Promise<unknown> => {
-    last = await keystone.session(undefined, signal)
-    let response = await send(last, request, signal)
+    lastSession = await keystone.session(undefined, signal)
+    let response = await send(lastSession, request, signal)
     if (response.status === 401) {
       // The token has expired or was revoked. The request had no effect, so it is safe to resend.
-      last = await keystone.session(last, signal)
-      response = await send(last, request, signal)
+      lastSession = await keystone.session(lastSession, signal)
+      response = await send(lastSession, request, signal)
     }
-    const { service, isRepeatable = true, secrets = [], allows = [] } = request
-    if (allows.includes(response.status)) return undefined
+    const { service, isRepeatable = true, secrets = [], toleratedStatuses = [] } = request
+    if (toleratedStatuses.includes(response.status)) return undefined
     if (response.status < 200 || response.status >= 300)
       throw toCloudError(response, { service, isRepeatable, secrets })
     const body = response.text === '' ? null : parseJson(response.text)
@@ -102,15 +105,15 @@ export function createOpenstackClient(keystone: Keystone, http: CloudHttp): Open
   }
 
   return {
-    signIn: (signal) => keystone.session(last, signal),
+    signIn: (signal) => keystone.session(lastSession, signal),
     call: sendWithVersion,
-    list: ({ service, path, key, allows = [] }, signal) =>
+    list: ({ service, path, key, toleratedStatuses = [] }, signal) =>
       readAllPages(async ({ after }) => {
         // Build the marker from the last ID, because the next-page links may point to hosts that are unreachable from
         // here.
         const marker = after === undefined ? '' : `&marker=${encodeURIComponent(after.id)}`
-        const start = `${path}${path.includes('?') ? '&' : '?'}limit=${PAGE_SIZE}${marker}`
-        const response = await sendWithVersion({ service, path: start, allows }, signal)
+        const pagePath = `${path}${path.includes('?') ? '&' : '?'}limit=${PAGE_SIZE}${marker}`
+        const response = await sendWithVersion({ service, path: pagePath, toleratedStatuses }, signal)
         if (response === undefined) return { rows: [], isLast: true }
         const Rows = Type.Object({ [key]: Type.Array(Row) })
         const rows = decodeResponse(Rows, response, service)[key] ?? []
@@ -137,8 +140,8 @@ function isNext(link: unknown): boolean {
 export function chooseMicroversion(response: unknown): string {
   const { version } = decodeResponse(Version, response, 'compute').version
   const newest = Number(version.split('.')[1] ?? 0)
-  if (newest >= OLDEST) return `2.${Math.min(newest, NEWEST)}`
+  if (newest >= MIN_MICROVERSION) return `2.${Math.min(newest, MAX_MICROVERSION)}`
   throw new CloudError('invalid', `This cloud's compute service only supports version ${version || '2.0'}`, {
-    hint: `Muster needs 2.${OLDEST} (OpenStack Pike, 2017) or newer.`,
+    hint: `Muster needs 2.${MIN_MICROVERSION} (OpenStack Pike, 2017) or newer.`,
   })
 }

@@ -23,8 +23,8 @@ import { instanceOf, isSoftDeleted, MUSTER_TAG, novaTagsOf } from './servers.ts'
 const MAX_USER_DATA_BYTES = 49_149
 const CONSOLE_LINES = 40
 
-const One = Type.Object({ server: Type.Unknown() })
-const Created = Type.Object({ server: Type.Object({ id: Type.String() }) })
+const ServerResponse = Type.Object({ server: Type.Unknown() })
+const CreateResponse = Type.Object({ server: Type.Object({ id: Type.String() }) })
 const Console = Type.Object({ output: Type.String() })
 
 /**
@@ -55,17 +55,17 @@ export function createOpenstackCloud(
   settings: Omit<OpenstackSettings, 'credentials' | 'cloud' | 'certificates'>,
   http: CloudHttp,
 ): Cloud {
-  const choice = { region: settings.region ?? credentials.region, interface: settings.interface }
-  const client = createOpenstackClient(createKeystone(credentials, choice, http), http)
+  const endpointFilter = { region: settings.region ?? credentials.region, interface: settings.interface }
+  const client = createOpenstackClient(createKeystone(credentials, endpointFilter, http), http)
   const ports = createPorts(client, settings)
 
-  const show = async (id: string, signal: AbortSignal): Promise<unknown> => {
+  const getServer = async (id: string, signal: AbortSignal): Promise<unknown> => {
     const path = `/servers/${encodeURIComponent(id)}`
-    const response = await client.call({ service: 'compute', path, allows: [404] }, signal)
-    return response === undefined ? undefined : decodeResponse(One, response, 'compute').server
+    const response = await client.call({ service: 'compute', path, toleratedStatuses: [404] }, signal)
+    return response === undefined ? undefined : decodeResponse(ServerResponse, response, 'compute').server
   }
   const get = async (id: string, signal: AbortSignal) => {
-    const server = await show(id, signal)
+    const server = await getServer(id, signal)
     return server === undefined ? undefined : instanceOf(server)
   }
   const listTagged = async (tag: string, signal: AbortSignal) => {
@@ -92,27 +92,27 @@ export function createOpenstackCloud(
       }
       const port = await ports.create(request.tags, signal)
       await request.reserve({ port })
-      if (request.isPublic) await ports.publish(request, port, signal)
+      if (request.isPublic) await ports.attachFloatingIp(request, port, signal)
       return createServer(client, request, port, signal)
     },
     async find({ name }, reservation, signal) {
       const tagged = (await listTagged(name, signal)).filter(({ tags }) => tags?.name === name)
       const port = reservation?.['port']
       if (tagged.length > 0 || port === undefined) return tagged
-      const user = await ports.userOf(port, signal)
-      const found = user === undefined ? undefined : await get(user, signal)
+      const serverId = await ports.attachedServerOf(port, signal)
+      const found = serverId === undefined ? undefined : await get(serverId, signal)
       return found === undefined ? [] : [found]
     },
     get,
     list: (signal) => listTagged(MUSTER_TAG, signal),
     async delete(id, signal) {
-      const server = await show(id, signal)
+      const server = await getServer(id, signal)
       if (server === undefined) return
       const path = `/servers/${encodeURIComponent(id)}`
       const request = isSoftDeleted(server)
         ? ({ method: 'POST', path: `${path}/action`, body: { forceDelete: null } } as const)
         : ({ method: 'DELETE', path } as const)
-      await client.call({ service: 'compute', ...request, allows: [404] }, signal)
+      await client.call({ service: 'compute', ...request, toleratedStatuses: [404] }, signal)
     },
     release: ({ name }, reservation, signal) => ports.release(name, reservation?.['port'], signal),
     console: (id, signal) => readConsole(client, id, signal),
@@ -146,7 +146,7 @@ async function createServer(
     signal,
   )
   try {
-    return decodeResponse(Created, response, 'compute').server.id
+    return decodeResponse(CreateResponse, response, 'compute').server.id
   } catch (cause) {
     throw new CloudError('ambiguous', 'The cloud accepted the request but did not return a server ID', {
       cause,
@@ -160,6 +160,9 @@ const NO_CONSOLE = [400, 404, 409, 501]
 async function readConsole(client: OpenstackClient, id: string, signal: AbortSignal): Promise<string | undefined> {
   const path = `/servers/${encodeURIComponent(id)}/action`
   const body = { 'os-getConsoleOutput': { length: CONSOLE_LINES } }
-  const response = await client.call({ service: 'compute', method: 'POST', path, body, allows: NO_CONSOLE }, signal)
+  const response = await client.call(
+    { service: 'compute', method: 'POST', path, body, toleratedStatuses: NO_CONSOLE },
+    signal,
+  )
   return response === undefined ? undefined : decodeResponse(Console, response, 'compute').output || undefined
 }

@@ -20,13 +20,13 @@ export interface ApplicationCredential {
 /** A user's password and the project to scope the token to. */
 export interface PasswordLogin {
   readonly type: 'password'
-  readonly user: Named
+  readonly user: KeystoneRef
   readonly password: Secret
-  readonly project: Named
+  readonly project: KeystoneRef
 }
 
 /** A user or project, identified by ID or by name and domain. */
-export type Named = { readonly id: string } | { readonly name: string; readonly domain: Domain }
+export type KeystoneRef = { readonly id: string } | { readonly name: string; readonly domain: Domain }
 
 /** A Keystone domain, identified by ID or name. */
 export type Domain = { readonly id: string } | { readonly name: string }
@@ -48,33 +48,36 @@ export function decodeCredentials(text: string, cloud: string | undefined, path:
 
 /** Builds credentials from `OS_*` variables. @param source - where they came from, for error messages */
 export function credentialsFrom(variables: OpenstackVariables, source: string): OpenstackCredentials {
-  const need = (...keys: readonly string[]) => {
+  const requireVariable = (...keys: readonly string[]) => {
     const value = keys.map((key) => variables[key]).find((found) => found !== undefined && found !== '')
     if (value !== undefined) return value
     throw new ConfigError('missing', `${source}: ${keys.join(' or ')} is missing`, {
       hint: "Download an application credential file from the cloud's dashboard. It contains all required values.",
     })
   }
-  const named = (what: 'USER' | 'PROJECT'): Named => {
-    const id = variables[`OS_${what}_ID`]
+  const readRef = (kind: 'USER' | 'PROJECT'): KeystoneRef => {
+    const id = variables[`OS_${kind}_ID`]
     if (id !== undefined && id !== '') return { id }
-    const name = what === 'USER' ? need('OS_USERNAME', 'OS_USER_ID') : need('OS_PROJECT_NAME', 'OS_PROJECT_ID')
-    return { name, domain: domainOf(variables, what) }
+    const name =
+      kind === 'USER'
+        ? requireVariable('OS_USERNAME', 'OS_USER_ID')
+        : requireVariable('OS_PROJECT_NAME', 'OS_PROJECT_ID')
+    return { name, domain: domainOf(variables, kind) }
   }
-  const authUrl = withVersion(need('OS_AUTH_URL'), source)
+  const authUrl = withVersion(requireVariable('OS_AUTH_URL'), source)
   const region = variables['OS_REGION_NAME'] || undefined
   if (variables['OS_APPLICATION_CREDENTIAL_ID']) {
-    const secret = new Secret(need('OS_APPLICATION_CREDENTIAL_SECRET'))
+    const secret = new Secret(requireVariable('OS_APPLICATION_CREDENTIAL_SECRET'))
     const id = variables['OS_APPLICATION_CREDENTIAL_ID']
     return { authUrl, region, login: { type: 'application-credential', id, secret } }
   }
-  const password = new Secret(need('OS_PASSWORD', 'OS_APPLICATION_CREDENTIAL_ID'))
-  return { authUrl, region, login: { type: 'password', user: named('USER'), password, project: named('PROJECT') } }
+  const password = new Secret(requireVariable('OS_PASSWORD', 'OS_APPLICATION_CREDENTIAL_ID'))
+  return { authUrl, region, login: { type: 'password', user: readRef('USER'), password, project: readRef('PROJECT') } }
 }
 
-function domainOf(variables: OpenstackVariables, what: 'USER' | 'PROJECT'): Domain {
-  const id = variables[`OS_${what}_DOMAIN_ID`] || variables['OS_DOMAIN_ID']
-  const name = variables[`OS_${what}_DOMAIN_NAME`] || variables['OS_DOMAIN_NAME']
+function domainOf(variables: OpenstackVariables, kind: 'USER' | 'PROJECT'): Domain {
+  const id = variables[`OS_${kind}_DOMAIN_ID`] || variables['OS_DOMAIN_ID']
+  const name = variables[`OS_${kind}_DOMAIN_NAME`] || variables['OS_DOMAIN_NAME']
   if (id) return { id }
   return name ? { name } : { id: 'default' }
 }
@@ -102,13 +105,15 @@ function readOpenrc(text: string): OpenstackVariables {
 
 function readCloudsYaml(text: string, requested: string | undefined, path: string): OpenstackVariables {
   const clouds = recordOf(recordOf(parseYaml(text, path))?.['clouds'])
-  const known = Object.keys(clouds ?? {})
-  const name = requested ?? (known.length === 1 ? known[0] : undefined)
+  const cloudNames = Object.keys(clouds ?? {})
+  const name = requested ?? (cloudNames.length === 1 ? cloudNames[0] : undefined)
   const cloud = name === undefined ? undefined : recordOf(clouds?.[name])
   if (cloud === undefined) {
     throw new ConfigError('invalid', `${path} has no cloud ${name ?? 'to use by default'}`, {
       hint:
-        known.length === 0 ? 'It must be a clouds.yaml or openrc file.' : `Set cloud to one of: ${known.join(', ')}.`,
+        cloudNames.length === 0
+          ? 'It must be a clouds.yaml or openrc file.'
+          : `Set "cloud" to one of: ${cloudNames.join(', ')}.`,
     })
   }
   const entries = Object.entries({ ...cloud, ...recordOf(cloud['auth']) })

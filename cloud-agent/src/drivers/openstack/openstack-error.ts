@@ -4,7 +4,7 @@ import { CloudError, type CloudErrorCode, sanitizeCloudMessage } from '../../clo
 import type { CloudResponse } from '../../http/cloud-http.ts'
 
 /** Context needed to classify a failed request. */
-export interface RefusedRequest {
+export interface FailedRequest {
   /** Service name for the error message. */
   readonly service: string
   /** Whether the request is safe to retry. If not, it may have created an instance despite the error. */
@@ -14,7 +14,7 @@ export interface RefusedRequest {
 }
 
 /** Converts an unsuccessful response to a `CloudError`. */
-export function toCloudError(response: CloudResponse, { service, isRepeatable, secrets }: RefusedRequest): CloudError {
+export function toCloudError(response: CloudResponse, { service, isRepeatable, secrets }: FailedRequest): CloudError {
   const message = extractMessage(response, secrets)
   // A proxy may return 502, 503 or 504 while the service behind it keeps processing the request.
   const code = response.status >= 500 && !isRepeatable ? 'ambiguous' : codeOf(response, message, isRepeatable)
@@ -52,7 +52,7 @@ function codeOf({ status, headers }: CloudResponse, message: string, isRepeatabl
 
 /** Classifies the fault of a server in status ERROR. */
 export function failureOf(fault: { readonly code?: number; readonly message?: string } | undefined): InstanceFailure {
-  const message = sanitizeCloudMessage(withoutEncoded(fault?.message ?? 'no reason given'))
+  const message = sanitizeCloudMessage(redactBase64(fault?.message ?? 'no reason given'))
   if (fault?.code === 413 || /quota/i.test(message)) return { code: 'quota', message }
   if (/no valid host|exhausted all hosts|insufficient|no more ip addresses/i.test(message)) {
     return { code: 'capacity', message }
@@ -69,13 +69,13 @@ function extractMessage({ text }: CloudResponse, secrets: readonly string[]): st
   const { type, message } = recordOf(body)
   const rawMessage = [type, message].filter((part) => typeof part === 'string').join(': ')
   return sanitizeCloudMessage(
-    withoutEncoded(rawMessage === '' ? text.replaceAll(/<[^>]{0,200}>/g, ' ') : rawMessage),
+    redactBase64(rawMessage === '' ? text.replaceAll(/<[^>]{0,200}>/g, ' ') : rawMessage),
     secrets,
   )
 }
 
 /** Redacts long base64 runs, because Nova echoes rejected user-data in whole or in part. */
-function withoutEncoded(text: string): string {
+function redactBase64(text: string): string {
   return text.slice(0, 1_000_000).replaceAll(/[A-Za-z0-9+/=]{40,}/g, '…')
 }
 

@@ -10,37 +10,37 @@ const Network = Type.Object({
   name: Type.String(),
   'router:external': Type.Optional(Type.Boolean()),
 })
-const Group = Type.Object({ id: Type.String(), name: Type.String() })
+const SecurityGroup = Type.Object({ id: Type.String(), name: Type.String() })
 const Port = Type.Object({
   id: Type.String(),
   name: Type.String(),
   device_id: Type.Optional(Type.Union([Type.String(), Type.Null()])),
 })
-const Address = Type.Object({
+const FloatingIp = Type.Object({
   id: Type.String(),
   description: Type.Optional(Type.Union([Type.String(), Type.Null()])),
   port_id: Type.Optional(Type.Union([Type.String(), Type.Null()])),
 })
-const Created = Type.Object({ id: Type.String() })
+const CreateResponse = Type.Object({ id: Type.String() })
 
 /** Manages the Neutron port of each server, and a floating IP for public ones. */
 export interface Ports {
   /** Creates the port for an instance and returns its ID. */
   create(tags: InstanceTags, signal: AbortSignal): Promise<string>
   /** Attaches a floating IP to a port, unless its network is already external. */
-  publish(request: CreateRequest, port: string, signal: AbortSignal): Promise<void>
+  attachFloatingIp(request: CreateRequest, port: string, signal: AbortSignal): Promise<void>
   /** Returns the ID of the server that uses a port, if any. */
-  userOf(port: string, signal: AbortSignal): Promise<string | undefined>
+  attachedServerOf(port: string, signal: AbortSignal): Promise<string | undefined>
   /** Deletes an instance's ports and floating IPs, including those whose create response was lost. */
   release(name: string, port: string | undefined, signal: AbortSignal): Promise<void>
 }
 
-type Choice = Pick<OpenstackSettings, 'network' | 'public_network' | 'security_groups'>
+type NetworkSettings = Pick<OpenstackSettings, 'network' | 'public_network' | 'security_groups'>
 
-export function createPorts(client: OpenstackClient, settings: Choice): Ports {
+export function createPorts(client: OpenstackClient, settings: NetworkSettings): Ports {
   const list = async (path: string, key: string, signal: AbortSignal) =>
     // Clouds without routers have no floating IPs and return 404.
-    client.list({ service: 'network', path, key, allows: [404] }, signal)
+    client.list({ service: 'network', path, key, toleratedStatuses: [404] }, signal)
   // Some clouds show `router:external` only to the network's owner, but let everyone filter by it.
   const networks = async (signal: AbortSignal) => {
     const [all, external] = await Promise.all([
@@ -52,12 +52,12 @@ export function createPorts(client: OpenstackClient, settings: Choice): Ports {
       .map((row) => decodeResponse(Network, row, 'network'))
       .map((item) => ({ ...item, 'router:external': item['router:external'] ?? isExternal(item.id) }))
   }
-  const make = async (path: string, key: string, value: unknown, signal: AbortSignal) => {
+  const createResource = async (path: string, key: string, value: unknown, signal: AbortSignal) => {
     const response = await client.call({ service: 'network', method: 'POST', path, body: { [key]: value } }, signal)
-    return decodeResponse(Type.Object({ [key]: Created }), response, 'network')[key]?.id ?? ''
+    return decodeResponse(Type.Object({ [key]: CreateResponse }), response, 'network')[key]?.id ?? ''
   }
   const remove = (path: string, signal: AbortSignal) =>
-    client.call({ service: 'network', method: 'DELETE', path, allows: [404] }, signal)
+    client.call({ service: 'network', method: 'DELETE', path, toleratedStatuses: [404] }, signal)
 
   return {
     async create({ name, agent }, signal) {
@@ -65,29 +65,32 @@ export function createPorts(client: OpenstackClient, settings: Choice): Ports {
       const groups = await groupIds(settings.security_groups, (path) => list(path, 'security_groups', signal))
       const security = groups.length === 0 ? {} : { security_groups: groups }
       const port = { name, description: `Muster, agent ${agent}`, network_id: network.id, ...security }
-      return make('/ports', 'port', port, signal)
+      return createResource('/ports', 'port', port, signal)
     },
-    async publish({ tags }, port, signal) {
+    async attachFloatingIp({ tags }, port, signal) {
       const all = await networks(signal)
       if (chooseNetwork(all, settings.network)['router:external'] === true) return
       const { id } = choosePublicNetwork(all, settings.public_network)
       const address = { floating_network_id: id, port_id: port, description: tags.name }
-      await make('/floatingips', 'floatingip', address, signal)
+      await createResource('/floatingips', 'floatingip', address, signal)
     },
-    async userOf(port, signal) {
-      const response = await client.call({ service: 'network', path: `/ports/${port}`, allows: [404] }, signal)
+    async attachedServerOf(port, signal) {
+      const response = await client.call(
+        { service: 'network', path: `/ports/${port}`, toleratedStatuses: [404] },
+        signal,
+      )
       if (response === undefined) return undefined
       return decodeResponse(Type.Object({ port: Port }), response, 'network').port.device_id || undefined
     },
     async release(name, port, signal) {
-      const named = (await list(`/ports?name=${name}`, 'ports', signal)).map((row) =>
+      const portsByName = (await list(`/ports?name=${name}`, 'ports', signal)).map((row) =>
         decodeResponse(Port, row, 'network'),
       )
       // Filter again, because clouds ignore query filters that they do not support.
-      const ports = new Set(named.filter((item) => item.name === name).map(({ id }) => id))
+      const ports = new Set(portsByName.filter((item) => item.name === name).map(({ id }) => id))
       if (port !== undefined) ports.add(port)
       const addresses = (await list(`/floatingips?description=${name}`, 'floatingips', signal))
-        .map((row) => decodeResponse(Address, row, 'network'))
+        .map((row) => decodeResponse(FloatingIp, row, 'network'))
         .filter(({ description, port_id }) => description === name || ports.has(port_id ?? ''))
       for (const { id } of addresses) await remove(`/floatingips/${id}`, signal)
       for (const id of ports) await remove(`/ports/${id}`, signal)
@@ -103,23 +106,31 @@ interface NetworkRow {
 
 /** Returns the configured network, or the only candidate if none is configured. @throws {CloudError} invalid */
 export function chooseNetwork(all: readonly NetworkRow[], requested: string | undefined): NetworkRow {
-  if (requested !== undefined) return theOne(all.filter(isCalled(requested)), all, 'network')
-  const inside = all.filter((item) => item['router:external'] !== true)
-  return theOne(inside.length === 0 ? all : inside, all, 'network')
+  if (requested !== undefined) return requireSingleMatch(all.filter(hasIdOrName(requested)), all, 'network')
+  const internalNetworks = all.filter((item) => item['router:external'] !== true)
+  return requireSingleMatch(internalNetworks.length === 0 ? all : internalNetworks, all, 'network')
 }
 
 /** Returns the external network for floating IPs. @throws {CloudError} invalid */
 export function choosePublicNetwork(all: readonly NetworkRow[], requested: string | undefined): NetworkRow {
   const external = all.filter((item) => item['router:external'] === true)
-  return theOne(requested === undefined ? external : external.filter(isCalled(requested)), external, 'public_network')
+  return requireSingleMatch(
+    requested === undefined ? external : external.filter(hasIdOrName(requested)),
+    external,
+    'public_network',
+  )
 }
 
-function theOne<T extends { readonly name: string }>(found: readonly T[], all: readonly T[], setting: string): T {
+function requireSingleMatch<T extends { readonly name: string }>(
+  found: readonly T[],
+  all: readonly T[],
+  setting: string,
+): T {
   const [first, second] = found
   if (first !== undefined && second === undefined) return first
   const names = all.map(({ name }) => name).slice(0, 20)
-  throw new CloudError('invalid', `${found.length} networks or groups match the setting ${setting}`, {
-    hint: `Set ${setting} to one of: ${names.join(', ') || '(none)'}.`,
+  throw new CloudError('invalid', `${found.length} networks or groups match the "${setting}" setting`, {
+    hint: `Set "${setting}" to one of: ${names.join(', ') || '(none)'}.`,
   })
 }
 
@@ -128,10 +139,10 @@ async function groupIds(
   list: (path: string) => Promise<readonly unknown[]>,
 ): Promise<readonly string[]> {
   if (requested.length === 0) return []
-  const all = (await list('/security-groups')).map((row) => decodeResponse(Group, row, 'network'))
-  return requested.map((item) => theOne(all.filter(isCalled(item)), all, 'security_groups').id)
+  const all = (await list('/security-groups')).map((row) => decodeResponse(SecurityGroup, row, 'network'))
+  return requested.map((item) => requireSingleMatch(all.filter(hasIdOrName(item)), all, 'security_groups').id)
 }
 
-function isCalled(requested: string): (item: { readonly id: string; readonly name: string }) => boolean {
+function hasIdOrName(requested: string): (item: { readonly id: string; readonly name: string }) => boolean {
   return ({ id, name }) => id === requested || name === requested
 }

@@ -15,14 +15,14 @@ const MAX_NAMES = 20
  * @param signInWithout - requests an unscoped token
  * @returns an error about the project, or undefined if the password is wrong or the cause is unknown
  */
-export async function explainProject(
+export async function diagnoseProjectAccess(
   { authUrl }: Pick<OpenstackCredentials, 'authUrl'>,
   { project }: PasswordLogin,
-  signInWithout: () => ReturnType<CloudHttp>,
+  signInUnscoped: () => ReturnType<CloudHttp>,
   http: CloudHttp,
   signal: AbortSignal,
 ): Promise<CloudError | undefined> {
-  const { status, headers } = await signInWithout()
+  const { status, headers } = await signInUnscoped()
   const token = headers['x-subject-token']
   if (status !== 201 || typeof token !== 'string') return undefined
   const url = `${authUrl}/auth/projects`

@@ -13,10 +13,10 @@ const KILL_TIMEOUT_MS = 10_000
  * Shell wrapper that confirms the program exists, waits for a line on stdin, and then execs it. It exits if stdin
  * closes first.
  */
-const START_ON_SIGNAL = 'command -v "$1" && read -r word && exec "$@" </dev/null >>agent.log 2>&1'
+const GATED_START_SCRIPT = 'command -v "$1" && read -r word && exec "$@" </dev/null >>agent.log 2>&1'
 
 /** Options for `startAgent`. */
-export interface AgentStart {
+export interface StartAgentOptions {
   /** The machine's folder. */
   readonly folder: string
   readonly address: string
@@ -24,7 +24,7 @@ export interface AgentStart {
    * Persists the process identity. The program starts only afterwards, so a crash of the cloud agent never leaks a
    * process.
    */
-  readonly keep: (process: ProcessIdentity) => Promise<void>
+  readonly saveProcess: (process: ProcessIdentity) => Promise<void>
 }
 
 /** Checks that the VM agent's executable exists. @throws {CloudError} invalid - it does not */
@@ -32,22 +32,22 @@ export async function requireProgram(program: string): Promise<void> {
   try {
     await promisify(execFile)('/bin/sh', ['-c', 'command -v "$1"', 'sh', program])
   } catch (cause) {
-    throw missing(program, cause)
+    throw programNotFoundError(program, cause)
   }
 }
 
-function missing(program: string, cause?: unknown): CloudError {
+function programNotFoundError(program: string, cause?: unknown): CloudError {
   return new CloudError('invalid', `${program}, which simulates the machines, was not found or cannot be started`, {
     ...(cause === undefined ? {} : { cause }),
-    hint: 'Set agent_program in [process] to the path of muster-agent.',
+    hint: 'Set "agent_program" in the [process] section to the path of muster-agent.',
   })
 }
 
 /** Starts a machine's VM agent as a detached process. Its output serves as the machine's console. */
-export async function startAgent(program: string, { folder, address, keep }: AgentStart): Promise<void> {
+export async function startAgent(program: string, { folder, address, saveProcess }: StartAgentOptions): Promise<void> {
   const location = ['--root', join(folder, 'root'), '--address', address, '--dns-listen', `${address}:5300`]
   const args = ['run', ...location, '--user-data', 'on', '--console', 'none', '--log-format', 'human']
-  const child = spawn('/bin/sh', ['-c', START_ON_SIGNAL, 'sh', program, ...args], {
+  const child = spawn('/bin/sh', ['-c', GATED_START_SCRIPT, 'sh', program, ...args], {
     cwd: folder,
     detached: true,
     stdio: ['pipe', 'pipe', 'ignore'],
@@ -58,8 +58,8 @@ export async function startAgent(program: string, { folder, address, keep }: Age
     const ended = once(child, 'close').then(() => [])
     const [found] = await Promise.race([once(child.stdout, 'data'), ended])
     const identity = await identifyProcess(child.pid ?? 0)
-    if (found === undefined || identity === undefined) throw missing(program)
-    await keep(identity)
+    if (found === undefined || identity === undefined) throw programNotFoundError(program)
+    await saveProcess(identity)
     child.stdin.write('\n')
   } finally {
     child.stdin.end()

@@ -28,7 +28,7 @@ interface InstanceFile {
   readonly process: ProcessIdentity | undefined
 }
 
-const RECORD = 'instance.json'
+const INSTANCE_FILE = 'instance.json'
 const FLAVOR = 'process'
 const IMAGE = 'this-computer'
 /** Memory reported for the flavor: about what a VM agent uses as a cluster member. */
@@ -54,31 +54,31 @@ export function createProcessCloud(settings: ProcessCloudSettings, clock: Clock)
     async catalog() {
       await requireProgram(settings.agentProgram)
       const { length } = await list()
-      const left = settings.maxInstances === undefined ? undefined : Math.max(0, settings.maxInstances - length)
+      const remaining = settings.maxInstances === undefined ? undefined : Math.max(0, settings.maxInstances - length)
       const size = { cpus: 1, memoryMiB: MEMORY_MIB, diskGiB: undefined }
       return {
         flavors: [{ id: FLAVOR, name: FLAVOR, ...size, tags: [], price: undefined }],
         images: [{ id: IMAGE, name: IMAGE, tags: [], minDiskGiB: undefined, minMemoryMiB: undefined }],
-        quota: { instances: left, cpus: undefined, memoryMiB: undefined },
+        quota: { instances: remaining, cpus: undefined, memoryMiB: undefined },
       }
     },
     async create(request, signal) {
       const id = request.tags.name
       if (request.image !== IMAGE) throw new CloudError('invalid', `There is no image ${request.image}`)
       if (request.flavor !== FLAVOR) throw new CloudError('invalid', `There is no flavor ${request.flavor}`)
-      const others = (await list()).filter((instance) => instance.id !== id)
-      if (others.length >= (settings.maxInstances ?? Infinity)) {
+      const otherInstances = (await list()).filter((instance) => instance.id !== id)
+      if (otherInstances.length >= (settings.maxInstances ?? Infinity)) {
         throw new CloudError('quota', `This host is limited to ${settings.maxInstances} machines`)
       }
       signal.throwIfAborted()
-      await makeInstance(folderOf(id), request, settings, clock)
+      await createInstance(folderOf(id), request, settings, clock)
       return id
     },
     find: async ({ name }) => [await get(name)].filter((instance) => instance !== undefined),
     get,
     list,
     async delete(id) {
-      const record = isInstanceName(id) ? await readRecord(folderOf(id)) : undefined
+      const record = isInstanceName(id) ? await readInstanceFile(folderOf(id)) : undefined
       if (record?.process !== undefined) await killProcess(record.process, clock)
       if (isInstanceName(id)) await removeFolder(folderOf(id))
     },
@@ -92,26 +92,27 @@ export function createProcessCloud(settings: ProcessCloudSettings, clock: Clock)
 }
 
 /** Idempotent: a second call completes whatever an interrupted one left unfinished. */
-async function makeInstance(
+async function createInstance(
   folder: string,
   request: CreateRequest,
   { agentProgram }: ProcessCloudSettings,
   clock: Clock,
 ): Promise<void> {
-  const previous = await readRecord(folder)
+  const previous = await readInstanceFile(folder)
   if (previous?.process !== undefined) return
   const { tags, userData } = request
   const address = addressOf(tags.name)
   await mkdir(folder, { recursive: true, mode: 0o700 })
   await writeMachineRoot(join(folder, 'root'), { name: tags.name, userData })
   const record = { tags, createdAt: clock.now(), address }
-  await replaceFile(join(folder, RECORD), JSON.stringify(record))
-  const keep = (process: ProcessIdentity) => replaceFile(join(folder, RECORD), JSON.stringify({ ...record, process }))
-  await startAgent(agentProgram, { folder, address, keep })
+  await replaceFile(join(folder, INSTANCE_FILE), JSON.stringify(record))
+  const saveProcess = (process: ProcessIdentity) =>
+    replaceFile(join(folder, INSTANCE_FILE), JSON.stringify({ ...record, process }))
+  await startAgent(agentProgram, { folder, address, saveProcess })
 }
 
 async function readInstance(folder: string, id: string): Promise<Instance | undefined> {
-  const record = await readRecord(folder)
+  const record = await readInstanceFile(folder)
   if (record === undefined) return undefined
   const { tags, createdAt, address, process } = record
   const common = { id, tags, createdAt, addresses: [address] }
@@ -124,8 +125,8 @@ async function readInstance(folder: string, id: string): Promise<Instance | unde
   }
 }
 
-async function readRecord(folder: string): Promise<InstanceFile | undefined> {
-  const text = await readFile(join(folder, RECORD), 'utf8').catch((error: NodeJS.ErrnoException) => {
+async function readInstanceFile(folder: string): Promise<InstanceFile | undefined> {
+  const text = await readFile(join(folder, INSTANCE_FILE), 'utf8').catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT' || error.code === 'ENOTDIR') return undefined
     throw error
   })
@@ -135,7 +136,7 @@ async function readRecord(folder: string): Promise<InstanceFile | undefined> {
 /** Deletes `instance.json` first, so that a half-deleted folder no longer counts as a machine. */
 async function removeFolder(folder: string): Promise<void> {
   const removed = `${folder}.removed`
-  await rm(join(folder, RECORD), { force: true })
+  await rm(join(folder, INSTANCE_FILE), { force: true })
   await rename(folder, removed).catch(() => undefined)
   await rm(removed, { recursive: true, force: true })
 }

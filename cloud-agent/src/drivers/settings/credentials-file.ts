@@ -2,7 +2,7 @@ import { open } from 'node:fs/promises'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 
 const MAX_BYTES = 256 * 1024
-const OTHERS = 0o077
+const GROUP_AND_OTHER_BITS = 0o077
 
 /** Reads a credentials file. @throws {ConfigError} unreadable; invalid - other users can read it, or it is too large */
 export async function readCredentialsFile(path: string): Promise<string> {
@@ -14,7 +14,7 @@ export async function readCredentialsFile(path: string): Promise<string> {
   })
   try {
     const { mode, size } = await file.stat()
-    if ((mode & OTHERS) !== 0) {
+    if ((mode & GROUP_AND_OTHER_BITS) !== 0) {
       throw new ConfigError('invalid', `Other users of this machine can read ${path}`, {
         hint: `Run: chmod 600 ${path}`,
       })
@@ -34,13 +34,13 @@ export async function readCredentialsFile(path: string): Promise<string> {
  */
 export async function readKeys<const K extends string>(
   path: string,
-  needed: readonly K[],
+  requiredKeys: readonly K[],
 ): Promise<Readonly<Record<K, string>> & Readonly<Record<string, string | undefined>>> {
   const lines = (await readCredentialsFile(path)).matchAll(/^[ \t]*(\w+)[ \t]*=[ \t]*(\S+)[ \t]*$/gm)
   const keys = Object.fromEntries([...lines].reverse().map(([, name = '', value = '']) => [name, value]))
-  const missing = needed.filter((name) => keys[name] === undefined)
+  const missing = requiredKeys.filter((name) => keys[name] === undefined)
   if (missing.length === 0) return keys as Record<K, string>
   throw new ConfigError('missing', `${path}: ${missing.join(' and ')} missing`, {
-    hint: `The file must contain these lines: ${needed.map((name) => `${name} = …`).join(', ')}.`,
+    hint: `The file must contain these lines: ${requiredKeys.map((name) => `${name} = …`).join(', ')}.`,
   })
 }

@@ -41,24 +41,24 @@ const DECIMAL_COMMA = new RegExp(String.raw`\s(\d+,\d+)\s*${CURRENCY}?\s*(?:,|$)
 /** Decodes flavors with optional hourly prices, such as `t3.medium 0.0416, m7i.large`. */
 export const flavorPrices: FieldDecoder<FlavorPrices> = (value) => {
   const withComma = DECIMAL_COMMA.exec(value)?.[1]
-  if (withComma !== undefined) return noPrice(withComma)
+  if (withComma !== undefined) return invalidPrice(withComma)
   const prices = new Map<string, number | undefined>()
   for (const entry of value.split(',')) {
     const [, name = '', price] = NAME_AND_PRICE.exec(entry.trim()) ?? []
     if (name === '')
       return { problem: 'must be a comma-separated list of flavors, such as "t3.medium 0.0416, m7i.large"' }
     // If a valid price follows, the name may end in anything.
-    const bad = price === undefined ? BAD_PRICE.exec(name)?.[1] : undefined
-    if (bad !== undefined) return noPrice(bad)
+    const badPrice = price === undefined ? BAD_PRICE.exec(name)?.[1] : undefined
+    if (badPrice !== undefined) return invalidPrice(badPrice)
     prices.set(name, price === undefined ? undefined : Number(price))
   }
   return { value: prices }
 }
 
-function noPrice(written: string): { readonly problem: string } {
-  return { problem: `has the invalid price "${written}"; use a number such as 0.0416, without sign or currency` }
+function invalidPrice(price: string): { readonly problem: string } {
+  return { problem: `has the invalid price "${price}"; use a number such as 0.0416, without sign or currency` }
 }
 
 /** Decodes an ISO 4217 currency code. */
 export const currency: FieldDecoder<string> = (value) =>
-  /^[A-Z]{3}$/.test(value) ? { value } : { problem: 'must be three capital letters such as EUR' }
+  /^[A-Z]{3}$/.test(value) ? { value } : { problem: 'must be a three-letter currency code such as EUR' }

@@ -135,7 +135,7 @@ describe('the catalog', () => {
 
   test('with several regions asks for one of them', () => {
     const choose = () => chooseServices(catalog, { region: undefined, interface: 'public' })
-    expect(choose).toThrow(expect.objectContaining({ code: 'invalid', hint: 'Set region to one of: one, two.' }))
+    expect(choose).toThrow(expect.objectContaining({ code: 'invalid', hint: 'Set "region" to one of: one, two.' }))
   })
 })
 
@@ -153,7 +153,7 @@ test('the only network that can be meant is taken, else its name is asked for', 
   expect(chooseNetwork([inside, outside], 'outside')).toBe(outside)
   expect(choosePublicNetwork([inside, outside], undefined)).toBe(outside)
   expect(() => chooseNetwork([inside, { ...inside, id: '3', name: 'other' }], undefined)).toThrow(
-    expect.objectContaining({ hint: 'Set network to one of: inside, other.' }),
+    expect.objectContaining({ hint: 'Set "network" to one of: inside, other.' }),
   )
 })
 

@@ -93,7 +93,7 @@ const ACCOUNTS: readonly KeySchema[] = [
     key: 'x509-cert-file',
     label: 'Grid proxy file on the machine',
     type: 'text',
-    description: 'Path of a grid proxy file on the machine, to install instead of x509-cert.',
+    description: 'Path of a grid proxy file on the machine, to install instead of "x509-cert".',
     example: '/mnt/shared/proxy.pem',
   },
 ]
@@ -103,7 +103,7 @@ const DESKTOP: readonly KeySchema[] = [
     key: 'edition',
     label: 'Edition',
     type: 'text',
-    description: 'Desktop starts a graphical desktop; any other value does not.',
+    description: 'The value "Desktop" starts a graphical desktop; any other value does not.',
     choices: ['Basic', 'Desktop'],
     example: 'Desktop',
   },
@@ -241,7 +241,7 @@ const IGNORED: readonly KeySchema[] = [
   {
     key: 'group_profile',
     type: 'text',
-    ignored: 'it never had one',
+    ignored: 'this option was never implemented',
     description: 'Formerly a profile of package groups.',
   },
 ]

@@ -11,7 +11,7 @@ export const BOOT_KEYS: readonly BootKey[] = [
   {
     key: 'resize_rootfs',
     values: 'on or off',
-    description: 'Off limits the root partition to 20 GiB. By default it uses the whole disk.',
+    description: 'When off, the root partition is limited to 20 GiB. By default it uses the whole disk.',
   },
   {
     key: 'cvmfs_http_proxy',
@@ -28,7 +28,11 @@ export const BOOT_KEYS: readonly BootKey[] = [
     values: 'hosts separated by commas',
     description: 'Servers of the operating system repository.',
   },
-  { key: 'cvmfs_cdn', values: 'hosts separated by commas, or NONE', description: 'Replaces the servers unless NONE.' },
+  {
+    key: 'cvmfs_cdn',
+    values: 'hosts separated by commas, or NONE',
+    description: 'Overrides the list of servers, unless set to NONE.',
+  },
   { key: 'cvmfs_branch', values: 'repository name', description: 'Repository that contains the operating system.' },
   {
     key: 'cvmfs_tag',
@@ -50,7 +54,7 @@ export const BOOT_KEYS: readonly BootKey[] = [
     values: 'base64 of a .tar.gz',
     description: 'Files to extract once over the root file system.',
   },
-  { key: 'useglideinwms', values: 'on or off', description: 'Off disables the detection of pilot jobs.' },
+  { key: 'useglideinwms', values: 'on or off', description: 'When off, pilot jobs are not detected.' },
   {
     key: 'cvm_cluster_pin',
     values: '12 characters',

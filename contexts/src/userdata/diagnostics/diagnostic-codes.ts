@@ -189,7 +189,7 @@ export const DIAGNOSTIC_CODES = {
   'placeholder-unresolved': {
     severity: 'info',
     meaning:
-      'The placeholder has no value in the cluster yet. The context is applied as soon as it does; until then, only the [muster] section is applied.',
+      'The placeholder has no value in the cluster yet. Until it has one, only the [muster] section of the context is applied.',
   },
   'placeholder-without-cluster': {
     severity: 'error',
@@ -227,7 +227,7 @@ export const DIAGNOSTIC_CODES = {
   'parameter-in-boot-block': {
     severity: 'info',
     meaning:
-      'The boot loader reads the user-data before parameters are substituted. Use "muster context render" to produce a text for it.',
+      'The boot loader reads the user-data before parameters are substituted. Use "muster context render" to substitute them first.',
   },
   'parameter-unused': {
     severity: 'warning',
@@ -280,7 +280,7 @@ export const DIAGNOSTIC_CODES = {
   },
   conflict: {
     severity: 'error',
-    meaning: 'Two settings conflict over the same file, account, service or key. The first one is used.',
+    meaning: 'Two settings for the same file, account, service or key conflict. The first one is used.',
   },
   'too-many-resources': {
     severity: 'error',

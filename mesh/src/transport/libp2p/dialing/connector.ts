@@ -59,7 +59,7 @@ export function createConnector({ cluster, gate, sessions, dialer }: ConnectorDe
       const open = sessions.of(peer).filter(matches)
       if (open.length === 0) throw new MeshError('unreachable', `The connection to ${peer} was closed`)
       if (open.every((one) => one.outcome(cluster) === 'refused')) {
-        throw new MeshError('refused', `${peer} and this node do not admit each other`)
+        throw new MeshError('refused', `This node and ${peer} have not admitted each other`)
       }
       if (signal.aborted) throw new MeshError('unreachable', `${peer} did not complete the greeting in time`)
       await next(peer, signal)

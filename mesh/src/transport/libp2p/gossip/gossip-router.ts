@@ -135,7 +135,7 @@ function optionsOf(topics: ReadonlySet<string>): Partial<GossipsubOpts> {
     dataTransform: {
       inboundTransform(topic, data) {
         if (!topics.has(topic)) throw new RangeError('not subscribed')
-        if (data.length > MAX_RECORD_BYTES) throw new RangeError('larger than a record')
+        if (data.length > MAX_RECORD_BYTES) throw new RangeError('exceeds the maximum record size')
         return data
       },
       outboundTransform: (_topic, data) => data,

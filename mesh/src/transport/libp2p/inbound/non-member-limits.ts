@@ -11,7 +11,7 @@ export function cutIfOverLimit(session: Session): boolean {
   // Relayed streams have a limit of their own.
   const relayed = Math.min(relayedBy(session), MAX_RELAYED_PER_NON_MEMBER)
   if (streams.length - relayed <= MAX_STREAMS_PER_NON_MEMBER && unread <= MAX_UNREAD_PER_NON_MEMBER_BYTES) return false
-  session.cut('A non-member exceeds its limit of streams or unread bytes')
+  session.cut('A non-member exceeded its limit on streams or unread bytes')
   return true
 }
 

@@ -11,7 +11,7 @@ import { buildLaunchSpec, type LaunchDeployment } from '../../provisioning/launc
 import type { LaunchSpec } from '../../reconciler/driver-calls.ts'
 
 /** A temporary one-machine cluster with its own throwaway coordinator key. */
-export interface TrialCluster extends AsyncDisposable {
+export interface TemporaryCluster extends AsyncDisposable {
   readonly record: InstanceRecord
   buildLaunchSpec(maxUserDataBytes: number): Promise<LaunchSpec>
   /** How far the machine got: `connected` to the agent's port, or `joined` with its token. */
@@ -19,30 +19,30 @@ export interface TrialCluster extends AsyncDisposable {
 }
 
 /** Flavor and image of the test machine, and the folder for the cluster's files. */
-export interface TrialOptions {
+export interface TemporaryClusterOptions {
   readonly flavor: string
   readonly image: string
   readonly folder: string
 }
 
-/** Cluster ID shared by all trials. Their coordinator keys and generations differ. */
+/** Cluster ID shared by all temporary clusters. Their coordinator keys and generations differ. */
 const CLUSTER = 'clu_00000000000000000000000000'
 const SERVICE = 'trial'
 const CLOUD = 'here'
 const SEED_BYTES = 32
 
 /** Opens a temporary cluster that one machine can join through this host. @throws {MeshError} {StorageError} */
-export async function openTrialCluster(
+export async function openTemporaryCluster(
   host: NetworkHost,
   { identity, seed }: Pick<AgentKeys, 'identity' | 'seed'>,
-  { flavor, image, folder }: TrialOptions,
-): Promise<TrialCluster> {
+  { flavor, image, folder }: TemporaryClusterOptions,
+): Promise<TemporaryCluster> {
   const coordinator = createIdentity(systemRandom.bytes(SEED_BYTES))
   const now = systemClock.now()
   // Derive the generation from the time, because clouds remember the names of deleted instances for a while.
   const slot: Slot = { service: SERVICE, cloud: CLOUD, slot: 0, generation: Math.floor(now / 60_000) % 1_000_000 }
   const record = newRecord({ cluster: CLUSTER, slot, specHash: '', size: { flavor, cpus: 0, memoryMiB: 0 } }, now)
-  const deployment = await trialDeployment(host, coordinator, { flavor, image })
+  const deployment = await temporaryDeployment(host, coordinator, { flavor, image })
   const { node, close } = await openClusterNode(deployment, {
     clock: systemClock,
     random: systemRandom,
@@ -71,7 +71,7 @@ export async function openTrialCluster(
   }
 }
 
-async function trialDeployment(
+async function temporaryDeployment(
   host: NetworkHost,
   coordinator: ReturnType<typeof createIdentity>,
   machine: { readonly flavor: string; readonly image: string },
