@@ -1,6 +1,6 @@
 import { type BundleContents, openBundle, packBundle } from '@muster/clusters/deploy/context-bundle.ts'
 import { type DeploymentDraft, startDeployment } from '@muster/clusters/deploy/deploy-cluster.ts'
-import { noteFileOrigin } from '@muster/clusters/sharing/record-origin.ts'
+import { recordFileOrigin } from '@muster/clusters/sharing/record-origin.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
@@ -52,7 +52,7 @@ export async function deploy(
   const clients = client.keyring().clients.map(({ sealing }) => sealing)
   const { cluster, deployment } = await startDeployment(api, draft, { contents, clients }, { signal })
   await rememberAgents(deps, api.baseUrl, cluster)
-  await noteFileOrigin(api, cluster.id, options.origin, { signal })
+  await recordFileOrigin(api, cluster.id, options.origin, { signal })
   if (!isKnownClient(client)) {
     terminal.note(
       `Your cloud agents do not trust this CLI yet, so --via will not work during a coordinator outage. ${APPROVE_CLIENT_HINT}`,

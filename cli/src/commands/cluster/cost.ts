@@ -39,9 +39,10 @@ async function cost(deps: CliDeps, reference: string, { via, ...flags }: CostFla
   const now = clock.now()
   const month = firstDayOf({ per: 'month' }, now)
   const since = flags.since ?? month
+  const startsBeforeThisMonth = since < month
   // Always fetch the whole current month, which a budget may need.
   const { budget, days } = await withClusterControl(deps, reference, via, ({ costs }) =>
-    costs(since < month ? since : month),
+    costs(startsBeforeThisMonth ? since : month),
   )
   const selectedDays = days.filter(({ day }) => day >= since)
   const { total, ...parts } = costOverview(selectedDays)

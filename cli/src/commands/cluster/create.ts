@@ -1,4 +1,4 @@
-import { noteFileOrigin } from '@muster/clusters/sharing/record-origin.ts'
+import { recordFileOrigin } from '@muster/clusters/sharing/record-origin.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import type { Cluster, NewCluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
@@ -39,7 +39,7 @@ async function create(deps: CliDeps, file: string, options: CreateOptions): Prom
     })
   }
   const cluster = await publish(deps, api, present, spec)
-  await noteFileOrigin(api, cluster.id, origin, { signal: deps.signal })
+  await recordFileOrigin(api, cluster.id, origin, { signal: deps.signal })
   const { name, id, version } = cluster
   deps.terminal.print(`${present === undefined ? 'Created' : 'Updated'} ${name} (${id}), version ${version}.`)
   deps.terminal.printJson({ cluster, isNew: present === undefined })

@@ -1,5 +1,10 @@
 import { isSelfScaling } from '@muster/clusters/definition/scalable-services.ts'
-import { cancelEvacuation, pinnedServices, planMigration, planMove } from '@muster/clusters/operations/move-workers.ts'
+import {
+  cancelEvacuation,
+  pinnedServices,
+  planManualMove,
+  planMigration,
+} from '@muster/clusters/operations/move-workers.ts'
 import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
@@ -53,7 +58,7 @@ async function move(deps: CliDeps, reference: string, flags: MoveFlags): Promise
       return printMigration(deps, name, from, staying, revised)
     }
     // Fixed services can only move with a redeploy.
-    const plan = planMove(current, { from, to }, !control.canRedeploy)
+    const plan = planManualMove(current, { from, to }, !control.canRedeploy)
     return await control.resize(
       { definition, ...plan },
       {

@@ -1,6 +1,6 @@
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
-import { Command } from 'commander'
+import type { Command } from 'commander'
 import { openServer } from '../../auth/server.ts'
 import { CliError } from '../../cli-error.ts'
 import type { CommandHost } from '../../command-host.ts'
