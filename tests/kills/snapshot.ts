@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
-import { askAgent } from '@muster/vm-agent/control/control-client.ts'
-import type { MemberLine, Question, ResponseTo } from '@muster/vm-agent/control/messages.ts'
+import { requestAgent } from '@muster/vm-agent/control/control-client.ts'
+import type { ControlRequest, MemberLine, ResponseTo } from '@muster/vm-agent/control/messages.ts'
 import type { KillCloud } from './kill-world.ts'
 
 /** A busy one is asked again. */
@@ -43,14 +43,14 @@ function readProcess(pid: string, file: 'cmdline' | 'stat'): string {
 }
 
 /** What the agent of a machine answers; undefined while it does not. */
-export async function askMachine<Q extends Question>(
+export async function askMachine<Q extends ControlRequest>(
   machines: string,
   name: string,
   question: Q,
 ): Promise<ResponseTo<Q['command']> | undefined> {
   const stateDirectory = join(machines, name, 'root/var/lib/muster')
   try {
-    for await (const answer of askAgent({ stateDirectory }, question, AbortSignal.timeout(ANSWER_LIMIT_MS)))
+    for await (const answer of requestAgent({ stateDirectory }, question, AbortSignal.timeout(ANSWER_LIMIT_MS)))
       return answer
   } catch {
     // It starts, or ends.
