@@ -33,8 +33,8 @@ export function callDriver(
     case 'get':
     case 'delete': {
       if (effect === 'delete') cloud.delete(instance, now)
-      const shown = cloud.get(instance, now)
-      return shown === undefined ? { type: 'confirmed-gone', instance } : { type: 'seen', instance: shown }
+      const current = cloud.get(instance, now)
+      return current === undefined ? { type: 'confirmed-gone', instance } : { type: 'seen', instance: current }
     }
     case 'release':
       return { type: 'released' }

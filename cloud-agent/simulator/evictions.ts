@@ -12,7 +12,7 @@ export interface Evictions {
   /** Returns the names of records whose machines are evicted now. Each is returned once. */
   due(now: number): readonly string[]
   /** Whether any eviction or notice is outstanding. */
-  readonly isAny: boolean
+  readonly hasPending: boolean
 }
 
 /** Creates the eviction schedule of one cloud. */
@@ -37,7 +37,7 @@ export function createEvictions(): Evictions {
       }
       return due
     },
-    get isAny() {
+    get hasPending() {
       return ends.size + notices.size > 0
     },
   }

@@ -6,11 +6,11 @@ import type { AgentState } from '../src/lifecycle/agent-state.ts'
  * The result is cached per state, because the check runs for every machine in every step.
  */
 export function createFences(): (state: AgentState, slot: Slot) => boolean {
-  let counted: AgentState['records'] | undefined
+  let cachedRecords: AgentState['records'] | undefined
   let latest: ReadonlyMap<string, number> = new Map()
   return (state, slot) => {
-    if (counted !== state.records) latest = latestGenerations(state)
-    counted = state.records
+    if (cachedRecords !== state.records) latest = latestGenerations(state)
+    cachedRecords = state.records
     return latest.size > 0 && (latest.get(keyOf(slot)) ?? 0) > slot.generation
   }
 }

@@ -4,7 +4,7 @@ import type { AgentState } from '../src/lifecycle/agent-state.ts'
 import type { InstanceRecord } from '../src/lifecycle/instance-record.ts'
 
 /** The simulated agent's view of cluster membership. */
-export interface Listener {
+export interface ObservingAgent {
   readonly state: AgentState
   /** Members according to the mesh. If undefined, the agent sees every member immediately. */
   readonly meshView: readonly MemberView[] | undefined
@@ -14,7 +14,7 @@ export interface Listener {
 }
 
 /** Returns the membership updates that a simulated agent observes now. */
-export function listen(agent: Listener): MemberUpdates {
+export function observeMembership(agent: ObservingAgent): MemberUpdates {
   const { state, meshView, isCutOff } = agent
   const records = [...state.records.values()]
   if (meshView !== undefined) return memberUpdates(meshView, records, state.silent, (service) => service === 'worker')

@@ -3,7 +3,7 @@ export interface QuietTime {
   /** Starts a quiet period. @param until - time of the next scheduled event */
   begin(until: number): void
   /** Whether the quiet period is still in effect. */
-  lasts(now: number): boolean
+  isActive(now: number): boolean
 }
 
 /**
@@ -13,14 +13,15 @@ export interface QuietTime {
  */
 export function createQuietTime(inputs: () => readonly unknown[]): QuietTime {
   let endsAt = Number.NEGATIVE_INFINITY
-  let known: readonly unknown[] = []
+  let inputsAtStart: readonly unknown[] = []
   return {
     begin(until) {
       endsAt = until
-      known = inputs()
+      inputsAtStart = inputs()
     },
-    lasts(now) {
-      if (now < endsAt && inputs().some((input, index) => input !== known[index])) endsAt = Number.NEGATIVE_INFINITY
+    isActive(now) {
+      if (now < endsAt && inputs().some((input, index) => input !== inputsAtStart[index]))
+        endsAt = Number.NEGATIVE_INFINITY
       return now < endsAt
     },
   }

@@ -9,7 +9,7 @@ const SIZE = { flavor: 'small', cpus: 1, memoryMiB: 1024 }
  * @param count - number of workers; with 0 there is no head either
  */
 export function headAndWorkers(count: number, specHash: string, spot: SpotSpec | undefined): readonly ServiceSpec[] {
-  const common = { specHash, size: SIZE, awaited: 0 }
+  const common = { specHash, size: SIZE, notReadyElsewhere: 0 }
   return [
     { ...common, service: 'head', isFixed: true, isSingleton: true, count: count === 0 ? 0 : 1, dependsOn: [] },
     {

@@ -28,7 +28,7 @@ export interface SimulatedMachine {
   readonly bootsAt: number
   state: InstanceState
   goneAt: number
-  hasTried: boolean
+  hasTriedToJoin: boolean
   /** The machine is unreachable until this time. */
   silentUntil: number
 }
@@ -40,8 +40,8 @@ export interface SimulatedMachine {
 export class SimulatedCloud {
   /** Every machine ever created, by ID. */
   readonly machines = new Map<string, SimulatedMachine>()
-  /** Machines that existed at the last call of `living`. */
-  #living: readonly SimulatedMachine[] = []
+  /** Machines that existed at the last call of `existingMachines`. */
+  #existingMachines: readonly SimulatedMachine[] = []
   readonly #number: number
   readonly #random: Random
   readonly #faults: CloudFaults
@@ -49,7 +49,7 @@ export class SimulatedCloud {
   #count = 0
   /** Number of times a machine was created, deleted or partitioned. */
   changes = 0
-  #seen = { changes: -1, until: 0 }
+  #lastCheck = { changes: -1, until: 0 }
   /** Maximum number of instances in the account. */
   quota = Number.POSITIVE_INFINITY
   /** Whether more spot instances can be launched. */
@@ -57,7 +57,7 @@ export class SimulatedCloud {
   /** If true, new machines never boot. */
   isImageBroken = false
   /** Times at which a create was rejected for exceeding the quota. */
-  readonly fullAt: number[] = []
+  readonly quotaRejectionTimes: number[] = []
 
   /** @param number - distinguishes this cloud, so that machine IDs are unique across clouds */
   constructor(number: number, random: Random, faults: CloudFaults, isCreateRepeatable: boolean) {
@@ -69,20 +69,21 @@ export class SimulatedCloud {
 
   /** @returns the instance ID, `ambiguous` if the response is lost, or an error code */
   create(tags: InstanceTags, now: number, isSpot = false): string {
-    const former = this.living(now).find((one) => one.tags.name === tags.name)
-    if (this.#isCreateRepeatable && former !== undefined) return former.id
+    const existing = this.existingMachines(now).find((machine) => machine.tags.name === tags.name)
+    if (this.#isCreateRepeatable && existing !== undefined) return existing.id
     if (this.#happens(this.#faults.refusals)) return 'unavailable'
-    if (this.living(now).length >= this.quota) {
-      this.fullAt.push(now)
+    if (this.existingMachines(now).length >= this.quota) {
+      this.quotaRejectionTimes.push(now)
       return 'quota'
     }
     if (isSpot && !this.hasSpotCapacity) return 'capacity'
-    const id = this.#make(tags, now, false)
-    if (this.#faults.duplicates !== undefined && this.#happens(this.#faults.duplicates)) this.#make(tags, now, true)
+    const id = this.#addMachine(tags, now, false)
+    if (this.#faults.duplicates !== undefined && this.#happens(this.#faults.duplicates))
+      this.#addMachine(tags, now, true)
     return this.#happens(this.#faults.lostResponses) ? 'ambiguous' : id
   }
 
-  #make(tags: InstanceTags, now: number, isDuplicate: boolean): string {
+  #addMachine(tags: InstanceTags, now: number, isDuplicate: boolean): string {
     this.#count += 1
     this.changes += 1
     const id = `vm-${this.#number}-${this.#count}`
@@ -98,23 +99,23 @@ export class SimulatedCloud {
           : now + 20_000 + this.#random.integer(300_000),
       state: 'running',
       goneAt: Number.POSITIVE_INFINITY,
-      hasTried: false,
+      hasTriedToJoin: false,
       silentUntil: 0,
     }
     this.machines.set(id, machine)
-    this.#living = [...this.#living, machine]
+    this.#existingMachines = [...this.#existingMachines, machine]
     return id
   }
 
   list(now: number): readonly Instance[] {
-    return this.living(now)
+    return this.existingMachines(now)
       .filter(({ listedFrom }) => listedFrom <= now && !this.#happens(this.#faults.omissions))
-      .map((one) => this.#shown(one))
+      .map((machine) => this.#toInstance(machine))
   }
 
   get(id: string, now: number): Instance | undefined {
     const machine = this.machines.get(id)
-    return machine === undefined || machine.goneAt <= now ? undefined : this.#shown(machine)
+    return machine === undefined || machine.goneAt <= now ? undefined : this.#toInstance(machine)
   }
 
   delete(id: string, now: number): void {
@@ -130,15 +131,15 @@ export class SimulatedCloud {
    *
    * @param now - must not decrease between calls
    */
-  living(now: number): readonly SimulatedMachine[] {
-    if (this.#living.some(({ goneAt }) => goneAt <= now)) {
-      this.#living = this.#living.filter(({ goneAt }) => goneAt > now)
+  existingMachines(now: number): readonly SimulatedMachine[] {
+    if (this.#existingMachines.some(({ goneAt }) => goneAt <= now)) {
+      this.#existingMachines = this.#existingMachines.filter(({ goneAt }) => goneAt > now)
     }
-    return this.#living
+    return this.#existingMachines
   }
 
   /** Makes a machine unreachable until the given time. */
-  mute(id: string, until: number): void {
+  partition(id: string, until: number): void {
     const machine = this.machines.get(id)
     if (machine === undefined) return
     this.changes += 1
@@ -146,32 +147,34 @@ export class SimulatedCloud {
   }
 
   /** IDs of the machines that an agent has requested for one record since the given time. */
-  madeFor(name: string, since: number): readonly string[] {
+  createdFor(name: string, since: number): readonly string[] {
     const all = [...this.machines.values()]
-    return all.filter((one) => one.tags.name === name && one.createdAt > since && !one.isDuplicate).map(({ id }) => id)
+    return all
+      .filter((machine) => machine.tags.name === name && machine.createdAt > since && !machine.isDuplicate)
+      .map(({ id }) => id)
   }
 
   /** Whether any machine was created, deleted, partitioned, booted or removed since the last call. */
   hasChanged(now: number): boolean {
-    if (this.#seen.changes === this.changes && now < this.#seen.until) return false
-    this.#seen = { changes: this.changes, until: this.nextChangeAt(now) }
+    if (this.#lastCheck.changes === this.changes && now < this.#lastCheck.until) return false
+    this.#lastCheck = { changes: this.changes, until: this.nextChangeAt(now) }
     return true
   }
 
   /** Time at which the next machine boots, disappears or becomes reachable again without outside action. */
   nextChangeAt(now: number): number {
     const ahead = (time: number) => (time > now ? time : Infinity)
-    return this.living(now).reduce(
+    return this.existingMachines(now).reduce(
       (next, { bootsAt, goneAt, silentUntil }) => Math.min(next, ahead(bootsAt), ahead(goneAt), ahead(silentUntil)),
       Infinity,
     )
   }
 
-  #happens(part: number): boolean {
-    return this.#random.fraction() < part
+  #happens(probability: number): boolean {
+    return this.#random.fraction() < probability
   }
 
-  #shown({ id, tags, state, createdAt }: SimulatedMachine): Instance {
+  #toInstance({ id, tags, state, createdAt }: SimulatedMachine): Instance {
     return { id, tags, state, createdAt, failure: undefined, addresses: [id] }
   }
 }

@@ -2,19 +2,19 @@ import type { Random } from '@muster/runtime/time/random.ts'
 import type { RecordEvent } from '../src/lifecycle/next-record.ts'
 
 /** Fraction of create responses that are delayed. The desired state may change in the meantime. */
-const SLOW = 0.2
-const SLOWEST_MS = 20_000
+const DELAYED_FRACTION = 0.2
+const MAX_DELAY_MS = 20_000
 
 /** Create responses that are still in flight. */
 export interface SlowResponses {
   /** Whether a response for the record is in flight. No other call is made for the record until it arrives. */
-  isAwaited(record: string): boolean
+  isInFlight(record: string): boolean
   /** @returns true if the response is delayed, false if it arrives immediately */
   delay(record: string, event: RecordEvent, now: number): boolean
   /** Removes and returns the responses that arrive now. */
   arriving(now: number): readonly (readonly [record: string, event: RecordEvent])[]
   /** Whether any response is still in flight. */
-  readonly isAny: boolean
+  readonly hasPending: boolean
   /** Drops all responses, because the agent has crashed. */
   clear(): void
 }
@@ -23,10 +23,10 @@ export interface SlowResponses {
 export function createSlowResponses(random: Random): SlowResponses {
   const delayed = new Map<string, { readonly event: RecordEvent; readonly at: number }>()
   return {
-    isAwaited: (record) => delayed.has(record),
+    isInFlight: (record) => delayed.has(record),
     delay(record, event, now) {
-      if (random.fraction() >= SLOW) return false
-      delayed.set(record, { event, at: now + random.integer(SLOWEST_MS) })
+      if (random.fraction() >= DELAYED_FRACTION) return false
+      delayed.set(record, { event, at: now + random.integer(MAX_DELAY_MS) })
       return true
     },
     arriving(now) {
@@ -34,7 +34,7 @@ export function createSlowResponses(random: Random): SlowResponses {
       for (const [record] of due) delayed.delete(record)
       return due.map(([record, { event }]) => [record, event])
     },
-    get isAny() {
+    get hasPending() {
       return delayed.size > 0
     },
     clear: () => delayed.clear(),

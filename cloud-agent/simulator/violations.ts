@@ -12,7 +12,7 @@ export interface Violations {
    *
    * @param former - the instance that joined for this record earlier, if any
    */
-  checkJoined(record: InstanceRecord, instance: string, former: string | undefined, now: number): void
+  checkJoined(record: InstanceRecord, instance: string, previousInstance: string | undefined, now: number): void
   /**
    * Checks that garbage collection never deletes a member.
    *
@@ -27,17 +27,18 @@ export interface Violations {
 export function createViolations(cloud: SimulatedCloud): Violations {
   const found: string[] = []
   const heads = new Set<string>()
-  let agentSince = 0
+  let agentStartedAt = 0
   return {
     found,
     checkCreated(record) {
-      const made = cloud.madeFor(record, agentSince)
-      if (made.length > 1) found.push(`${made.join(' and ')} were created for one record`)
+      const created = cloud.createdFor(record, agentStartedAt)
+      if (created.length > 1) found.push(`${created.join(' and ')} were created for one record`)
     },
-    checkJoined({ slot }, instance, former, now) {
-      if (former !== undefined) found.push(`${former} and ${instance} joined for one record`)
+    checkJoined({ slot }, instance, previousInstance, now) {
+      if (previousInstance !== undefined) found.push(`${previousInstance} and ${instance} joined for one record`)
       if (slot.service !== 'head') return
-      for (const { id } of cloud.living(now)) if (heads.has(id)) found.push(`${instance} is a second head beside ${id}`)
+      for (const { id } of cloud.existingMachines(now))
+        if (heads.has(id)) found.push(`${instance} is a second head beside ${id}`)
       heads.add(instance)
     },
     checkSurplus(instance, owner) {
@@ -45,7 +46,7 @@ export function createViolations(cloud: SimulatedCloud): Violations {
     },
     replaceAgent(now) {
       heads.clear()
-      agentSince = now
+      agentStartedAt = now
     },
   }
 }

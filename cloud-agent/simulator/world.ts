@@ -16,11 +16,11 @@ import { DEFAULT_LIMITS } from '../src/lifecycle/limits.ts'
 import { DEFAULT_LIVENESS_TIMEOUT_MS } from '../src/lifecycle/liveness.ts'
 import { mayJoin, type RecordEffect, type RecordEvent } from '../src/lifecycle/next-record.ts'
 import { evictionEvent } from '../src/lifecycle/spot-eviction.ts'
+import { type DisabledSafeguard, distortEvent } from './disabled-safeguard.ts'
 import { callDriver } from './driver-calls.ts'
 import { createEvictions, type Evictions } from './evictions.ts'
 import { createFences } from './fences.ts'
-import { listen } from './membership.ts'
-import { distortEvent, type MissingProtection } from './missing-protection.ts'
+import { observeMembership } from './membership.ts'
 import { createQuietTime } from './quiet-time.ts'
 import { headAndWorkers } from './sample-specs.ts'
 import { type CloudFaults, SimulatedCloud, type SimulatedMachine } from './simulated-cloud.ts'
@@ -53,8 +53,8 @@ export class World {
   /** Name of this cloud in the cluster definition. */
   name = 'here'
   specs: readonly ServiceSpec[] = []
-  /** Names of the records that the owner has drained. */
-  drained: ReadonlySet<string> = new Set()
+  /** Names of the cordoned records, whose machines the owner has drained. */
+  cordoned: ReadonlySet<string> = new Set()
   /** Spot policy of the workers. */
   spot: SpotSpec | undefined
   /** Whether a record's machine is running a job. Undefined if the simulation has no jobs. */
@@ -68,9 +68,9 @@ export class World {
   /** Members according to the mesh. If undefined, the agent sees every running machine. */
   meshView: readonly MemberView[] | undefined
   /** Number of times the agent has crashed. */
-  deaths = 0
+  crashes = 0
   /** Whether a service is ready, so that its dependents may start. */
-  isReady = (service: string): boolean => this.serving(service) > 0
+  isReady = (service: string): boolean => this.joinedCount(service) > 0
   /** Called for every record change, like the hooks of a real agent. */
   onChange: (change: RecordChange) => void = () => undefined
   readonly #isFenced = createFences()
@@ -83,16 +83,16 @@ export class World {
   readonly #violations: Violations
   /** Invariant violations found so far. */
   readonly violations: readonly string[]
-  readonly #without: MissingProtection | undefined
+  readonly #disabledSafeguard: DisabledSafeguard | undefined
   #previousState: AgentState = EMPTY_STATE
 
   /** @param original - the agent whose state folder this one is a copy of; both use the same key and account */
-  constructor(seed: number, faults: CloudFaults, without?: MissingProtection, original?: World) {
+  constructor(seed: number, faults: CloudFaults, disabledSafeguard?: DisabledSafeguard, original?: World) {
     this.random = createSeededRandom(seed)
     this.#responses = createSlowResponses(this.random)
     this.isCreateRepeatable = seed % 2 === 0
-    this.#without = without
-    const isRepeatable = this.isCreateRepeatable && without !== 'lock'
+    this.#disabledSafeguard = disabledSafeguard
+    const isRepeatable = this.isCreateRepeatable && disabledSafeguard !== 'lock'
     this.cloud = original?.cloud ?? new SimulatedCloud(seed, this.random, faults, isRepeatable)
     this.#violations = createViolations(this.cloud)
     this.violations = this.#violations.found
@@ -111,10 +111,10 @@ export class World {
 
   /** Replaces the agent with one that has no journal, then deploys the cluster again. */
   replaceAgent(): void {
-    this.state = this.#without === 'first-list' ? { ...EMPTY_STATE, orphans: new Map() } : EMPTY_STATE
+    this.state = this.#disabledSafeguard === 'first-list' ? { ...EMPTY_STATE, orphans: new Map() } : EMPTY_STATE
     // The new agent rediscovers the members through the mesh.
     this.joined.clear()
-    for (const machine of this.cloud.machines.values()) machine.hasTried = false
+    for (const machine of this.cloud.machines.values()) machine.hasTriedToJoin = false
     this.#violations.replaceAgent(this.now)
     this.#requests = new Set()
     this.#effects = []
@@ -127,49 +127,52 @@ export class World {
     this.specs = headAndWorkers(count, specHash, this.spot)
   }
 
-  /** Drains roughly this fraction of the members and resumes all others. */
-  drain(part: number): void {
+  /** Cordons roughly this fraction of the members and resumes all others. */
+  drain(fraction: number): void {
     const members = [...this.state.records.values()].filter(({ phase }) => phase === 'joined')
-    this.drained = new Set(members.filter(() => this.random.fraction() < part).map(({ name }) => name))
+    this.cordoned = new Set(members.filter(() => this.random.fraction() < fraction).map(({ name }) => name))
   }
 
   /** Advances virtual time. @param deaths - fraction of steps in which the agent is killed */
-  run(steps: number, deaths = 0): void {
+  run(steps: number, crashRate = 0): void {
     for (let step = 0; step < steps; step += 1) {
       this.now += STEP_MS
       this.#previousState = this.state
-      if (this.#quiet.lasts(this.now)) this.#passQuietly()
+      if (this.#quiet.isActive(this.now)) this.#skipStep()
       else this.#syncCluster()
       if (this.now >= this.#listAt) {
         this.#listAt = this.now + LIST_INTERVAL_MS
         this.#dispatch({ type: 'listed', instances: this.cloud.list(this.now) })
       }
-      const lifetime = this.random.fraction() < deaths ? this.random.integer(6) : Number.POSITIVE_INFINITY
-      this.#work(lifetime)
+      const operationsUntilCrash =
+        this.random.fraction() < crashRate ? this.random.integer(6) : Number.POSITIVE_INFINITY
+      this.#runEffects(operationsUntilCrash)
     }
   }
 
   /** Dispatches the events that the real cluster controller would produce. */
   #syncCluster(): void {
     const before = this.state
-    if (this.cloud.hasChanged(this.now) || this.evictions.isAny) this.changedAt = this.now
+    if (this.cloud.hasChanged(this.now) || this.evictions.hasPending) this.changedAt = this.now
     for (const [record, event] of this.#responses.arriving(this.now))
       this.#dispatch({ type: 'record', update: { record, event } })
     this.#bootMachines()
-    this.#takeBack()
-    const { updates, unreachable, suspected } = listen(this)
-    for (const one of updates) this.#dispatch({ type: 'record', update: one })
+    this.#processEvictions()
+    const { updates, unreachable, suspected } = observeMembership(this)
+    for (const update of updates) this.#dispatch({ type: 'record', update })
     this.#dispatch({ type: 'silence', ...this.#silenceOf({ unreachable, suspected }, this.now) })
-    const desired = { cluster: CLUSTER, cloud: this.name, services: this.specs, drained: this.drained }
-    this.#dispatch({ type: 'desired-state', desired, facts: { isReady: this.isReady } })
+    const desired = { cluster: CLUSTER, cloud: this.name, services: this.specs, cordoned: this.cordoned }
+    this.#dispatch({ type: 'desired-state', desired, readiness: { isReady: this.isReady } })
     this.#dispatch({ type: 'due' })
-    if (this.state === before && this.#effects.length + unreachable.length + suspected.length === 0) this.#rest()
+    if (this.state === before && this.#effects.length + unreachable.length + suspected.length === 0)
+      this.#beginQuietPeriod()
   }
 
   /** Starts a quiet period, unless the agent is waiting for something. */
-  #rest(): void {
+  #beginQuietPeriod(): void {
     const records = [...this.state.records.values()]
-    const isWaiting = this.#responses.isAny || this.evictions.isAny || records.some(({ phase }) => phase === 'pending')
+    const isWaiting =
+      this.#responses.hasPending || this.evictions.hasPending || records.some(({ phase }) => phase === 'pending')
     if (isWaiting || this.state.alarm !== undefined || this.state.silent.size > 0) return
     this.#draining = this.isBusy === undefined ? [] : records.filter(({ phase }) => phase === 'draining')
     const until = Math.min(this.cloud.nextChangeAt(this.now), ...records.map(({ dueAt }) => dueAt))
@@ -180,7 +183,7 @@ export class World {
    * Skips a step in which nothing would change. It draws as many random numbers as a normal step, so runs stay
    * reproducible.
    */
-  #passQuietly(): void {
+  #skipStep(): void {
     this.#silenceOf({ unreachable: [], suspected: [] }, this.now)
     for (const _ of ['silence', 'desired-state', 'due']) this.random.fraction()
   }
@@ -189,18 +192,18 @@ export class World {
   #inputs(): readonly unknown[] {
     const isBusy = this.#draining.every((record) => this.#isWorking(record))
     const ready = this.specs.flatMap(({ dependsOn }) => dependsOn.map((service) => this.isReady(service)))
-    const { state, specs, drained, isCutOff, cloud, evictions, meshView } = this
-    return [state, specs, drained, isCutOff, cloud.changes, evictions.isAny, meshView, isBusy, ...ready]
+    const { state, specs, cordoned, isCutOff, cloud, evictions, meshView } = this
+    return [state, specs, cordoned, isCutOff, cloud.changes, evictions.hasPending, meshView, isBusy, ...ready]
   }
 
   /** Makes a member unreachable while the cloud still reports it as running. @param forMs - duration, starting now */
-  mute(forMs: number, record: string): void {
-    this.cloud.mute(this.joined.get(record) ?? '', this.now + forMs)
+  partition(forMs: number, record: string): void {
+    this.cloud.partition(this.joined.get(record) ?? '', this.now + forMs)
     this.changedAt = this.now
   }
 
   /** Removes evicted machines whose time is up. The others keep reporting their eviction notices to the agent. */
-  #takeBack(): void {
+  #processEvictions(): void {
     for (const name of this.evictions.due(this.now)) {
       const machine = this.machineOf(name)
       if (machine === undefined || machine.goneAt <= this.now) continue
@@ -218,7 +221,7 @@ export class World {
   }
 
   #isWorking(record: InstanceRecord | undefined): boolean {
-    return record !== undefined && this.#without !== 'drain' && this.isBusy?.(record) === true
+    return record !== undefined && this.#disabledSafeguard !== 'drain' && this.isBusy?.(record) === true
   }
 
   /** Names of the service's records whose machines have joined. */
@@ -231,7 +234,7 @@ export class World {
   }
 
   /** Name of a random record whose machine has joined. */
-  anyMember(): string {
+  randomMember(): string {
     const records = [...this.joined.keys()]
     return records[this.random.integer(Math.max(1, records.length))] ?? ''
   }
@@ -247,15 +250,15 @@ export class World {
     return silentUntil <= this.now && goneAt > this.now && !this.#isFenced(this.state, slot)
   }
 
-  serving(service: string): number {
+  joinedCount(service: string): number {
     return this.members(service).length
   }
 
   #dispatch(event: StateEvent): void {
-    const believed = distortEvent(event, this.#without, this.cloud, this.now)
+    const perceivedEvent = distortEvent(event, this.#disabledSafeguard, this.cloud, this.now)
     const [{ now, isCreateRepeatable }, randomness] = [this, this.random.fraction()]
     const rules = { now, isCreateRepeatable, randomness, agent: AGENT, livenessTimeoutMs, limits, bootTimeoutMs }
-    const { state, effects, changes } = nextState(this.state, believed, rules)
+    const { state, effects, changes } = nextState(this.state, perceivedEvent, rules)
     if (state !== this.state) this.changedAt = this.now
     this.state = state
     for (const { after } of changes) if (after.phase === 'gone') this.#requests.delete(after.name)
@@ -264,31 +267,31 @@ export class World {
   }
 
   /** Runs queued effects until none is left or the agent crashes. */
-  #work(lifetime: number): void {
+  #runEffects(operationsUntilCrash: number): void {
     if (this.#effects.length > 0) this.changedAt = this.now
-    let left = lifetime
-    const later: StateEffect[] = []
+    let operationsLeft = operationsUntilCrash
+    const deferred: StateEffect[] = []
     for (let effect = this.#effects.shift(); effect !== undefined; effect = this.#effects.shift()) {
-      if (effect.type === 'record' && this.#responses.isAwaited(effect.record)) {
-        later.push(effect)
+      if (effect.type === 'record' && this.#responses.isInFlight(effect.record)) {
+        deferred.push(effect)
         continue
       }
-      left -= 1
+      operationsLeft -= 1
       // The crash may come before the request is persisted, before it is sent, or before the response is persisted.
-      if (left < 0) break
+      if (operationsLeft < 0) break
       if (effect.type === 'delete-surplus') this.#removeSurplus(effect.instance)
       else if (effect.type === 'report-strays') continue
       else if (effect.type === 'check-account') {
         this.#dispatch({ type: 'account', account: { id: 'tester', region: undefined } })
       } else {
         const event = this.#perform(effect.record, effect.effect)
-        left -= 1
-        if (left < 0) break
+        operationsLeft -= 1
+        if (operationsLeft < 0) break
         this.#applyResponse(effect, event)
       }
     }
-    this.#effects = later
-    if (left < 0) this.#restart()
+    this.#effects = deferred
+    if (operationsLeft < 0) this.#restart()
   }
 
   #applyResponse({ record, effect }: Extract<StateEffect, { type: 'record' }>, event: RecordEvent | undefined): void {
@@ -303,9 +306,9 @@ export class World {
   }
 
   #restart(): void {
-    this.deaths += 1
+    this.crashes += 1
     this.#responses.clear()
-    if (this.#without === 'journal') this.state = this.#previousState
+    if (this.#disabledSafeguard === 'journal') this.state = this.#previousState
     this.#effects = []
     this.#listAt = 0
     for (const name of this.state.records.keys()) {
@@ -326,15 +329,15 @@ export class World {
 
   /** Lets each machine that has booted present its join token, once. */
   #bootMachines(): void {
-    for (const machine of this.cloud.living(this.now)) {
-      if (machine.bootsAt > this.now || machine.hasTried || machine.state !== 'running') continue
+    for (const machine of this.cloud.existingMachines(this.now)) {
+      if (machine.bootsAt > this.now || machine.hasTriedToJoin || machine.state !== 'running') continue
       const record = this.state.records.get(machine.tags.name)
       // An agent without its journal may adopt the machine later.
       if (record === undefined) continue
-      machine.hasTried = true
+      machine.hasTriedToJoin = true
       const peer = `peer of ${machine.id}`
       const member = this.joined.get(record.name)
-      if (this.#without !== 'token' && (member !== undefined || !mayJoin(record, peer))) continue
+      if (this.#disabledSafeguard !== 'token' && (member !== undefined || !mayJoin(record, peer))) continue
       this.#violations.checkJoined(record, machine.id, member, this.now)
       this.joined.set(record.name, machine.id)
       const event = { type: 'joined', peer, address: machine.id, isWorker: record.slot.service !== 'head' } as const

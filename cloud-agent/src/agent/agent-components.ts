@@ -9,14 +9,14 @@ import type { Random } from '@muster/runtime/time/random.ts'
 import { type CloudOwner, openCloudOwner } from '../access/cloud-owner.ts'
 import { type CloudUsers, openCloudUsers } from '../access/cloud-users.ts'
 import { type OwnerKeyrings, openOwnerKeyrings } from '../access/owner-keyrings.ts'
-import { openSignedUsers, type SignedUsers, withSigned } from '../access/signed-users.ts'
+import { mergeSignedUsers, openSignedUsers, type SignedUsers } from '../access/signed-users.ts'
 import { type Assignments, createAssignments } from '../assignments/assignments.ts'
 import { type ContextNotices, openContextNotices } from '../assignments/context-notices.ts'
 import { type BudgetController, createBudgetController } from '../budget/budget-controller.ts'
 import { type CatalogPoller, createCatalogPoller } from '../catalog/catalog-poller.ts'
 import type { Cloud } from '../cloud/cloud.ts'
 import { createInstanceCache, type InstanceCache } from '../cloud/instance-cache.ts'
-import type { AgentSettings, ChosenDriver } from '../config/agent-settings.ts'
+import type { AgentSettings, ConfiguredDriver } from '../config/agent-settings.ts'
 import { handleConsoleRequest } from '../consoles/console-handler.ts'
 import { createConsoleReader } from '../consoles/read-console.ts'
 import { createReplayGuard } from '../consoles/replay-guard.ts'
@@ -52,7 +52,7 @@ export interface AgentDeps {
   readonly clock: Clock
   readonly random: Random
   readonly log: Log
-  readonly settings: AgentSettings & { readonly driver: ChosenDriver }
+  readonly settings: AgentSettings & { readonly driver: ConfiguredDriver }
   readonly enrollment: Enrollment
   readonly keys: AgentKeys
   readonly cloud: Cloud
@@ -171,9 +171,9 @@ function openUsers({
   const { cloudId } = enrollment.agent
   const owner = openCloudOwner(enrollment.agent, journal, log)
   const keyrings = openOwnerKeyrings(journal, clock, owner.id)
-  const lists = { journal, keyrings, cloudId, log, owner: owner.id }
-  const signedUsers = settings.hasRemoteUsers ? openSignedUsers(lists) : undefined
-  const users = openCloudUsers(withSigned(settings.users, signedUsers), owner.id, journal)
+  const signedUsersDeps = { journal, keyrings, cloudId, log, owner: owner.id }
+  const signedUsers = settings.hasRemoteUsers ? openSignedUsers(signedUsersDeps) : undefined
+  const users = openCloudUsers(mergeSignedUsers(settings.users, signedUsers), owner.id, journal)
   return { owner, keyrings, signedUsers, users }
 }
 
@@ -193,7 +193,7 @@ function openCatalogPoller(
     limits: power.limits,
     records: () => reconciler.state().records.values(),
     onAccount: (account) => reconciler.dispatch({ type: 'account', account }),
-    onRepaired: () => reconciler.dispatch({ type: 'repaired' }),
+    onRecovered: () => reconciler.dispatch({ type: 'repaired' }),
     onChange: () => changed.notify(),
   })
 }
@@ -274,9 +274,9 @@ function openOrderHandler(deps: AgentDeps, components: Omit<AgentComponents, 'or
       return clusterCosts(state, cluster, recordsOf(state, cluster), now())
     },
     capacityFor(deployment, service) {
-      const facts = { state: components.reconciler.state(), limits: components.power.limits(), now: now() }
+      const inputs = { state: components.reconciler.state(), limits: components.power.limits(), now: now() }
       const quota = components.catalogPoller.current()?.quota
-      return capacityFor(deployment, service, facts, quota && { quota, flavors: components.catalogPoller.flavors() })
+      return capacityFor(deployment, service, inputs, quota && { quota, flavors: components.catalogPoller.flavors() })
     },
     reportOf(deployment) {
       const state = components.reconciler.state()

@@ -27,7 +27,7 @@ export function createReconcilerHooks(
   componentsOf: () => Pick<AgentComponents, 'clusters' | 'catalogPoller'>,
 ): ReconcilerHooks {
   /** Notifies the mesh that a machine is gone. */
-  const forget = ({ cluster, slot, peer }: InstanceRecord) => {
+  const removeFromMesh = ({ cluster, slot, peer }: InstanceRecord) => {
     const node = componentsOf().clusters.nodeOf(cluster)
     if (node === undefined || peer === undefined) return
     node.confirmGone(peer)
@@ -64,8 +64,8 @@ export function createReconcilerHooks(
       const { services = [], clouds = [] } = deployments.all().get(after.cluster)?.definition ?? {}
       scaling.changeEvicted(after.cluster, (evicted) => withRecordChange(evicted, change, { services, clouds }))
       scaling.fizzles.observe(change, services, clock.now())
-      scaling.gone.observe(change, services)
-      if (after.phase === 'gone') forget(after)
+      scaling.deletedAddresses.observe(change, services)
+      if (after.phase === 'gone') removeFromMesh(after)
       if (after.phase !== before?.phase && QUOTA_CHANGING_PHASES.has(after.phase))
         componentsOf().catalogPoller.refresh()
       changed.notify()

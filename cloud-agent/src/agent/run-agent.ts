@@ -23,7 +23,7 @@ import { type AgentComponents, type AgentDeps, createAgentComponents } from './a
 
 /** Shutdown timeout for each service. Cloud calls that are cut short are recovered on the next start. */
 const STOP_TIMEOUT_MS = 10_000
-const RUN_BYTES = 12
+const RUN_ID_BYTES = 12
 
 /** Options for `runAgent`. */
 export interface RunOptions {
@@ -87,23 +87,23 @@ function createSyncServices(
   const { clock, settings, api } = deps
   const { deployments, events, changed, power, coordinator, refusals } = components
   const now = () => clock.now()
-  const run = encodeBase64url(deps.random.bytes(RUN_BYTES))
-  const checkForDuplicate = createDuplicateAgentGuard(run, deps, components)
+  const runId = encodeBase64url(deps.random.bytes(RUN_ID_BYTES))
+  const checkForDuplicate = createDuplicateAgentGuard(runId, deps, components)
   const sources = {
     ...components,
     driver: settings.driver.name,
-    run,
+    run: runId,
     defaultImage: settings.defaultImage,
     deployments: deployments.all,
     refusalOf: (cluster: string) => refusals.get(cluster),
     now,
   }
   let { enrollment } = deps
-  const ownApi = () => api.withToken(new Secret(enrollment.agent.token)).clouds
-  const consoleRequests = createConsoleRequests({ ...deps, api: ownApi, handle: components.handleConsole })
-  const exchange = createSyncService({
+  const authenticatedApi = () => api.withToken(new Secret(enrollment.agent.token)).clouds
+  const consoleRequests = createConsoleRequests({ ...deps, api: authenticatedApi, handle: components.handleConsole })
+  const syncService = createSyncService({
     ...deps,
-    api: ownApi,
+    api: authenticatedApi,
     status: () => collectStatus(sources),
     changed,
     async apply(response, signal) {
@@ -124,18 +124,18 @@ function createSyncServices(
       changed.notify()
     },
   })
-  return [consoleRequests.service, exchange]
+  return [consoleRequests.service, syncService]
 }
 
 /**
  * Suspends launches while another agent uses the same key. The returned function reports whether the next poll may
  * follow immediately.
  */
-function createDuplicateAgentGuard(run: string, { clock, log }: AgentDeps, { reconciler }: AgentComponents) {
-  const watch = createDuplicateAgentDetector(run)
+function createDuplicateAgentGuard(runId: string, { clock, log }: AgentDeps, { reconciler }: AgentComponents) {
+  const detectDuplicate = createDuplicateAgentDetector(runId)
   return (formerRun: string | undefined): boolean => {
     const hadDuplicate = reconciler.state().alarm?.reason === 'other-agent'
-    const hasDuplicate = watch(formerRun, clock.now())
+    const hasDuplicate = detectDuplicate(formerRun, clock.now())
     if (hasDuplicate !== hadDuplicate) reconciler.dispatch({ type: 'duplicate-agent', isPresent: hasDuplicate })
     if (hasDuplicate && !hadDuplicate) log.error({}, 'another agent is using the same key; launches are suspended')
     // The two agents cancel each other's long polls, so both slow down once the problem has been reported.
@@ -148,12 +148,12 @@ function createDuplicateAgentGuard(run: string, { clock, log }: AgentDeps, { rec
  *
  * @throws {AgentError} replaced - it was not re-enrolled
  */
-async function renewedEnrollment(stateFolder: string, known: Enrollment): Promise<Enrollment> {
-  const latest = (await readEnrollment(stateFolder)) ?? known
-  if (latest.agent.token !== known.agent.token && latest.agent.cloudId === known.agent.cloudId) return latest
+async function renewedEnrollment(stateFolder: string, current: Enrollment): Promise<Enrollment> {
+  const latest = (await readEnrollment(stateFolder)) ?? current
+  if (latest.agent.token !== current.agent.token && latest.agent.cloudId === current.agent.cloudId) return latest
   // Persist this. Otherwise a restarted agent could delete its successor's machines before it reaches the coordinator.
-  if (latest.agent.token === known.agent.token) await writeEnrollment(stateFolder, { ...latest, isReplaced: true })
-  throw replaced(known)
+  if (latest.agent.token === current.agent.token) await writeEnrollment(stateFolder, { ...latest, isReplaced: true })
+  throw replaced(current)
 }
 
 function statusLine({ reconciler, deployments, power }: AgentComponents, isConnected: boolean): string {

@@ -36,14 +36,14 @@ export interface BudgetControllerDeps {
   readonly reconciler: Pick<Reconciler, 'state'>
   readonly sendToPeer: SendToPeer
   readonly events: Pick<EventLog, 'add'>
-  readonly journal: Pick<Journal, 'factOf' | 'saveFact' | 'factNames' | 'removeFact'>
+  readonly journal: Pick<Journal, 'getEntry' | 'setEntry' | 'entryKeys' | 'deleteEntry'>
   deployments(): ReadonlyMap<string, Deployment>
 }
 
 const POLL_INTERVAL_MS = 60_000
 /** How long a cluster's total is cached. Every pending record checks the budget. */
 const CACHE_TTL_MS = 5_000
-const FACT = 'budget '
+const KEY_PREFIX = 'budget '
 
 /**
  * Creates the controller, which sums the costs reported by all agents of a cluster. For an unreachable agent it uses
@@ -53,35 +53,36 @@ export function createBudgetController(deps: BudgetControllerDeps): BudgetContro
   const { clock, reconciler, sendToPeer, events, journal, deployments } = deps
   /** Last costs reported by peer agents, by cluster and peer. */
   const peerReports = new Map<string, readonly DayCosts[]>()
-  const counted = new Map<string, { readonly at: number; readonly days: readonly DayCosts[] }>()
+  const totalsCache = new Map<string, { readonly at: number; readonly days: readonly DayCosts[] }>()
 
   const daysOf = (deployment: Deployment, now: number): readonly DayCosts[] => {
     const { cluster } = deployment
-    const known = counted.get(cluster)
-    if (known !== undefined && now - known.at < CACHE_TTL_MS) return known.days
+    const cached = totalsCache.get(cluster)
+    if (cached !== undefined && now - cached.at < CACHE_TTL_MS) return cached.days
     const state = reconciler.state()
-    const own = clusterCosts(state, cluster, recordsOf(state, cluster), now)
-    const others = peerAgentsOf(deployment).flatMap((item) => peerReports.get(keyOf(cluster, item)) ?? [])
-    const days = sumDays([...own, ...others])
-    counted.set(cluster, { at: now, days })
+    const localCosts = clusterCosts(state, cluster, recordsOf(state, cluster), now)
+    const peerCosts = peerAgentsOf(deployment).flatMap((item) => peerReports.get(keyOf(cluster, item)) ?? [])
+    const days = sumDays([...localCosts, ...peerCosts])
+    totalsCache.set(cluster, { at: now, days })
     return days
   }
 
   /**
-   * @returns whether this agent should emit budget events, which is the job of the first reachable agent in definition
-   * order
+   * Fetches the costs from the peer agents.
+   *
+   * @returns whether this agent should emit budget events. Only the first reachable agent in definition order does
    */
   const fetchPeerCosts = async (deployment: Deployment, since: string, signal: AbortSignal): Promise<boolean> => {
     const { cluster, definition, cloud } = deployment
     const positionOf = (name: string) => definition.clouds.findIndex((item) => item.name === name)
-    const responded = await Promise.all(
+    const earlierPeerResponded = await Promise.all(
       peerAgentsOf(deployment).map(async (peerAgent) => {
         const response = await sendToPeer(cluster, peerAgent, { type: 'costs', since }, signal)
         if (response !== undefined) peerReports.set(keyOf(cluster, peerAgent), response.days)
         return response !== undefined && positionOf(peerAgent.cloud) < positionOf(cloud)
       }),
     )
-    return !responded.includes(true)
+    return !earlierPeerResponded.includes(true)
   }
 
   const emitEvent = (deployment: Deployment) => {
@@ -91,9 +92,9 @@ export function createBudgetController(deps: BudgetControllerDeps): BudgetContro
     const now = clock.now()
     const used = budgetUsed(budget, daysOf(deployment, now), now)
     const level = budgetLevel(budget, used)
-    const before = (journal.factOf(FACT + cluster) ?? 'open') as BudgetLevel
+    const before = (journal.getEntry(KEY_PREFIX + cluster) ?? 'open') as BudgetLevel
     if (level === before) return
-    journal.saveFact(FACT + cluster, level)
+    journal.setEntry(KEY_PREFIX + cluster, level)
     // A reset at the start of a new period is only worth an event if launches were blocked.
     if (level === 'open' && before === 'near') return
     const text =
@@ -102,16 +103,16 @@ export function createBudgetController(deps: BudgetControllerDeps): BudgetContro
   }
 
   const poll = async (signal: AbortSignal) => {
-    const watched = [...deployments().values()].filter(({ isEnding }) => !isEnding)
-    for (const deployment of watched) {
+    const activeDeployments = [...deployments().values()].filter(({ isEnding }) => !isEnding)
+    for (const deployment of activeDeployments) {
       const { budget } = deployment.definition
       if (budget === undefined) continue
       const isReporter = await fetchPeerCosts(deployment, firstDayOf(budget, clock.now()), signal)
-      counted.delete(deployment.cluster)
+      totalsCache.delete(deployment.cluster)
       if (isReporter) emitEvent(deployment)
     }
-    for (const name of journal.factNames(FACT)) {
-      if (!watched.some(({ cluster }) => name === FACT + cluster)) journal.removeFact(name)
+    for (const name of journal.entryKeys(KEY_PREFIX)) {
+      if (!activeDeployments.some(({ cluster }) => name === KEY_PREFIX + cluster)) journal.deleteEntry(name)
     }
   }
 

@@ -23,11 +23,11 @@ export function openAmendment(signed: string): VerifiedAmendment {
 }
 
 /** Orders two amendments of the same revision. Ties are broken deterministically, so all agents pick the same one. */
-export function isNewer(item: VerifiedAmendment, other: VerifiedAmendment | undefined): boolean {
-  if (other === undefined || item.amendment.number !== other.amendment.number) {
-    return item.amendment.number > (other?.amendment.number ?? 0)
+export function isNewer(candidate: VerifiedAmendment, current: VerifiedAmendment | undefined): boolean {
+  if (current === undefined || candidate.amendment.number !== current.amendment.number) {
+    return candidate.amendment.number > (current?.amendment.number ?? 0)
   }
-  return item.signed > other.signed
+  return candidate.signed > current.signed
 }
 
 /**

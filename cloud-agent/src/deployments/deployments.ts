@@ -1,5 +1,5 @@
 import { isPastEndTime } from '@muster/clusters/deploy/end-time.ts'
-import { isSettled } from '@muster/clusters/failover/failovers.ts'
+import { isFailoverSettled } from '@muster/clusters/failover/failovers.ts'
 import { isFailoverSigned } from '@muster/mesh/trust/failover.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
@@ -36,9 +36,9 @@ export interface Deployments {
    */
   amend(verified: VerifiedAmendment): boolean
   /**
-   * Persists a failover. It takes effect only if its signer's cloud had the singleton.
+   * Persists a failover. It takes effect only if the singleton was assigned to the signer's cloud.
    *
-   * @returns whether it is now known; false if no agent of the cluster signed it, or too many are stored
+   * @returns false if no agent of the cluster signed it, or too many failovers are stored
    * @throws if the journal cannot be written
    */
   failover(cluster: string, failover: Failover): boolean
@@ -49,7 +49,7 @@ export interface Deployments {
    * @param now - epoch milliseconds
    * @returns the deployments that expired in this call
    */
-  endOverdue(now: number): readonly Deployment[]
+  terminateExpired(now: number): readonly Deployment[]
   /** Deletes everything stored for a cluster that has fully terminated. */
   forget(cluster: string): void
   /** Number of deployments rejected since the agent started. */
@@ -58,7 +58,7 @@ export interface Deployments {
 
 /** Dependencies of `openDeployments`. */
 export interface DeploymentsDeps {
-  readonly journal: Pick<Journal, 'factOf' | 'factNames' | 'saveFact' | 'removeFact'>
+  readonly journal: Pick<Journal, 'getEntry' | 'entryKeys' | 'setEntry' | 'deleteEntry'>
   readonly recipient: Recipient
   /** Access control: returns why a new cluster's owner may not use this cloud, or undefined if access is allowed. */
   readonly users: { refusalOf(deployment: Deployment): string | undefined }
@@ -68,10 +68,10 @@ export interface DeploymentsDeps {
 }
 
 const Failovers = Type.Array(Failover)
-const FACT = 'deployment '
-const AMENDMENT = 'amendment '
-const FAILOVERS = 'failovers '
-const REMOVED = 'removed-services '
+const DEPLOYMENT_PREFIX = 'deployment '
+const AMENDMENT_PREFIX = 'amendment '
+const FAILOVERS_PREFIX = 'failovers '
+const REMOVED_SERVICES_PREFIX = 'removed-services '
 
 /** Loads the deployments from the journal and verifies each one again. */
 export async function openDeployments(deps: DeploymentsDeps): Promise<Deployments> {
@@ -86,21 +86,21 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
     effective.set(deployment.cluster, changed)
   }
   const failoversOf = (cluster: string) => effective.get(cluster)?.failovers ?? []
-  const stored = (name: string) => decodeJson(DeploymentRequest, JSON.stringify(journal.factOf(name) ?? null))
-  for (const name of journal.factNames(FACT)) {
+  const stored = (name: string) => decodeJson(DeploymentRequest, JSON.stringify(journal.getEntry(name) ?? null))
+  for (const name of journal.entryKeys(DEPLOYMENT_PREFIX)) {
     const request = stored(name)
-    const opened = request === undefined ? undefined : await open(request, recipient)
+    const opened = request === undefined ? undefined : await tryOpen(request, recipient)
     if (opened !== undefined && !(opened instanceof CodedError))
-      store(withStoredRemoved(opened, deps), storedChanges(opened, deps))
+      store(withRemovedServices(opened, deps), storedChanges(opened, deps))
     else log.error({ name, error: opened }, 'a stored deployment is invalid; leaving its machines unchanged')
   }
 
   /**
-   * Access is checked only for new clusters. An existing one can always be changed, and limits decide what it may
-   * launch.
+   * Access is checked only for new clusters. An existing cluster can always be changed, and the limits decide what it
+   * may launch.
    */
   const openAllowed = async (request: DeploymentRequest) => {
-    const opened = await open(request, recipient)
+    const opened = await tryOpen(request, recipient)
     if (opened instanceof CodedError || opened.isEnding || signed.has(opened.cluster)) return opened
     const refusal = deps.users.refusalOf(opened)
     return refusal === undefined ? opened : new DeploymentError('not-allowed', refusal)
@@ -108,7 +108,7 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
 
   return {
     all: () => effective,
-    rawRequestOf: (cluster) => stored(FACT + cluster),
+    rawRequestOf: (cluster) => stored(DEPLOYMENT_PREFIX + cluster),
     async accept(request, from = 'coordinator') {
       const revisionOf = () => signed.get(request.cluster)?.revision ?? 0
       if (request.revision <= revisionOf()) return undefined
@@ -121,12 +121,12 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
       // A newer revision may have arrived during verification.
       if (opened.revision <= revisionOf() || (opened.isEnding && from === 'agent')) return undefined
       const removed = removedServices(signed.get(opened.cluster), opened.definition.services)
-      // Save these first: once the previous definition is overwritten, they cannot be recovered.
-      journal.saveFact(REMOVED + opened.cluster, removed)
-      journal.saveFact(FACT + opened.cluster, request)
-      const failovers = failoversOf(opened.cluster).filter((item) => !isSettled(opened.machines, item))
+      // Save the removed services first: they cannot be recovered once the previous definition is overwritten.
+      journal.setEntry(REMOVED_SERVICES_PREFIX + opened.cluster, removed)
+      journal.setEntry(DEPLOYMENT_PREFIX + opened.cluster, request)
+      const failovers = failoversOf(opened.cluster).filter((item) => !isFailoverSettled(opened.machines, item))
       store({ ...opened, removedServices: removed }, { amendment: undefined, failovers })
-      journal.removeFact(AMENDMENT + opened.cluster)
+      journal.deleteEntry(AMENDMENT_PREFIX + opened.cluster)
       log.info({ cluster: opened.cluster, revision: opened.revision }, 'applied a deployment')
       deps.onChange(opened.cluster)
       return undefined
@@ -138,7 +138,7 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
       const changes = { amendment: verified, failovers: failoversOf(cluster) }
       // Dry run, so that an invalid amendment throws before it is persisted.
       effectiveDeployment(deployment, changes)
-      journal.saveFact(AMENDMENT + cluster, verified.signed)
+      journal.setEntry(AMENDMENT_PREFIX + cluster, verified.signed)
       store(deployment, changes)
       log.info({ cluster, revision, amendment: number }, 'applied a change made with --via')
       deps.onChange(cluster)
@@ -146,19 +146,19 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
     },
     failover(cluster, failover) {
       const deployment = signed.get(cluster)
-      const known = failoversOf(cluster)
-      const isKnown = known.some(({ signature }) => signature === failover.signature)
-      if (deployment === undefined || !isOfAgent(deployment, failover)) return false
-      if (isKnown || isSettled(deployment.machines, failover)) return true
-      if (known.length >= MAX_FAILOVERS) return false
-      const failovers = [...known, failover]
-      journal.saveFact(FAILOVERS + cluster, failovers)
+      const storedFailovers = failoversOf(cluster)
+      const isKnown = storedFailovers.some(({ signature }) => signature === failover.signature)
+      if (deployment === undefined || !isSignedByClusterAgent(deployment, failover)) return false
+      if (isKnown || isFailoverSettled(deployment.machines, failover)) return true
+      if (storedFailovers.length >= MAX_FAILOVERS) return false
+      const failovers = [...storedFailovers, failover]
+      journal.setEntry(FAILOVERS_PREFIX + cluster, failovers)
       store(deployment, { amendment: effective.get(cluster)?.amendment, failovers })
       log.info({ cluster, service: failover.service, cloud: failover.cloud }, 'applied a failover')
       deps.onChange(cluster)
       return true
     },
-    endOverdue(now) {
+    terminateExpired(now) {
       const overdue = [...effective.values()].filter(
         ({ isEnding, definition }) => !isEnding && isPastEndTime(definition, now),
       )
@@ -169,10 +169,10 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
       return overdue
     },
     forget(cluster) {
-      journal.removeFact(FACT + cluster)
-      journal.removeFact(AMENDMENT + cluster)
-      journal.removeFact(FAILOVERS + cluster)
-      journal.removeFact(REMOVED + cluster)
+      journal.deleteEntry(DEPLOYMENT_PREFIX + cluster)
+      journal.deleteEntry(AMENDMENT_PREFIX + cluster)
+      journal.deleteEntry(FAILOVERS_PREFIX + cluster)
+      journal.deleteEntry(REMOVED_SERVICES_PREFIX + cluster)
       signed.delete(cluster)
       if (effective.delete(cluster)) deps.onChange(cluster)
     },
@@ -180,22 +180,23 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
   }
 }
 
-function isOfAgent({ cluster, definition }: Deployment, failover: Failover): boolean {
+function isSignedByClusterAgent({ cluster, definition }: Deployment, failover: Failover): boolean {
   const isAgent = definition.clouds.some(({ agents = [] }) => agents.some(({ peer }) => peer === failover.by))
   return isAgent && isFailoverSigned(cluster, failover)
 }
 
-function withStoredRemoved(deployment: Deployment, { journal }: DeploymentsDeps): Deployment {
-  const stored = JSON.stringify(journal.factOf(REMOVED + deployment.cluster) ?? [])
+function withRemovedServices(deployment: Deployment, { journal }: DeploymentsDeps): Deployment {
+  const stored = JSON.stringify(journal.getEntry(REMOVED_SERVICES_PREFIX + deployment.cluster) ?? [])
   return { ...deployment, removedServices: decodeJson(RemovedServices, stored) ?? [] }
 }
 
 /** Loads the stored amendment for this revision, and the failovers that the deployment does not include yet. */
 function storedChanges(deployment: Deployment, { journal, log }: DeploymentsDeps): DeploymentChanges {
   const { cluster, revision, machines } = deployment
-  const known = decodeJson(Failovers, JSON.stringify(journal.factOf(FAILOVERS + cluster) ?? [])) ?? []
-  const failovers = known.filter((item) => !isSettled(machines, item))
-  const amended = journal.factOf(AMENDMENT + cluster)
+  const storedFailovers =
+    decodeJson(Failovers, JSON.stringify(journal.getEntry(FAILOVERS_PREFIX + cluster) ?? [])) ?? []
+  const failovers = storedFailovers.filter((item) => !isFailoverSettled(machines, item))
+  const amended = journal.getEntry(AMENDMENT_PREFIX + cluster)
   if (typeof amended !== 'string') return { amendment: undefined, failovers }
   try {
     const amendment = openAmendment(amended)
@@ -209,7 +210,7 @@ function storedChanges(deployment: Deployment, { journal, log }: DeploymentsDeps
   }
 }
 
-async function open(request: DeploymentRequest, recipient: Recipient): Promise<Deployment | CodedError<string>> {
+async function tryOpen(request: DeploymentRequest, recipient: Recipient): Promise<Deployment | CodedError<string>> {
   try {
     return await openDeployment(request, recipient)
   } catch (error) {

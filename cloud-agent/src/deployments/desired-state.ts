@@ -29,7 +29,7 @@ export function desiredStateOf(
   readyIn: (service: string, cloud: string) => number,
 ): DesiredState {
   const { cluster, cloud, definition } = deployment
-  const isBeingLeft = !deployment.isEnding && deployment.leaving.includes(cloud)
+  const isEvacuating = !deployment.isEnding && deployment.leaving.includes(cloud)
   const services = definition.services.map((service): ServiceSpec => {
     const here = machinesHere(deployment, service.name)
     const flavor = here?.flavor ?? ''
@@ -39,9 +39,9 @@ export function desiredStateOf(
       isSingleton: service.kind === 'singleton',
       // A service with no machines here stays in the list, so its remaining machines terminate after their dependents.
       count: deployment.isEnding ? 0 : (here?.count ?? 0),
-      awaited: service.kind === 'scalable' ? awaitedElsewhere(deployment, service.name, readyIn) : 0,
-      ...(hasMoved(deployment, service.name) ? { isMoving: !deployment.isEnding } : {}),
-      ...(isBeingLeft && service.kind === 'scalable' ? { isLeaving: true } : {}),
+      notReadyElsewhere: service.kind === 'scalable' ? countNotReadyElsewhere(deployment, service.name, readyIn) : 0,
+      ...(hasMoved(deployment, service.name) ? { isFailingOver: !deployment.isEnding } : {}),
+      ...(isEvacuating && service.kind === 'scalable' ? { isLeaving: true } : {}),
       firstGeneration: firstGeneration(deployment, service.name),
       dependsOn: service.dependsOn ?? [],
       specHash: here === undefined ? '' : specHashOf(service, here),
@@ -49,8 +49,8 @@ export function desiredStateOf(
       ...(hasSpot && service.spot !== undefined ? { spot: service.spot } : {}),
     }
   })
-  const drained = new Set(deployment.drained.map((slot) => instanceName(cluster, slot)))
-  return { cluster, cloud, services, drained }
+  const cordoned = new Set(deployment.drained.map((slot) => instanceName(cluster, slot)))
+  return { cluster, cloud, services, cordoned }
 }
 
 /** Whether a singleton that used to be here has moved to another cloud. */
@@ -68,7 +68,7 @@ export function firstGeneration(deployment: Deployment, service: string): number
 }
 
 /** How many machines of a service are desired in other clouds but not ready yet. */
-function awaitedElsewhere(
+function countNotReadyElsewhere(
   { isEnding, machines, cloud: here }: Deployment,
   name: string,
   readyIn: (service: string, cloud: string) => number,

@@ -5,8 +5,8 @@ import type { Deployment } from './open-deployment.ts'
 
 /** Generation of the service's latest known failover, or 0 if there was none. */
 export function lastFailoverGeneration({ failovers }: Pick<Deployment, 'failovers'>, service: string): number {
-  const own = failovers.filter((item) => item.service === service)
-  return Math.max(0, ...own.map(({ generation }) => generation))
+  const serviceFailovers = failovers.filter((item) => item.service === service)
+  return Math.max(0, ...serviceFailovers.map(({ generation }) => generation))
 }
 
 /** Changes made to a deployment without the coordinator. */
@@ -24,9 +24,9 @@ export interface DeploymentChanges {
 export function effectiveDeployment(signed: Deployment, { amendment, failovers }: DeploymentChanges): Deployment {
   // Earlier failovers are applied before the amendment, because an owner who replaced a lost machine had already seen
   // them.
-  const isBefore = ({ generation }: Failover) => generation < generationOfMove(signed.revision + 1)
-  const failedOver = { ...signed, failovers, machines: applyFailovers(signed, failovers.filter(isBefore)) }
+  const precedesAmendment = ({ generation }: Failover) => generation < generationOfMove(signed.revision + 1)
+  const failedOver = { ...signed, failovers, machines: applyFailovers(signed, failovers.filter(precedesAmendment)) }
   const amended = amendment === undefined ? failedOver : amendDeployment(failedOver, amendment)
-  const later = failovers.filter((item) => !isBefore(item))
+  const later = failovers.filter((item) => !precedesAmendment(item))
   return later.length === 0 ? amended : { ...amended, machines: applyFailovers(amended, later) }
 }

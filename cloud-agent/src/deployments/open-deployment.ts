@@ -53,7 +53,9 @@ export interface Deployment {
   readonly cloud: string
   /** Desired machines per service, for all clouds. */
   readonly machines: readonly DeployedMachines[]
-  /** Machines that the owner has drained: they keep running but take no new work. Some may no longer exist. */
+  /**
+   * Cordoned machines: the owner has drained them, so they keep running but take no new work. Some may no longer exist.
+   */
   readonly drained: Readonly<DrainedMachines>
   /** Whether launches are paused. Running machines stay, and still scale down when idle. */
   readonly isPaused: boolean
@@ -73,7 +75,7 @@ export interface Deployment {
 }
 
 /** Whether the cluster autoscales its workers, from a queue or in vacuum mode. */
-export function hasOwnScaling({ definition }: Pick<Deployment, 'definition'>): boolean {
+export function isAutoscaled({ definition }: Pick<Deployment, 'definition'>): boolean {
   return isSelfScaling(definition.services)
 }
 
@@ -143,10 +145,10 @@ function missingContext({ services }: ClusterDefinition, bundle: ContextBundle |
   return services.map(({ context }) => context).find((context) => context !== undefined && !sent.has(context))
 }
 
-function forged(what: string): DeploymentError {
+function forged(part: string): DeploymentError {
   return new DeploymentError(
     'forged',
-    `The deployment was modified in transit: ${what} does not match what was signed`,
+    `The deployment was modified in transit: ${part} does not match what was signed`,
     {
       hint: 'Check for a proxy between this agent and the coordinator.',
     },

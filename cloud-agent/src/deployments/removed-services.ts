@@ -6,15 +6,18 @@ import type { Deployment } from './open-deployment.ts'
 export const RemovedServices = Type.Array(Type.Object({ name: Type.String(), drainSeconds: Type.Integer() }))
 export type RemovedServices = Static<typeof RemovedServices>
 
-type Known = Pick<Deployment, 'definition' | 'removedServices'>
+type ServiceHistory = Pick<Deployment, 'definition' | 'removedServices'>
 
 const MAX_REMOVED = 256
 
 /**
- * Updates the removed services for a new definition with these `services`. Those with the default drain timeout are
- * omitted.
+ * Updates the list of removed services for a new definition that has these `services`. Services with the default drain
+ * timeout are omitted.
  */
-export function removedServices(before: Known | undefined, services: readonly ClusterService[]): RemovedServices {
+export function removedServices(
+  before: ServiceHistory | undefined,
+  services: readonly ClusterService[],
+): RemovedServices {
   return [...(before?.definition.services ?? []), ...(before?.removedServices ?? [])]
     .filter(({ name }) => !services.some((item) => item.name === name))
     .flatMap(({ name, drainSeconds }) => (drainSeconds === undefined ? [] : [{ name, drainSeconds }]))
@@ -23,7 +26,7 @@ export function removedServices(before: Known | undefined, services: readonly Cl
 
 /** The drain timeout from the latest definition that included the service. */
 export function drainSettingOf(
-  { definition, removedServices: removed = [] }: Known,
+  { definition, removedServices: removed = [] }: ServiceHistory,
   service: string,
 ): Pick<ClusterService, 'drainSeconds'> | undefined {
   return definition.services.find(({ name }) => name === service) ?? removed.find(({ name }) => name === service)

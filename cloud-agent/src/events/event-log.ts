@@ -16,8 +16,8 @@ export interface EventLog {
 
 /** Maximum number of events retained across all clusters. */
 const MAX_RETAINED = 1000
-const MAX_SENT = 100
-const MAX_DETAILS = 8000
+const MAX_EVENTS_PER_REQUEST = 100
+const MAX_DETAILS_LENGTH = 8000
 
 /**
  * Loads the event log from the journal. An event that cannot be persisted is still delivered, as long as the agent
@@ -27,7 +27,7 @@ const MAX_DETAILS = 8000
  * numbers, and this stays above those of a lost journal
  */
 export function openEventLog(store: EventStore, onFault: (error: unknown) => void, now = 0): EventLog {
-  let last = store.last() === 0 ? now : store.last()
+  let lastNumber = store.last() === 0 ? now : store.last()
   let events = store.all().flatMap(({ number, value }): AgentEvent[] => {
     const event = { ...(value as Omit<AgentEvent, 'number'>), number }
     return Value.Check(AgentEvent, event) ? [event] : []
@@ -40,10 +40,10 @@ export function openEventLog(store: EventStore, onFault: (error: unknown) => voi
     }
   }
   /** Events up to this number have been removed from the store. */
-  let removed = 0
+  let removedUpTo = 0
   const removeTo = (number: number) => {
-    if (number <= removed) return
-    removed = number
+    if (number <= removedUpTo) return
+    removedUpTo = number
     write(() => store.removeTo(number))
   }
   const drop = (number: number) => {
@@ -52,16 +52,16 @@ export function openEventLog(store: EventStore, onFault: (error: unknown) => voi
   }
   return {
     add({ text, details, ...rest }) {
-      last += 1
-      const number = last
+      lastNumber += 1
+      const number = lastNumber
       // Keep the tail of the console output, where the cause of a failure usually is.
-      const shortened = details === undefined ? {} : { details: details.slice(-MAX_DETAILS) }
+      const shortened = details === undefined ? {} : { details: details.slice(-MAX_DETAILS_LENGTH) }
       const event = { ...rest, text: text.slice(0, MAX_MESSAGE_LENGTH), ...shortened }
       events = [...events, { number, ...event }]
       write(() => store.add(number, event))
       if (events.length > MAX_RETAINED) drop(eventToDrop(events))
     },
-    pending: () => events.filter((event) => event.number > removed).slice(0, MAX_SENT),
+    pending: () => events.filter((event) => event.number > removedUpTo).slice(0, MAX_EVENTS_PER_REQUEST),
     confirm: removeTo,
     ofCluster: (cluster, after) => events.filter((event) => event.cluster === cluster && event.number > after),
   }

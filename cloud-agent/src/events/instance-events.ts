@@ -38,8 +38,8 @@ function formatFailure(name: string, summary: MachineStatus['summary']): string 
     return `failed to apply ${name}${errorCode === undefined ? '' : ` (${errorCode})`}; retrying`
   }
   const parts = [failures > 0 ? `${failures} failed` : '', notDone > 0 ? `${notDone} skipped` : '']
-  const what = parts.filter((part) => part !== '').join(', ')
-  return `applied ${name} only partially: ${what}. See its console for details`
+  const counts = parts.filter((part) => part !== '').join(', ')
+  return `applied ${name} only partially: ${counts}. See its console for details`
 }
 
 function formatMaintenance(
@@ -78,8 +78,8 @@ function describeChange(
   if (phase === 'booting') return { text: 'was created and is booting', isProblem: false }
   if (phase === 'joined') {
     if (before?.phase !== 'draining') return { text: 'has joined the cluster', isProblem: false }
-    const isKept = before.termination?.reason === 'evicted'
-    const text = isKept ? 'has resumed: its eviction was canceled' : 'has resumed: it is needed again'
+    const wasEvicted = before.termination?.reason === 'evicted'
+    const text = wasEvicted ? 'has resumed: its eviction was canceled' : 'has resumed: it is needed again'
     return { text, isProblem: false }
   }
   return phase === 'gone' && before?.phase === 'deleting' ? { text: 'is gone', isProblem: false } : undefined
@@ -87,7 +87,7 @@ function describeChange(
 
 /** Formats a termination reason for users. */
 export function formatTermination({ reason, message }: Termination): string {
-  // A specific message replaces "no longer needed", which would mislead while the cluster is growing elsewhere.
+  // Show only the specific message. "No longer needed" would mislead while the cluster is growing in another cloud.
   if (reason === 'scale-down' && message !== '') return message
   return message === '' ? REASONS[reason] : `${REASONS[reason]}: ${message}`
 }

@@ -15,8 +15,8 @@ export function departureStatus(
   state: Pick<AgentState, 'records' | 'orphans'>,
 ): Extract<PeerResponse, { readonly type: 'left' }> {
   const { cluster } = deployment
-  const isSame = deployment.revision === revision && amendmentNumberOf(deployment) >= amendment
-  const isFollowed = deployment.revision > revision || isSame
+  const hasSameRevision = deployment.revision === revision && amendmentNumberOf(deployment) >= amendment
+  const isUpToDate = deployment.revision > revision || hasSameRevision
   // Do not confirm while there is a later failover that the caller does not know about.
   const hasUnknownFailover = deployment.failovers.some(
     (item) => item.service === service && item.generation > generation,
@@ -27,7 +27,7 @@ export function departureStatus(
   const isDesired = (machinesHere(deployment, service)?.count ?? 0) > 0
   return {
     type: 'left',
-    isFollowed,
-    isLeft: isFollowed && !isDesired && !hasRecord && !hasUnknownFailover && !hasOrphans,
+    isFollowed: isUpToDate,
+    isLeft: isUpToDate && !isDesired && !hasRecord && !hasUnknownFailover && !hasOrphans,
   }
 }

@@ -42,34 +42,40 @@ const MIN_INTERVAL_MS = 2_000
 export function createFailoverController(deps: FailoverControllerDeps): Service {
   const { clock, changed, reconciler, deployments, events } = deps
   /** When each service became unschedulable here. */
-  const since = new Map<string, number>()
+  const unschedulableSince = new Map<string, number>()
   /** Signatures of the failovers that each peer agent has acknowledged, by cluster and peer. */
   const acknowledged = new Map<string, ReadonlySet<string>>()
 
   const forgetEnded = () => {
-    for (const known of [since, acknowledged]) {
-      for (const key of known.keys()) if (!deployments.all().has(key.split(' ')[0] ?? '')) known.delete(key)
+    for (const cache of [unschedulableSince, acknowledged]) {
+      for (const key of cache.keys()) if (!deployments.all().has(key.split(' ')[0] ?? '')) cache.delete(key)
     }
   }
 
-  const factsNow = () => ({ state: reconciler.state(), limits: deps.limits(), now: clock.now() })
-  const reasonOf = (deployment: Deployment, service: string) => whyUnschedulable(deployment, service, factsNow())
+  const currentInputs = () => ({ state: reconciler.state(), limits: deps.limits(), now: clock.now() })
+  const reasonOf = (deployment: Deployment, service: string) => whyUnschedulable(deployment, service, currentInputs())
 
   const isDue = ({ cluster }: Deployment, service: string, reason: string | undefined) => {
     const key = `${cluster} ${service}`
-    if (reason === undefined) return since.delete(key) && false
-    const first = since.get(key) ?? clock.now()
-    since.set(key, first)
-    return clock.now() - first >= FAILOVER_DELAY_MS
+    if (reason === undefined) return unschedulableSince.delete(key) && false
+    const startedAt = unschedulableSince.get(key) ?? clock.now()
+    unschedulableSince.set(key, startedAt)
+    return clock.now() - startedAt >= FAILOVER_DELAY_MS
   }
 
-  /** Finding a target took time, so check again: capacity may have freed up, or the deployment may have changed. */
-  const failover = (seen: Deployment, service: string, cloud: string) => {
-    const { cluster } = seen
-    const reason = deployments.all().get(cluster) === seen ? reasonOf(seen, service) : undefined
+  /**
+   * Starts the failover after checking again that it is needed. While the target was being chosen, capacity may have
+   * freed up or the deployment may have changed.
+   */
+  const failover = (deployment: Deployment, service: string, cloud: string) => {
+    const { cluster } = deployment
+    const reason = deployments.all().get(cluster) === deployment ? reasonOf(deployment, service) : undefined
     if (reason === undefined) return
-    const last = Math.max(firstGeneration(seen, service), generationOf(reconciler.state(), cluster, service, 0))
-    const signed = signFailover(cluster, { service, cloud, generation: last + 1 }, deps.identity)
+    const lastGeneration = Math.max(
+      firstGeneration(deployment, service),
+      generationOf(reconciler.state(), cluster, service, 0),
+    )
+    const signed = signFailover(cluster, { service, cloud, generation: lastGeneration + 1 }, deps.identity)
     if (!deployments.failover(cluster, signed)) return
     const text = `${service} is failing over to ${cloud} because it cannot start here: ${reason}`
     events.add({ cluster, at: isoTime(clock.now()), text, isProblem: true })
@@ -86,23 +92,23 @@ export function createFailoverController(deps: FailoverControllerDeps): Service 
       if (response?.hasCapacity === true) return peerAgent.cloud
       if (response?.canPreempt === true) preemptingCloud ??= peerAgent.cloud
     }
-    // If workers must be preempted either way, prefer this cloud.
-    return canPreempt(deployment, service, factsNow()) ? undefined : preemptingCloud
+    // If both clouds would have to preempt workers, stay in this cloud.
+    return canPreempt(deployment, service, currentInputs()) ? undefined : preemptingCloud
   }
 
   const announce = async ({ cluster, failovers }: Deployment, peerAgent: PeerAgent, signal: AbortSignal) => {
     const key = `${cluster} ${peerAgent.peer}`
-    const known = new Set(
+    const ackedSignatures = new Set(
       failovers.map(({ signature }) => signature).filter((item) => acknowledged.get(key)?.has(item)),
     )
     for (const item of failovers) {
-      if (known.has(item.signature)) continue
+      if (ackedSignatures.has(item.signature)) continue
       const response = await deps.sendToPeer(cluster, peerAgent, { type: 'failover', failover: item }, signal)
       if (response?.isFollowed !== true) break
-      known.add(item.signature)
+      ackedSignatures.add(item.signature)
     }
-    if (known.size === 0) acknowledged.delete(key)
-    else acknowledged.set(key, known)
+    if (ackedSignatures.size === 0) acknowledged.delete(key)
+    else acknowledged.set(key, ackedSignatures)
   }
 
   const poll = async (deployment: Deployment, signal: AbortSignal) => {

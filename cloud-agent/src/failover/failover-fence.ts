@@ -28,7 +28,7 @@ export interface FailoverFenceDeps {
   readonly clock: Clock
   /** Fires when deployments or instance records change. */
   readonly changed: Notifier
-  readonly journal: Pick<Journal, 'factOf' | 'factNames' | 'saveFact' | 'removeFact'>
+  readonly journal: Pick<Journal, 'getEntry' | 'entryKeys' | 'setEntry' | 'deleteEntry'>
   readonly deployments: Pick<Deployments, 'all' | 'rawRequestOf'>
   readonly events: Pick<EventLog, 'add'>
   readonly sendToPeer: SendToPeer
@@ -39,7 +39,7 @@ const POLL_INTERVAL_MS = 10_000
 const MIN_INTERVAL_MS = 2_000
 /** How long a peer agent must be unreachable before the owner is notified. It may just be restarting. */
 const UNREACHABLE_REPORT_DELAY_MS = 60_000
-const FACT = 'left '
+const KEY_PREFIX = 'left '
 
 /** Creates the fence. Confirmations are stored in the journal, with the revision that they apply to. */
 export function createFailoverFence({
@@ -51,21 +51,22 @@ export function createFailoverFence({
   sendToPeer,
 }: FailoverFenceDeps): FailoverFence {
   /** When each previous cloud's agent became unreachable, and whether that has been reported. */
-  const silent = new Map<string, { readonly since: number; isReported: boolean }>()
+  const unreachableAgents = new Map<string, { readonly since: number; isReported: boolean }>()
 
   /** The latest revision for which the old machine is confirmed gone, by service and cloud. */
-  const confirmed = (cluster: string) => (journal.factOf(FACT + cluster) ?? {}) as Readonly<Record<string, number>>
+  const confirmationsOf = (cluster: string) =>
+    (journal.getEntry(KEY_PREFIX + cluster) ?? {}) as Readonly<Record<string, number>>
   const isConfirmed = (cluster: string, previous: DeployedMachines) =>
-    (confirmed(cluster)[locationKey(previous)] ?? 0) >= (previous.leftIn ?? 0)
+    (confirmationsOf(cluster)[locationKey(previous)] ?? 0) >= (previous.leftIn ?? 0)
 
   const reportUnreachable = ({ cluster, name }: Deployment, { service, cloud }: DeployedMachines) => {
     const key = `${cluster} ${service} ${cloud}`
-    const known = silent.get(key) ?? { since: clock.now(), isReported: false }
-    silent.set(key, known)
-    if (known.isReported || clock.now() - known.since < UNREACHABLE_REPORT_DELAY_MS) return
-    known.isReported = true
+    const outage = unreachableAgents.get(key) ?? { since: clock.now(), isReported: false }
+    unreachableAgents.set(key, outage)
+    if (outage.isReported || clock.now() - outage.since < UNREACHABLE_REPORT_DELAY_MS) return
+    outage.isReported = true
     const text =
-      `${service} cannot start here: the agent of ${cloud} is unreachable, so it may still be running there. ` +
+      `${service} cannot start here: its old machine may still be running in ${cloud}, whose agent is unreachable. ` +
       `If the old machine is permanently gone, run: muster cluster replace ${name} ${service} --old-is-gone`
     events.add({ cluster, at: isoTime(clock.now()), text, isProblem: true })
   }
@@ -73,23 +74,26 @@ export function createFailoverFence({
   const checkPreviousCloud = async (deployment: Deployment, previous: DeployedMachines, signal: AbortSignal) => {
     const { cluster, revision } = deployment
     const peerAgent = peerAgentsOf(deployment).find((item) => item.cloud === previous.cloud)
-    // The confirmation only counts from an agent that has this deployment. Any other might relaunch the machine.
+    // Only an agent that has this deployment can confirm. An agent with an older one might relaunch the machine.
     const response = peerAgent && (await requestDeparture(deployment, peerAgent, previous.service, signal))
     if (response === undefined) {
       if (previous.isLost !== true) reportUnreachable(deployment, previous)
       return
     }
-    silent.delete(`${cluster} ${locationKey(previous)}`)
+    unreachableAgents.delete(`${cluster} ${locationKey(previous)}`)
     // A newer revision may have moved the service back in the meantime.
     if (!response.isLeft || deployments.all().get(cluster)?.revision !== revision) return
-    journal.saveFact(FACT + cluster, { ...confirmed(cluster), [locationKey(previous)]: revision })
+    journal.setEntry(KEY_PREFIX + cluster, { ...confirmationsOf(cluster), [locationKey(previous)]: revision })
     changed.notify()
   }
 
   const requestDeparture = (deployment: Deployment, peerAgent: PeerAgent, service: string, signal: AbortSignal) => {
     const { cluster, revision } = deployment
-    const known = { amendment: amendmentNumberOf(deployment), generation: lastFailoverGeneration(deployment, service) }
-    const request = { type: 'left', service, revision, ...known } as const
+    const version = {
+      amendment: amendmentNumberOf(deployment),
+      generation: lastFailoverGeneration(deployment, service),
+    }
+    const request = { type: 'left', service, revision, ...version } as const
     const sendOnce = () => sendToPeer(cluster, peerAgent, request, signal)
     return requestAfterSync(deployment, peerAgent, sendOnce, { deployments, sendToPeer }, signal)
   }
@@ -106,15 +110,15 @@ export function createFailoverFence({
       async run({ signal, ready }) {
         ready()
         const runOnce = async () => {
-          for (const name of journal.factNames(FACT)) {
-            if (!deployments.all().has(name.slice(FACT.length))) journal.removeFact(name)
+          for (const name of journal.entryKeys(KEY_PREFIX)) {
+            if (!deployments.all().has(name.slice(KEY_PREFIX.length))) journal.deleteEntry(name)
           }
           for (const deployment of [...deployments.all().values()]) {
             if (deployment.isEnding) continue
-            const open = deployment.definition.services
+            const unconfirmed = deployment.definition.services
               .flatMap(({ name }) => previousLocations(deployment, name))
               .filter((item) => !isConfirmed(deployment.cluster, item))
-            for (const previous of open) await checkPreviousCloud(deployment, previous, signal)
+            for (const previous of unconfirmed) await checkPreviousCloud(deployment, previous, signal)
           }
           await clock.sleep(MIN_INTERVAL_MS, signal)
         }

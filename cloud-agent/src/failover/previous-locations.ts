@@ -7,9 +7,9 @@ export function previousLocations(
   { definition, machines, cloud }: Pick<Deployment, 'definition' | 'machines' | 'cloud'>,
   service: string,
 ): readonly DeployedMachines[] {
-  const found = definition.services.find(({ name }) => name === service)
-  const own = machines.filter((item) => item.service === service)
-  const isHere = own.some((item) => item.cloud === cloud && item.count > 0)
-  if (found === undefined || !isSingleInstance(found) || !isHere) return []
-  return own.filter((item) => item.cloud !== cloud && item.leftIn !== undefined)
+  const serviceDefinition = definition.services.find(({ name }) => name === service)
+  const serviceEntries = machines.filter((item) => item.service === service)
+  const isHere = serviceEntries.some((item) => item.cloud === cloud && item.count > 0)
+  if (serviceDefinition === undefined || !isSingleInstance(serviceDefinition) || !isHere) return []
+  return serviceEntries.filter((item) => item.cloud !== cloud && item.leftIn !== undefined)
 }

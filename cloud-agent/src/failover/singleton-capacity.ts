@@ -11,7 +11,7 @@ import { usageOf } from '../lifecycle/usage.ts'
 import { whyPending } from '../lifecycle/why-pending.ts'
 
 /** The inputs that determine whether this cloud can launch a machine. */
-export interface CloudFacts {
+export interface SchedulingInputs {
   readonly state: AgentState
   readonly limits: CloudLimits
   /** Epoch milliseconds. */
@@ -22,12 +22,17 @@ export interface CloudFacts {
  * Why a singleton cannot launch in this cloud, which makes it a candidate for failover. Returns undefined if an
  * instance may still exist here, if nothing blocks the launch, or if launches are suspended on purpose.
  */
-export function whyUnschedulable(deployment: Deployment, service: string, facts: CloudFacts): string | undefined {
+export function whyUnschedulable(
+  deployment: Deployment,
+  service: string,
+  inputs: SchedulingInputs,
+): string | undefined {
   const { cluster, definition, isEnding } = deployment
-  const { state, limits, now } = facts
-  const found = definition.services.find(({ name }) => name === service)
+  const { state, limits, now } = inputs
+  const serviceDefinition = definition.services.find(({ name }) => name === service)
   const isDesired = (machinesHere(deployment, service)?.count ?? 0) > 0
-  if (found === undefined || !isSingleInstance(found) || !isDesired || isEnding) return undefined
+  if (serviceDefinition === undefined || !isSingleInstance(serviceDefinition) || !isDesired || isEnding)
+    return undefined
   if (state.alarm !== undefined || limits.suspensionOf(cluster, service, undefined) !== undefined) return undefined
   const clusterRecords = recordsOf(state, cluster)
   if (
@@ -38,9 +43,9 @@ export function whyUnschedulable(deployment: Deployment, service: string, facts:
   }
   const usage = usageOf(state, now, limits.userOf)
   // The blocked launch may be that of a dependency.
-  const needed = new Set([service, ...(found.dependsOn ?? [])])
+  const requiredServices = new Set([service, ...(serviceDefinition.dependsOn ?? [])])
   return clusterRecords
-    .filter(({ slot, phase }) => phase === 'pending' && needed.has(slot.service))
+    .filter(({ slot, phase }) => phase === 'pending' && requiredServices.has(slot.service))
     .map((record) => whyPending(state, usage, record, { limits, now }))
     .find((message) => message !== undefined)
 }
@@ -56,31 +61,31 @@ export type CapacityVerdict = 'free' | 'after-workers' | 'none'
 export function capacityFor(
   deployment: Deployment,
   service: string,
-  { state, limits, now }: CloudFacts,
+  { state, limits, now }: SchedulingInputs,
   catalog: { readonly quota: Quota; readonly flavors: readonly MachineSize[] } | undefined,
 ): CapacityVerdict {
   const { cluster, cloud, definition, leaving, isPaused, isEnding } = deployment
-  const here = machinesHere(deployment, service)
-  const size = catalog?.flavors.find(({ flavor }) => flavor === here?.flavor)
-  const isOpen = definition.clouds.find(({ name }) => name === cloud)?.max !== 0 && !leaving.includes(cloud)
-  if (catalog === undefined || size === undefined || !isOpen || isPaused || isEnding) return 'none'
+  const localMachines = machinesHere(deployment, service)
+  const size = catalog?.flavors.find(({ flavor }) => flavor === localMachines?.flavor)
+  const acceptsMachines = definition.clouds.find(({ name }) => name === cloud)?.max !== 0 && !leaving.includes(cloud)
+  if (catalog === undefined || size === undefined || !acceptsMachines || isPaused || isEnding) return 'none'
   const record = newRecord({ cluster, slot: { service, cloud, slot: 0, generation: 0 }, specHash: '', size }, now)
   // Ignore suspensions: the singleton is always suspended here while it is assigned to another cloud.
-  const free = { ...limits, suspensionOf: () => undefined }
-  return capacityOf(record, deployment, { state, limits: free, now, quota: catalog.quota })
+  const unsuspendedLimits = { ...limits, suspensionOf: () => undefined }
+  return capacityOf(record, deployment, { state, limits: unsuspendedLimits, now, quota: catalog.quota })
 }
 
 /** Whether a service's pending machine could launch here, if necessary by preempting workers. */
-export function canPreempt(deployment: Deployment, service: string, facts: CloudFacts): boolean {
+export function canPreempt(deployment: Deployment, service: string, inputs: SchedulingInputs): boolean {
   const isPendingRecord = ({ slot, phase }: InstanceRecord) => slot.service === service && phase === 'pending'
-  const record = recordsOf(facts.state, deployment.cluster).find(isPendingRecord)
-  return record !== undefined && capacityOf(record, deployment, facts) !== 'none'
+  const record = recordsOf(inputs.state, deployment.cluster).find(isPendingRecord)
+  return record !== undefined && capacityOf(record, deployment, inputs) !== 'none'
 }
 
 function capacityOf(
   record: InstanceRecord,
   { cluster, definition }: Deployment,
-  view: CapacityView & CloudFacts,
+  view: CapacityView & SchedulingInputs,
 ): CapacityVerdict {
   if (canStartWithout([], record, view)) return 'free'
   const scalable = definition.services.filter(({ kind }) => kind === 'scalable').map(({ name }) => name)

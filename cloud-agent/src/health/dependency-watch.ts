@@ -3,9 +3,9 @@ import type { Deployment } from '../deployments/open-deployment.ts'
 import { type InstanceRecord, isActive } from '../lifecycle/instance-record.ts'
 
 /** A service that cannot start because a dependency has joined but is not ready. */
-interface Blocked {
+interface BlockedService {
   readonly service: string
-  readonly needed: ClusterService
+  readonly dependency: ClusterService
 }
 
 /** Grace period before a blocked service is reported. Probes pass within seconds, but contexts can take longer. */
@@ -18,7 +18,7 @@ const GRACE_PERIOD_MS = 90_000
  * in between
  */
 export function createDependencyWatch() {
-  const since = new Map<string, { readonly at: number; isReported: boolean }>()
+  const blockedSince = new Map<string, { readonly at: number; isReported: boolean }>()
   return (
     deployment: Deployment,
     isReady: (service: string) => boolean,
@@ -26,17 +26,17 @@ export function createDependencyWatch() {
     now: number,
   ): readonly string[] => {
     const blocked = blockedServices(deployment, isReady, records)
-    const keyOf = ({ service, needed }: Blocked) => `${deployment.cluster} ${service} ${needed.name}`
+    const keyOf = ({ service, dependency }: BlockedService) => `${deployment.cluster} ${service} ${dependency.name}`
     const keys = new Set(blocked.map(keyOf))
-    for (const key of since.keys()) {
-      if (key.startsWith(`${deployment.cluster} `) && !keys.has(key)) since.delete(key)
+    for (const key of blockedSince.keys()) {
+      if (key.startsWith(`${deployment.cluster} `) && !keys.has(key)) blockedSince.delete(key)
     }
     return blocked.flatMap((item) => {
-      const known = since.get(keyOf(item)) ?? { at: now, isReported: false }
-      since.set(keyOf(item), known)
-      if (known.isReported || now - known.at < GRACE_PERIOD_MS) return []
-      known.isReported = true
-      return [`${item.service} cannot start: it depends on ${item.needed.name}, ${whyNotReady(item.needed)}`]
+      const entry = blockedSince.get(keyOf(item)) ?? { at: now, isReported: false }
+      blockedSince.set(keyOf(item), entry)
+      if (entry.isReported || now - entry.at < GRACE_PERIOD_MS) return []
+      entry.isReported = true
+      return [`${item.service} cannot start: it depends on ${item.dependency.name}, ${whyNotReady(item.dependency)}`]
     })
   }
 }
@@ -45,15 +45,18 @@ function blockedServices(
   { definition, machines, cloud }: Deployment,
   isReady: (service: string) => boolean,
   records: readonly InstanceRecord[],
-): readonly Blocked[] {
+): readonly BlockedService[] {
   const countOf = (name: string) => machines.find((item) => item.service === name && item.cloud === cloud)?.count ?? 0
-  const own = (name: string) => records.filter((record) => record.slot.service === name && isActive(record))
-  const hasJoined = (name: string) => own(name).length > 0 && own(name).every(({ phase }) => phase === 'joined')
+  const activeRecordsOf = (name: string) => records.filter((record) => record.slot.service === name && isActive(record))
+  const hasJoined = (name: string) =>
+    activeRecordsOf(name).length > 0 && activeRecordsOf(name).every(({ phase }) => phase === 'joined')
   return definition.services.flatMap(({ name, dependsOn = [] }) => {
-    if (own(name).length >= countOf(name)) return []
+    if (activeRecordsOf(name).length >= countOf(name)) return []
     return definition.services
-      .filter((needed) => dependsOn.includes(needed.name) && hasJoined(needed.name) && !isReady(needed.name))
-      .map((needed) => ({ service: name, needed }))
+      .filter(
+        (dependency) => dependsOn.includes(dependency.name) && hasJoined(dependency.name) && !isReady(dependency.name),
+      )
+      .map((dependency) => ({ service: name, dependency }))
   })
 }
 

@@ -8,26 +8,26 @@ export const DRAIN_HEARTBEAT_TIMEOUT_MS = 10 * 60_000
 const DEFAULT_DRAIN_SECONDS = 24 * 3600
 
 /** Inputs of `whyDrainTimedOut`. Times are epoch milliseconds. */
-export interface DrainFacts {
+export interface DrainInputs {
   /** Undefined if the service's settings are no longer known. */
   readonly service: Pick<ClusterService, 'drainSeconds'> | undefined
   /** When the machine last polled, or undefined if it has not since the agent started. */
   readonly lastSeenAt: number | undefined
   /** When the agent started. Earlier polls could not have been seen. */
-  readonly agentSince: number
+  readonly agentStartedAt: number
   readonly now: number
 }
 
 /** Returns a message if a machine's drain has timed out, or undefined if it may continue. */
 export function whyDrainTimedOut(
   { phase, since }: InstanceRecord,
-  { service, lastSeenAt = 0, agentSince, now }: DrainFacts,
+  { service, lastSeenAt = 0, agentStartedAt, now }: DrainInputs,
 ): string | undefined {
   if (phase !== 'draining') return undefined
   const timeoutMs = (service?.drainSeconds ?? DEFAULT_DRAIN_SECONDS) * 1000
   if (now - since >= timeoutMs) {
-    return `it did not finish draining within ${formatDuration(timeoutMs)}; raise the service's drainSeconds to allow more time`
+    return `it did not finish draining within ${formatDuration(timeoutMs)}; raise the service's "drainSeconds" to allow more time`
   }
-  const isSilent = now - Math.max(since, lastSeenAt, agentSince) >= DRAIN_HEARTBEAT_TIMEOUT_MS
+  const isSilent = now - Math.max(since, lastSeenAt, agentStartedAt) >= DRAIN_HEARTBEAT_TIMEOUT_MS
   return isSilent ? `it was unreachable for ${formatDuration(DRAIN_HEARTBEAT_TIMEOUT_MS)} while draining` : undefined
 }

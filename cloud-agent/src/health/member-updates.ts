@@ -34,12 +34,12 @@ export function memberUpdates(
   const statusOf = ({ peer = '' }: InstanceRecord) => statuses.get(peer)
   // An agent that sees no other member, not even the coordinator, is itself partitioned.
   const isCutOff = members.every(({ isSelf, status }) => isSelf || status !== 'alive')
-  const missing = records.filter((record) => record.phase === 'joined' && statusOf(record) !== 'alive')
+  const notAlive = records.filter((record) => record.phase === 'joined' && statusOf(record) !== 'alive')
   const isSuspected = (record: InstanceRecord) => isCutOff || statusOf(record) === 'suspect'
   return {
     updates: members.flatMap((member) => updatesOf(member, bySlot.get(keyOf(member.slot)), { silent, isWorker })),
-    unreachable: missing.filter((record) => !isSuspected(record)).map(({ name }) => name),
-    suspected: missing.filter(isSuspected).map(({ name }) => name),
+    unreachable: notAlive.filter((record) => !isSuspected(record)).map(({ name }) => name),
+    suspected: notAlive.filter(isSuspected).map(({ name }) => name),
   }
 }
 
@@ -49,16 +49,16 @@ function updatesOf(
   { silent, isWorker }: { readonly silent: Pick<Silence, 'has'>; isWorker(service: string): boolean },
 ): readonly RecordUpdate[] {
   if (record === undefined) return []
-  if (isSilent({ status })) {
+  if (hasDeparted({ status })) {
     const isNew = record.peer === peer && !silent.has(record.name)
     return isNew ? [{ record: record.name, event: { type: 'unlisted' } }] : []
   }
   // Without an instance ID, wait for the member's address, which distinguishes it from a duplicate instance.
-  const isKnown = record.instance !== undefined || address !== undefined
+  const isIdentifiable = record.instance !== undefined || address !== undefined
   // Most members publish their address shortly after joining.
   const isNew =
     record.peer === undefined || (record.peer === peer && address !== undefined && record.address !== address)
-  if (!isNew || !isKnown) return []
+  if (!isNew || !isIdentifiable) return []
   return [{ record: record.name, event: { type: 'joined', peer, address, isWorker: isWorker(record.slot.service) } }]
 }
 
@@ -67,6 +67,6 @@ function keyOf({ service, cloud, slot, generation }: Slot): string {
 }
 
 /** Whether a member has left or has been declared gone. */
-function isSilent({ status }: Pick<MemberView, 'status'>): boolean {
+function hasDeparted({ status }: Pick<MemberView, 'status'>): boolean {
   return status === 'gone' || status === 'left'
 }

@@ -4,7 +4,7 @@ import { type InstanceRecord, isWorking } from '../lifecycle/instance-record.ts'
 import type { Silence } from '../lifecycle/liveness.ts'
 
 /** Health information about one cluster's machines. */
-export interface OutageFacts {
+export interface OutageInputs {
   readonly silent: Pick<Silence, 'has'>
   /** Undefined if the cluster's mesh node is not running. */
   readonly mesh: Pick<Mesh, 'resolve'> | undefined
@@ -22,12 +22,12 @@ export interface OutageEvent {
 const GRACE_PERIOD_MS = 60_000
 
 /** Why a joined machine is unhealthy, or undefined if it is healthy. */
-export function outageOf(record: InstanceRecord, { silent, mesh, contextOf }: OutageFacts): string | undefined {
+export function outageOf(record: InstanceRecord, { silent, mesh, contextOf }: OutageInputs): string | undefined {
   if (silent.has(record.name)) return 'it is unreachable'
   // Its context may not have started the service yet.
   if (!isWorking(record) || contextOf(record.name)?.state === 'applying') return undefined
-  const own = mesh?.resolve(record.slot.service).find(({ owner }) => owner === record.peer)
-  return own?.health === 'failing' ? 'its service is failing its probe' : undefined
+  const endpoint = mesh?.resolve(record.slot.service).find(({ owner }) => owner === record.peer)
+  return endpoint?.health === 'failing' ? 'its service is failing its probe' : undefined
 }
 
 /**
@@ -36,17 +36,21 @@ export function outageOf(record: InstanceRecord, { silent, mesh, contextOf }: Ou
  * @returns a function that takes all records and the time in epoch milliseconds, and returns the new events
  */
 export function createOutageWatch() {
-  let known = new Map<string, { readonly since: number; readonly reported: string | undefined }>()
-  return (records: Iterable<InstanceRecord>, outageAt: (record: InstanceRecord) => string | undefined, now: number) => {
-    const before = known
-    known = new Map()
+  let outages = new Map<string, { readonly since: number; readonly reported: string | undefined }>()
+  return (
+    records: Iterable<InstanceRecord>,
+    outageFor: (record: InstanceRecord) => string | undefined,
+    now: number,
+  ) => {
+    const before = outages
+    outages = new Map()
     return [...records].filter(isWorking).flatMap((record): readonly OutageEvent[] => {
-      const outage = outageAt(record)
+      const outage = outageFor(record)
       const { since, reported } = before.get(record.name) ?? { since: now, reported: undefined }
       if (outage === undefined)
         return reported === undefined ? [] : [{ record, text: 'is healthy again', isProblem: false }]
       const hasChanged = outage !== reported && now - since >= GRACE_PERIOD_MS
-      known.set(record.name, { since, reported: hasChanged ? outage : reported })
+      outages.set(record.name, { since, reported: hasChanged ? outage : reported })
       return hasChanged ? [{ record, text: `is unhealthy: ${outage}`, isProblem: true }] : []
     })
   }

@@ -5,12 +5,12 @@ import type { Deployment } from '../deployments/open-deployment.ts'
 import { type AgentState, recordsOf } from '../lifecycle/agent-state.ts'
 
 /** Inputs of `isServiceReady`. */
-export interface MemberFacts {
+export interface ReadinessInputs {
   readonly members: readonly MemberView[]
   /** Looks up the instances of a service in the mesh directory. */
   resolve(service: string): readonly Pick<Endpoint, 'cloud' | 'health' | 'status'>[]
   /** Whether a member in this cloud has yet to apply its context successfully. */
-  isUnfinished(peer: string): boolean
+  isContextPending(peer: string): boolean
 }
 
 /**
@@ -18,19 +18,22 @@ export interface MemberFacts {
  * probes or, if the service has none, be alive with their context applied. A per-cloud service must be ready in this
  * cloud.
  */
-export function isServiceReady(deployment: Deployment, name: string, facts: MemberFacts): boolean {
+export function isServiceReady(deployment: Deployment, name: string, inputs: ReadinessInputs): boolean {
   const service = deployment.definition.services.find((item) => item.name === name)
   if (service === undefined) return false
   const isHere = ({ cloud }: { readonly cloud: string }) => service.kind !== 'per-cloud' || cloud === deployment.cloud
-  const isOurs = (item: { readonly service: string; readonly cloud: string }) => item.service === name && isHere(item)
-  const total = deployment.machines.filter(isOurs).reduce((sum, { count }) => sum + count, 0)
-  // Machines drained for maintenance must not block dependents.
-  const desired = total - deployment.drained.filter(isOurs).length
-  const isDone = ({ peer }: MemberView) => service.context === undefined || !facts.isUnfinished(peer)
-  const working = (service.provides ?? []).some(hasProbe)
-    ? facts.resolve(name).filter((item) => isHere(item) && item.health === 'passing' && isAlive(item))
-    : facts.members.filter((item) => item.slot.service === name && isHere(item.slot) && isAlive(item) && isDone(item))
-  return working.length >= Math.max(1, desired)
+  const isOfService = (item: { readonly service: string; readonly cloud: string }) =>
+    item.service === name && isHere(item)
+  const total = deployment.machines.filter(isOfService).reduce((sum, { count }) => sum + count, 0)
+  // Cordoned machines must not block dependents.
+  const desired = total - deployment.drained.filter(isOfService).length
+  const hasContextApplied = ({ peer }: MemberView) => service.context === undefined || !inputs.isContextPending(peer)
+  const readyMembers = (service.provides ?? []).some(hasProbe)
+    ? inputs.resolve(name).filter((item) => isHere(item) && item.health === 'passing' && isAlive(item))
+    : inputs.members.filter(
+        (item) => item.slot.service === name && isHere(item.slot) && isAlive(item) && hasContextApplied(item),
+      )
+  return readyMembers.length >= Math.max(1, desired)
 }
 
 function hasProbe({ probe }: ProvidedPort): boolean {
@@ -66,13 +69,13 @@ export function clusterReadiness(
     )
     return statuses
   }
-  const facts = {
+  const inputs = {
     members: node?.mesh.members() ?? [],
     resolve: (service: string) => node?.mesh.resolve(service) ?? [],
-    isUnfinished: (peer: string) =>
+    isContextPending: (peer: string) =>
       statusByPeer().has(peer) && statusByPeer().get(peer)?.context?.state !== 'configured',
   }
-  const isReady = (service: string) => isServiceReady(deployment, service, facts)
+  const isReady = (service: string) => isServiceReady(deployment, service, inputs)
   const { cloud, definition, machines } = deployment
   const isHere = (service: string) => machines.some((item) => item.service === service && item.cloud === cloud)
   const fixed = definition.services.filter(({ name, kind }) => kind !== 'scalable' && isHere(name))

@@ -1,7 +1,10 @@
 import type { Silence, SilenceReport } from '../lifecycle/liveness.ts'
 import type { MemberUpdates } from './member-updates.ts'
 
-/** Maximum gap between two checks. After a longer gap the agent itself was paused, so it cannot blame the machines. */
+/**
+ * Maximum gap between two checks. A longer gap means that the agent itself was paused, so it does not count against the
+ * machines.
+ */
 const MAX_GAP_MS = 60_000
 
 /**
@@ -10,17 +13,20 @@ const MAX_GAP_MS = 60_000
  *
  * @returns a function that takes the names of the currently unreachable records and the time in epoch milliseconds
  */
-export function createSilenceWatch(): (missing: Omit<MemberUpdates, 'updates'>, now: number) => SilenceReport {
+export function createSilenceWatch(): (current: Omit<MemberUpdates, 'updates'>, now: number) => SilenceReport {
   let report: SilenceReport = { silent: new Map(), suspected: new Map() }
   let checkedAt = Number.NEGATIVE_INFINITY
   return ({ unreachable, suspected }, now) => {
     const isGap = Math.abs(now - checkedAt) > MAX_GAP_MS
     checkedAt = now
-    const since = (names: readonly string[], before: Silence): Silence =>
+    const withStartTimes = (names: readonly string[], before: Silence): Silence =>
       names.length + before.size === 0
         ? before
         : new Map(names.map((name) => [name, isGap ? now : (before.get(name) ?? now)]))
-    report = { silent: since(unreachable, report.silent), suspected: since(suspected, report.suspected) }
+    report = {
+      silent: withStartTimes(unreachable, report.silent),
+      suspected: withStartTimes(suspected, report.suspected),
+    }
     return report
   }
 }

@@ -15,6 +15,7 @@ const VERSION = 1
 /** Default time to wait for the lock. It is short because a running agent never releases it. */
 const BUSY_TIMEOUT_MS = 1000
 
+/** The `fact` table holds the key-value entries. */
 const TABLES = `
 CREATE TABLE IF NOT EXISTS instance_record (name TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS request (name TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
@@ -40,12 +41,12 @@ export interface Journal {
    */
   saveRequest(record: string, request: string): void
   requestOf(record: string): string | undefined
-  /** Stores a fact: a JSON value under a name. Other components use facts as their key-value store. */
-  saveFact(name: string, value: unknown): void
-  factOf(name: string): unknown
-  /** Lists the names of all facts with a prefix. */
-  factNames(prefix: string): readonly string[]
-  removeFact(name: string): void
+  /** Stores a JSON value under a key. Other components use these entries as their key-value store. */
+  setEntry(key: string, value: unknown): void
+  getEntry(key: string): unknown
+  /** Lists the keys of all entries that start with this prefix. */
+  entryKeys(prefix: string): readonly string[]
+  deleteEntry(key: string): void
   readonly events: EventStore
   close(): void
 }
@@ -129,12 +130,12 @@ function createJournal(database: DatabaseSync): Journal {
     remove: database.prepare('DELETE FROM generation WHERE slot = ?'),
   }
   const costs = { write: write('costs', 'cluster'), remove: database.prepare('DELETE FROM costs WHERE cluster = ?') }
-  const facts = { write: write('fact', 'name'), read: database.prepare('SELECT value FROM fact WHERE name = ?') }
-  const factNames = database.prepare('SELECT name FROM fact WHERE substr(name, 1, length(?1)) = ?1 ORDER BY name')
-  const removeFact = database.prepare('DELETE FROM fact WHERE name = ?')
-  const factOf = (name: string): unknown => parse(facts.read.get(name)?.['value'], name)
+  const entries = { write: write('fact', 'name'), read: database.prepare('SELECT value FROM fact WHERE name = ?') }
+  const entryKeys = database.prepare('SELECT name FROM fact WHERE substr(name, 1, length(?1)) = ?1 ORDER BY name')
+  const deleteEntry = database.prepare('DELETE FROM fact WHERE name = ?')
+  const getEntry = (name: string): unknown => parse(entries.read.get(name)?.['value'], name)
   return {
-    load: () => readState(database, factOf),
+    load: () => readState(database, getEntry),
     save(before, after) {
       if (before === after) return
       inTransaction(database, () => {
@@ -153,15 +154,15 @@ function createJournal(database: DatabaseSync): Journal {
           write: (cluster, days) => void costs.write.run(cluster, JSON.stringify(days)),
           remove: (cluster) => void costs.remove.run(cluster),
         })
-        saveFacts(facts.write, before, after)
+        saveStateEntries(entries.write, before, after)
       })
     },
     saveRequest: (record, request) => void requests.write.run(record, request),
     requestOf: (record) => requestOf.get(record)?.['value'] as string | undefined,
-    saveFact: (name, value) => void facts.write.run(name, JSON.stringify(value ?? null)),
-    factOf,
-    factNames: (prefix) => factNames.all(prefix).map(({ name }) => String(name)),
-    removeFact: (name) => void removeFact.run(name),
+    setEntry: (name, value) => void entries.write.run(name, JSON.stringify(value ?? null)),
+    getEntry,
+    entryKeys: (prefix) => entryKeys.all(prefix).map(({ name }) => String(name)),
+    deleteEntry: (name) => void deleteEntry.run(name),
     events: createEventStore(database),
     close: () => database.close(),
   }
@@ -194,7 +195,7 @@ function saveChanged<T>(
   for (const key of before.keys()) if (!after.has(key)) remove(key)
 }
 
-function saveFacts(write: StatementSync, before: AgentState, after: AgentState): void {
+function saveStateEntries(write: StatementSync, before: AgentState, after: AgentState): void {
   if (before.deployed !== after.deployed) write.run('deployed', JSON.stringify([...after.deployed]))
   if (before.orphans !== after.orphans)
     write.run('orphans', JSON.stringify(after.orphans === undefined ? null : [...after.orphans]))
@@ -204,12 +205,12 @@ function saveFacts(write: StatementSync, before: AgentState, after: AgentState):
   if (before.alarm !== after.alarm) write.run('alarm', JSON.stringify(after.alarm ?? null))
 }
 
-function readState(database: DatabaseSync, factOf: (name: string) => unknown): AgentState {
+function readState(database: DatabaseSync, getEntry: (name: string) => unknown): AgentState {
   const recordRows = database.prepare('SELECT name, value FROM instance_record ORDER BY name').all()
   const generationRows = database.prepare('SELECT slot, value FROM generation').all()
   const costRows = database.prepare('SELECT cluster, value FROM costs').all()
-  const orphans = (factOf('orphans') ?? null) as readonly (readonly [string, ClusterOrphans])[] | null
-  const backoffs = (factOf('backoffs') ?? []) as readonly (readonly [
+  const orphans = (getEntry('orphans') ?? null) as readonly (readonly [string, ClusterOrphans])[] | null
+  const backoffs = (getEntry('backoffs') ?? []) as readonly (readonly [
     BackoffScope,
     Backoff & { until: number | null },
   ])[]
@@ -217,26 +218,26 @@ function readState(database: DatabaseSync, factOf: (name: string) => unknown): A
     ...EMPTY_STATE,
     records: new Map(recordRows.map(({ name, value }) => [String(name), decodeRecord(parse(value, String(name)))])),
     generations: new Map(generationRows.map(({ slot, value }) => [String(slot), Number(value)])),
-    deployed: new Set((factOf('deployed') ?? []) as readonly string[]),
+    deployed: new Set((getEntry('deployed') ?? []) as readonly string[]),
     // Earlier versions stored only a count. In that case the next list rediscovers the orphans.
     orphans: orphans?.every(([, { machines }]) => Array.isArray(machines)) === true ? new Map(orphans) : undefined,
     backoffs: new Map(backoffs.map(([scope, backoff]) => [scope, { ...backoff, until: backoff.until ?? Infinity }])),
-    spending: new Map((factOf('spending') ?? []) as readonly (readonly [string, Spending])[]),
+    spending: new Map((getEntry('spending') ?? []) as readonly (readonly [string, Spending])[]),
     costs: new Map(
       costRows.map(({ cluster, value }) => [String(cluster), parse(value, `costs of ${cluster}`) as DayCosts[]]),
     ),
-    account: (factOf('account') ?? undefined) as AgentState['account'],
-    alarm: (factOf('alarm') ?? undefined) as AgentState['alarm'],
+    account: (getEntry('account') ?? undefined) as AgentState['account'],
+    alarm: (getEntry('alarm') ?? undefined) as AgentState['alarm'],
   }
 }
 
 /** Restores what JSON cannot represent: Infinity is stored as null, and undefined as a missing key. */
 function decodeRecord(value: unknown): InstanceRecord {
   const record = value as InstanceRecord & { readonly dueAt: number | null }
-  return { ...ABSENT, ...record, dueAt: record.dueAt ?? Infinity }
+  return { ...RECORD_DEFAULTS, ...record, dueAt: record.dueAt ?? Infinity }
 }
 
-const ABSENT = {
+const RECORD_DEFAULTS = {
   capacityType: 'on-demand',
   requestedAt: undefined,
   instance: undefined,
@@ -271,6 +272,6 @@ function parse(text: unknown, name: string): unknown {
 function damaged(what: string, cause: unknown): JournalError {
   return new JournalError('damaged', `The journal is damaged at ${what}: ${messageOf(cause)}`, {
     cause,
-    hint: "Restore it from a backup. Or review this agent's machines in the cloud and start with a new state folder.",
+    hint: "Restore it from a backup, or review this agent's machines in the cloud and start with a new state folder.",
   })
 }

@@ -19,9 +19,13 @@ export interface ClusterOrphans {
 }
 
 /** Updates the orphans from a list. Returns the same object if nothing changed. */
-export function updateOrphans(known: Orphans | undefined, surplus: readonly SurplusInstance[], now: number): Orphans {
+export function updateOrphans(
+  previous: Orphans | undefined,
+  surplus: readonly SurplusInstance[],
+  now: number,
+): Orphans {
   const next = new Map<string, ClusterOrphans>(
-    Array.from(known ?? [], ([tag, item]) => [tag, { ...item, machines: [] }]),
+    Array.from(previous ?? [], ([tag, item]) => [tag, { ...item, machines: [] }]),
   )
   for (const [tag, machines] of Map.groupBy(surplus, ({ name }) => parseInstanceName(name)?.clusterTag)) {
     if (tag === undefined) continue
@@ -29,7 +33,7 @@ export function updateOrphans(known: Orphans | undefined, surplus: readonly Surp
     const generations = machines.map(({ name }) => parseInstanceName(name)?.generation ?? 0)
     next.set(tag, { machines, generation: Math.max(generation, ...generations), since })
   }
-  return known !== undefined && isSame(known, next) ? known : next
+  return previous !== undefined && isSame(previous, next) ? previous : next
 }
 
 function isSame(left: Orphans, right: Orphans): boolean {
@@ -60,20 +64,20 @@ export function adoptMachines(
   machines: readonly SurplusInstance[],
   now: number,
 ): AdoptedMachines {
-  const left = new Map(machines.filter(({ isEnding }) => !isEnding).map((item) => [item.name, item]))
-  const generations = new Set([...left.keys()].map((name) => parseInstanceName(name)?.generation ?? 0))
+  const unmatched = new Map(machines.filter(({ isEnding }) => !isEnding).map((item) => [item.name, item]))
+  const generations = new Set([...unmatched.keys()].map((name) => parseInstanceName(name)?.generation ?? 0))
   const records: InstanceRecord[] = []
-  for (const { service, count, specHash, size } of left.size === 0 ? [] : services) {
+  for (const { service, count, specHash, size } of unmatched.size === 0 ? [] : services) {
     for (let slot = 0; slot < 2 * machines.length + count + EXTRA_SLOTS; slot += 1) {
       for (const generation of generations) {
         const seed = { cluster, slot: { service, cloud, slot, generation }, specHash, size }
-        const found = left.get(instanceName(cluster, seed.slot))
+        const found = unmatched.get(instanceName(cluster, seed.slot))
         if (found === undefined) continue
-        left.delete(found.name)
+        unmatched.delete(found.name)
         const { id: instance, createdAt: requestedAt } = found
         records.push({ ...newRecord(seed, now), phase: 'joined', instance, requestedAt })
       }
     }
   }
-  return { records, strays: [...left.values()] }
+  return { records, strays: [...unmatched.values()] }
 }

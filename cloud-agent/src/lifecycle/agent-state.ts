@@ -3,12 +3,12 @@ import { clusterTag } from '../cloud/instance-name.ts'
 import { adoptMachines, type Orphans } from './adoption.ts'
 import { checkAccount, withDuplicateAgent } from './alarms.ts'
 import { applyUpdates } from './apply-updates.ts'
-import { type Backoffs, resumeCluster, resumeRepaired } from './backoffs.ts'
+import { type Backoffs, clearClusterBackoffs, clearOperatorBackoffs } from './backoffs.ts'
 import { addIdleTime, type CostsByCluster } from './costs.ts'
-import { type DesiredState, type DiffFacts, diffDesiredState } from './diff-desired-state.ts'
+import { type DesiredState, type DiffInputs, diffDesiredState } from './diff-desired-state.ts'
 import { reconcileWithList } from './garbage-collection.ts'
 import type { InstanceRecord } from './instance-record.ts'
-import { budgetSpent, type CloudLimits, hasBudget } from './limits.ts'
+import { type CloudLimits, hasSpendingLimit, whyOverSpendingLimit } from './limits.ts'
 import { applySilenceReport, isLost, type Silence, type SilenceReport } from './liveness.ts'
 import type { SpendingByAccount } from './monthly-spending.ts'
 import type { RecordEffect, RecordRules, RecordUpdate } from './next-record.ts'
@@ -76,7 +76,7 @@ export type StateEvent =
   /** Whether another agent is using this agent's key, according to the coordinator's latest response. */
   | { readonly type: 'duplicate-agent'; readonly isPresent: boolean }
   /** A cluster's desired state and readiness. Sent whenever either changes. */
-  | { readonly type: 'desired-state'; readonly desired: DesiredState; readonly facts: Pick<DiffFacts, 'isReady'> }
+  | { readonly type: 'desired-state'; readonly desired: DesiredState; readonly readiness: Pick<DiffInputs, 'isReady'> }
   /** The cluster has a new definition or deployment. */
   | { readonly type: 'deployed'; readonly cluster: string }
   /** The coordinator has confirmed that the cluster is fully terminated. */
@@ -145,13 +145,13 @@ export function nextState(state: AgentState, event: StateEvent, rules: StateRule
       return reconcileCluster(state, event, rules)
     case 'deployed':
     case 'ended':
-      return stateOnly(withCluster(state, event))
+      return stateOnly(withClusterEvent(state, event))
     case 'silence':
       return applySilenceReport(state, event, rules)
     case 'idle':
       return stateOnly({ ...state, costs: addIdleTime(state.costs, event.cluster, event.idleMs, rules.now) })
     case 'repaired':
-      return stateOnly({ ...state, backoffs: resumeRepaired(state.backoffs) })
+      return stateOnly({ ...state, backoffs: clearOperatorBackoffs(state.backoffs) })
     case 'due':
       return advanceDue(state, rules)
   }
@@ -173,16 +173,16 @@ export function generationOf(
   service: string,
   slot: number,
 ): number {
-  const others = orphans?.get(clusterTag(cluster))?.generation ?? 0
-  return Math.max(others, generations.get(slotKey(cluster, service, slot)) ?? 0)
+  const orphanGeneration = orphans?.get(clusterTag(cluster))?.generation ?? 0
+  return Math.max(orphanGeneration, generations.get(slotKey(cluster, service, slot)) ?? 0)
 }
 
-function withCluster(
+function withClusterEvent(
   state: AgentState,
   { type, cluster }: Extract<StateEvent, { type: 'deployed' | 'ended' }>,
 ): AgentState {
   const tag = clusterTag(cluster)
-  const backoffs = resumeCluster(state.backoffs, cluster)
+  const backoffs = clearClusterBackoffs(state.backoffs, cluster)
   if (type === 'deployed') return { ...state, backoffs }
   const deployed = new Set([...state.deployed, tag])
   const generations = new Map([...state.generations].filter(([key]) => !key.startsWith(`${cluster}/`)))
@@ -205,16 +205,16 @@ function reconcileCluster(
     const { state: next, effects, changes } = reconcileCluster(first.state, event, rules)
     return { state: next, effects: [...first.effects, ...effects], changes: [...first.changes, ...changes] }
   }
-  const others = state.orphans.get(tag)?.machines ?? []
-  const affordable = isOverBudget(state, cluster, rules) ? withoutWorkers(event.desired) : event.desired
-  const { desired, updates: preemptions } = preemptWorkers(affordable, recordsOf(state, cluster), { ...rules, state })
+  const orphanedMachines = state.orphans.get(tag)?.machines ?? []
+  const withinLimit = isOverSpendingLimit(state, cluster, rules) ? withoutWorkers(event.desired) : event.desired
+  const { desired, updates: preemptions } = preemptWorkers(withinLimit, recordsOf(state, cluster), { ...rules, state })
   const first = applyUpdates(state, preemptions, rules)
   const { added, updates } = diffDesiredState(desired, recordsOf(first.state, cluster), {
     now: rules.now,
-    isReady: event.facts.isReady,
+    isReady: event.readiness.isReady,
     isSuspended: ({ service, size }) => rules.limits.suspensionOf(cluster, service, size.price) !== undefined,
     isLost: (record) => isLost(state, record, rules),
-    hasOrphans: others.length > 0,
+    hasOrphans: orphanedMachines.length > 0,
     generationOf: (service, slot) => generationOf(state, cluster, service, slot),
   })
   const step = applyUpdates(added.length === 0 ? first.state : withRecords(first.state, added), updates, rules)
@@ -233,10 +233,10 @@ function adoptCluster(
 ): StateStep {
   const tag = clusterTag(desired.cluster)
   const deployed = new Set([...state.deployed, tag])
-  const known = state.orphans?.get(tag)
-  if (known === undefined) return stateOnly({ ...state, deployed })
-  const { records, strays } = adoptMachines(desired, known.machines, rules.now)
-  const orphans = new Map(state.orphans).set(tag, { ...known, machines: strays })
+  const clusterOrphans = state.orphans?.get(tag)
+  if (clusterOrphans === undefined) return stateOnly({ ...state, deployed })
+  const { records, strays } = adoptMachines(desired, clusterOrphans.machines, rules.now)
+  const orphans = new Map(state.orphans).set(tag, { ...clusterOrphans, machines: strays })
   const instances = strays.map(({ id }) => id)
   return {
     state: withRecords({ ...state, deployed, orphans }, records),
@@ -259,9 +259,9 @@ function withRecords(state: AgentState, added: readonly InstanceRecord[]): Agent
  * Whether the cloud owner's monthly spending limit for a cluster is reached. Most clusters have none, so usage is
  * computed only if needed.
  */
-function isOverBudget(state: AgentState, cluster: string, { limits, now }: StateRules): boolean {
-  if (!hasBudget(limits, cluster)) return false
-  return budgetSpent(limits, usageOf(state, now, limits.userOf), cluster) !== undefined
+function isOverSpendingLimit(state: AgentState, cluster: string, { limits, now }: StateRules): boolean {
+  if (!hasSpendingLimit(limits, cluster)) return false
+  return whyOverSpendingLimit(limits, usageOf(state, now, limits.userOf), cluster) !== undefined
 }
 
 /** Scales the workers to zero. They can be relaunched next month, but data on fixed machines would be lost. */
@@ -272,15 +272,15 @@ function withoutWorkers(desired: DesiredState): DesiredState {
 /** Fires the timers that are due, and launches the pending records that nothing blocks. */
 function advanceDue(state: AgentState, rules: StateRules): StateStep {
   // The boot timeout does not fire during an alarm.
-  const isWatched = ({ phase }: InstanceRecord) => phase !== 'booting' || state.alarm === undefined
-  const due = [...state.records.values()].filter((record) => record.dueAt <= rules.now && isWatched(record))
+  const mayFire = ({ phase }: InstanceRecord) => phase !== 'booting' || state.alarm === undefined
+  const due = [...state.records.values()].filter((record) => record.dueAt <= rules.now && mayFire(record))
   const first = applyUpdates(
     state,
     due.map(({ name }): RecordUpdate => ({ record: name, event: { type: 'due' } })),
     rules,
   )
   if (first.state.alarm !== undefined) return first
-  const second = applyUpdates(first.state, startable(first.state, rules), rules)
+  const second = applyUpdates(first.state, launchUpdates(first.state, rules), rules)
   return {
     state: second.state,
     effects: [...first.effects, ...second.effects],
@@ -288,7 +288,7 @@ function advanceDue(state: AgentState, rules: StateRules): StateStep {
   }
 }
 
-function startable(state: AgentState, rules: StateRules): readonly RecordUpdate[] {
+function launchUpdates(state: AgentState, rules: StateRules): readonly RecordUpdate[] {
   const pending = [...state.records.values()].filter(({ phase }) => phase === 'pending')
   if (pending.length === 0) return []
   const started: RecordUpdate[] = []

@@ -1,6 +1,6 @@
 import type { AgentState, RecordChange, StateEffect, StateRules, StateStep } from './agent-state.ts'
-import { type Backoffs, backOffAfter, resumeCreated, resumeFreed, resumeJoined } from './backoffs.ts'
-import { addMachine } from './costs.ts'
+import { type Backoffs, backOffAfter, clearAfterCreate, clearAfterJoin, expireCapacityBackoffs } from './backoffs.ts'
+import { addMachineCosts } from './costs.ts'
 import { type InstanceRecord, isSpot } from './instance-record.ts'
 import { addCost } from './monthly-spending.ts'
 import { nextRecord, type RecordUpdate } from './next-record.ts'
@@ -24,7 +24,7 @@ export function applyUpdates(state: AgentState, updates: readonly RecordUpdate[]
     backoffs = updateBackoffs(backoffs, before, record, rules)
     if (before.instance !== undefined && record.instance === undefined) {
       spending = addCost(spending, rules.limits.userOf(before.cluster).account, before, rules.now)
-      costs = addMachine(costs, before, rules.now)
+      costs = addMachineCosts(costs, before, rules.now)
     }
     for (const effect of recordEffects) effects.push({ type: 'record', record: name, effect })
     if (record === before) continue
@@ -49,10 +49,10 @@ function updateBackoffs(
 ): Backoffs {
   if (after === before) return backoffs
   const launchKey = toLaunchKey(after)
-  const created = () => resumeCreated(backoffs, launchKey, after.requestedAt ?? 0)
-  if (before.phase !== 'joined' && after.phase === 'joined') return resumeJoined(created(), launchKey)
+  const created = () => clearAfterCreate(backoffs, launchKey, after.requestedAt ?? 0)
+  if (before.phase !== 'joined' && after.phase === 'joined') return clearAfterJoin(created(), launchKey)
   if (before.peer !== undefined && before.instance !== undefined && after.instance === undefined) {
-    return resumeFreed(backoffs, launchKey, now)
+    return expireCapacityBackoffs(backoffs, launchKey, now)
   }
   if (before.phase !== 'booting' && after.phase === 'booting') return created()
   const { termination } = after

@@ -109,52 +109,56 @@ export function isFull({ code }: Pick<Backoff, 'code'>): boolean {
  *
  * @param requestedAt - epoch milliseconds
  */
-export function resumeCreated(backoffs: Backoffs, launchKey: LaunchKey, requestedAt: number): Backoffs {
+export function clearAfterCreate(backoffs: Backoffs, launchKey: LaunchKey, requestedAt: number): Backoffs {
   const scopes = scopesOf(launchKey).filter((scope) => scope !== `service ${launchKey.service}`)
-  return without(
+  return withoutBackoffs(
     backoffs,
     (scope, backoff) => scopes.includes(scope) && !(isFull(backoff) && requestedAt <= backoff.since),
   )
 }
 
 /** Clears a service's backoff after one of its machines has joined. */
-export function resumeJoined(backoffs: Backoffs, { service }: Pick<LaunchKey, 'service'>): Backoffs {
-  return without(backoffs, (scope) => scope === `service ${service}`)
+export function clearAfterJoin(backoffs: Backoffs, { service }: Pick<LaunchKey, 'service'>): Backoffs {
+  return withoutBackoffs(backoffs, (scope) => scope === `service ${service}`)
 }
 
 /** Removes the matching backoffs. Returns the same map if none matches. */
-function without(backoffs: Backoffs, hasEnded: (scope: BackoffScope, backoff: Backoff) => boolean): Backoffs {
-  const left = new Map([...backoffs].filter(([scope, backoff]) => !hasEnded(scope, backoff)))
-  return left.size === backoffs.size ? backoffs : left
+function withoutBackoffs(backoffs: Backoffs, hasEnded: (scope: BackoffScope, backoff: Backoff) => boolean): Backoffs {
+  const remaining = new Map([...backoffs].filter(([scope, backoff]) => !hasEnded(scope, backoff)))
+  return remaining.size === backoffs.size ? backoffs : remaining
 }
 
 /**
  * Expires quota and capacity backoffs after a joined machine is gone, because its resources may be reusable
  * immediately.
  */
-export function resumeFreed(backoffs: Backoffs, { flavor }: Pick<LaunchKey, 'flavor'>, now: number): Backoffs {
-  const full = new Set<BackoffScope>(['quota', `flavor ${flavor}`])
-  const isFreed = ([scope, { until }]: readonly [BackoffScope, Backoff]) => full.has(scope) && until > now
+export function expireCapacityBackoffs(
+  backoffs: Backoffs,
+  { flavor }: Pick<LaunchKey, 'flavor'>,
+  now: number,
+): Backoffs {
+  const capacityScopes = new Set<BackoffScope>(['quota', `flavor ${flavor}`])
+  const isFreed = ([scope, { until }]: readonly [BackoffScope, Backoff]) => capacityScopes.has(scope) && until > now
   if (![...backoffs].some(isFreed)) return backoffs
   return new Map(Array.from(backoffs, (item) => (isFreed(item) ? [item[0], { ...item[1], until: now }] : item)))
 }
 
 /** Clears a cluster's service backoffs after a new deployment, which may have fixed the cause. */
-export function resumeCluster(backoffs: Backoffs, cluster: string): Backoffs {
-  return without(backoffs, (scope) => scope.startsWith(`service ${serviceKey(cluster, '')}`))
+export function clearClusterBackoffs(backoffs: Backoffs, cluster: string): Backoffs {
+  return withoutBackoffs(backoffs, (scope) => scope.startsWith(`service ${serviceKey(cluster, '')}`))
 }
 
 /** Clears authentication backoffs after a successful call. */
-export function resumeAuthenticated(backoffs: Backoffs): Backoffs {
-  return without(backoffs, (_, { code }) => code === 'auth')
+export function clearAuthBackoffs(backoffs: Backoffs): Backoffs {
+  return withoutBackoffs(backoffs, (_, { code }) => code === 'auth')
 }
 
 /** Failures that usually need an operator to fix credentials, a quota, an image or a firewall. */
 const NEEDS_OPERATOR: ReadonlySet<Backoff['code']> = new Set(['auth', 'denied', 'quota', 'invalid', 'not-joined'])
 
 /** Clears the backoffs that wait for an operator, after a sign that the cause may have been fixed. */
-export function resumeRepaired(backoffs: Backoffs): Backoffs {
-  return without(backoffs, (_, { code }) => NEEDS_OPERATOR.has(code))
+export function clearOperatorBackoffs(backoffs: Backoffs): Backoffs {
+  return withoutBackoffs(backoffs, (_, { code }) => NEEDS_OPERATOR.has(code))
 }
 
 /** Identifies a service across clusters, as used in `Failure.service`. */
@@ -173,17 +177,17 @@ export interface ActiveBackoff extends Backoff {
 /**
  * Returns the backoff that blocks a launch, if any. Once a backoff expires, only one trial launch is allowed at a time.
  *
- * @param inFlight - scopes with a machine that was requested but has not joined yet
+ * @param inFlightScopes - scopes with a machine that was requested but has not joined yet
  */
 export function backoffOf(
   backoffs: Backoffs,
   launchKey: LaunchKey,
-  inFlight: ReadonlySet<BackoffScope>,
+  inFlightScopes: ReadonlySet<BackoffScope>,
   now: number,
 ): ActiveBackoff | undefined {
   for (const scope of scopesOf(launchKey)) {
     const backoff = backoffs.get(scope)
-    if (backoff !== undefined && (now < backoff.until || inFlight.has(scope))) return { ...backoff, scope }
+    if (backoff !== undefined && (now < backoff.until || inFlightScopes.has(scope))) return { ...backoff, scope }
   }
   return undefined
 }

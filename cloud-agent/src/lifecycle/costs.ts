@@ -18,7 +18,7 @@ export function reportedUntil(now: number): number {
 }
 
 /** Adds the lifetime costs of a machine whose instance was just deleted. */
-export function addMachine(costs: CostsByCluster, record: InstanceRecord, now: number): CostsByCluster {
+export function addMachineCosts(costs: CostsByCluster, record: InstanceRecord, now: number): CostsByCluster {
   return withDays(costs, record.cluster, costsOfMachines([record], now), now)
 }
 
@@ -47,14 +47,16 @@ export function clusterCosts(
   now: number,
 ): readonly DayCosts[] {
   const previous = costs.get(cluster) ?? []
-  return newest([...previous, ...costsOfMachines(records, now)], now)
+  return retainedDays([...previous, ...costsOfMachines(records, now)], now)
 }
 
 function withDays(costs: CostsByCluster, cluster: string, days: readonly DayCosts[], now: number): CostsByCluster {
-  return days.length === 0 ? costs : new Map(costs).set(cluster, newest([...(costs.get(cluster) ?? []), ...days], now))
+  return days.length === 0
+    ? costs
+    : new Map(costs).set(cluster, retainedDays([...(costs.get(cluster) ?? []), ...days], now))
 }
 
-function newest(days: readonly DayCosts[], now: number): readonly DayCosts[] {
+function retainedDays(days: readonly DayCosts[], now: number): readonly DayCosts[] {
   const first = dayOf(retentionStart(now))
   return sumDays(days.filter(({ day }) => day >= first))
 }
@@ -66,10 +68,10 @@ function newest(days: readonly DayCosts[], now: number): readonly DayCosts[] {
  */
 function costsOfMachines(records: readonly InstanceRecord[], now: number): readonly DayCosts[] {
   const first = retentionStart(now)
-  const kinds = Map.groupBy(records, (record) => `${record.slot.service} ${JSON.stringify(priceOf(record))}`)
-  return Array.from(kinds.values(), (same) => {
+  const groups = Map.groupBy(records, (record) => `${record.slot.service} ${JSON.stringify(priceOf(record))}`)
+  return Array.from(groups.values(), (group) => {
     const msByDay = new Map<number, number>()
-    for (const { instance, requestedAt } of same) {
+    for (const { instance, requestedAt } of group) {
       if (instance === undefined || requestedAt === undefined) continue
       for (let from = Math.max(requestedAt, first); from < now; from = nextDay(from)) {
         const day = nextDay(from) - DAY_MS
@@ -78,7 +80,7 @@ function costsOfMachines(records: readonly InstanceRecord[], now: number): reado
     }
     return Array.from(msByDay, ([day, ms]) => ({
       day: dayOf(day),
-      services: same.slice(0, 1).map((item) => costsOfTime(item, ms)),
+      services: group.slice(0, 1).map((item) => costsOfTime(item, ms)),
     }))
   }).flat()
 }

@@ -23,20 +23,21 @@ export interface ServiceSpec {
    */
   readonly isFixed: boolean
   /**
-   * Whether two must never run at once. An unreachable machine is then replaced only after the cloud confirms that it
-   * is gone.
+   * Whether two machines of the service must never run at once. If so, an unreachable machine is replaced only after
+   * the cloud confirms that it is gone.
    */
   readonly isSingleton: boolean
   readonly count: number
   /**
-   * Number of machines that are not ready yet in other clouds. That many stay here in excess of `count` until they are.
+   * Number of the service's machines in other clouds that are not ready yet. Up to that many surplus machines keep
+   * running here in the meantime.
    */
-  readonly awaited: number
+  readonly notReadyElsewhere: number
   /**
-   * Whether the service is moving to another cloud. It starts there only once it is gone here, so dependents must not
-   * delay its termination.
+   * Whether this singleton is failing over to another cloud. It starts there only after it is gone here, so dependents
+   * must not delay its termination.
    */
-  readonly isMoving?: boolean
+  readonly isFailingOver?: boolean
   /** New machines get a generation above this one, to continue the sequence from another cloud. @default 0 */
   readonly firstGeneration?: number
   /** Services that must be ready first. */
@@ -48,7 +49,7 @@ export interface ServiceSpec {
   readonly spot?: SpotSpec
   /** Slots of idle machines, which are terminated first. */
   readonly idle?: ReadonlySet<number>
-  /** The idle slots whose replacements are already running. */
+  /** The idle slots whose replacements are already running elsewhere, and the reason for the move. */
   readonly moves?: NonNullable<ScaleTarget['moves']>
   /** Whether the owner is moving the service out of this cloud. This affects only event messages. */
   readonly isLeaving?: boolean
@@ -60,10 +61,10 @@ export interface DesiredState {
   /** The name of this cloud in the cluster's definition. */
   readonly cloud: string
   readonly services: readonly ServiceSpec[]
-  /** Names of the records that the owner has drained. Their machines keep running but take no new work. */
-  readonly drained: ReadonlySet<string>
+  /** Names of the cordoned records. The owner has drained their machines, which keep running but take no new work. */
+  readonly cordoned: ReadonlySet<string>
   /** Names of the records whose machines have requested replacement. They are treated as outdated. */
-  readonly retiring?: ReadonlySet<string>
+  readonly replacementRequested?: ReadonlySet<string>
 }
 
 /** Records to add, and events for existing records. */
@@ -76,7 +77,7 @@ export interface RecordDiff {
 const ROLLING_UPDATE_FRACTION = 0.1
 
 /** Inputs of `diffDesiredState` besides the desired state and the records. */
-export interface DiffFacts {
+export interface DiffInputs {
   readonly now: number
   /** Whether a fixed service is ready, so that its dependents may start. */
   isReady(service: string): boolean
@@ -103,20 +104,20 @@ export interface DiffFacts {
 export function diffDesiredState(
   desired: DesiredState,
   records: readonly InstanceRecord[],
-  facts: DiffFacts,
+  inputs: DiffInputs,
 ): RecordDiff {
-  const named = new Set(desired.services.map(({ service }) => service))
-  const dropped = records.filter((record) => !named.has(record.slot.service))
-  const changes = desired.services.map((service) => diffService(desired, service, records, facts))
-  const maintenanceDiffers = ({ name, maintenance }: InstanceRecord) =>
-    desired.drained.has(name) !== (maintenance !== undefined)
+  const desiredServices = new Set(desired.services.map(({ service }) => service))
+  const ofRemovedServices = records.filter((record) => !desiredServices.has(record.slot.service))
+  const changes = desired.services.map((service) => diffService(desired, service, records, inputs))
+  const hasCordonChanged = ({ name, maintenance }: InstanceRecord) =>
+    desired.cordoned.has(name) !== (maintenance !== undefined)
   return {
     added: changes.flatMap(({ added }) => added),
     updates: [
       ...records
-        .filter((record) => isActive(record) && maintenanceDiffers(record))
-        .map((record) => maintenanceFor(desired, record)),
-      ...dropped.filter(isActive).map((record) => drainFor('scale-down', record)),
+        .filter((record) => isActive(record) && hasCordonChanged(record))
+        .map((record) => cordonUpdateFor(desired, record)),
+      ...ofRemovedServices.filter(isActive).map((record) => drainFor('scale-down', record)),
       ...changes.flatMap(({ updates }) => updates),
     ],
   }
@@ -126,32 +127,34 @@ function diffService(
   desired: DesiredState,
   service: ServiceSpec,
   records: readonly InstanceRecord[],
-  facts: DiffFacts,
+  inputs: DiffInputs,
 ): RecordDiff {
   const serviceRecords = records.filter(({ slot, phase }) => slot.service === service.service && phase !== 'gone')
-  const isDrained = ({ name }: InstanceRecord) => desired.drained.has(name)
-  // A drained machine is never considered lost, because its owner may have powered it off.
-  const isMissing = (record: InstanceRecord) => !isDrained(record) && facts.isLost(record)
-  const isReachable = (record: InstanceRecord) => service.isSingleton || service.count === 0 || !isMissing(record)
-  const active = serviceRecords.filter((record) => isActive(record) && isReachable(record))
-  // An outdated machine that the owner has drained is replaced only after it is resumed.
+  const isCordoned = ({ name }: InstanceRecord) => desired.cordoned.has(name)
+  // A cordoned machine is never considered lost, because its owner may have powered it off.
+  const isLost = (record: InstanceRecord) => !isCordoned(record) && inputs.isLost(record)
+  const occupiesSlot = (record: InstanceRecord) => service.isSingleton || service.count === 0 || !isLost(record)
+  const active = serviceRecords.filter((record) => isActive(record) && occupiesSlot(record))
+  // An outdated machine that is cordoned is replaced only after its owner resumes it.
   const isCurrent = (record: InstanceRecord) =>
-    (record.specHash === service.specHash && desired.retiring?.has(record.name) !== true) || isDrained(record)
+    (record.specHash === service.specHash && desired.replacementRequested?.has(record.name) !== true) ||
+    isCordoned(record)
   const current = active.filter(isCurrent)
   const outdated = active.filter((record) => !isCurrent(record))
-  const missing = service.count - current.length
+  const shortfall = service.count - current.length
   const resumed = serviceRecords
     .filter((record) => canResume(record, service) && isCurrent(record))
-    .slice(0, Math.max(0, missing))
-  const leaving = serviceRecords.filter(({ termination }) => termination?.reason === 'replaced').length
-  const headroom = service.count + surgeOf(service) - current.length - outdated.length - leaving
-  const areDependenciesReady = service.dependsOn.every(facts.isReady)
-  const mayStart = areDependenciesReady && !(service.isSingleton && facts.hasOrphans)
-  const toLaunch = mayStart ? Math.min(missing - resumed.length, headroom) : 0
-  const slots = freeSlots(service, serviceRecords.filter(isReachable), toLaunch)
-  const added = newRecords(desired, service, slots, { ...facts, serviceRecords, staying: [...current, ...resumed] })
-  const isNeeded = service.count === 0 && service.isMoving !== true && hasDependents(desired, service, records)
-  const surplus = isNeeded ? [] : surplusNow(service, current, outdated, isDrained)
+    .slice(0, Math.max(0, shortfall))
+  const replacedCount = serviceRecords.filter(({ termination }) => termination?.reason === 'replaced').length
+  const headroom = service.count + surgeOf(service) - current.length - outdated.length - replacedCount
+  const areDependenciesReady = service.dependsOn.every(inputs.isReady)
+  const mayStart = areDependenciesReady && !(service.isSingleton && inputs.hasOrphans)
+  const toLaunch = mayStart ? Math.min(shortfall - resumed.length, headroom) : 0
+  const slots = freeSlots(service, serviceRecords.filter(occupiesSlot), toLaunch)
+  const added = newRecords(desired, service, slots, { ...inputs, serviceRecords, staying: [...current, ...resumed] })
+  const isHeldForDependents =
+    service.count === 0 && service.isFailingOver !== true && hasDependents(desired, service, records)
+  const surplus = isHeldForDependents ? [] : surplusToDrain(service, current, outdated, isCordoned)
   // Cancel pending workers if a dependency has become unready since their records were added.
   const premature = areDependenciesReady || service.isFixed ? [] : current.filter(({ phase }) => phase === 'pending')
   const excess = [...new Set([...surplus, ...premature])]
@@ -160,16 +163,16 @@ function diffService(
     updates: [
       ...resumed.map(({ name }): RecordUpdate => ({ record: name, event: { type: 'resume' } })),
       ...excess.map((record) => drainSurplus(service, record)),
-      ...(isNeeded || facts.isSuspended(service) ? [] : replacedNow(service, current, outdated)).map((record) =>
-        drainFor('replaced', record),
+      ...(isHeldForDependents || inputs.isSuspended(service) ? [] : outdatedToDrain(service, current, outdated)).map(
+        (record) => drainFor('replaced', record),
       ),
     ],
   }
 }
 
 /**
- * Creates records for these slots. Spot comes first until the service has its spot share. During an eviction wave, a
- * service with on-demand fallback gets no spot.
+ * Creates records for these slots. New machines are spot instances until the service reaches its spot share. During an
+ * eviction wave, a service with on-demand fallback launches only on-demand instances.
  */
 function newRecords(
   { cluster, cloud }: DesiredState,
@@ -180,14 +183,14 @@ function newRecords(
     staying,
     generationOf,
     now,
-  }: Pick<DiffFacts, 'generationOf' | 'now'> & Record<'serviceRecords' | 'staying', readonly InstanceRecord[]>,
+  }: Pick<DiffInputs, 'generationOf' | 'now'> & Record<'serviceRecords' | 'staying', readonly InstanceRecord[]>,
 ): readonly InstanceRecord[] {
   const isOnDemand = spot === undefined || (spot.fallback === true && isEvicting(serviceRecords, now))
-  const spotLeft = isOnDemand ? 0 : spotCount(spot, count) - staying.filter(isSpot).length
+  const spotShortfall = isOnDemand ? 0 : spotCount(spot, count) - staying.filter(isSpot).length
   const spotType: CapacityType = spot?.fallback === true ? 'spot-first' : 'spot'
   return slots.map((slot, index) => {
     const generation = Math.max(firstGeneration, generationOf(service, slot)) + 1
-    const capacityType = index < spotLeft ? spotType : 'on-demand'
+    const capacityType = index < spotShortfall ? spotType : 'on-demand'
     return newRecord({ cluster, slot: { service, cloud, slot, generation }, specHash, size, capacityType }, now)
   })
 }
@@ -207,36 +210,38 @@ function surgeOf({ isFixed, count }: ServiceSpec): number {
 }
 
 /** The machines above the desired count that can be drained now. */
-function surplusNow(
+function surplusToDrain(
   service: ServiceSpec,
   current: readonly InstanceRecord[],
   outdated: readonly InstanceRecord[],
-  isDrained: (record: InstanceRecord) => boolean,
+  isCordoned: (record: InstanceRecord) => boolean,
 ): readonly InstanceRecord[] {
-  const all = service.count === 0 ? [...current, ...outdated] : current
-  if (all.length <= service.count) return []
-  const surplus = all.toSorted(leastUsefulFirst(isDrained, service.idle)).slice(0, all.length - service.count)
-  const isUseful = (record: InstanceRecord) => hasJoined(record) && !isDrained(record)
-  const useful = surplus.filter(isUseful)
-  const leaving = useful.slice(0, Math.max(0, useful.length - service.awaited))
-  return [...surplus.filter((record) => !isUseful(record)), ...leaving]
+  const candidates = service.count === 0 ? [...current, ...outdated] : current
+  if (candidates.length <= service.count) return []
+  const surplus = candidates
+    .toSorted(byScaleDownPriority(isCordoned, service.idle))
+    .slice(0, candidates.length - service.count)
+  const isServing = (record: InstanceRecord) => hasJoined(record) && !isCordoned(record)
+  const serving = surplus.filter(isServing)
+  const removable = serving.slice(0, Math.max(0, serving.length - service.notReadyElsewhere))
+  return [...surplus.filter((record) => !isServing(record)), ...removable]
 }
 
 /** The outdated machines that can be drained now. */
-function replacedNow(
+function outdatedToDrain(
   service: ServiceSpec,
   current: readonly InstanceRecord[],
   outdated: readonly InstanceRecord[],
 ): readonly InstanceRecord[] {
   if (service.count === 0 || outdated.length === 0) return []
-  const unused = outdated.filter((record) => !hasJoined(record))
-  const used = outdated.filter(hasJoined)
+  const notJoined = outdated.filter((record) => !hasJoined(record))
+  const joined = outdated.filter(hasJoined)
   if (service.isFixed) {
     const isComplete = current.length + outdated.length >= service.count && current.every(hasJoined)
-    return [...unused, ...(isComplete && unused.length === 0 ? used.slice(0, 1) : [])]
+    return [...notJoined, ...(isComplete && notJoined.length === 0 ? joined.slice(0, 1) : [])]
   }
-  const excess = current.filter(hasJoined).length + used.length - service.count
-  return [...unused, ...used.slice(0, Math.max(0, excess))]
+  const excess = current.filter(hasJoined).length + joined.length - service.count
+  return [...notJoined, ...joined.slice(0, Math.max(0, excess))]
 }
 
 function hasJoined({ phase }: InstanceRecord): boolean {
@@ -255,21 +260,21 @@ function hasDependents(
 
 /**
  * Sorts records by scale-down priority:
- * 1. machines drained by the owner
+ * 1. cordoned machines
  * 2. machines that the head reported as idle, which may be failing every job
  * 3. pending records
  * 4. machines that have not joined yet
  * 5. all others
  *
- * Ties go to the highest slot, then to the oldest generation. With autoscaling (`idle` is set), drained machines come
+ * Ties go to the highest slot, then to the oldest generation. With autoscaling (`idle` is set), cordoned machines come
  * last instead, because only the owner may remove them.
  */
-export function leastUsefulFirst(
-  isDrained: (record: InstanceRecord) => boolean,
+export function byScaleDownPriority(
+  isCordoned: (record: InstanceRecord) => boolean,
   idle: ReadonlySet<number> | undefined,
 ): (left: InstanceRecord, right: InstanceRecord) => number {
   const rank = (record: InstanceRecord) => {
-    if (isDrained(record)) return idle === undefined ? 0 : 5
+    if (isCordoned(record)) return idle === undefined ? 0 : 5
     if (!hasJoined(record)) return mayExist(record) ? 3 : 2
     return idle?.has(record.slot.slot) === true ? 1 : 4
   }
@@ -277,8 +282,8 @@ export function leastUsefulFirst(
     rank(left) - rank(right) || right.slot.slot - left.slot.slot || left.slot.generation - right.slot.generation
 }
 
-function maintenanceFor({ drained }: DesiredState, { name }: InstanceRecord): RecordUpdate {
-  return { record: name, event: { type: 'maintain', isDesired: drained.has(name) } }
+function cordonUpdateFor({ cordoned }: DesiredState, { name }: InstanceRecord): RecordUpdate {
+  return { record: name, event: { type: 'cordon', isCordoned: cordoned.has(name) } }
 }
 
 function drainSurplus({ moves, isLeaving }: ServiceSpec, record: InstanceRecord): RecordUpdate {

@@ -4,7 +4,7 @@ import { updateOrphans } from './adoption.ts'
 import type { AgentState, StateEffect, StateRules, StateStep } from './agent-state.ts'
 import { exceedsAlarmThreshold } from './alarms.ts'
 import { applyUpdates } from './apply-updates.ts'
-import { resumeAuthenticated } from './backoffs.ts'
+import { clearAuthBackoffs } from './backoffs.ts'
 import { hasMember, type InstanceRecord, mayExist } from './instance-record.ts'
 import type { RecordUpdate } from './next-record.ts'
 
@@ -35,8 +35,8 @@ export function reconcileWithList(state: AgentState, instances: readonly Instanc
   const reason = state.alarm?.reason
   const isFrozen = reason === 'other-account' || reason === 'other-agent'
   const missing = events.filter(({ event }) => event.type === 'unlisted')
-  const known = [...state.records.values()].filter(({ instance }) => instance !== undefined).length
-  if (exceedsAlarmThreshold(missing.length, known)) {
+  const instanceCount = [...state.records.values()].filter(({ instance }) => instance !== undefined).length
+  if (exceedsAlarmThreshold(missing.length, instanceCount)) {
     const alarm = state.alarm ?? { reason: 'many-missing', since: rules.now }
     const step = isFrozen ? { state, effects: [], changes: [] } : deleteDuplicates({ ...state, alarm }, findings, rules)
     return { ...step, effects: [...step.effects, { type: 'check-account' }] }
@@ -44,19 +44,16 @@ export function reconcileWithList(state: AgentState, instances: readonly Instanc
   if (isFrozen) return { state, effects: [], changes: [] }
   const orphans = updateOrphans(state.orphans, surplus, rules.now)
   const alarm = reason === 'many-missing' ? undefined : state.alarm
-  const backoffs = resumeAuthenticated(state.backoffs)
+  const backoffs = clearAuthBackoffs(state.backoffs)
   // Keep the state's identity in the common case that nothing changed.
   const isSame = alarm === state.alarm && orphans === state.orphans && backoffs === state.backoffs
   const step = applyUpdates(isSame ? state : { ...state, alarm, orphans, backoffs }, events, rules)
   // A previous agent's instances are left running until their cluster is deployed again.
-  const own = surplus.filter(({ name }) => state.deployed.has(parseInstanceName(name)?.clusterTag ?? ''))
-  return withDeletions(step, own)
+  const collectable = surplus.filter(({ name }) => state.deployed.has(parseInstanceName(name)?.clusterTag ?? ''))
+  return withDeletions(step, collectable)
 }
 
-/**
- * Deletes duplicate instances during an alarm. Even in an incomplete list, two instances for one record are one too
- * many.
- */
+/** Deletes duplicate instances during an alarm. Even an incomplete list can prove that a record has two instances. */
 function deleteDuplicates(state: AgentState, { events, surplus }: ListFindings, rules: StateRules): StateStep {
   const duplicated = new Set(surplus.map(({ name }) => name))
   const kept = events.filter(({ record: name, event }) => {
@@ -91,10 +88,10 @@ export function compareList(
 ): ListFindings {
   // Never touch the instances of other agents.
   const tagged = listed.filter(({ tags }) => tags?.agent === agent)
-  const own = Map.groupBy(tagged, ({ tags }) => tags?.name ?? '')
+  const byName = Map.groupBy(tagged, ({ tags }) => tags?.name ?? '')
   const events: RecordUpdate[] = []
   const surplus: SurplusInstance[] = []
-  for (const [name, instances] of own) {
+  for (const [name, instances] of byName) {
     const record = records.get(name)
     const kept = record === undefined || !mayExist(record) ? undefined : chooseInstance(record, instances)
     if (kept !== undefined) events.push({ record: name, event: { type: 'seen', instance: kept } })
@@ -102,7 +99,7 @@ export function compareList(
     const surplusOf = ({ id, state, createdAt }: Instance) => ({ id, name, createdAt, isEnding: state === 'ending' })
     surplus.push(...instances.filter(isSurplus).map(surplusOf))
   }
-  const isListed = ({ name, instance }: InstanceRecord) => own.get(name)?.some(({ id }) => id === instance) === true
+  const isListed = ({ name, instance }: InstanceRecord) => byName.get(name)?.some(({ id }) => id === instance) === true
   for (const record of records.values()) {
     if (record.instance !== undefined && !isListed(record))
       events.push({ record: record.name, event: { type: 'unlisted' } })
@@ -117,9 +114,9 @@ export function compareList(
 export function chooseInstance(record: InstanceRecord, instances: readonly Instance[]): Instance | undefined {
   // The recorded instance may be a duplicate that was found first. The member's address identifies the real one.
   const member = instances.find((instance) => hasMember(record, instance))
-  const known = member ?? instances.find(({ id }) => id === record.instance)
+  const identified = member ?? instances.find(({ id }) => id === record.instance)
   // If the recorded instance is not listed, do not substitute another one.
-  return known ?? (record.instance === undefined ? instances.toSorted(byPreference)[0] : undefined)
+  return identified ?? (record.instance === undefined ? instances.toSorted(byPreference)[0] : undefined)
 }
 
 function byPreference(left: Instance, right: Instance): number {

@@ -38,7 +38,10 @@ export interface InstanceRecord {
   readonly address: string | undefined
   /** Why the machine is being terminated. Set as soon as that is decided. */
   readonly termination: Termination | undefined
-  /** Set while the owner has drained the machine for maintenance. Unlike `termination`, it keeps the machine. */
+  /**
+   * Set while the machine is cordoned: its owner has drained it for maintenance. Unlike with `termination`, the machine
+   * is not deleted afterwards.
+   */
   readonly maintenance: Maintenance | undefined
   /** When the cloud first reported the instance as stopped although it should be running. */
   readonly stoppedSince: number | undefined
@@ -156,7 +159,7 @@ export function isActive({ phase, termination }: InstanceRecord): boolean {
   return termination === undefined && phase !== 'gone'
 }
 
-/** Whether the machine should take work: it has joined, and is neither terminating nor in maintenance. */
+/** Whether the machine should take work: it has joined, and is neither terminating nor cordoned. */
 export function isWorking({ phase, maintenance }: InstanceRecord): boolean {
   return phase === 'joined' && maintenance === undefined
 }

@@ -2,7 +2,7 @@ import { formatPrice } from '@muster/clusters/costs/format-costs.ts'
 import { formatAllowance } from '@muster/clusters/planning/format-catalog.ts'
 import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
 import { type InstanceRecord, priceOf } from './instance-record.ts'
-import { NOTHING_USED, type ResourceUsage, type Usage } from './usage.ts'
+import { type ResourceUsage, type Usage, ZERO_USAGE } from './usage.ts'
 
 /** Resource limits. Undefined means unlimited. */
 export interface Allowance {
@@ -51,52 +51,64 @@ export const DEFAULT_LIMITS: CloudLimits = {
 const OWNER_ALLOWS = 'the owner of this cloud allows'
 
 /** Describes the limit that blocks launching this record, or returns undefined if none does. */
-export function limitReached(limits: CloudLimits, usage: Usage, record: InstanceRecord): string | undefined {
+export function whyOverLimit(limits: CloudLimits, usage: Usage, record: InstanceRecord): string | undefined {
   const suspension = limits.suspensionOf(record.cluster, record.slot.service, priceOf(record))
   if (suspension !== undefined) return suspension
   const { account, allowance } = limits.userOf(record.cluster)
   if (allowance === undefined) return 'the owner of this cloud has revoked your access'
-  const own = usage.accounts.get(account) ?? NOTHING_USED
+  const accountUsage = usage.accounts.get(account) ?? ZERO_USAGE
   const reached =
-    allowanceReached(limits, usage, record, OWNER_ALLOWS) ??
-    allowanceReached(allowance, own, record, `${OWNER_ALLOWS} you`)
+    whyOverAllowance(limits, usage, record, OWNER_ALLOWS) ??
+    whyOverAllowance(allowance, accountUsage, record, `${OWNER_ALLOWS} you`)
   if (reached !== undefined) return reached
-  return usage.open < limits.maxConcurrentRequests ? undefined : `${usage.open} create requests are already in flight`
+  return usage.requestsInFlight < limits.maxConcurrentRequests
+    ? undefined
+    : `${usage.requestsInFlight} create requests are already in flight`
 }
 
 /** Whether a monthly spending limit applies to a cluster. */
-export function hasBudget(limits: CloudLimits, cluster: string): boolean {
+export function hasSpendingLimit(limits: CloudLimits, cluster: string): boolean {
   return (limits.moneyPerMonth ?? limits.userOf(cluster).allowance?.moneyPerMonth) !== undefined
 }
 
 /** Describes the monthly spending limit that a cluster has reached, or returns undefined if it has not reached one. */
-export function budgetSpent(limits: CloudLimits, usage: Usage, cluster: string): string | undefined {
+export function whyOverSpendingLimit(limits: CloudLimits, usage: Usage, cluster: string): string | undefined {
   const { account, allowance = NO_LIMIT } = limits.userOf(cluster)
-  const own = usage.accounts.get(account) ?? NOTHING_USED
-  return moneyReached(limits, usage, OWNER_ALLOWS) ?? moneyReached(allowance, own, `${OWNER_ALLOWS} you`)
+  const accountUsage = usage.accounts.get(account) ?? ZERO_USAGE
+  return (
+    whyOverMonthlyLimit(limits, usage, OWNER_ALLOWS) ??
+    whyOverMonthlyLimit(allowance, accountUsage, `${OWNER_ALLOWS} you`)
+  )
 }
 
-function allowanceReached(
+function whyOverAllowance(
   allowance: Allowance,
   used: ResourceUsage,
   record: InstanceRecord,
-  who: string,
+  messagePrefix: string,
 ): string | undefined {
   const { size } = record
   const { machines = Infinity, cpus = Infinity, memoryMiB = Infinity, launchesPerMinute = Infinity } = allowance
-  if (used.machines >= machines) return `${who} ${formatAllowance({ machines })}`
-  if (used.cpus + size.cpus > cpus) return `${who} ${formatAllowance({ cpus })}`
-  if (used.memoryMiB + size.memoryMiB > memoryMiB) return `${who} ${formatAllowance({ memoryMiB })}`
-  if (used.recent >= launchesPerMinute) return `${used.recent} machines were requested within the last minute`
+  if (used.machines >= machines) return `${messagePrefix} ${formatAllowance({ machines })}`
+  if (used.cpus + size.cpus > cpus) return `${messagePrefix} ${formatAllowance({ cpus })}`
+  if (used.memoryMiB + size.memoryMiB > memoryMiB) return `${messagePrefix} ${formatAllowance({ memoryMiB })}`
+  if (used.recentLaunches >= launchesPerMinute)
+    return `the launch rate limit was reached: ${used.recentLaunches} machines were requested within the last minute`
   const { moneyPerMonth: budget } = allowance
   if (budget !== undefined && priceOf(record)?.currency !== budget.currency) {
-    return `${who} ${formatPrice(budget)} a month, but the price of ${size.flavor} in ${budget.currency} is unknown`
+    return `${messagePrefix} ${formatPrice(budget)} a month, but the price of ${size.flavor} in ${budget.currency} is unknown`
   }
-  return moneyReached(allowance, used, who)
+  return whyOverMonthlyLimit(allowance, used, messagePrefix)
 }
 
-function moneyReached({ moneyPerMonth: budget }: Allowance, { spent }: ResourceUsage, who: string): string | undefined {
+function whyOverMonthlyLimit(
+  { moneyPerMonth: budget }: Allowance,
+  { spent }: ResourceUsage,
+  messagePrefix: string,
+): string | undefined {
   if (budget === undefined) return undefined
   const { amount = 0 } = spent.find(({ currency }) => currency === budget.currency) ?? {}
-  return amount < budget.amount ? undefined : `${who} ${formatPrice(budget)} a month, and that limit has been reached`
+  return amount < budget.amount
+    ? undefined
+    : `${messagePrefix} ${formatPrice(budget)} a month, and that limit has been reached`
 }

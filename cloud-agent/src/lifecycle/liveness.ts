@@ -34,35 +34,41 @@ const ALARM_AFTER_FRACTION = 1 / 3
 const DELETE_AFTER_FACTOR = 10 / 3
 
 /**
- * Records which machines are unreachable, and deletes those that have been for too long, even if the cloud reports them
- * as running.
+ * Records which machines are unreachable, and deletes those that stay unreachable for too long, even if the cloud
+ * reports them as running.
  *
- * If many become unreachable at once, the agent itself is probably partitioned. It then raises an alarm and deletes
- * nothing, and that time does not count toward any timeout.
+ * If many machines become unreachable at once, the agent itself is probably partitioned. It then raises an alarm and
+ * deletes nothing, and that time does not count toward any timeout.
  */
 export function applySilenceReport(state: AgentState, report: SilenceReport, rules: StateRules): StateStep {
   const { now, livenessTimeoutMs } = rules
   const wasPartitioned = state.alarm?.reason === 'many-silent'
   const isQuiet = report.silent.size + report.suspected.size + state.silent.size === 0 && !wasPartitioned
   if (isQuiet) return { state, effects: [], changes: [] }
-  // Machines in maintenance are exempt, because their owner may power them off.
+  // Cordoned machines are exempt, because their owner may power them off.
   const members = [...state.records.values()].filter(isWorking)
-  const lasts = (silence: Silence, name: string, timeoutMs: number) =>
+  const hasLasted = (silence: Silence, name: string, timeoutMs: number) =>
     now - (silence.get(name) ?? Infinity) >= timeoutMs
-  const isMissing = ({ name }: InstanceRecord) =>
-    [report.silent, report.suspected].some((silence) => lasts(silence, name, livenessTimeoutMs * ALARM_AFTER_FRACTION))
+  const countsTowardAlarm = ({ name }: InstanceRecord) =>
+    [report.silent, report.suspected].some((silence) =>
+      hasLasted(silence, name, livenessTimeoutMs * ALARM_AFTER_FRACTION),
+    )
   // Adopted machines never connect to an agent with a different key, so they are no evidence of a partition.
-  const known = members.filter(({ peer }) => peer !== undefined)
-  const alarm = alarmAfter(state, exceedsAlarmThreshold(known.filter(isMissing).length, known.length), now)
+  const identified = members.filter(({ peer }) => peer !== undefined)
+  const alarm = alarmAfter(
+    state,
+    exceedsAlarmThreshold(identified.filter(countsTowardAlarm).length, identified.length),
+    now,
+  )
   // Restart the timers after an alarm, because it clears before the last machines have reconnected.
-  const countsFrom = (name: string) => (wasPartitioned ? now : (state.silent.get(name) ?? 0))
-  const silent = new Map(Array.from(report.silent, ([name, since]) => [name, Math.max(since, countsFrom(name))]))
+  const timerStartOf = (name: string) => (wasPartitioned ? now : (state.silent.get(name) ?? 0))
+  const silent = new Map(Array.from(report.silent, ([name, since]) => [name, Math.max(since, timerStartOf(name))]))
   const next = { ...state, silent, alarm }
   if (alarm !== undefined) return { state: next, effects: [], changes: [] }
   const termination = terminationOf('silent')
-  const isFull = state.backoffs.has('quota')
-  const timeoutMs = isFull ? livenessTimeoutMs : livenessTimeoutMs * DELETE_AFTER_FACTOR
-  const lost = members.filter(({ name }) => lasts(silent, name, timeoutMs))
+  const isQuotaExhausted = state.backoffs.has('quota')
+  const timeoutMs = isQuotaExhausted ? livenessTimeoutMs : livenessTimeoutMs * DELETE_AFTER_FACTOR
+  const lost = members.filter(({ name }) => hasLasted(silent, name, timeoutMs))
   const updates = lost.map(({ name }): RecordUpdate => ({ record: name, event: { type: 'end', termination } }))
   return applyUpdates(next, updates, rules)
 }

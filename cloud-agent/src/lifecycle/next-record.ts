@@ -40,8 +40,8 @@ export type RecordEvent =
   | { readonly type: 'resume' }
   /** The machine has finished its work. */
   | { readonly type: 'drained' }
-  /** The owner drains the machine for maintenance, or resumes it. */
-  | { readonly type: 'maintain'; readonly isDesired: boolean }
+  /** The owner cordons the machine (drains it for maintenance), or resumes it. */
+  | { readonly type: 'cordon'; readonly isCordoned: boolean }
   /** Terminate the machine now, without draining. */
   | { readonly type: 'end'; readonly termination: Termination }
   /** The agent has restarted, so responses to earlier requests are lost. */
@@ -94,7 +94,10 @@ export interface RecordRules {
 
 /** Interval between searches for an instance whose create response was lost. */
 const FIND_INTERVAL_MS = 15_000
-/** How long to search after a lost create response. By then no instance will appear, or it would have no network. */
+/**
+ * How long to search for an instance after its create response was lost. An instance that appeared any later would have
+ * no network.
+ */
 const AMBIGUOUS_CREATE_TIMEOUT_MS = 300_000
 /** Grace period in which "not found" is ignored, because a new ID may not have propagated in the cloud yet. */
 const ID_PROPAGATION_MS = 120_000
@@ -119,19 +122,19 @@ export function nextRecord(record: InstanceRecord, event: RecordEvent, rules: Re
     case 'reserved':
       return stay({ ...record, reservation: event.reservation })
     case 'created':
-      return found({ ...record, instance: event.instance }, rules)
+      return onInstanceFound({ ...record, instance: event.instance }, rules)
     case 'refused':
-      return refused(record, event.failure, rules)
+      return onRefused(record, event.failure, rules)
     case 'no-response':
-      return noResponse(record, rules)
+      return onNoResponse(record, rules)
     case 'seen':
-      return seen(record, event.instance, rules)
+      return onSeen(record, event.instance, rules)
     case 'not-found':
-      return notFound(record, rules)
+      return onNotFound(record, rules)
     case 'unlisted':
       return isRunning(record) && record.instance !== undefined ? stay(record, ['get']) : stay(record)
     case 'confirmed-gone':
-      return confirmedGone(record, event.instance, rules)
+      return onConfirmedGone(record, event.instance, rules)
     case 'released':
       return record.phase === 'deleting' && record.instance === undefined
         ? enter({ ...record, reservation: undefined }, 'gone', rules)
@@ -139,7 +142,7 @@ export function nextRecord(record: InstanceRecord, event: RecordEvent, rules: Re
     case 'delete-failed':
       return record.phase === 'deleting' ? stay(scheduleRetry(record, rules)) : stay(record)
     case 'joined':
-      return joined(record, event, rules)
+      return onJoined(record, event, rules)
     case 'drain':
       return drain(record, event.termination, rules)
     case 'resume':
@@ -147,15 +150,15 @@ export function nextRecord(record: InstanceRecord, event: RecordEvent, rules: Re
         ? enter({ ...record, termination: undefined }, 'joined', rules, ['resume'])
         : stay(record)
     case 'drained':
-      return drained(record, rules)
-    case 'maintain':
-      return maintain(record, event.isDesired)
+      return onDrained(record, rules)
+    case 'cordon':
+      return setCordon(record, event.isCordoned)
     case 'end':
-      return end(record, event.termination, rules)
+      return terminate(record, event.termination, rules)
     case 'restarted':
-      return restarted(record, event.wasRequested, rules)
+      return onRestarted(record, event.wasRequested, rules)
     case 'due':
-      return due(record, rules)
+      return onTimer(record, rules)
   }
 }
 
@@ -170,40 +173,40 @@ export function mayJoin({ phase, termination, peer }: InstanceRecord, joiningPee
   return termination === undefined && (phase === 'requested' || phase === 'ambiguous' || phase === 'booting')
 }
 
-function joined(record: InstanceRecord, { peer, address, isWorker }: MachineJoined, rules: RecordRules): RecordStep {
+function onJoined(record: InstanceRecord, { peer, address, isWorker }: MachineJoined, rules: RecordRules): RecordStep {
   if (!mayJoin(record, peer)) return stay(record)
   if (record.peer === peer) return stay(address === undefined ? record : { ...record, address })
   if (record.phase === 'draining') return stay({ ...record, peer, address }, ['drain'])
-  const known = { ...record, peer, address }
-  if (record.instance === undefined) return enter(known, 'joined', rules, ['find'])
+  const updated = { ...record, peer, address }
+  if (record.instance === undefined) return enter(updated, 'joined', rules, ['find'])
   // Refresh the addresses now, because users may want to log in. Workers can wait for the next list.
-  return enter(known, 'joined', rules, isWorker ? [] : ['get'])
+  return enter(updated, 'joined', rules, isWorker ? [] : ['get'])
 }
 
 /** Handles the first confirmation that a record's instance exists. */
-function found(record: InstanceRecord, rules: RecordRules): RecordStep {
+function onInstanceFound(record: InstanceRecord, rules: RecordRules): RecordStep {
   if (record.phase === 'deleting') return stay(record, ['delete'])
   if (record.phase !== 'requested' && record.phase !== 'ambiguous') return stay(record)
   const booting = enter(record, 'booting', rules)
-  return record.termination === undefined ? booting : end(booting.record, record.termination, rules)
+  return record.termination === undefined ? booting : terminate(booting.record, record.termination, rules)
 }
 
-function refused(record: InstanceRecord, failure: InstanceFailure, rules: RecordRules): RecordStep {
+function onRefused(record: InstanceRecord, failure: InstanceFailure, rules: RecordRules): RecordStep {
   // Ignore a rejected retry: the cause may be the instance that the first attempt created.
   if (record.phase !== 'requested') return stay(record)
   const termination = record.termination ?? terminationOf('refused', failure)
   return enter({ ...record, termination }, 'deleting', rules, ['release'])
 }
 
-function noResponse(record: InstanceRecord, rules: RecordRules): RecordStep {
-  return record.phase === 'requested' ? stay(ambiguous(record, rules)) : stay(record)
+function onNoResponse(record: InstanceRecord, rules: RecordRules): RecordStep {
+  return record.phase === 'requested' ? stay(toAmbiguous(record, rules)) : stay(record)
 }
 
-function seen(record: InstanceRecord, instance: Instance, rules: RecordRules): RecordStep {
+function onSeen(record: InstanceRecord, instance: Instance, rules: RecordRules): RecordStep {
   // A late response about a duplicate must not terminate the instance that was kept.
   if ((record.instance ?? instance.id) !== instance.id && !hasMember(record, instance)) return stay(record)
   // Keep the record's identity if nothing changed, so that frequent lists cause no writes.
-  const known = record.instance === instance.id ? record : { ...record, instance: instance.id }
+  const updated = record.instance === instance.id ? record : { ...record, instance: instance.id }
   switch (record.phase) {
     case 'pending':
     case 'gone':
@@ -214,12 +217,12 @@ function seen(record: InstanceRecord, instance: Instance, rules: RecordRules): R
       if (instance.state === 'stopped' && record.termination === undefined && rules.isCreateRepeatable) {
         return stay(scheduleFind(record, rules), ['create'])
       }
-      return checkFoundInstance(found(known, rules), instance, rules)
+      return checkFoundInstance(onInstanceFound(updated, rules), instance, rules)
     case 'deleting':
       // Seeing the instance must not postpone the next delete attempt.
-      return stay(known)
+      return stay(updated)
     default:
-      return checkInstanceState(known, instance, rules)
+      return checkInstanceState(updated, instance, rules)
   }
 }
 
@@ -230,20 +233,20 @@ function checkFoundInstance(step: RecordStep, instance: Instance, rules: RecordR
 
 /** Reacts to the cloud-reported state of an instance that should be running. */
 function checkInstanceState(record: InstanceRecord, { state, failure }: Instance, rules: RecordRules): RecordStep {
-  if (state === 'failed') return end(record, terminationOf('failed', failure), rules)
-  if (state === 'ending') return end(record, terminationOf('deleted', failure), rules)
+  if (state === 'failed') return terminate(record, terminationOf('failed', failure), rules)
+  if (state === 'ending') return terminate(record, terminationOf('deleted', failure), rules)
   if (state === 'stopped' && record.phase === 'draining')
-    return end(record, record.termination ?? terminationOf('stopped'), rules)
+    return terminate(record, record.termination ?? terminationOf('stopped'), rules)
   if (state === 'running')
     return stay(record.stoppedSince === undefined ? record : { ...record, stoppedSince: undefined })
-  // A machine in maintenance may stay powered off indefinitely.
+  // A cordoned machine may stay powered off indefinitely.
   if (state !== 'stopped' || record.maintenance !== undefined) return stay(record)
   const stoppedSince = record.stoppedSince ?? rules.now
   if (rules.now - stoppedSince < STOPPED_TIMEOUT_MS) return stay({ ...record, stoppedSince })
-  return end(record, terminationOf('stopped'), rules)
+  return terminate(record, terminationOf('stopped'), rules)
 }
 
-function notFound(record: InstanceRecord, rules: RecordRules): RecordStep {
+function onNotFound(record: InstanceRecord, rules: RecordRules): RecordStep {
   if (record.phase !== 'ambiguous') return stay(record)
   if (rules.now - record.since >= AMBIGUOUS_CREATE_TIMEOUT_MS) {
     return enter({ ...record, termination: record.termination ?? terminationOf('create-timeout') }, 'deleting', rules, [
@@ -254,47 +257,47 @@ function notFound(record: InstanceRecord, rules: RecordRules): RecordStep {
   return stay(scheduleFind(record, rules), mayRepeat ? ['create'] : [])
 }
 
-function confirmedGone(record: InstanceRecord, instance: string, rules: RecordRules): RecordStep {
+function onConfirmedGone(record: InstanceRecord, instance: string, rules: RecordRules): RecordStep {
   if (record.instance !== instance) return stay(record)
-  const isFresh = record.phase !== 'deleting' && rules.now - (record.requestedAt ?? 0) < ID_PROPAGATION_MS
-  if (isFresh) return stay(record)
+  const mayBePropagating = record.phase !== 'deleting' && rules.now - (record.requestedAt ?? 0) < ID_PROPAGATION_MS
+  if (mayBePropagating) return stay(record)
   const termination = record.termination ?? terminationOf('deleted')
   return enter({ ...record, instance: undefined, termination }, 'deleting', rules, ['release'])
 }
 
-function maintain(record: InstanceRecord, isDesired: boolean): RecordStep {
-  if (isDesired === (record.maintenance !== undefined)) return stay(record)
-  const effects: readonly RecordEffect[] = record.phase === 'joined' ? [isDesired ? 'drain' : 'resume'] : []
-  return stay({ ...record, maintenance: isDesired ? 'draining' : undefined }, effects)
+function setCordon(record: InstanceRecord, isCordoned: boolean): RecordStep {
+  if (isCordoned === (record.maintenance !== undefined)) return stay(record)
+  const effects: readonly RecordEffect[] = record.phase === 'joined' ? [isCordoned ? 'drain' : 'resume'] : []
+  return stay({ ...record, maintenance: isCordoned ? 'draining' : undefined }, effects)
 }
 
-function drained(record: InstanceRecord, rules: RecordRules): RecordStep {
-  if (record.phase === 'draining') return end(record, record.termination ?? terminationOf('scale-down'), rules)
+function onDrained(record: InstanceRecord, rules: RecordRules): RecordStep {
+  if (record.phase === 'draining') return terminate(record, record.termination ?? terminationOf('scale-down'), rules)
   return stay(record.maintenance === 'draining' ? { ...record, maintenance: 'drained' } : record)
 }
 
 function drain(record: InstanceRecord, termination: Termination, rules: RecordRules): RecordStep {
-  if (record.maintenance === 'drained') return end(record, termination, rules)
+  if (record.maintenance === 'drained') return terminate(record, termination, rules)
   if (record.phase === 'joined') return enter({ ...record, termination }, 'draining', rules, ['drain'])
-  return record.phase === 'draining' ? stay({ ...record, termination }) : end(record, termination, rules)
+  return record.phase === 'draining' ? stay({ ...record, termination }) : terminate(record, termination, rules)
 }
 
 /** Starts termination. If an instance may exist but its ID is unknown, it is searched for first. */
-function end(record: InstanceRecord, termination: Termination, rules: RecordRules): RecordStep {
-  const ended = { ...record, termination }
-  if (record.phase === 'pending') return enter(ended, 'gone', rules)
+function terminate(record: InstanceRecord, termination: Termination, rules: RecordRules): RecordStep {
+  const terminating = { ...record, termination }
+  if (record.phase === 'pending') return enter(terminating, 'gone', rules)
   if (record.phase === 'deleting') return stay(record)
-  if (record.phase === 'requested') return stay(ended)
+  if (record.phase === 'requested') return stay(terminating)
   if (record.instance === undefined)
-    return stay(record.phase === 'ambiguous' ? ended : ambiguous(ended, rules), ['find'])
+    return stay(record.phase === 'ambiguous' ? terminating : toAmbiguous(terminating, rules), ['find'])
   const isUnexplained = UNEXPLAINED_REASONS.has(termination.reason)
-  return enter(ended, 'deleting', rules, isUnexplained ? ['read-console', 'delete'] : ['delete'])
+  return enter(terminating, 'deleting', rules, isUnexplained ? ['read-console', 'delete'] : ['delete'])
 }
 
-function restarted(record: InstanceRecord, wasRequested: boolean, rules: RecordRules): RecordStep {
+function onRestarted(record: InstanceRecord, wasRequested: boolean, rules: RecordRules): RecordStep {
   switch (record.phase) {
     case 'requested':
-      return wasRequested ? stay(ambiguous(record, rules), ['find']) : stay(enter(record, 'pending', rules).record)
+      return wasRequested ? stay(toAmbiguous(record, rules), ['find']) : stay(enter(record, 'pending', rules).record)
     case 'deleting':
       return stay({ ...record, dueAt: rules.now, tries: 0 })
     case 'draining':
@@ -304,7 +307,7 @@ function restarted(record: InstanceRecord, wasRequested: boolean, rules: RecordR
   }
 }
 
-function due(record: InstanceRecord, rules: RecordRules): RecordStep {
+function onTimer(record: InstanceRecord, rules: RecordRules): RecordStep {
   if (rules.now < record.dueAt) return stay(record)
   switch (record.phase) {
     case 'ambiguous':
@@ -312,7 +315,7 @@ function due(record: InstanceRecord, rules: RecordRules): RecordStep {
     case 'booting': {
       // The boot timeout may have grown since the timer was set.
       const dueAt = record.since + rules.bootTimeoutMs
-      return rules.now < dueAt ? stay({ ...record, dueAt }) : end(record, terminationOf('not-joined'), rules)
+      return rules.now < dueAt ? stay({ ...record, dueAt }) : terminate(record, terminationOf('not-joined'), rules)
     }
     case 'deleting':
       return stay(scheduleRetry(record, rules), record.instance === undefined ? ['release'] : ['delete'])
@@ -341,7 +344,7 @@ function enter(
   return { record: next, effects }
 }
 
-function ambiguous(record: InstanceRecord, rules: RecordRules): InstanceRecord {
+function toAmbiguous(record: InstanceRecord, rules: RecordRules): InstanceRecord {
   return scheduleFind(enter(record, 'ambiguous', rules).record, rules)
 }
 

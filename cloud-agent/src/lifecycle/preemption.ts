@@ -1,7 +1,7 @@
 import type { Quota } from '../cloud/cloud.ts'
 import type { AgentState } from './agent-state.ts'
-import { resumeFreed } from './backoffs.ts'
-import { type DesiredState, leastUsefulFirst } from './diff-desired-state.ts'
+import { expireCapacityBackoffs } from './backoffs.ts'
+import { byScaleDownPriority, type DesiredState } from './diff-desired-state.ts'
 import { type InstanceRecord, isActive, mayExist, terminationOf } from './instance-record.ts'
 import type { CloudLimits } from './limits.ts'
 import type { RecordUpdate } from './next-record.ts'
@@ -18,7 +18,10 @@ export interface CapacityView {
   readonly now: number
 }
 
-/** How long a fixed machine must be pending before it preempts workers. This leaves time for a failover instead. */
+/**
+ * How long a fixed service's machine must be pending before it preempts workers. The delay leaves time for a failover
+ * instead.
+ */
 const PREEMPTION_DELAY_MS = 90_000
 /** Drain timeout for preempted workers. Jobs that run longer are requeued elsewhere. */
 const PREEMPTION_DRAIN_TIMEOUT_MS = 600_000
@@ -39,23 +42,25 @@ export function preemptWorkers(
   view: CapacityView,
 ): { readonly desired: DesiredState; readonly updates: readonly RecordUpdate[] } {
   const { now } = view
-  const waiting = clusterRecords.filter(({ phase }) => phase === 'pending')
-  if (waiting.length === 0) return { desired, updates: [] }
+  const pending = clusterRecords.filter(({ phase }) => phase === 'pending')
+  if (pending.length === 0) return { desired, updates: [] }
   const fixed = new Set(desired.services.filter(({ isFixed }) => isFixed).map(({ service }) => service))
-  const late = waiting.filter(({ slot, since }) => fixed.has(slot.service) && now - since >= PREEMPTION_DELAY_MS)
-  if (late.length === 0) return { desired, updates: [] }
-  const workers = leastUseful(
+  const starved = pending.filter(({ slot, since }) => fixed.has(slot.service) && now - since >= PREEMPTION_DELAY_MS)
+  if (starved.length === 0) return { desired, updates: [] }
+  const workers = inPreemptionOrder(
     desired,
     clusterRecords.filter(({ slot }) => !fixed.has(slot.service)),
   )
-  for (const record of late) {
-    const leaving = workersToPreempt(record, workers, view)
-    if (leaving === undefined) continue
+  for (const record of starved) {
+    const victims = workersToPreempt(record, workers, view)
+    if (victims === undefined) continue
     const termination = { ...terminationOf('preempted'), message: record.slot.service }
-    const drained = leaving.map(({ name }): RecordUpdate => ({ record: name, event: { type: 'drain', termination } }))
-    const staying = clusterRecords.filter((item) => isActive(item) && mayExist(item) && !leaving.includes(item))
-    const overdue = canStartWithout([], record, view) ? [] : endOverdue(workers, now)
-    return { desired: withCappedWorkers(desired, staying), updates: [...drained, ...overdue] }
+    const drainUpdates = victims.map(
+      ({ name }): RecordUpdate => ({ record: name, event: { type: 'drain', termination } }),
+    )
+    const staying = clusterRecords.filter((item) => isActive(item) && mayExist(item) && !victims.includes(item))
+    const overdue = canStartWithout([], record, view) ? [] : terminateTimedOutDrain(workers, now)
+    return { desired: withCappedWorkers(desired, staying), updates: [...drainUpdates, ...overdue] }
   }
   return { desired, updates: [] }
 }
@@ -86,30 +91,30 @@ export function canStartWithout(
   record: InstanceRecord,
   { state, limits, quota, now }: CapacityView,
 ): boolean {
-  const left = new Map(state.records)
-  for (const { name } of gone) left.delete(name)
-  const backoffs = gone.reduce((known, { size }) => resumeFreed(known, size, now), state.backoffs)
-  const usage = usageOf({ ...state, records: left }, now, limits.userOf)
-  const isFree = (rest: number | undefined, sizeOf: (item: InstanceRecord) => number) =>
-    rest === undefined || gone.reduce((sum, item) => sum + sizeOf(item), rest) >= sizeOf(record)
+  const remainingRecords = new Map(state.records)
+  for (const { name } of gone) remainingRecords.delete(name)
+  const backoffs = gone.reduce((current, { size }) => expireCapacityBackoffs(current, size, now), state.backoffs)
+  const usage = usageOf({ ...state, records: remainingRecords }, now, limits.userOf)
+  const fitsQuota = (remainingQuota: number | undefined, sizeOf: (item: InstanceRecord) => number) =>
+    remainingQuota === undefined || gone.reduce((sum, item) => sum + sizeOf(item), remainingQuota) >= sizeOf(record)
   return (
-    isFree(quota?.instances, () => 1) &&
-    isFree(quota?.cpus, ({ size }) => size.cpus) &&
-    isFree(quota?.memoryMiB, ({ size }) => size.memoryMiB) &&
+    fitsQuota(quota?.instances, () => 1) &&
+    fitsQuota(quota?.cpus, ({ size }) => size.cpus) &&
+    fitsQuota(quota?.memoryMiB, ({ size }) => size.memoryMiB) &&
     whyPending({ ...state, backoffs }, usage, record, { limits, now }) === undefined
   )
 }
 
-/** Sorts workers in preemption order, excluding those that the owner has drained. */
-function leastUseful(
-  { services, drained }: DesiredState,
+/** Sorts workers in preemption order, excluding cordoned ones. */
+function inPreemptionOrder(
+  { services, cordoned }: DesiredState,
   workers: readonly InstanceRecord[],
 ): readonly InstanceRecord[] {
-  const isDrained = ({ name }: InstanceRecord) => drained.has(name)
+  const isCordoned = ({ name }: InstanceRecord) => cordoned.has(name)
   return services.flatMap(({ service, idle }) =>
     workers
-      .filter((record) => record.slot.service === service && !isDrained(record))
-      .toSorted(leastUsefulFirst(isDrained, idle)),
+      .filter((record) => record.slot.service === service && !isCordoned(record))
+      .toSorted(byScaleDownPriority(isCordoned, idle)),
   )
 }
 
@@ -123,11 +128,11 @@ function withCappedWorkers(desired: DesiredState, staying: readonly InstanceReco
 }
 
 /** Terminates the longest-draining worker once its drain has timed out, unless another is already being deleted. */
-function endOverdue(workers: readonly InstanceRecord[], now: number): readonly RecordUpdate[] {
+function terminateTimedOutDrain(workers: readonly InstanceRecord[], now: number): readonly RecordUpdate[] {
   if (workers.some(({ phase }) => phase === 'deleting')) return []
   const [first] = workers
     .filter(({ phase }) => phase === 'draining')
-    .toSorted((left, right) => left.since - right.since)
+    .toSorted((remainingRecords, right) => remainingRecords.since - right.since)
   if (first === undefined || now - first.since < PREEMPTION_DRAIN_TIMEOUT_MS) return []
   return [{ record: first.name, event: { type: 'end', termination: first.termination ?? terminationOf('preempted') } }]
 }

@@ -3,7 +3,7 @@ import { type InstanceRecord, mayExist } from './instance-record.ts'
 import type { Allowance } from './limits.ts'
 
 /** Inputs of `remainingQuota`. */
-export interface QuotaFacts {
+export interface QuotaInputs {
   readonly quota: Quota
   /** When the quota was fetched, in epoch milliseconds. */
   readonly requestedAt: number
@@ -16,30 +16,32 @@ export interface QuotaFacts {
  * The remaining quota: the lower of the cloud's quota and the owner's limits. Launches since the last fetch are
  * subtracted, so that the same quota is not promised twice.
  */
-export function remainingQuota({ quota, requestedAt, limits, records }: QuotaFacts): Quota {
+export function remainingQuota({ quota, requestedAt, limits, records }: QuotaInputs): Quota {
   const existing = [...records].filter(mayExist)
-  const later = existing.filter((record) => record.requestedAt !== undefined && record.requestedAt >= requestedAt)
-  const left = (
+  const launchedSince = existing.filter(
+    (record) => record.requestedAt !== undefined && record.requestedAt >= requestedAt,
+  )
+  const remainingOf = (
     reported: number | undefined,
     allowed: number | undefined,
     amountOf: (record: InstanceRecord) => number,
-  ) => minimum(without(reported, later, amountOf), without(allowed, existing, amountOf))
+  ) => minimum(subtractUsage(reported, launchedSince, amountOf), subtractUsage(allowed, existing, amountOf))
   return {
-    instances: left(quota.instances, limits.machines, () => 1),
-    cpus: left(quota.cpus, limits.cpus, ({ size }) => size.cpus),
-    memoryMiB: left(quota.memoryMiB, limits.memoryMiB, ({ size }) => size.memoryMiB),
+    instances: remainingOf(quota.instances, limits.machines, () => 1),
+    cpus: remainingOf(quota.cpus, limits.cpus, ({ size }) => size.cpus),
+    memoryMiB: remainingOf(quota.memoryMiB, limits.memoryMiB, ({ size }) => size.memoryMiB),
   }
 }
 
-function without(
+function subtractUsage(
   amount: number | undefined,
   records: readonly InstanceRecord[],
   amountOf: (record: InstanceRecord) => number,
 ): number | undefined {
-  return amount === undefined ? undefined : records.reduce((rest, record) => rest - amountOf(record), amount)
+  return amount === undefined ? undefined : records.reduce((remainder, record) => remainder - amountOf(record), amount)
 }
 
 function minimum(...amounts: readonly (number | undefined)[]): number | undefined {
-  const known = amounts.filter((amount) => amount !== undefined)
-  return known.length === 0 ? undefined : Math.max(0, Math.min(...known))
+  const definedAmounts = amounts.filter((amount) => amount !== undefined)
+  return definedAmounts.length === 0 ? undefined : Math.max(0, Math.min(...definedAmounts))
 }

@@ -3,8 +3,8 @@ import { type InstanceRecord, isSpot } from './instance-record.ts'
 import type { RecordEvent } from './next-record.ts'
 
 /**
- * Assumed duration of an eviction wave. A machine that only got a warning may drain for much longer, so its presence is
- * no signal.
+ * Assumed duration of an eviction wave. A machine that only got a warning may drain for much longer, so a draining
+ * machine alone does not mean that the wave continues.
  */
 const EVICTION_WAVE_MS = 600_000
 
@@ -28,7 +28,7 @@ export function isEvicting(records: readonly InstanceRecord[], now: number): boo
  */
 export function evictionEvent(record: InstanceRecord, eviction: Eviction | null | undefined): RecordEvent | undefined {
   const { phase, termination, maintenance } = record
-  // A machine in maintenance is left to its owner until the cloud terminates it.
+  // A cordoned machine is left to its owner until the cloud terminates it.
   if (eviction === undefined || maintenance !== undefined || (phase !== 'joined' && phase !== 'draining'))
     return undefined
   const isEvicted = termination?.reason === 'evicted'
@@ -36,7 +36,7 @@ export function evictionEvent(record: InstanceRecord, eviction: Eviction | null 
   const { from, endsAt } = eviction
   const message =
     endsAt === undefined
-      ? `${from} warned that it may be terminated soon`
+      ? `${from} warned that the machine may be terminated soon`
       : `${from} announced its termination at ${endsAt}`
   if (isEvicted && termination.message === message) return undefined
   return { type: 'drain', termination: { reason: 'evicted', message, code: undefined } }

@@ -13,7 +13,7 @@ export interface ResourceUsage {
   readonly cpus: number
   readonly memoryMiB: number
   /** Number of instances requested in the last minute. */
-  readonly recent: number
+  readonly recentLaunches: number
   /** This month's spending by currency, including deleted machines. */
   readonly spent: readonly Price[]
 }
@@ -23,12 +23,12 @@ export interface Usage extends ResourceUsage {
   /** Usage by the account that each cluster is charged to. */
   readonly accounts: ReadonlyMap<string, ResourceUsage>
   /** Number of create requests in flight. */
-  readonly open: number
+  readonly requestsInFlight: number
   /** Backoff scopes with a machine that was requested but has not joined yet. */
-  readonly inFlight: ReadonlySet<BackoffScope>
+  readonly inFlightScopes: ReadonlySet<BackoffScope>
 }
 
-export const NOTHING_USED: ResourceUsage = { machines: 0, cpus: 0, memoryMiB: 0, recent: 0, spent: [] }
+export const ZERO_USAGE: ResourceUsage = { machines: 0, cpus: 0, memoryMiB: 0, recentLaunches: 0, spent: [] }
 
 /** Computes the usage across all clusters. @param now - epoch milliseconds */
 export function usageOf(
@@ -48,19 +48,19 @@ export function usageOf(
         return [account, usageOfRecords(byAccount.get(account) ?? [], previous === undefined ? [] : [previous], now)]
       }),
     ),
-    open: existing.filter(({ phase }) => phase === 'requested').length,
-    inFlight: new Set(existing.filter(isInFlight).flatMap((record) => scopesOf(toLaunchKey(record)))),
+    requestsInFlight: existing.filter(({ phase }) => phase === 'requested').length,
+    inFlightScopes: new Set(existing.filter(isInFlight).flatMap((record) => scopesOf(toLaunchKey(record)))),
   }
 }
 
 /** Adds one new launch to the usage. */
 export function withLaunch(usage: Usage, record: InstanceRecord, account: string): Usage {
-  const own = usage.accounts.get(account) ?? NOTHING_USED
+  const accountUsage = usage.accounts.get(account) ?? ZERO_USAGE
   return {
     ...plusMachine(usage, record),
-    accounts: new Map(usage.accounts).set(account, plusMachine(own, record)),
-    open: usage.open + 1,
-    inFlight: new Set([...usage.inFlight, ...scopesOf(toLaunchKey(record))]),
+    accounts: new Map(usage.accounts).set(account, plusMachine(accountUsage, record)),
+    requestsInFlight: usage.requestsInFlight + 1,
+    inFlightScopes: new Set([...usage.inFlightScopes, ...scopesOf(toLaunchKey(record))]),
   }
 }
 
@@ -76,20 +76,21 @@ function usageOfRecords(records: readonly InstanceRecord[], previous: readonly S
     machines: records.length,
     cpus: sum(({ size }) => size.cpus),
     memoryMiB: sum(({ size }) => size.memoryMiB),
-    recent: records.filter(({ requestedAt }) => requestedAt !== undefined && now - requestedAt < MINUTE_MS).length,
+    recentLaunches: records.filter(({ requestedAt }) => requestedAt !== undefined && now - requestedAt < MINUTE_MS)
+      .length,
     spent: moneySpent(previous, records, now),
   }
 }
 
 function plusMachine(
-  { machines, cpus, memoryMiB, recent, spent }: ResourceUsage,
+  { machines, cpus, memoryMiB, recentLaunches, spent }: ResourceUsage,
   { size }: InstanceRecord,
 ): ResourceUsage {
   return {
     machines: machines + 1,
     cpus: cpus + size.cpus,
     memoryMiB: memoryMiB + size.memoryMiB,
-    recent: recent + 1,
+    recentLaunches: recentLaunches + 1,
     spent,
   }
 }

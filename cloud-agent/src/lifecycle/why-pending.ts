@@ -1,7 +1,7 @@
 import type { AgentState } from './agent-state.ts'
 import { type Backoffs, backoffOf } from './backoffs.ts'
 import type { InstanceRecord } from './instance-record.ts'
-import { type CloudLimits, limitReached } from './limits.ts'
+import { type CloudLimits, whyOverLimit } from './limits.ts'
 import { toLaunchKey, type Usage } from './usage.ts'
 
 /**
@@ -18,18 +18,18 @@ export function whyPending(
 ): string | undefined {
   if (alarm !== undefined) return `launches are suspended by an alarm: ${alarm.reason}`
   const record = withSpotFallback(pending, backoffs, usage, now)
-  const backoff = backoffOf(backoffs, toLaunchKey(record), usage.inFlight, now)
-  return backoff === undefined ? limitReached(limits, usage, record) : `${backoff.code}: ${backoff.message}`
+  const backoff = backoffOf(backoffs, toLaunchKey(record), usage.inFlightScopes, now)
+  return backoff === undefined ? whyOverLimit(limits, usage, record) : `${backoff.code}: ${backoff.message}`
 }
 
 /** Switches a `spot-first` record to on-demand while spot launches are in backoff. */
 export function withSpotFallback(
   record: InstanceRecord,
   backoffs: Backoffs,
-  { inFlight }: Usage,
+  { inFlightScopes }: Usage,
   now: number,
 ): InstanceRecord {
   if (record.capacityType !== 'spot-first') return record
-  const backoff = backoffOf(backoffs, toLaunchKey(record), inFlight, now)
+  const backoff = backoffOf(backoffs, toLaunchKey(record), inFlightScopes, now)
   return backoff?.scope.startsWith('spot ') === true ? { ...record, capacityType: 'on-demand' } : record
 }

@@ -9,7 +9,7 @@ import type { CatalogPoller } from '../catalog/catalog-poller.ts'
 import type { InstanceCache } from '../cloud/instance-cache.ts'
 import type { Deployments } from '../deployments/deployments.ts'
 import { desiredStateOf, machinesHere } from '../deployments/desired-state.ts'
-import { type Deployment, hasOwnScaling } from '../deployments/open-deployment.ts'
+import { type Deployment, isAutoscaled } from '../deployments/open-deployment.ts'
 import { drainSettingOf } from '../deployments/removed-services.ts'
 import type { EventLog } from '../events/event-log.ts'
 import { createDependencyWatch } from '../health/dependency-watch.ts'
@@ -40,7 +40,7 @@ export interface ClusterControllerDeps {
   readonly events: Pick<EventLog, 'add'>
   readonly scaling: Pick<ScalingTargets, 'of' | 'apply' | 'fizzles' | 'moveRequests'>
   readonly remoteReadiness: Pick<RemoteReadiness, 'count'>
-  readonly deployments: Pick<Deployments, 'all' | 'endOverdue'>
+  readonly deployments: Pick<Deployments, 'all' | 'terminateExpired'>
 }
 
 /** Resync interval when nothing changes, so that timeouts and end times are still noticed. */
@@ -54,30 +54,30 @@ const DEBOUNCE_MS = 100
  */
 export function createClusterController(deps: ClusterControllerDeps): Service {
   const { clock, changed, reconciler } = deps
-  const silenceOf = createSilenceWatch()
-  const blockedBy = createDependencyWatch()
-  const outageEvents = createOutageWatch()
-  const agentSince = clock.now()
+  const watchSilence = createSilenceWatch()
+  const watchDependencies = createDependencyWatch()
+  const watchOutages = createOutageWatch()
+  const agentStartedAt = clock.now()
 
   /** Dispatches joins and unreachable machines. */
   const dispatchMembership = (deployments: readonly Deployment[]) => {
     const { records, silent } = reconciler.state()
     const byCluster = Map.groupBy(records.values(), ({ cluster }) => cluster)
-    const missing = deployments.flatMap(({ cluster, definition }) => {
+    const memberships = deployments.flatMap(({ cluster, definition }) => {
       const node = deps.clusters.nodeOf(cluster)
       // Without a mesh node every machine would look unreachable.
       if (node === undefined) return []
       const isWorker = (service: string) =>
         definition.services.some(({ name, kind }) => name === service && kind === 'scalable')
-      const found = memberUpdates(node.mesh.members(), byCluster.get(cluster) ?? [], silent, isWorker)
-      for (const update of found.updates) reconciler.dispatch({ type: 'record', update })
-      return [found]
+      const membership = memberUpdates(node.mesh.members(), byCluster.get(cluster) ?? [], silent, isWorker)
+      for (const update of membership.updates) reconciler.dispatch({ type: 'record', update })
+      return [membership]
     })
     const [unreachable, suspected] = [
-      missing.flatMap((item) => item.unreachable),
-      missing.flatMap((item) => item.suspected),
+      memberships.flatMap((item) => item.unreachable),
+      memberships.flatMap((item) => item.suspected),
     ]
-    reconciler.dispatch({ type: 'silence', ...silenceOf({ unreachable, suspected }, clock.now()) })
+    reconciler.dispatch({ type: 'silence', ...watchSilence({ unreachable, suspected }, clock.now()) })
   }
 
   const syncCluster = (planned: Deployment) => {
@@ -92,18 +92,18 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
       deps.remoteReadiness.count(cluster, service, cloud),
     )
     if (!isEnding) scaleVacuumServices(deployment, deps)
-    const targets = isEnding || !hasOwnScaling(deployment) ? undefined : deps.scaling.of(cluster)
+    const targets = isEnding || !isAutoscaled(deployment) ? undefined : deps.scaling.of(cluster)
     const scaled = scaleDesiredState(desired, targets, recordsOf(reconciler.state(), cluster), clock.now())
     // Only a head can choose another cloud. Without one, a worker that requests a move is replaced here.
-    const retiring = hasOwnScaling(deployment) ? {} : { retiring: deps.scaling.moveRequests.of(cluster) }
-    reconciler.dispatch({ type: 'desired-state', desired: { ...scaled, ...retiring }, facts: readiness })
+    const replacements = isAutoscaled(deployment) ? {} : { replacementRequested: deps.scaling.moveRequests.of(cluster) }
+    reconciler.dispatch({ type: 'desired-state', desired: { ...scaled, ...replacements }, readiness })
     if (!isEnding) reportBlocked(deployment, readiness)
   }
 
   const reportBlocked = (deployment: Deployment, { isReady }: ClusterReadiness) => {
     const { cluster } = deployment
     const clusterRecords = recordsOf(reconciler.state(), cluster)
-    for (const text of blockedBy(deployment, isReady, clusterRecords, clock.now())) {
+    for (const text of watchDependencies(deployment, isReady, clusterRecords, clock.now())) {
       deps.events.add({ cluster, at: isoTime(clock.now()), text, isProblem: true })
     }
   }
@@ -111,9 +111,9 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
   const reportOutages = () => {
     const { records, silent } = reconciler.state()
     const contextOf = (record: string) => deps.assignments.statusOf(record)?.context
-    const outageAt = (record: InstanceRecord) =>
+    const outageFor = (record: InstanceRecord) =>
       outageOf(record, { silent, mesh: deps.clusters.nodeOf(record.cluster)?.mesh, contextOf })
-    for (const { record, ...message } of outageEvents(records.values(), outageAt, clock.now())) {
+    for (const { record, ...message } of watchOutages(records.values(), outageFor, clock.now())) {
       deps.events.add({
         cluster: record.cluster,
         at: isoTime(clock.now()),
@@ -123,27 +123,27 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
     }
   }
 
-  const endOverdue = () => {
-    for (const { cluster, definition } of deps.deployments.endOverdue(clock.now())) {
+  const terminateExpiredClusters = () => {
+    for (const { cluster, definition } of deps.deployments.terminateExpired(clock.now())) {
       const text = `Terminating all machines: the cluster expired at ${definition.endsAt}`
       deps.events.add({ cluster, at: isoTime(clock.now()), text, isProblem: false })
     }
   }
 
-  const endDrained = () => {
+  const terminateTimedOutDrains = () => {
     for (const record of reconciler.state().records.values()) {
       const deployment = deps.deployments.all().get(record.cluster)
-      // The owner has declared the machine lost and replaced it elsewhere. Delete it without draining, so that two
-      // never run.
+      // The owner has declared the machine lost and replaced it elsewhere. Delete it without draining, so that the
+      // singleton never runs twice.
       const isLost = deployment !== undefined && machinesHere(deployment, record.slot.service)?.isLost === true
       if (!isLost && record.phase !== 'draining') continue
       const service = deployment && drainSettingOf(deployment, record.slot.service)
       const lastSeenAt = deps.assignments.statusOf(record.name)?.at
-      const why = whyDrainTimedOut(record, { service, lastSeenAt, agentSince, now: clock.now() })
-      if (!isLost && why === undefined) continue
-      if (why !== undefined) {
-        const about = { cluster: record.cluster, at: isoTime(clock.now()), machine: machineName(record.slot) }
-        deps.events.add({ ...about, text: `is being deleted: ${why}`, isProblem: true })
+      const timeoutReason = whyDrainTimedOut(record, { service, lastSeenAt, agentStartedAt, now: clock.now() })
+      if (!isLost && timeoutReason === undefined) continue
+      if (timeoutReason !== undefined) {
+        const eventFields = { cluster: record.cluster, at: isoTime(clock.now()), machine: machineName(record.slot) }
+        deps.events.add({ ...eventFields, text: `is being deleted: ${timeoutReason}`, isProblem: true })
       }
       const termination = record.termination ?? terminationOf('scale-down')
       reconciler.dispatch({ type: 'record', update: { record: record.name, event: { type: 'end', termination } } })
@@ -154,12 +154,12 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
     name: 'cluster controller',
     async run({ signal, ready }) {
       const runOnce = async () => {
-        endOverdue()
+        terminateExpiredClusters()
         const deployments = [...deps.deployments.all().values()]
         dispatchMembership(deployments)
         reportOutages()
         for (const deployment of deployments) syncCluster(deployment)
-        endDrained()
+        terminateTimedOutDrains()
         ready()
         await clock.sleep(DEBOUNCE_MS, signal)
       }

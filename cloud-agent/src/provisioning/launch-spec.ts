@@ -47,7 +47,7 @@ export async function buildLaunchSpec(
   const bytes = Buffer.byteLength(userData.reveal())
   if (bytes > maxUserDataBytes) {
     throw new CloudError('invalid', `the user-data is ${bytes} bytes, but this cloud's limit is ${maxUserDataBytes}`, {
-      hint: 'Set announce to a shorter list of addresses.',
+      hint: 'Set "announce" to a shorter list of addresses.',
     })
   }
   const service = deployment.definition.services.find(({ name }) => name === record.slot.service)

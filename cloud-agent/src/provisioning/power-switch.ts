@@ -10,12 +10,12 @@ export interface PowerSwitch {
 }
 
 /** Loads the switch position from the journal. @param limits - the limits that apply while the switch is on */
-export function openPowerSwitch(journal: Pick<Journal, 'factOf' | 'saveFact'>, limits: CloudLimits): PowerSwitch {
-  let isOn = journal.factOf('is on') !== false
+export function openPowerSwitch(journal: Pick<Journal, 'getEntry' | 'setEntry'>, limits: CloudLimits): PowerSwitch {
+  let isOn = journal.getEntry('is on') !== false
   return {
     isOn: () => isOn,
     set(next) {
-      if (next !== isOn) journal.saveFact('is on', next)
+      if (next !== isOn) journal.setEntry('is on', next)
       isOn = next
     },
     limits: () => (isOn ? limits : { ...limits, machines: 0 }),

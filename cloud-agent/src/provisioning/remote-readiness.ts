@@ -4,7 +4,7 @@ import { runOnNotify } from '@muster/runtime/async/run-on-notify.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { machinesHere } from '../deployments/desired-state.ts'
-import { type Deployment, hasOwnScaling } from '../deployments/open-deployment.ts'
+import { type Deployment, isAutoscaled } from '../deployments/open-deployment.ts'
 import { recordsOf } from '../lifecycle/agent-state.ts'
 import { isActive } from '../lifecycle/instance-record.ts'
 import { peerAgentsOf, type SendToPeer } from '../mesh/peer-agents.ts'
@@ -42,15 +42,15 @@ export function createRemoteReadiness({
   sendToPeer,
   deployments,
 }: RemoteReadinessDeps): RemoteReadiness {
-  const ready = new Map<string, number>()
+  const readyCounts = new Map<string, number>()
 
-  const isMoving = (deployment: Deployment) => {
+  const awaitsReplacements = (deployment: Deployment) => {
     // Autoscaled workers are not moved this way. New ones launch wherever there is capacity.
-    if (deployment.isEnding || hasOwnScaling(deployment)) return false
+    if (deployment.isEnding || isAutoscaled(deployment)) return false
     const clusterRecords = recordsOf(reconciler.state(), deployment.cluster)
     return deployment.definition.services.some(({ name, kind }) => {
-      const here = clusterRecords.filter((record) => record.slot.service === name && isActive(record)).length
-      return kind === 'scalable' && here > (machinesHere(deployment, name)?.count ?? 0)
+      const activeCount = clusterRecords.filter((record) => record.slot.service === name && isActive(record)).length
+      return kind === 'scalable' && activeCount > (machinesHere(deployment, name)?.count ?? 0)
     })
   }
 
@@ -61,25 +61,26 @@ export function createRemoteReadiness({
       if (response === undefined) continue
       for (const service of definition.services) {
         const machines = response.cloud.machines.filter((machine) => machine.service === service.name)
-        const isDone = ({ context }: MachineReport) => service.context === undefined || context?.state === 'configured'
-        const working = machines.filter((machine) => machine.phase === 'joined' && isDone(machine)).length
-        ready.set(keyOf(cluster, service.name, peerAgent.cloud), working)
+        const hasContextApplied = ({ context }: MachineReport) =>
+          service.context === undefined || context?.state === 'configured'
+        const readyCount = machines.filter((machine) => machine.phase === 'joined' && hasContextApplied(machine)).length
+        readyCounts.set(keyOf(cluster, service.name, peerAgent.cloud), readyCount)
       }
     }
   }
 
   return {
-    count: (cluster, service, cloud) => ready.get(keyOf(cluster, service, cloud)) ?? 0,
+    count: (cluster, service, cloud) => readyCounts.get(keyOf(cluster, service, cloud)) ?? 0,
     service: {
       name: 'remote readiness',
-      async run({ signal, ready: isReady }) {
-        isReady()
+      async run({ signal, ready: signalReady }) {
+        signalReady()
         const runOnce = async () => {
-          const moving = [...deployments().values()].filter(isMoving)
-          if (moving.length === 0) return ready.clear()
-          const before = JSON.stringify([...ready])
-          for (const deployment of moving) await poll(deployment, signal)
-          if (JSON.stringify([...ready]) !== before) changed.notify()
+          const waitingDeployments = [...deployments().values()].filter(awaitsReplacements)
+          if (waitingDeployments.length === 0) return readyCounts.clear()
+          const before = JSON.stringify([...readyCounts])
+          for (const deployment of waitingDeployments) await poll(deployment, signal)
+          if (JSON.stringify([...readyCounts]) !== before) changed.notify()
           await clock.sleep(MIN_INTERVAL_MS, signal)
         }
         await runOnNotify(runOnce, { notifier: changed, intervalMs: POLL_INTERVAL_MS, clock, signal })

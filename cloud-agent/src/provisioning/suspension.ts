@@ -23,10 +23,10 @@ export function whySuspended(
   { budgets, failoverFence }: SuspensionSources,
 ): string | undefined {
   if (deployment.isPaused) return 'the cluster is paused'
-  const fenced = failoverFence.whySuspended(deployment, name)
-  if (fenced !== undefined) return fenced
+  const fenceReason = failoverFence.whySuspended(deployment, name)
+  if (fenceReason !== undefined) return fenceReason
   const service = deployment.definition.services.find((item) => item.name === name)
-  // The record may linger briefly after the service has failed over.
+  // A pending record may linger briefly after the service has failed over.
   if (service !== undefined && isSingleInstance(service) && machinesHere(deployment, name)?.count === 0) {
     return 'it has moved to another cloud'
   }

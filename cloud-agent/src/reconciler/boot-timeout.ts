@@ -2,7 +2,7 @@ import { type Boot, bootTimeoutMs, withBoot } from '@muster/clusters/autoscaler/
 import type { Journal } from '../journal/journal.ts'
 import type { RecordChange } from '../lifecycle/agent-state.ts'
 
-const FACT = 'boot-times'
+const JOURNAL_KEY = 'boot-times'
 
 /** Derives the boot timeout from how long recent machines took from request to join. */
 export interface BootTimes {
@@ -12,21 +12,21 @@ export interface BootTimes {
 }
 
 /** Loads the boot times from the journal, so that they survive a restart. */
-export function createBootTimes(journal: Pick<Journal, 'factOf' | 'saveFact'>): BootTimes {
-  const stored = journal.factOf(FACT)
+export function createBootTimes(journal: Pick<Journal, 'getEntry' | 'setEntry'>): BootTimes {
+  const stored = journal.getEntry(JOURNAL_KEY)
   const previous = Array.isArray(stored) ? stored.filter((value) => typeof value === 'number') : []
-  let seen: readonly Boot[] = previous.map((ms) => ({ sequence: 0, ms }))
+  let boots: readonly Boot[] = previous.map((ms) => ({ sequence: 0, ms }))
   let timeoutMs = bootTimeoutMs(previous)
   return {
     observe({ before, after }, now) {
       // Skip adopted machines, which joined long ago.
-      const hasJoined = before === undefined || before.phase === 'joined' || before.phase === 'draining'
-      if (after.phase !== 'joined' || after.requestedAt === undefined || hasJoined) return
-      seen = withBoot(seen, { sequence: after.requestedAt, ms: now - after.requestedAt })
-      const times = seen.map(({ ms }) => ms)
+      const wasMember = before === undefined || before.phase === 'joined' || before.phase === 'draining'
+      if (after.phase !== 'joined' || after.requestedAt === undefined || wasMember) return
+      boots = withBoot(boots, { sequence: after.requestedAt, ms: now - after.requestedAt })
+      const times = boots.map(({ ms }) => ms)
       const next = bootTimeoutMs(times)
       // Write only when the timeout changes, because thousands of machines may join within minutes.
-      if (next !== timeoutMs) journal.saveFact(FACT, times)
+      if (next !== timeoutMs) journal.setEntry(JOURNAL_KEY, times)
       timeoutMs = next
     },
     timeoutMs: () => timeoutMs,

@@ -38,12 +38,12 @@ export interface EffectRunner {
  */
 export function createEffectRunner(deps: EffectRunnerDeps, tasks: TaskGroup): EffectRunner {
   const mutex = createKeyedMutex()
-  const callDriver = async <T>(what: string, call: (signal: AbortSignal) => Promise<T>, signal: AbortSignal) => {
+  const callDriver = async <T>(operation: string, call: (signal: AbortSignal) => Promise<T>, signal: AbortSignal) => {
     try {
       return await withTimeout(deps, signal, call)
     } catch (error) {
       signal.throwIfAborted()
-      deps.log.warn({ error }, `${what} failed; retrying`)
+      deps.log.warn({ error }, `${operation} failed; retrying`)
       return undefined
     }
   }
@@ -51,8 +51,8 @@ export function createEffectRunner(deps: EffectRunnerDeps, tasks: TaskGroup): Ef
     start(effect) {
       tasks.start((signal) => mutex(keyOf(effect), () => execute(deps, effect, signal)))
     },
-    list: (signal) => callDriver('instance listing', (limited) => deps.cloud.list(limited), signal),
-    account: (signal) => callDriver('account lookup', (limited) => deps.cloud.account(limited), signal),
+    list: (signal) => callDriver('instance listing', (callSignal) => deps.cloud.list(callSignal), signal),
+    account: (signal) => callDriver('account lookup', (callSignal) => deps.cloud.account(callSignal), signal),
   }
 }
 
@@ -68,14 +68,14 @@ function keyOf(effect: CloudEffect): string {
 }
 
 async function execute(deps: EffectRunnerDeps, effect: CloudEffect, signal: AbortSignal): Promise<void> {
-  await withTimeout(deps, signal, async (limited) => {
+  await withTimeout(deps, signal, async (callSignal) => {
     try {
-      if (effect.type === 'record') await executeForRecord(deps, effect, limited)
+      if (effect.type === 'record') await executeForRecord(deps, effect, callSignal)
       else if (effect.type === 'check-account') {
-        deps.dispatch({ type: 'account', account: await deps.cloud.account(limited) })
+        deps.dispatch({ type: 'account', account: await deps.cloud.account(callSignal) })
       } else {
         deps.log.warn({ instance: effect.instance }, 'deleting an instance that has no record')
-        await deps.cloud.delete(effect.instance, limited)
+        await deps.cloud.delete(effect.instance, callSignal)
       }
     } catch (error) {
       // No retry here: the next list produces the same effect again.

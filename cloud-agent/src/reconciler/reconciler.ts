@@ -73,7 +73,7 @@ export function createReconciler(deps: ReconcilerDeps): Reconciler {
   let state = journal.load()
   /** The persisted state. It lags behind `state` only after a failed write. */
   let saved = state
-  let work: EffectRunner | undefined
+  let effectRunner: EffectRunner | undefined
 
   const save = (): boolean => {
     try {
@@ -90,8 +90,8 @@ export function createReconciler(deps: ReconcilerDeps): Reconciler {
     const { agent, cloud, livenessTimeoutMs } = deps
     const { isCreateRepeatable } = cloud.traits
     const common = { now: clock.now(), randomness: random.fraction(), bootTimeoutMs: bootTimes.timeoutMs() }
-    const own = { agent, limits: deps.limits(), livenessTimeoutMs, isCreateRepeatable }
-    const step = nextState(state, event, { ...common, ...own })
+    const agentRules = { agent, limits: deps.limits(), livenessTimeoutMs, isCreateRepeatable }
+    const step = nextState(state, event, { ...common, ...agentRules })
     state = step.state
     const isSaved = save()
     for (const change of step.changes) {
@@ -104,8 +104,8 @@ export function createReconciler(deps: ReconcilerDeps): Reconciler {
         continue
       }
       // Never create an instance that is not in the journal, or a restarted agent would not know about it.
-      if (isSaved || effect.type !== 'record' || effect.effect !== 'create') work?.start(effect)
-      else advance({ type: 'record', update: { record: effect.record, event: UNWRITABLE } })
+      if (isSaved || effect.type !== 'record' || effect.effect !== 'create') effectRunner?.start(effect)
+      else advance({ type: 'record', update: { record: effect.record, event: JOURNAL_UNWRITABLE_EVENT } })
     }
   }
 
@@ -121,7 +121,7 @@ export function createReconciler(deps: ReconcilerDeps): Reconciler {
 
   /** Runs before the first list: with another account's credentials, all machines would appear to be gone. */
   const fetchAccount = async ({ account }: EffectRunner, signal: AbortSignal) => {
-    for (let left = ACCOUNT_TRIES; left > 0; left -= 1) {
+    for (let attemptsLeft = ACCOUNT_TRIES; attemptsLeft > 0; attemptsLeft -= 1) {
       const found = await account(signal)
       if (found !== undefined) return dispatch({ type: 'account', account: found })
       await clock.sleep(PENDING_RETRY_INTERVAL_MS, signal)
@@ -162,16 +162,16 @@ export function createReconciler(deps: ReconcilerDeps): Reconciler {
       async run({ signal, ready }) {
         const tasks = createTaskGroup(signal)
         const recordOf = (name: string) => state.records.get(name)
-        work = createEffectRunner({ ...deps, ...hooks, reserve, recordOf, dispatch }, tasks)
+        effectRunner = createEffectRunner({ ...deps, ...hooks, reserve, recordOf, dispatch }, tasks)
         // A restart often follows a fix, so clear the backoffs that wait for an operator.
         advance({ type: 'repaired' })
         for (const name of state.records.keys()) {
           const wasRequested = journal.requestOf(name) !== undefined
           advance({ type: 'record', update: { record: name, event: { type: 'restarted', wasRequested } } })
         }
-        const current = work
+        const runner = effectRunner
         // Launch nothing until the first list shows what already exists.
-        tasks.start(() => pollInstances(current, signal, () => tasks.start(reconcileLoop)))
+        tasks.start(() => pollInstances(runner, signal, () => tasks.start(reconcileLoop)))
         ready()
         await Promise.race([tasks.failure, tasks.settled()])
       },
@@ -179,7 +179,7 @@ export function createReconciler(deps: ReconcilerDeps): Reconciler {
   }
 }
 
-const UNWRITABLE = {
+const JOURNAL_UNWRITABLE_EVENT = {
   type: 'refused',
   failure: { code: 'unavailable', message: "the agent's journal is not writable" },
 } as const

@@ -2,10 +2,10 @@ import type { ScaleState } from '@muster/protocol/wire/clusters/scaling.ts'
 import { machinesHere } from '../deployments/desired-state.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
 import { type InstanceRecord, isActive, isWorking, mayExist } from '../lifecycle/instance-record.ts'
-import { countNow, type ScalingTargets } from './scaling-targets.ts'
+import { effectiveTargetCount, type ScalingTargets } from './scaling-targets.ts'
 
 /** Inputs of `countInstances`. */
-export interface CountFacts {
+export interface CountInputs {
   readonly deployment: Deployment
   readonly targets: Pick<ScalingTargets, 'of'>
   /** Whether every fixed service with machines in this cloud is ready. */
@@ -20,7 +20,7 @@ export function countInstances(
   service: string,
   records: readonly InstanceRecord[],
   isRefused: (record: InstanceRecord) => boolean,
-  context: CountFacts,
+  context: CountInputs,
 ): Pick<ScaleState, 'live' | 'provisioning' | 'draining' | 'drained' | 'allowed'> {
   const active = records.filter(isActive)
   const reachable = active.filter((record) => !context.isLost(record))
@@ -43,22 +43,22 @@ export function countInstances(
  * Counts workers above the head's target, which are about to drain. If they were reported as live after leaving the
  * queue, the head would mistake them for new workers that are still registering.
  */
-function countSurplus(service: string, joined: number, { deployment, targets }: CountFacts): number {
+function countSurplus(service: string, joined: number, { deployment, targets }: CountInputs): number {
   const target = targets.of(deployment.cluster)?.targets.find((item) => item.service === service)
   return target === undefined ? 0 : Math.max(0, joined - target.count)
 }
 
 /** Counts desired machines that have no record yet. The next reconcile step adds them. */
-export function countWithoutRecord(service: string, records: readonly InstanceRecord[], context: CountFacts): number {
+export function countWithoutRecord(service: string, records: readonly InstanceRecord[], context: CountInputs): number {
   if (!context.isReady) return 0
   // Exclude lost machines. Counting both them and their replacements would make the head scale up without bound.
   const reachable = records.filter((record) => isActive(record) && !context.isLost(record))
   return Math.max(0, countDesired(service, records.filter(isActive).length, context) - reachable.length)
 }
 
-function countDesired(service: string, active: number, { deployment, targets, now }: CountFacts): number {
-  const known = targets.of(deployment.cluster)
-  const target = known?.targets.find((item) => item.service === service)
+function countDesired(service: string, active: number, { deployment, targets, now }: CountInputs): number {
+  const stored = targets.of(deployment.cluster)
+  const target = stored?.targets.find((item) => item.service === service)
   const planned = machinesHere(deployment, service)?.count ?? 0
-  return known && target ? countNow(known, target, active, now) : planned
+  return stored && target ? effectiveTargetCount(stored, target, active, now) : planned
 }

@@ -1,12 +1,12 @@
-import { queueOwner } from '@muster/clusters/definition/scalable-services.ts'
+import { findQueueService } from '@muster/clusters/definition/scalable-services.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { type Static, Type } from 'typebox'
 import type { RecordChange } from '../lifecycle/agent-state.ts'
 import { type InstanceRecord, isSpot } from '../lifecycle/instance-record.ts'
 
 /**
- * An evicted spot worker whose replacement is left to the head, which can choose another cloud. Until the head decides,
- * the desired count here is one below its last target.
+ * An evicted spot worker. The head chooses the cloud for its replacement; until it has, each such worker lowers the
+ * desired count here by one.
  * - `new`: not reported to the head yet
  * - `reported`: included in the last response
  * - `settled`: the head has decided, or the notice was withdrawn
@@ -24,17 +24,17 @@ export function withRecordChange(
   { before, after }: RecordChange,
   { services, clouds }: Pick<ClusterDefinition, 'services' | 'clouds'>,
 ): readonly EvictedWorker[] {
-  const known = evicted.find(({ record }) => record === after.name)
+  const existing = evicted.find(({ record }) => record === after.name)
   // Count each machine once, so that a flapping notice cannot lower the desired count repeatedly.
-  if (known !== undefined) {
-    const isWithdrawn = known.state === 'new' && after.phase === 'joined'
-    return isWithdrawn ? evicted.map((item) => (item === known ? { ...item, state: 'settled' } : item)) : evicted
+  if (existing !== undefined) {
+    const isWithdrawn = existing.state === 'new' && after.phase === 'joined'
+    return isWithdrawn ? evicted.map((item) => (item === existing ? { ...item, state: 'settled' } : item)) : evicted
   }
   if (before?.phase !== 'joined' || after.termination?.reason !== 'evicted' || !isSpot(after)) return evicted
   const { service } = after.slot
   const spot = services.find(({ name }) => name === service)?.spot
   const hasOtherCloud = clouds.some(({ name, max }) => name !== after.slot.cloud && max !== 0)
-  if (spot === undefined || spot.fallback === true || !hasOtherCloud || queueOwner(services) === undefined)
+  if (spot === undefined || spot.fallback === true || !hasOtherCloud || findQueueService(services) === undefined)
     return evicted
   return [...evicted, { record: after.name, service, state: 'new' }]
 }

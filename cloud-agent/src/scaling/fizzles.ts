@@ -15,7 +15,7 @@ export interface Fizzles {
   forget(cluster: string): void
 }
 
-const FACT = 'fizzle '
+const KEY_PREFIX = 'fizzle '
 const DEFAULT_FIZZLE_SECONDS = 600
 
 /** The lifetime below which a machine counts as having fizzled, in milliseconds. */
@@ -23,28 +23,28 @@ export function fizzleMsOf({ fizzleSeconds = DEFAULT_FIZZLE_SECONDS }: ClusterSe
   return fizzleSeconds * 1000
 }
 
-export function openFizzles(journal: Pick<Journal, 'factOf' | 'factNames' | 'saveFact' | 'removeFact'>): Fizzles {
-  const factOf = (cluster: string, service: string) => `${FACT}${cluster}/${service}`
-  const read = (name: string) => decodeJson(Fizzle, JSON.stringify(journal.factOf(name)))
-  const known = new Map(journal.factNames(FACT).map((name) => [name, read(name)]))
+export function openFizzles(journal: Pick<Journal, 'getEntry' | 'entryKeys' | 'setEntry' | 'deleteEntry'>): Fizzles {
+  const keyOf = (cluster: string, service: string) => `${KEY_PREFIX}${cluster}/${service}`
+  const read = (key: string) => decodeJson(Fizzle, JSON.stringify(journal.getEntry(key)))
+  const cache = new Map(journal.entryKeys(KEY_PREFIX).map((key) => [key, read(key)]))
   return {
-    of: (cluster, service) => known.get(factOf(cluster, service)),
+    of: (cluster, service) => cache.get(keyOf(cluster, service)),
     observe(change, services, now) {
       const { cluster, slot } = change.after
       const service = services.find(({ name }) => name === slot.service)
       if (service?.vacuum !== true) return
-      const name = factOf(cluster, service.name)
-      const before = known.get(name)
+      const key = keyOf(cluster, service.name)
+      const before = cache.get(key)
       const after = fizzleAfter(before, change, { fizzleMs: fizzleMsOf(service), now })
       if (after === before) return
-      known.set(name, after)
-      if (after === undefined) journal.removeFact(name)
-      else journal.saveFact(name, after)
+      cache.set(key, after)
+      if (after === undefined) journal.deleteEntry(key)
+      else journal.setEntry(key, after)
     },
     forget(cluster) {
-      for (const name of [...known.keys()].filter((item) => item.startsWith(factOf(cluster, '')))) {
-        journal.removeFact(name)
-        known.delete(name)
+      for (const key of [...cache.keys()].filter((item) => item.startsWith(keyOf(cluster, '')))) {
+        journal.deleteEntry(key)
+        cache.delete(key)
       }
     },
   }

@@ -1,6 +1,6 @@
-import type { KnownTargets } from './scaling-targets.ts'
+import type { StoredTargets } from './scaling-targets.ts'
 
-/** Interval between reports. Each one is a disk write, and a crash loses at most this much. */
+/** Interval between idle time reports. Each report is a disk write, and a crash loses at most one interval. */
 const REPORT_INTERVAL_MS = 300_000
 /** Maximum gap between two queue reports. Longer gaps are not counted, because the workers' state is unknown. */
 const MAX_GAP_MS = 120_000
@@ -13,23 +13,23 @@ const MAX_GAP_MS = 120_000
  */
 export function createIdleTime(
   report: (idleMs: ReadonlyMap<string, number>) => void,
-): (known: Pick<KnownTargets, 'at' | 'loads'> | undefined) => void {
+): (latest: Pick<StoredTargets, 'at' | 'loads'> | undefined) => void {
   const idleMs = new Map<string, number>()
-  let before: Pick<KnownTargets, 'at' | 'loads'> | undefined
+  let before: Pick<StoredTargets, 'at' | 'loads'> | undefined
   let reportedAt: number | undefined
-  return (known) => {
-    if (known === undefined) return
-    const gapMs = known.at - (before?.at ?? known.at)
+  return (latest) => {
+    if (latest === undefined) return
+    const gapMs = latest.at - (before?.at ?? latest.at)
     if (gapMs > 0 && gapMs <= MAX_GAP_MS) {
       for (const { service, unused } of before?.loads ?? []) {
         if (unused > 0) idleMs.set(service, (idleMs.get(service) ?? 0) + unused * gapMs)
       }
     }
-    before = known
-    reportedAt ??= known.at
-    if (idleMs.size === 0 || known.at - reportedAt < REPORT_INTERVAL_MS) return
+    before = latest
+    reportedAt ??= latest.at
+    if (idleMs.size === 0 || latest.at - reportedAt < REPORT_INTERVAL_MS) return
     report(new Map(idleMs))
     idleMs.clear()
-    reportedAt = known.at
+    reportedAt = latest.at
   }
 }

@@ -2,7 +2,7 @@ import type { ScaleState } from '@muster/protocol/wire/clusters/scaling.ts'
 import type { Flavor, Quota } from '../cloud/cloud.ts'
 import { type InstanceRecord, mayExist } from '../lifecycle/instance-record.ts'
 import type { ClusterUser } from '../lifecycle/limits.ts'
-import { NOTHING_USED, type Usage } from '../lifecycle/usage.ts'
+import { type Usage, ZERO_USAGE } from '../lifecycle/usage.ts'
 
 /** The quota available to one service. */
 export interface ServiceQuota {
@@ -25,19 +25,20 @@ export function maxInstancesOf(
   records: readonly InstanceRecord[],
   { quotas, flavor, isFull }: ServiceQuota,
 ): Pick<ScaleState, 'maxCount' | 'countWhenFull'> {
-  const fitting = (left = Number.POSITIVE_INFINITY, each = 0) => (each > 0 ? left / each : Number.POSITIVE_INFINITY)
-  const moreIn = (quota: Quota | undefined) =>
+  const countFitting = (remaining = Number.POSITIVE_INFINITY, perMachine = 0) =>
+    perMachine > 0 ? remaining / perMachine : Number.POSITIVE_INFINITY
+  const headroomIn = (quota: Quota | undefined) =>
     Math.min(
-      fitting(quota?.instances, 1),
-      fitting(quota?.cpus, flavor?.cpus),
-      fitting(quota?.memoryMiB, flavor?.memoryMiB),
+      countFitting(quota?.instances, 1),
+      countFitting(quota?.cpus, flavor?.cpus),
+      countFitting(quota?.memoryMiB, flavor?.memoryMiB),
     )
-  const more = Math.max(0, Math.floor(Math.min(...quotas.map(moreIn))))
-  if (more === Number.POSITIVE_INFINITY && !isFull) return {}
+  const headroom = Math.max(0, Math.floor(Math.min(...quotas.map(headroomIn))))
+  if (headroom === Number.POSITIVE_INFINITY && !isFull) return {}
   // Exclude machines being deleted, because the cloud may already have returned their quota.
-  const there = records.filter((record) => mayExist(record) && record.phase !== 'deleting')
+  const existing = records.filter((record) => mayExist(record) && record.phase !== 'deleting')
   return {
-    ...(Number.isFinite(more) ? { maxCount: Math.min(MAX_REPORTED, there.length + more) } : {}),
+    ...(Number.isFinite(headroom) ? { maxCount: Math.min(MAX_REPORTED, existing.length + headroom) } : {}),
     ...(isFull
       ? { countWhenFull: records.filter(({ instance, peer }) => (instance ?? peer) !== undefined).length }
       : {}),
@@ -48,11 +49,12 @@ export function maxInstancesOf(
 export function quotaOfUser({ account, allowance }: ClusterUser, usage: () => Usage): Quota | undefined {
   const { machines, cpus, memoryMiB } = allowance ?? {}
   if ((machines ?? cpus ?? memoryMiB) === undefined) return undefined
-  const used = usage().accounts.get(account) ?? NOTHING_USED
-  const left = (allowed: number | undefined, taken: number) => (allowed === undefined ? undefined : allowed - taken)
+  const used = usage().accounts.get(account) ?? ZERO_USAGE
+  const remaining = (allowed: number | undefined, taken: number) =>
+    allowed === undefined ? undefined : allowed - taken
   return {
-    instances: left(machines, used.machines),
-    cpus: left(cpus, used.cpus),
-    memoryMiB: left(memoryMiB, used.memoryMiB),
+    instances: remaining(machines, used.machines),
+    cpus: remaining(cpus, used.cpus),
+    memoryMiB: remaining(memoryMiB, used.memoryMiB),
   }
 }

@@ -16,14 +16,14 @@ export interface MoveRequests {
    *
    * @returns an event message, or undefined if nothing changed
    */
-  process(record: InstanceRecord, moveRequest: MoveRequest | undefined, facts: MoveRequestFacts): string | undefined
+  process(record: InstanceRecord, moveRequest: MoveRequest | undefined, inputs: MoveRequestInputs): string | undefined
   /** The status of a machine's request, or undefined if it has none. */
   responseFor(record: InstanceRecord, service: ClusterService | undefined): MoveStatus | undefined
   forget(cluster: string): void
 }
 
 /** Inputs for deciding on a move request. */
-export interface MoveRequestFacts {
+export interface MoveRequestInputs {
   /** The machine's service. */
   service(): ClusterService | undefined
   /** The records of the machine's cluster. */
@@ -44,42 +44,42 @@ const StoredRequest = Type.Object({
   ]),
 })
 type StoredRequest = Static<typeof StoredRequest>
-const Known = Type.Object({
+const StoredMoves = Type.Object({
   moveRequests: Type.Array(StoredRequest),
   /** Requests accepted in the last 24 hours, including those of deleted machines. */
   accepted: Type.Array(Type.Object({ service: Type.String(), at: Type.Number() })),
 })
-type Known = Static<typeof Known>
+type StoredMoves = Static<typeof StoredMoves>
 
-const FACT = 'moves '
-const NOTHING: Known = { moveRequests: [], accepted: [] }
+const KEY_PREFIX = 'moves '
+const NO_MOVES: StoredMoves = { moveRequests: [], accepted: [] }
 /** Maximum number of requests per machine. Even a withdrawn request may have launched a replacement. */
 const MAX_REQUESTS_PER_MACHINE = 3
 /**
- * Daily limit on accepted requests per service, or its machine count here if that is higher. A broken context could
- * make every new machine request a move.
+ * Lower bound of the daily limit on accepted requests per service. The limit is the service's machine count here if
+ * that is higher. Without it, a broken context could make every new machine request a move.
  */
 const MIN_DAILY_LIMIT = 5
-const WHY_DEFERRED = 'too many workers of its service in this cloud have requested a move in the last 24 hours'
+const DEFERRAL_REASON = 'too many workers of its service in this cloud have requested a move in the last 24 hours'
 
 export function openMoveRequests(
-  journal: Pick<Journal, 'factOf' | 'factNames' | 'saveFact' | 'removeFact'>,
+  journal: Pick<Journal, 'getEntry' | 'entryKeys' | 'setEntry' | 'deleteEntry'>,
 ): MoveRequests {
-  const read = (name: string) => decodeJson(Known, JSON.stringify(journal.factOf(name))) ?? NOTHING
-  const known = new Map(journal.factNames(FACT).map((name) => [name, read(name)]))
-  const knownOf = (cluster: string) => known.get(FACT + cluster) ?? NOTHING
+  const read = (name: string) => decodeJson(StoredMoves, JSON.stringify(journal.getEntry(name))) ?? NO_MOVES
+  const cache = new Map(journal.entryKeys(KEY_PREFIX).map((name) => [name, read(name)]))
+  const storedMovesOf = (cluster: string) => cache.get(KEY_PREFIX + cluster) ?? NO_MOVES
   return {
     of: (cluster) =>
-      new Set(knownOf(cluster).moveRequests.flatMap(({ record, state }) => (state === 'accepted' ? record : []))),
-    process(record, moveRequest, facts) {
-      const { moveRequests, accepted } = knownOf(record.cluster)
+      new Set(storedMovesOf(cluster).moveRequests.flatMap(({ record, state }) => (state === 'accepted' ? record : []))),
+    process(record, moveRequest, inputs) {
+      const { moveRequests, accepted } = storedMovesOf(record.cluster)
       const before = moveRequests.find((item) => item.record === record.name)
       if (record.phase !== 'joined' || !mayChange(before, moveRequest)) return undefined
       const { service } = record.slot
-      const records = facts.records()
-      const recent = accepted.filter(({ at }) => facts.now - at < DAY_MS)
+      const records = inputs.records()
+      const recent = accepted.filter(({ at }) => inputs.now - at < DAY_MS)
       const { text, ...next } = decide(before, moveRequest, {
-        service: facts.service(),
+        service: inputs.service(),
         accepted: recent.filter((item) => item.service === service).length,
         machines: records.filter((item) => item.slot.service === service && isActive(item)).length,
       })
@@ -87,21 +87,21 @@ export function openMoveRequests(
       const others = moveRequests.filter((item) => item !== before && records.some(({ name }) => name === item.record))
       const after = {
         moveRequests: [...others, { record: record.name, ...next }],
-        accepted: next.state === 'accepted' ? [...recent, { service, at: facts.now }] : recent,
+        accepted: next.state === 'accepted' ? [...recent, { service, at: inputs.now }] : recent,
       }
-      known.set(FACT + record.cluster, after)
-      journal.saveFact(FACT + record.cluster, after)
+      cache.set(KEY_PREFIX + record.cluster, after)
+      journal.setEntry(KEY_PREFIX + record.cluster, after)
       return text
     },
     responseFor(record, service) {
       const { state = 'withdrawn', times = 0 } =
-        knownOf(record.cluster).moveRequests.find((item) => item.record === record.name) ?? {}
+        storedMovesOf(record.cluster).moveRequests.find((item) => item.record === record.name) ?? {}
       if (state === 'withdrawn') return undefined
-      const why = { accepted: undefined, deferred: WHY_DEFERRED, refused: whyRefused(service, times) }[state]
+      const why = { accepted: undefined, deferred: DEFERRAL_REASON, refused: whyRefused(service, times) }[state]
       return why === undefined ? { state } : { state, why }
     },
     forget(cluster) {
-      if (known.delete(FACT + cluster)) journal.removeFact(FACT + cluster)
+      if (cache.delete(KEY_PREFIX + cluster)) journal.deleteEntry(KEY_PREFIX + cluster)
     },
   }
 }
@@ -127,7 +127,7 @@ function decide(
   const refusal = whyRefused(service, times)
   if (refusal !== undefined) return { times, state: 'refused', text: `${requestText}, which was denied: ${refusal}` }
   if (accepted < Math.max(MIN_DAILY_LIMIT, machines)) return { times, state: 'accepted', text: requestText }
-  const text = `${requestText}, which was deferred: its service has made ${accepted} such requests here in 24 hours. Check what triggers them`
+  const text = `${requestText}, which was deferred: its service has made ${accepted} such requests here in 24 hours. Check why its workers keep requesting moves`
   return { times, state: 'deferred', text }
 }
 

@@ -1,11 +1,11 @@
-import { queueOwner } from '@muster/clusters/definition/scalable-services.ts'
+import { findQueueService } from '@muster/clusters/definition/scalable-services.ts'
 import type { MoveStatus } from '@muster/protocol/wire/clusters/assignments.ts'
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import { type InstanceRecord, isActive } from '../lifecycle/instance-record.ts'
 import { isFresh, type ScalingTargets } from './scaling-targets.ts'
 
 /** Inputs of `moveResponseFor`. */
-export interface MoveResponseFacts {
+export interface MoveResponseInputs {
   readonly scaling: Pick<ScalingTargets, 'of' | 'moveRequests'>
   /** The services of the worker's cluster. */
   readonly services: readonly ClusterService[]
@@ -16,7 +16,7 @@ export interface MoveResponseFacts {
 /** Returns the status of a machine's move request, or undefined if it has none. */
 export function moveResponseFor(
   record: InstanceRecord,
-  { scaling, services, records, now }: MoveResponseFacts,
+  { scaling, services, records, now }: MoveResponseInputs,
 ): MoveStatus | undefined {
   const { service, slot } = record.slot
   const response = scaling.moveRequests.responseFor(
@@ -24,15 +24,15 @@ export function moveResponseFor(
     services.find(({ name }) => name === service),
   )
   if (response?.state !== 'accepted') return response
-  if (queueOwner(services) === undefined) {
-    const isComing = (item: InstanceRecord) =>
+  if (findQueueService(services) === undefined) {
+    const isBooting = (item: InstanceRecord) =>
       item.slot.service === service && isActive(item) && item.phase === 'booting'
-    return records().some(isComing) ? { state: 'replacing' } : response
+    return records().some(isBooting) ? { state: 'replacing' } : response
   }
   // Only the head knows about replacements in other clouds.
-  const known = scaling.of(record.cluster)
-  if (known === undefined || !isFresh(known.at, now)) return response
-  const { replacing = [], noCapacity = [] } = known.targets.find((item) => item.service === service)?.requests ?? {}
+  const stored = scaling.of(record.cluster)
+  if (stored === undefined || !isFresh(stored.at, now)) return response
+  const { replacing = [], noCapacity = [] } = stored.targets.find((item) => item.service === service)?.requests ?? {}
   if (replacing.includes(slot)) return { state: 'replacing' }
   return noCapacity.includes(slot) ? { state: 'no-capacity' } : response
 }

@@ -1,4 +1,4 @@
-import { queueOwner } from '@muster/clusters/definition/scalable-services.ts'
+import { findQueueService } from '@muster/clusters/definition/scalable-services.ts'
 import type { MemberView, MeshNode, PeerId } from '@muster/mesh/mesh.ts'
 import { MeshError } from '@muster/mesh/mesh-error.ts'
 import type { RequestHandler } from '@muster/mesh/rpc/program-requests.ts'
@@ -31,17 +31,17 @@ import type { CloudLimits } from '../lifecycle/limits.ts'
 import { type Usage, usageOf } from '../lifecycle/usage.ts'
 import { whyPending } from '../lifecycle/why-pending.ts'
 import type { Reconciler } from '../reconciler/reconciler.ts'
-import { type CountFacts, countInstances, countWithoutRecord } from './count-instances.ts'
+import { type CountInputs, countInstances, countWithoutRecord } from './count-instances.ts'
 import { afterHeadRequest, afterHeadResponse } from './evicted-workers.ts'
 import { createIdleTime } from './idle-time.ts'
 import { maxInstancesOf, quotaOfUser } from './max-instances.ts'
-import { movingState } from './moving-state.ts'
-import { deploymentInPhase, phaseHere } from './overflow-cloud.ts'
+import { moveCandidates } from './move-candidates.ts'
+import { deploymentInPhase, overflowPhaseOf } from './overflow-cloud.ts'
 import { createRejectionLog, type RejectionReason } from './rejection-log.ts'
-import type { KnownTargets, ScalingTargets } from './scaling-targets.ts'
+import type { ScalingTargets, StoredTargets } from './scaling-targets.ts'
 
 /** Inputs of `handleScaleRequest`. */
-export interface ScaleContext extends CountFacts {
+export interface ScaleContext extends CountInputs {
   /** Sequence number of the last response. */
   readonly number: number
   readonly members: readonly MemberView[]
@@ -123,7 +123,7 @@ export function createScaleRequestHandler(node: MeshNode, deps: ScaleHandlerDeps
       backoffOf(service) {
         if (state.backoffs.size === 0) return undefined
         const flavor = machinesHere(deployment, service)?.flavor ?? ''
-        return backoffOf(state.backoffs, { service: serviceKey(cluster, service), flavor }, usage().inFlight, now)
+        return backoffOf(state.backoffs, { service: serviceKey(cluster, service), flavor }, usage().inFlightScopes, now)
       },
       now,
       onRefused,
@@ -142,10 +142,10 @@ export function createScaleRequestHandler(node: MeshNode, deps: ScaleHandlerDeps
 
 /** Computes the usage on demand, because most requests do not need it. */
 function lazyUsage(state: AgentState, now: number, { userOf }: CloudLimits): () => Usage {
-  let counted: Usage | undefined
+  let cachedUsage: Usage | undefined
   return () => {
-    counted ??= usageOf(state, now, userOf)
-    return counted
+    cachedUsage ??= usageOf(state, now, userOf)
+    return cachedUsage
   }
 }
 
@@ -172,23 +172,23 @@ export function handleScaleRequest(request: ScaleRequest, peer: PeerId, context:
     const changes = received.targets.flatMap((target) => formatChange(target, before?.targets ?? []))
     for (const text of changes) context.onTargets(text, false)
     if (problem !== undefined && problem !== before?.problem) context.onTargets(problem, true)
-    const previous = phaseHere(deployment, before)
+    const previous = overflowPhaseOf(deployment, before)
     if (phase !== undefined && previous !== undefined && phase.why !== previous.why) {
       context.onTargets(phase.why, phase.failures > previous.failures)
     }
   } else if (received !== undefined) context.onRefused('older-generation', peer)
-  const gone = request.unreachable === undefined ? [] : goneAmong(request.unreachable, context)
+  const gone = request.unreachable === undefined ? [] : filterDeletedAddresses(request.unreachable, context)
   const response = responseOf(context)
   targets.changeEvicted(deployment.cluster, afterHeadResponse)
   return gone.length === 0 ? response : { ...response, gone }
 }
 
 /** Extracts the targets to store from a request. Returns undefined for a read-only request. */
-function targetsOf(request: ScaleRequest, generation: number, context: ScaleContext): KnownTargets | undefined {
+function targetsOf(request: ScaleRequest, generation: number, context: ScaleContext): StoredTargets | undefined {
   const { targets, allowances, problem, phase, loads } = request
   if (targets === undefined) return undefined
   const evicted = context.targets.of(context.deployment.cluster)?.evicted
-  const stored: KnownTargets = { generation, at: context.now, targets }
+  const stored: StoredTargets = { generation, at: context.now, targets }
   if (allowances !== undefined) stored.allowances = allowances
   if (problem !== undefined && problem !== '') stored.problem = problem
   if (phase !== undefined) stored.phase = phase
@@ -198,19 +198,22 @@ function targetsOf(request: ScaleRequest, generation: number, context: ScaleCont
 }
 
 /** Returns the addresses that belonged to deleted machines and have not been reused by a new one. */
-function goneAmong(addresses: readonly string[], { deployment, targets, records }: ScaleContext): string[] {
+function filterDeletedAddresses(
+  addresses: readonly string[],
+  { deployment, targets, records }: ScaleContext,
+): string[] {
   const taken = new Set(records.map(({ address }) => address))
-  const gone = new Set(targets.gone.of(deployment.cluster))
+  const gone = new Set(targets.deletedAddresses.of(deployment.cluster))
   return addresses.filter((address) => gone.has(address) && !taken.has(address))
 }
 
 /** @throws {MeshError} refused */
 function generationOfHead({ deployment, members, onRefused }: ScaleContext, peer: PeerId): number {
   const head = members.find((member) => member.peer === peer)
-  const owner = queueOwner(deployment.definition.services)
-  const heads = members.filter(({ slot }) => slot.service === owner?.name)
+  const queueService = findQueueService(deployment.definition.services)
+  const heads = members.filter(({ slot }) => slot.service === queueService?.name)
   const latest = Math.max(...heads.map(({ slot }) => slot.generation))
-  const hasQueue = head !== undefined && head.slot.service === owner?.name
+  const hasQueue = head !== undefined && head.slot.service === queueService?.name
   if (!hasQueue || head.slot.generation < latest) {
     onRefused(hasQueue ? 'former-head' : 'not-head', peer)
     throw new MeshError('refused', "Only the cluster's head may set scaling targets")
@@ -225,34 +228,34 @@ function formatChange({ service, count, why }: ScaleTarget, before: readonly Sca
 
 function responseOf(context: ScaleContext): ScaleResponse {
   const { deployment, number, targets, records, catalog, isReady, bootTimeoutMs } = context
-  const known = targets.of(deployment.cluster)
-  const phase = phaseHere(deployment, known)
+  const stored = targets.of(deployment.cluster)
+  const phase = overflowPhaseOf(deployment, stored)
   const scalable = deployment.definition.services.filter(({ kind }) => kind === 'scalable')
   const recordsOfService = (service: string) => records.filter(({ slot }) => slot.service === service)
   const active = records.filter(isActive)
   const services = scalable.map((service) => stateOf(service, recordsOfService(service.name), context))
   const response: ScaleResponse = { number: number + 1, isReady, bootTimeoutMs, machines: active.length, services }
-  if (known?.allowances !== undefined) response.allowances = known.allowances
+  if (stored?.allowances !== undefined) response.allowances = stored.allowances
   if (phase !== undefined) response.phase = phase
   if (deployment.leaving.includes(deployment.cloud)) response.isLeaving = true
   if (deployment.destination === deployment.cloud) response.isDestination = true
   const quota = catalog?.quota.instances
   if (quota === undefined) return response
   // Subtract the quota that pending launches are about to consume.
-  const waiting =
+  const pendingLaunches =
     active.filter((record) => record.phase === 'pending').length +
     scalable.reduce((sum, { name }) => sum + countWithoutRecord(name, recordsOfService(name), context), 0)
-  return { ...response, quota: Math.max(0, quota - waiting) }
+  return { ...response, quota: Math.max(0, quota - pendingLaunches) }
 }
 
 /** @param serviceRecords - the service's records */
 function stateOf(
-  defined: ClusterService,
+  serviceDefinition: ClusterService,
   serviceRecords: readonly InstanceRecord[],
   context: ScaleContext,
 ): ScaleState {
   const { deployment, targets, catalog, userQuota, isLost, now } = context
-  const { name: service, spot } = defined
+  const { name: service, spot } = serviceDefinition
   const backoff = context.backoffOf(service)
   const isCloudFull = backoff !== undefined && isFull(backoff)
   const isRefused = (since: number) => isCloudFull || now - since > REFUSED_AFTER_MS
@@ -268,17 +271,22 @@ function stateOf(
     context.whySuspended(service, price) ??
     (backoff !== undefined && isRefused(backoff.since) ? `${backoff.code}: ${backoff.message}` : undefined) ??
     refusals.find((message) => message !== undefined) ??
-    (flavor === undefined ? 'the deployment has no flavor and image for it in this cloud' : undefined)
-  const [known, moveRequests] = [targets.of(deployment.cluster), targets.moveRequests.of(deployment.cluster)]
-  const {
-    live,
-    provisioning: coming,
-    draining,
-    drained,
-    allowed,
-  } = countInstances(service, serviceRecords, (record) => refused.has(record), context)
-  const moving = movingState(defined, serviceRecords, { known, moveRequests, price, isLost, now })
-  const state: ScaleState = { service, live, provisioning: coming, draining, drained, allowed, ...moving }
+    (flavor === undefined ? 'the deployment has no flavor and image for this service in this cloud' : undefined)
+  const [stored, moveRequests] = [targets.of(deployment.cluster), targets.moveRequests.of(deployment.cluster)]
+  const { live, provisioning, draining, drained, allowed } = countInstances(
+    service,
+    serviceRecords,
+    (record) => refused.has(record),
+    context,
+  )
+  const moving = moveCandidates(serviceDefinition, serviceRecords, {
+    storedTargets: stored,
+    moveRequests,
+    price,
+    isLost,
+    now,
+  })
+  const state: ScaleState = { service, live, provisioning, draining, drained, allowed, ...moving }
   Object.assign(
     state,
     maxInstancesOf(serviceRecords, { quotas: [catalog?.quota, userQuota], flavor: catalogFlavor, isFull: isCloudFull }),

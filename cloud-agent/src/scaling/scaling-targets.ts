@@ -4,12 +4,12 @@ import { type Static, Type } from 'typebox'
 import type { Journal } from '../journal/journal.ts'
 import type { DesiredState } from '../lifecycle/diff-desired-state.ts'
 import { type InstanceRecord, isActive } from '../lifecycle/instance-record.ts'
+import { type DeletedAddresses, openDeletedAddresses } from './deleted-addresses.ts'
 import { countUnreplaced, EvictedWorker } from './evicted-workers.ts'
 import { type Fizzles, openFizzles } from './fizzles.ts'
-import { type GoneMachines, openGoneMachines } from './gone-machines.ts'
 import { type MoveRequests, openMoveRequests } from './move-requests.ts'
 
-const Known = Type.Object({
+const StoredTargetsSchema = Type.Object({
   /** Generation of the head that sent the targets. Targets from an older head are rejected. */
   generation: Type.Integer(),
   /** When the targets were received, by this agent's clock. */
@@ -23,13 +23,13 @@ const Known = Type.Object({
   evicted: Type.Optional(Type.Array(EvictedWorker)),
 })
 /** The latest scaling targets of a cluster. */
-export type KnownTargets = Static<typeof Known>
+export type StoredTargets = Static<typeof StoredTargetsSchema>
 
 /** Persists the desired worker counts of autoscaled clusters in this cloud. */
 export interface ScalingTargets {
-  of(cluster: string): KnownTargets | undefined
+  of(cluster: string): StoredTargets | undefined
   /** Stores new targets. @returns false if they come from a head that has been replaced */
-  apply(cluster: string, received: KnownTargets): boolean
+  apply(cluster: string, received: StoredTargets): boolean
   /** Updates a cluster's evicted workers. Does nothing if the cluster has no targets yet. */
   changeEvicted(cluster: string, change: (evicted: readonly EvictedWorker[]) => readonly EvictedWorker[]): void
   /** Resets fizzles and overflow failures after a new deployment, so that this cloud is retried immediately. */
@@ -38,94 +38,101 @@ export interface ScalingTargets {
   /** Used by vacuum clusters. */
   readonly fizzles: Fizzles
   /** Used by clusters with a queue. */
-  readonly gone: GoneMachines
+  readonly deletedAddresses: DeletedAddresses
   readonly moveRequests: MoveRequests
 }
 
-const FACT = 'scaling '
+const KEY_PREFIX = 'scaling '
 /** Maximum age of the head's targets. Older targets never trigger a scale-up. */
 const MAX_REPORT_AGE_MS = 120_000
 
 export function openScalingTargets(
-  journal: Pick<Journal, 'factOf' | 'factNames' | 'saveFact' | 'removeFact'>,
+  journal: Pick<Journal, 'getEntry' | 'entryKeys' | 'setEntry' | 'deleteEntry'>,
 ): ScalingTargets {
-  const known = new Map<string, KnownTargets>()
+  const byCluster = new Map<string, StoredTargets>()
   const fizzles = openFizzles(journal)
-  const gone = openGoneMachines(journal)
+  const deletedAddresses = openDeletedAddresses(journal)
   const moveRequests = openMoveRequests(journal)
-  for (const name of journal.factNames(FACT)) {
-    const stored = decodeJson(Known, JSON.stringify(journal.factOf(name)))
-    if (stored !== undefined) known.set(name.slice(FACT.length), stored)
+  for (const name of journal.entryKeys(KEY_PREFIX)) {
+    const stored = decodeJson(StoredTargetsSchema, JSON.stringify(journal.getEntry(name)))
+    if (stored !== undefined) byCluster.set(name.slice(KEY_PREFIX.length), stored)
   }
   return {
     fizzles,
-    gone,
+    deletedAddresses,
     moveRequests,
-    of: (cluster) => known.get(cluster),
+    of: (cluster) => byCluster.get(cluster),
     apply(cluster, received) {
-      const before = known.get(cluster)
+      const before = byCluster.get(cluster)
       if (before !== undefined && received.generation < before.generation) return false
       // Skip the write if the targets are unchanged, since the request is then only a heartbeat.
-      const persistedFields = (item?: KnownTargets) => [
+      const persistedFields = (item?: StoredTargets) => [
         item?.targets,
         item?.phase,
         item?.problem,
         item?.allowances,
         item?.evicted,
       ]
-      if (!isSameJson(persistedFields(before), persistedFields(received))) journal.saveFact(FACT + cluster, received)
-      known.set(cluster, received)
+      if (!isSameJson(persistedFields(before), persistedFields(received)))
+        journal.setEntry(KEY_PREFIX + cluster, received)
+      byCluster.set(cluster, received)
       return true
     },
     changeEvicted(cluster, change) {
-      const before = known.get(cluster)
+      const before = byCluster.get(cluster)
       if (before === undefined) return
       const { evicted = [] } = before
       const changed = change(evicted)
       if (changed === evicted) return
       const next = { ...before, evicted: [...changed] }
-      known.set(cluster, next)
-      journal.saveFact(FACT + cluster, next)
+      byCluster.set(cluster, next)
+      journal.setEntry(KEY_PREFIX + cluster, next)
     },
     retryNow(cluster) {
       fizzles.forget(cluster)
-      const before = known.get(cluster)
+      const before = byCluster.get(cluster)
       if (before?.phase === undefined || before.phase.failures === 0) return
       const next = { ...before, phase: { ...before.phase, failures: 0 } }
-      journal.saveFact(FACT + cluster, next)
-      known.set(cluster, next)
+      journal.setEntry(KEY_PREFIX + cluster, next)
+      byCluster.set(cluster, next)
     },
     forget(cluster) {
       fizzles.forget(cluster)
-      gone.forget(cluster)
+      deletedAddresses.forget(cluster)
       moveRequests.forget(cluster)
-      journal.removeFact(FACT + cluster)
-      known.delete(cluster)
+      journal.deleteEntry(KEY_PREFIX + cluster)
+      byCluster.delete(cluster)
     },
   }
 }
 
 /**
  * Overrides the counts in a desired state with the autoscaler's targets. If the targets are stale, existing machines
- * stay but none are added. Machines that the owner has drained always stay.
+ * stay but none are added. Cordoned machines always stay.
  *
  * @param records - the cluster's records
  */
 export function scaleDesiredState(
   desired: DesiredState,
-  known: KnownTargets | undefined,
+  stored: StoredTargets | undefined,
   records: readonly InstanceRecord[],
   now: number,
 ): DesiredState {
-  if (known === undefined) return desired
+  if (stored === undefined) return desired
   const active = records.filter(isActive)
   const services = desired.services.map((service) => {
-    const target = known.targets.find((item) => item.service === service.service)
+    const target = stored.targets.find((item) => item.service === service.service)
     if (service.isFixed || target === undefined) return service
     const present = active.filter(({ slot }) => slot.service === service.service)
-    const drained = present.filter(({ name }) => desired.drained.has(name))
-    const count = Math.max(countNow(known, target, present.length, now), drained.length)
-    return { ...service, count, awaited: 0, idle: new Set(target.idle), ...(target.moves && { moves: target.moves }) }
+    const cordoned = present.filter(({ name }) => desired.cordoned.has(name))
+    const count = Math.max(effectiveTargetCount(stored, target, present.length, now), cordoned.length)
+    return {
+      ...service,
+      count,
+      notReadyElsewhere: 0,
+      idle: new Set(target.idle),
+      ...(target.moves && { moves: target.moves }),
+    }
   })
   return { ...desired, services }
 }
@@ -135,12 +142,17 @@ export function scaleDesiredState(
  *
  * @param present - number of machines that are running or launching
  */
-export function countNow({ at, evicted }: KnownTargets, target: ScaleTarget, present: number, now: number): number {
+export function effectiveTargetCount(
+  { at, evicted }: StoredTargets,
+  target: ScaleTarget,
+  present: number,
+  now: number,
+): number {
   const count = Math.max(0, target.count - countUnreplaced(evicted, target.service))
   return isFresh(at, now) ? count : Math.min(count, present)
 }
 
-/** Whether targets are recent enough to trigger a scale-up. */
+/** Whether targets received at this time are recent enough to trigger a scale-up. */
 export function isFresh(receivedAt: number, now: number): boolean {
   return now - receivedAt < MAX_REPORT_AGE_MS
 }

@@ -31,7 +31,7 @@ export function scaleVacuumServices(deployment: Deployment, deps: VacuumControll
   if (services.length === 0) return
   const { clock, reconciler, scaling, events } = deps
   const names = new Set(services.map(({ name }) => name))
-  endStopped(recordsOf(reconciler.state(), cluster), names, reconciler)
+  terminateStopped(recordsOf(reconciler.state(), cluster), names, reconciler)
   const now = clock.now()
   const before = scaling.of(cluster)
   const targets = services.map((service) => targetOf(service, deployment, deps))
@@ -47,7 +47,7 @@ export function scaleVacuumServices(deployment: Deployment, deps: VacuumControll
 /**
  * Terminates stopped machines immediately. Vacuum workers power off when they find no work, and are never restarted.
  */
-function endStopped(
+function terminateStopped(
   records: readonly InstanceRecord[],
   services: ReadonlySet<string>,
   reconciler: Pick<Reconciler, 'dispatch'>,
@@ -69,8 +69,8 @@ function targetOf(service: ClusterService, deployment: Deployment, deps: VacuumC
   const now = deps.clock.now()
   const state = deps.reconciler.state()
   const all = recordsOf(state, cluster).filter((record) => !deps.reconciler.isLost(record))
-  const others = all.filter((record) => record.slot.service !== name && isActive(record)).length
-  const allowed = (definition.clouds.find((item) => item.name === cloud)?.max ?? Infinity) - others
+  const otherMachineCount = all.filter((record) => record.slot.service !== name && isActive(record)).length
+  const allowed = (definition.clouds.find((item) => item.name === cloud)?.max ?? Infinity) - otherMachineCount
   const { count, why } = decideVacuum({
     records: all.filter((record) => record.slot.service === name),
     maxCount: Math.max(0, Math.min(allowed, shareOf(service, deployment))),
@@ -87,11 +87,11 @@ export function shareOf(
   { max = 0 }: Pick<ClusterService, 'max'>,
   { definition, cloud, leaving }: Pick<Deployment, 'definition' | 'cloud' | 'leaving'>,
 ): number {
-  const used = definition.clouds.filter((item) => item.max !== 0 && !leaving.includes(item.name))
-  const weightOf = (clouds: typeof used) => clouds.reduce((sum, { weight = 1 }) => sum + weight, 0)
-  const index = used.findIndex(({ name }) => name === cloud)
-  const all = weightOf(used)
+  const eligibleClouds = definition.clouds.filter((item) => item.max !== 0 && !leaving.includes(item.name))
+  const weightOf = (clouds: typeof eligibleClouds) => clouds.reduce((sum, { weight = 1 }) => sum + weight, 0)
+  const index = eligibleClouds.findIndex(({ name }) => name === cloud)
+  const all = weightOf(eligibleClouds)
   if (index < 0 || all === 0) return 0
-  const until = (end: number) => Math.ceil((max * weightOf(used.slice(0, end))) / all)
-  return until(index + 1) - until(index)
+  const cumulativeShare = (end: number) => Math.ceil((max * weightOf(eligibleClouds.slice(0, end))) / all)
+  return cumulativeShare(index + 1) - cumulativeShare(index)
 }

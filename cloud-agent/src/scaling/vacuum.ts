@@ -47,30 +47,37 @@ export function decideVacuum(input: VacuumInput): VacuumDecision {
   const active = records.filter(isActive)
   const working = active.filter(({ phase, since }) => phase === 'joined' && now - since >= fizzleMs)
   const probing = active.length - working.length
-  const atOnce = Math.max(1, Math.floor(maxCount * LAUNCH_FRACTION_PER_MINUTE))
-  const left = Math.min(maxCount, active.filter(({ phase }) => phase !== 'pending').length + (quota ?? Infinity))
-  const mayStart = atOnce - records.filter((record) => isFresh(record, now)).length
-  const more = (desired: number, why: string): VacuumDecision => {
-    const count = Math.min(left, active.length + Math.max(0, Math.min(desired, mayStart)))
-    if (desired <= 0 || active.length < left) return { count, why }
+  const launchesPerMinute = Math.max(1, Math.floor(maxCount * LAUNCH_FRACTION_PER_MINUTE))
+  const ceiling = Math.min(maxCount, active.filter(({ phase }) => phase !== 'pending').length + (quota ?? Infinity))
+  const launchesLeft = launchesPerMinute - records.filter((record) => isRecentLaunch(record, now)).length
+  const scaleUpBy = (desired: number, why: string): VacuumDecision => {
+    const count = Math.min(ceiling, active.length + Math.max(0, Math.min(desired, launchesLeft)))
+    if (desired <= 0 || active.length < ceiling) return { count, why }
     return {
       count,
-      why: `${why}; ${left < maxCount ? "the cloud's quota is exhausted" : `the limit in this cloud is ${maxCount}`}`,
+      why: `${why}; ${ceiling < maxCount ? "the cloud's quota is exhausted" : `the limit in this cloud is ${maxCount}`}`,
     }
   }
   if (fizzle !== undefined && !working.some(({ since }) => since > fizzle.at)) {
-    const found = `a machine exited after ${formatDuration(fizzle.livedMs)} without finding work`
-    if (now - fizzle.at < fizzleMs) return more(0, `${found}; pausing launches for ${formatDuration(fizzleMs)}`)
-    return more(probing === 0 ? 1 : 0, `${found}; launching one machine to check for new work`)
+    const fizzleText = `a machine exited after ${formatDuration(fizzle.livedMs)} without finding work`
+    if (now - fizzle.at < fizzleMs)
+      return scaleUpBy(0, `${fizzleText}; pausing launches for ${formatDuration(fizzleMs)}`)
+    return scaleUpBy(probing === 0 ? 1 : 0, `${fizzleText}; launching one machine to check for new work`)
   }
-  const span = formatDuration(fizzleMs)
+  const fizzleDuration = formatDuration(fizzleMs)
   if (working.length > 0)
-    return more(atOnce, `work is available: ${formatCount(working.length, 'machine')} stayed busy for ${span}`)
-  return more(atOnce - probing, `the first machines are checking for work; more launch once one stays busy for ${span}`)
+    return scaleUpBy(
+      launchesPerMinute,
+      `work is available: ${formatCount(working.length, 'machine')} stayed busy for ${fizzleDuration}`,
+    )
+  return scaleUpBy(
+    launchesPerMinute - probing,
+    `the first machines are checking for work; more launch once one stays busy for ${fizzleDuration}`,
+  )
 }
 
 /** Whether the record counts toward this minute's launches. */
-function isFresh({ phase, requestedAt = 0 }: InstanceRecord, now: number): boolean {
+function isRecentLaunch({ phase, requestedAt = 0 }: InstanceRecord, now: number): boolean {
   return phase === 'pending' || now - requestedAt < MINUTE_MS
 }
 

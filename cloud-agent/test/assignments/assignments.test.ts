@@ -25,15 +25,15 @@ let records: ReadonlyMap<string, InstanceRecord>
 let drained: string[]
 let moveStatus: MoveStatus | undefined
 const evictions: unknown[] = []
-const facts = new Map<string, unknown>()
-const saveFact = (name: string, value: unknown) => void facts.set(name, value)
-const removeFact = (name: string) => void facts.delete(name)
+const entries = new Map<string, unknown>()
+const setEntry = (name: string, value: unknown) => void entries.set(name, value)
+const deleteEntry = (name: string) => void entries.delete(name)
 const clock = createVirtualClock()
 const changed = createNotifier()
-const notices = openContextNotices({ factOf: () => undefined, saveFact: () => undefined })
+const notices = openContextNotices({ getEntry: () => undefined, setEntry: () => undefined })
 const create = () =>
   createAssignments({
-    journal: { factOf: (name) => facts.get(name), factNames: () => [...facts.keys()], saveFact, removeFact },
+    journal: { getEntry: (name) => entries.get(name), entryKeys: () => [...entries.keys()], setEntry, deleteEntry },
     clock,
     changed,
     notices,
@@ -50,7 +50,7 @@ beforeEach(() => {
   setRecords(recordOf('head', 'peer-1'), recordOf('worker', 'peer-2'))
   drained = []
   moveStatus = undefined
-  facts.clear()
+  entries.clear()
   assignments = create()
 })
 
@@ -131,7 +131,7 @@ test('what a context has come to is known after a restart, until its machine is 
   setRecords(recordOf('head', 'peer-1'))
   await fetchAssignment('peer-1')
   await fetchAssignment('peer-1')
-  expect([...facts.keys()].filter((name) => name.endsWith(recordOf('worker', '').name))).toEqual([])
+  expect([...entries.keys()].filter((name) => name.endsWith(recordOf('worker', '').name))).toEqual([])
 })
 
 test('a machine that its owner has drained is told like one that leaves, and works again when it is resumed', async () => {
@@ -180,8 +180,8 @@ test('what a machine says about its end is passed on, and what it does not know 
 test('what there is to say about a context reaches its machines, which have the same context as before', async () => {
   const id = 'ctx_1'
   const received = openContextNotices({
-    factOf: () => [{ id, version: 2, isWithdrawn: true }],
-    saveFact: () => undefined,
+    getEntry: () => [{ id, version: 2, isWithdrawn: true }],
+    setEntry: () => undefined,
   })
   const named = deployment.bundle?.contexts.map((context) => ({ ...context, id })) ?? []
   const bundle = deployment.bundle && { ...deployment.bundle, contexts: named }

@@ -2,9 +2,12 @@ import { openContextNotices } from '@muster/cloud-agent/assignments/context-noti
 import { expect, test } from 'vitest'
 
 test('what is said about a version of a context is kept over a restart, until it is no longer said', () => {
-  const facts = new Map<string, unknown>()
+  const entries = new Map<string, unknown>()
   const open = () =>
-    openContextNotices({ factOf: (name) => facts.get(name), saveFact: (name, value) => void facts.set(name, value) })
+    openContextNotices({
+      getEntry: (name) => entries.get(name),
+      setEntry: (name, value) => void entries.set(name, value),
+    })
   const deprecation = { reason: 'Old.' }
   const notices = open()
   expect(notices.apply([{ id: 'ctx_1', version: 2, deprecation }])).toBe(true)

@@ -10,7 +10,7 @@ import { EMPTY_STATE } from '../../src/lifecycle/agent-state.ts'
 import type { SendToPeer } from '../../src/mesh/peer-agents.ts'
 import { sampleDeployment } from '../deployments/sample-deployment.ts'
 import { sampleRecord } from '../lifecycle/sample-record.ts'
-import { createMemoryFacts } from '../scaling/memory-facts.ts'
+import { createMemoryEntries } from '../scaling/memory-entries.ts'
 
 const MINUTE = 60_000
 const HOUR = 60 * MINUTE
@@ -36,7 +36,7 @@ beforeEach(() => {
 afterEach(() => stop.abort())
 
 /** The agent of a cloud with one machine, as it runs. */
-function start(change: Partial<Deployment> = {}, facts = createMemoryFacts()) {
+function start(change: Partial<Deployment> = {}, entries = createMemoryEntries()) {
   const deployment = sampleDeployment({ definition: DEFINITION, ...change })
   const requestedAt = clock.now()
   const machine = sampleRecord({ cluster: deployment.cluster, phase: 'joined', instance: 'vm', requestedAt })
@@ -48,7 +48,7 @@ function start(change: Partial<Deployment> = {}, facts = createMemoryFacts()) {
     return { type: 'costs', days }
   }) as unknown as SendToPeer
   const watch = createBudgetController({
-    ...{ clock, sendToPeer, journal: facts, random: createSeededRandom(1) },
+    ...{ clock, sendToPeer, journal: entries, random: createSeededRandom(1) },
     reconciler: { state: () => state },
     events: { add: ({ text }) => void reported.push(text) },
     deployments: () => new Map([[deployment.cluster, deployment]]),
@@ -79,13 +79,13 @@ test('counts the machines of all clouds, warns, and lets workers come again with
 
 test('tells people once, by the first agent that answers, and not again after a restart', async () => {
   hoursThere = 20
-  const facts = createMemoryFacts()
+  const entries = createMemoryEntries()
   start({ cloud: 'there' })
   await clock.advance(5 * MINUTE)
   expect(reported).toEqual([])
-  start({}, facts)
+  start({}, entries)
   await clock.advance(5 * MINUTE)
-  start({}, facts)
+  start({}, entries)
   await clock.advance(5 * MINUTE)
   expect(reported).toHaveLength(1)
 })

@@ -11,12 +11,12 @@ const CATALOG: CloudCatalog = {
   images: [IMAGE],
   quota: { instances: 10, cpus: undefined, memoryMiB: 4096 },
 }
-const facts = { defaultImage: undefined, maxUserDataBytes: 1000, hasSpot: false }
+const inputs = { defaultImage: undefined, maxUserDataBytes: 1000, hasSpot: false }
 
 test('the owner names the usual image by id or name', () => {
-  expect(toWireCatalog(CATALOG, { ...facts, defaultImage: 'Debian' }).defaultImage).toBe('i-1')
-  expect(toWireCatalog(CATALOG, { ...facts, defaultImage: 'i-1' }).defaultImage).toBe('i-1')
-  expect(toWireCatalog(CATALOG, { ...facts, defaultImage: 'other' })).not.toHaveProperty('defaultImage')
+  expect(toWireCatalog(CATALOG, { ...inputs, defaultImage: 'Debian' }).defaultImage).toBe('i-1')
+  expect(toWireCatalog(CATALOG, { ...inputs, defaultImage: 'i-1' }).defaultImage).toBe('i-1')
+  expect(toWireCatalog(CATALOG, { ...inputs, defaultImage: 'other' })).not.toHaveProperty('defaultImage')
 })
 
 test('whatever a cloud says, the coordinator takes the offer', () => {
@@ -36,7 +36,7 @@ test('whatever a cloud says, the coordinator takes the offer', () => {
   const quota = fc.record({ instances: number, cpus: number, memoryMiB: number })
   fc.assert(
     fc.property(fc.record({ flavors: fc.array(flavor), images: fc.array(image), quota }), (catalog) => {
-      expect(Value.Check(WireCatalog, toWireCatalog(catalog, facts))).toBe(true)
+      expect(Value.Check(WireCatalog, toWireCatalog(catalog, inputs))).toBe(true)
     }),
   )
 })

@@ -6,7 +6,7 @@ import { drainSettingOf } from '@muster/cloud-agent/deployments/removed-services
 import { openJournal } from '@muster/cloud-agent/journal/journal.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { expect, onTestFinished, test } from 'vitest'
-import { createMemoryFacts } from '../scaling/memory-facts.ts'
+import { createMemoryEntries } from '../scaling/memory-entries.ts'
 import { CLUSTER, drawParties, SERVICES, signOrder } from './signed-deployment.ts'
 
 test('keeps the newest deployment over restarts, never goes back, and counts what it refuses', async () => {
@@ -48,10 +48,10 @@ test('a stored deployment that somebody has changed is not followed', async () =
   const stored = { ...(await signOrder(parties)), document: '{}' }
   const deployments = await openDeployments({
     journal: {
-      factNames: () => ['deployment x'],
-      factOf: () => stored,
-      saveFact: () => undefined,
-      removeFact: () => undefined,
+      entryKeys: () => ['deployment x'],
+      getEntry: () => stored,
+      setEntry: () => undefined,
+      deleteEntry: () => undefined,
     },
     recipient: parties.recipient,
     users: { refusalOf: () => undefined },
@@ -65,7 +65,7 @@ test('ends a cluster at its time without the coordinator, until it is deployed a
   const parties = await drawParties()
   const changes: string[] = []
   const deployments = await openDeployments({
-    journal: createMemoryFacts(),
+    journal: createMemoryEntries(),
     recipient: parties.recipient,
     users: { refusalOf: () => undefined },
     log: silentLog,
@@ -73,7 +73,7 @@ test('ends a cluster at its time without the coordinator, until it is deployed a
   })
   await deployments.accept(await signOrder(parties, { endsAt: '2026-01-31T12:00:00Z' }))
   const endingAt = (time: string) => {
-    const ended = deployments.endOverdue(Date.parse(time)).length
+    const ended = deployments.terminateExpired(Date.parse(time)).length
     return [ended, deployments.all().get(CLUSTER)?.isEnding]
   }
   expect(endingAt('2026-01-31T11:59:59Z')).toEqual([0, false])
@@ -87,7 +87,7 @@ test('ends a cluster at its time without the coordinator, until it is deployed a
 test('machines of a removed service keep its time to drain, over further changes and restarts', async () => {
   const parties = await drawParties()
   const deps = {
-    ...{ journal: createMemoryFacts(), recipient: parties.recipient, users: { refusalOf: () => undefined } },
+    ...{ journal: createMemoryEntries(), recipient: parties.recipient, users: { refusalOf: () => undefined } },
     ...{ log: silentLog, onChange: () => undefined },
   }
   let deployments = await openDeployments(deps)

@@ -26,8 +26,8 @@ test('wants what the deployment says of this cloud, with the order of the defini
 
 test('wants the signed machines drained, and none for a deployment from before that was possible', async () => {
   const slot = { service: 'worker', cloud: 'here', slot: 1, generation: 4 }
-  expect((await desiredFor({ drained: [slot] })).drained).toEqual(new Set([instanceName(CLUSTER, slot)]))
-  expect((await desiredFor({})).drained.size).toBe(0)
+  expect((await desiredFor({ drained: [slot] })).cordoned).toEqual(new Set([instanceName(CLUSTER, slot)]))
+  expect((await desiredFor({})).cordoned.size).toBe(0)
 })
 
 test('machines are replaced for another image or flavor, not for another count', async () => {
@@ -49,7 +49,7 @@ test('knows how many workers other clouds are still to have, and no others', asy
   const readyIn = (_: string, cloud: string) => (cloud === 'there' ? 1 : 0)
   const moved = [machines('head', 1, 'there'), machines('worker', 3, 'there'), machines('worker', 1, 'beyond')]
   const awaited = async (options: SignOptions) =>
-    (await desiredFor({ machines: moved, ...options }, readyIn)).services.map((service) => service.awaited)
+    (await desiredFor({ machines: moved, ...options }, readyIn)).services.map((service) => service.notReadyElsewhere)
   expect(await awaited({})).toEqual([0, 3])
   expect(await awaited({ isEnding: true })).toEqual([0, 0])
 })

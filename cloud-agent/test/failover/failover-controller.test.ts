@@ -24,7 +24,7 @@ import { DEFAULT_LIMITS } from '../../src/lifecycle/limits.ts'
 import type { SendToPeer } from '../../src/mesh/peer-agents.ts'
 import { whySuspended } from '../../src/provisioning/suspension.ts'
 import { SAMPLE_CLUSTER as CLUSTER, SAMPLE_SIZE, sampleRecord } from '../lifecycle/sample-record.ts'
-import { createMemoryFacts } from '../scaling/memory-facts.ts'
+import { createMemoryEntries } from '../scaling/memory-entries.ts'
 
 const CLOUDS = ['a', 'b', 'c']
 const identityOf = (number: number) => createIdentity(new Uint8Array(32).fill(number))
@@ -49,7 +49,7 @@ async function createWorld() {
 
   const createAgent = async (cloud: string, index: number) => {
     const identity = identityOf(index)
-    const [journal, changed] = [createMemoryFacts(), createNotifier()]
+    const [journal, changed] = [createMemoryEntries(), createNotifier()]
     const recipient = { coordinator: coordinator.peer, self: identity.peer, sealingSecret: new Secret('') }
     const users = { refusalOf: () => undefined }
     const open = () => openDeployments({ journal, recipient, users, log: silentLog, onChange: changed.notify })
@@ -91,8 +91,8 @@ async function createWorld() {
       hasHead: () => record?.phase === 'joined',
       capacityFor(service: string) {
         const found = deployment()
-        const facts = { state: state(), limits: limits(), now: clock.now() }
-        return found && capacityFor(found, service, facts, { quota: QUOTA, flavors: [SAMPLE_SIZE] })
+        const inputs = { state: state(), limits: limits(), now: clock.now() }
+        return found && capacityFor(found, service, inputs, { quota: QUOTA, flavors: [SAMPLE_SIZE] })
       },
       /** What its keeper would do now. */
       act() {

@@ -32,7 +32,7 @@ function createWorld() {
   const orders = new Map<number, Deployment>()
 
   const createAgent = (cloud: string) => {
-    const facts = new Map<string, unknown>()
+    const entries = new Map<string, unknown>()
     const changed = createNotifier()
     let deployment: Deployment | undefined
     let record: InstanceRecord | undefined
@@ -49,10 +49,10 @@ function createWorld() {
       const failoverFence = createFailoverFence({
         ...{ clock, changed, sendToPeer },
         journal: {
-          factOf: (name) => facts.get(name),
-          factNames: () => [...facts.keys()],
-          saveFact: (name, value) => void facts.set(name, structuredClone(value)),
-          removeFact: (name) => void facts.delete(name),
+          getEntry: (name) => entries.get(name),
+          entryKeys: () => [...entries.keys()],
+          setEntry: (name, value) => void entries.set(name, structuredClone(value)),
+          deleteEntry: (name) => void entries.delete(name),
         },
         deployments: { all, rawRequestOf: () => deployment && ({ revision: deployment.revision } as never) },
         events: { add: ({ text }) => void events.push(`${cloud}: ${text}`) },
@@ -166,7 +166,11 @@ test('while the former agent is silent, the owner is told once, and his word cou
   await world.later(50_000)
   expect(world.events).toEqual([])
   await world.later(300_000)
-  expect(world.events).toEqual([expect.stringMatching(/^b: head cannot start here: the agent of a is unreachable/)])
+  expect(world.events).toEqual([
+    expect.stringMatching(
+      /^b: head cannot start here: its old machine may still be running in a, whose agent is unreachable/,
+    ),
+  ])
   expect(world.heads()).toEqual(['a'])
   world.replace()
   world.receive('b')

@@ -11,7 +11,7 @@ test.each([
   ['never spoke', { now: 1000 + DRAIN_HEARTBEAT_TIMEOUT_MS }, 'it was unreachable for 10 min while draining'],
   [
     'could not speak, since the agent was away',
-    { agentSince: 5000, now: 1000 + DRAIN_HEARTBEAT_TIMEOUT_MS },
+    { agentStartedAt: 5000, now: 1000 + DRAIN_HEARTBEAT_TIMEOUT_MS },
     undefined,
   ],
   ['still works, and says so', after(23 * HOUR), undefined],
@@ -23,7 +23,7 @@ test.each([
     'it did not finish draining within 60 min',
   ],
 ])('a machine that %s', (_, some, why) => {
-  const facts = { service: undefined, lastSeenAt: undefined, agentSince: 0, ...some }
-  expect(whyDrainTimedOut(RECORD, facts)?.split(';')[0]).toBe(why)
-  expect(whyDrainTimedOut({ ...RECORD, phase: 'joined' }, facts)).toBeUndefined()
+  const inputs = { service: undefined, lastSeenAt: undefined, agentStartedAt: 0, ...some }
+  expect(whyDrainTimedOut(RECORD, inputs)?.split(';')[0]).toBe(why)
+  expect(whyDrainTimedOut({ ...RECORD, phase: 'joined' }, inputs)).toBeUndefined()
 })

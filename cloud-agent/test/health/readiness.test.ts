@@ -2,7 +2,7 @@ import type { Endpoint, MemberView } from '@muster/mesh/mesh.ts'
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import { describe, expect, test } from 'vitest'
 import type { Deployment } from '../../src/deployments/open-deployment.ts'
-import { isServiceReady, type MemberFacts } from '../../src/health/readiness.ts'
+import { isServiceReady, type ReadinessInputs } from '../../src/health/readiness.ts'
 import { sampleDeployment } from '../deployments/sample-deployment.ts'
 import { machines } from '../deployments/signed-deployment.ts'
 
@@ -22,16 +22,16 @@ const response = (cloud: string, health: Endpoint['health'], status: Endpoint['s
 })
 const member = (peer: string, cloud = 'here', status: MemberView['status'] = 'alive') =>
   ({ peer, status, slot: { service: 'proxy', cloud, slot: 0, generation: 1 } }) as MemberView
-const factsOf = (facts: Partial<MemberFacts>): MemberFacts => ({
+const inputsOf = (inputs: Partial<ReadinessInputs>): ReadinessInputs => ({
   members: [],
   resolve: () => [],
-  isUnfinished: () => false,
-  ...facts,
+  isContextPending: () => false,
+  ...inputs,
 })
 
 describe('a service with probes', () => {
   const isReady = (counts: Record<string, number>, ...responses: ReturnType<typeof response>[]) =>
-    isServiceReady(deploymentOf(PROBED, counts), 'proxy', factsOf({ resolve: () => responses }))
+    isServiceReady(deploymentOf(PROBED, counts), 'proxy', inputsOf({ resolve: () => responses }))
 
   test('is ready when as many as wanted in this cloud state that they pass', () => {
     expect(isReady({ here: 2 }, response('here', 'passing'), response('there', 'passing'))).toBe(false)
@@ -43,22 +43,22 @@ describe('a service with probes', () => {
   test('a singleton may be in another cloud', () => {
     const deployment = deploymentOf({ ...PROBED, kind: 'singleton' }, { there: 1 })
     const resolve = () => [response('there', 'passing')]
-    expect(isServiceReady(deployment, 'proxy', factsOf({ resolve }))).toBe(true)
-    expect(isServiceReady(deployment, 'proxy', factsOf({}))).toBe(false)
+    expect(isServiceReady(deployment, 'proxy', inputsOf({ resolve }))).toBe(true)
+    expect(isServiceReady(deployment, 'proxy', inputsOf({}))).toBe(false)
   })
 })
 
 test('without probes its machines have to be there, with their context applied', () => {
   const members = [member('a')]
-  const isUnfinished = () => true
-  const ready = (service: Partial<ClusterService>, facts: Partial<MemberFacts>) =>
-    isServiceReady(deploymentOf(service, { here: 1 }), 'proxy', factsOf(facts))
+  const isContextPending = () => true
+  const ready = (service: Partial<ClusterService>, inputs: Partial<ReadinessInputs>) =>
+    isServiceReady(deploymentOf(service, { here: 1 }), 'proxy', inputsOf(inputs))
   expect(ready({ context: 'proxy@1' }, { members })).toBe(true)
-  expect(ready({ context: 'proxy@1' }, { members, isUnfinished })).toBe(false)
-  expect(ready({}, { members, isUnfinished })).toBe(true)
+  expect(ready({ context: 'proxy@1' }, { members, isContextPending })).toBe(false)
+  expect(ready({}, { members, isContextPending })).toBe(true)
   expect(ready({}, { members: [member('a', 'here', 'left')] })).toBe(false)
 })
 
 test('a service that the definition does not have is never ready', () => {
-  expect(isServiceReady(deploymentOf({}, { here: 1 }), 'other', factsOf({ members: [member('a')] }))).toBe(false)
+  expect(isServiceReady(deploymentOf({}, { here: 1 }), 'other', inputsOf({ members: [member('a')] }))).toBe(false)
 })

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { problemsOf } from '../../simulator/chaos-run.ts'
-import type { MissingProtection } from '../../simulator/missing-protection.ts'
+import type { DisabledSafeguard } from '../../simulator/disabled-safeguard.ts'
 import { World } from '../../simulator/world.ts'
 
 /** Of 10,000 in `npm run bench -- lifecycle`. */
@@ -14,14 +14,14 @@ test('an honest cloud gives what is wanted, the head first, and nothing else', (
   const world = new World(1, RELIABLE)
   world.desired(8)
   world.run(HOUR / 3)
-  expect([world.serving('head'), world.serving('worker')]).toEqual([1, 8])
+  expect([world.joinedCount('head'), world.joinedCount('worker')]).toEqual([1, 8])
   expect(world.cloud.machines.size).toBe(9)
   world.desired(2)
   world.run(HOUR / 6)
-  expect([world.serving('worker'), world.cloud.living(world.now).length]).toEqual([2, 3])
+  expect([world.joinedCount('worker'), world.cloud.existingMachines(world.now).length]).toEqual([2, 3])
   world.desired(0)
   world.run(HOUR / 6)
-  expect([world.state.records.size, world.cloud.living(world.now).length]).toEqual([0, 0])
+  expect([world.state.records.size, world.cloud.existingMachines(world.now).length]).toEqual([0, 0])
 })
 
 test(`whatever a cloud loses or hides and whenever the agent dies, the end is what was wanted (${SEEDS} seeds)`, () => {
@@ -33,7 +33,7 @@ test('a silent machine is replaced after three minutes and deleted after ten, th
   world.desired(8)
   world.run(HOUR / 3)
   const silent = [...world.state.records.values()].filter(({ slot }) => slot.slot === 0)
-  for (const { name } of silent) world.mute(Infinity, name)
+  for (const { name } of silent) world.partition(Infinity, name)
   const zeros = () =>
     Array.from(world.state.records.values(), ({ slot }) => slot)
       .filter(({ slot }) => slot === 0)
@@ -43,8 +43,8 @@ test('a silent machine is replaced after three minutes and deleted after ten, th
   world.run(MINUTE * 8)
   expect(zeros()).toEqual(['worker 2', 'head 2'])
   world.run(HOUR / 3)
-  expect([world.serving('head'), world.serving('worker'), world.violations]).toEqual([1, 8, []])
-  expect(world.cloud.living(world.now)).toHaveLength(9)
+  expect([world.joinedCount('head'), world.joinedCount('worker'), world.violations]).toEqual([1, 8, []])
+  expect(world.cloud.existingMachines(world.now)).toHaveLength(9)
 })
 
 test('an agent that hears nobody any more does nothing, and goes on when it hears them again', () => {
@@ -59,7 +59,7 @@ test('an agent that hears nobody any more does nothing, and goes on when it hear
   world.isCutOff = false
   world.desired(9)
   world.run(HOUR / 3)
-  expect([world.state.alarm, world.serving('worker')]).toEqual([undefined, 9])
+  expect([world.state.alarm, world.joinedCount('worker')]).toEqual([undefined, 9])
   expect(before.isSubsetOf(new Set(world.state.records.keys()))).toBe(true)
 })
 
@@ -97,12 +97,12 @@ test('steps in which an agent would hear nothing new are left out, and nothing e
         world.run(1, 0.1)
       }
     }
-    return [world.state, [...world.cloud.machines.values()], world.deaths, world.random.integer(1000)]
+    return [world.state, [...world.cloud.machines.values()], world.crashes, world.random.integer(1000)]
   }
   expect(runOf(false)).toEqual(runOf(true))
 })
 
-test.each<MissingProtection>(['journal', 'lock', 'by-id'])(
+test.each<DisabledSafeguard>(['journal', 'lock', 'by-id'])(
   'without the protection "%s" it would go wrong',
   (missing) => {
     const seeds = Array.from({ length: SEEDS }, (_, seed) => seed)

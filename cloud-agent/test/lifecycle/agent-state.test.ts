@@ -139,8 +139,8 @@ function found(cluster: string, slots: readonly Partial<Slot>[]) {
 }
 const desiredFor = (cluster: string, count: number): StateEvent => ({
   type: 'desired-state',
-  desired: { cluster, cloud: 'here', services: [{ ...SAMPLE_SERVICE, count }], drained: new Set<string>() },
-  facts: { isReady: () => true },
+  desired: { cluster, cloud: 'here', services: [{ ...SAMPLE_SERVICE, count }], cordoned: new Set<string>() },
+  readiness: { isReady: () => true },
 })
 
 test('an agent that has lost its journal takes over the machines of clusters that are deployed, and touches no others', () => {

@@ -3,9 +3,9 @@ import {
   type Backoffs,
   backOffAfter,
   backoffOf,
+  clearAfterCreate,
+  clearOperatorBackoffs,
   type LaunchKey,
-  resumeCreated,
-  resumeRepaired,
 } from '../../src/lifecycle/backoffs.ts'
 
 test.each([
@@ -21,7 +21,9 @@ test.each([
 test('what waits for people is tried again once they may have set it right; what waits for the cloud is not', () => {
   const launchKey = { service: 'a/worker', flavor: 'small', message: '' }
   const codes = ['auth', 'quota', 'invalid', 'not-joined', 'capacity', 'throttled'] as const
-  const left = codes.filter((code) => resumeRepaired(backOffAfter(new Map(), { ...launchKey, code }, 0, 0.5)).size > 0)
+  const left = codes.filter(
+    (code) => clearOperatorBackoffs(backOffAfter(new Map(), { ...launchKey, code }, 0, 0.5)).size > 0,
+  )
   expect(left).toEqual(['capacity', 'throttled'])
 })
 
@@ -38,7 +40,7 @@ test('spot machines that cannot be had keep no ordinary ones waiting, and the ot
       const backoffs = backOffAfter(new Map(), { ...refused, code, message: '' }, 0, 0.5)
       expect(backoffOf(backoffs, refused, new Set(), 1)).toBeDefined()
       expect(backoffOf(backoffs, other, new Set(), 1)).toBeUndefined()
-      expect(resumeCreated(backoffs, refused, 1).size).toBe(0)
+      expect(clearAfterCreate(backoffs, refused, 1).size).toBe(0)
     }
   }
 })
@@ -55,7 +57,9 @@ test('requests that fail together count as one; the pause doubles when the next 
 
 test('a machine that was asked for before the cloud was full does not end the pause', () => {
   const full = backOffAfter(new Map(), FULL, 5_000, 0.5)
-  expect([4_000, 5_000, 5_001].map((requestedAt) => resumeCreated(full, WORKER, requestedAt).size)).toEqual([1, 1, 0])
+  expect([4_000, 5_000, 5_001].map((requestedAt) => clearAfterCreate(full, WORKER, requestedAt).size)).toEqual([
+    1, 1, 0,
+  ])
   const down = backOffAfter(new Map(), { ...FULL, code: 'unavailable' }, 5_000, 0.5)
-  expect(resumeCreated(down, WORKER, 4_000).size).toBe(0)
+  expect(clearAfterCreate(down, WORKER, 4_000).size).toBe(0)
 })

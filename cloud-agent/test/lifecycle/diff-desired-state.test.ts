@@ -4,38 +4,38 @@ import { formatTermination } from '../../src/events/instance-events.ts'
 import { diffDesiredState, type ServiceSpec } from '../../src/lifecycle/diff-desired-state.ts'
 import type { InstanceRecord } from '../../src/lifecycle/instance-record.ts'
 import { sampleDeployment } from '../deployments/sample-deployment.ts'
-import { SAMPLE_CLUSTER, SAMPLE_FACTS, SAMPLE_SERVICE, sampleRecord } from './sample-record.ts'
+import { SAMPLE_CLUSTER, SAMPLE_INPUTS, SAMPLE_SERVICE, sampleRecord } from './sample-record.ts'
 
 const joined = (slot: number) => sampleRecord({ slot: { slot }, phase: 'joined', peer: `peer ${slot}` })
 
 /** Numbers of the machines that are asked to leave. */
 function leaving(
-  desired: Pick<ServiceSpec, 'count' | 'awaited'> & Partial<ServiceSpec>,
+  desired: Pick<ServiceSpec, 'count' | 'notReadyElsewhere'> & Partial<ServiceSpec>,
   records: readonly InstanceRecord[],
 ) {
   const services = [{ ...SAMPLE_SERVICE, ...desired }]
   const { updates } = diffDesiredState(
-    { cluster: SAMPLE_CLUSTER, cloud: 'here', services, drained: new Set() },
+    { cluster: SAMPLE_CLUSTER, cloud: 'here', services, cordoned: new Set() },
     records,
-    SAMPLE_FACTS,
+    SAMPLE_INPUTS,
   )
   return updates.map(({ record }) => records.find(({ name }) => name === record)?.slot.slot)
 }
 
 test('machines whose successors are in another cloud leave as those join, with the highest numbers first', () => {
   const records = [joined(0), joined(1), joined(2), sampleRecord({ slot: { slot: 3 }, phase: 'booting' })]
-  expect(leaving({ count: 0, awaited: 3 }, records)).toEqual([3])
-  expect(leaving({ count: 0, awaited: 2 }, records.slice(0, 3))).toEqual([2])
-  expect(leaving({ count: 0, awaited: 0 }, records)).toEqual([3, 2, 1, 0])
-  expect(leaving({ count: 2, awaited: 0 }, records.slice(0, 3))).toEqual([2])
+  expect(leaving({ count: 0, notReadyElsewhere: 3 }, records)).toEqual([3])
+  expect(leaving({ count: 0, notReadyElsewhere: 2 }, records.slice(0, 3))).toEqual([2])
+  expect(leaving({ count: 0, notReadyElsewhere: 0 }, records)).toEqual([3, 2, 1, 0])
+  expect(leaving({ count: 2, notReadyElsewhere: 0 }, records.slice(0, 3))).toEqual([2])
   // A service that has left this cloud has no build here.
-  expect(leaving({ count: 0, awaited: 2, specHash: 'none' }, records.slice(0, 3))).toEqual([2])
+  expect(leaving({ count: 0, notReadyElsewhere: 2, specHash: 'none' }, records.slice(0, 3))).toEqual([2])
 })
 
 test('a machine that boots stays while another one of the same service still waits for its cloud', () => {
   const records = [0, 1, 2].map((slot) => sampleRecord({ slot: { slot }, phase: slot === 0 ? 'pending' : 'booting' }))
-  expect(leaving({ count: 2, awaited: 0 }, records)).toEqual([0])
-  expect(leaving({ count: 1, awaited: 0 }, records)).toEqual([0, 2])
+  expect(leaving({ count: 2, notReadyElsewhere: 0 }, records)).toEqual([0])
+  expect(leaving({ count: 1, notReadyElsewhere: 0 }, records)).toEqual([0, 2])
 })
 
 test('a machine that its queue names as idle leaves before others that wait or boot', () => {
@@ -45,14 +45,14 @@ test('a machine that its queue names as idle leaves before others that wait or b
     sampleRecord({ slot: { slot: 2 }, phase: 'booting' }),
     sampleRecord({ slot: { slot: 3 } }),
   ]
-  expect(leaving({ count: 3, awaited: 0, idle: new Set([0]) }, records)).toEqual([0])
+  expect(leaving({ count: 3, notReadyElsewhere: 0, idle: new Set([0]) }, records)).toEqual([0])
 })
 
 test('a machine gives way to a new one only when that may be started', () => {
   const services = [{ ...SAMPLE_SERVICE, isFixed: true, isSingleton: true, count: 1, specHash: 'new' }]
-  const desired = { cluster: SAMPLE_CLUSTER, cloud: 'here', services, drained: new Set<string>() }
+  const desired = { cluster: SAMPLE_CLUSTER, cloud: 'here', services, cordoned: new Set<string>() }
   const eventsWhen = (isSuspended: boolean) =>
-    diffDesiredState(desired, [joined(0)], { ...SAMPLE_FACTS, isSuspended: () => isSuspended }).updates.map(
+    diffDesiredState(desired, [joined(0)], { ...SAMPLE_INPUTS, isSuspended: () => isSuspended }).updates.map(
       ({ event }) => event.type,
     )
   expect([eventsWhen(false), eventsWhen(true)]).toEqual([['drain'], []])
@@ -68,7 +68,7 @@ test('a worker that drains since its cloud is left says so, and can be taken bac
     const { updates } = diffDesiredState(
       desired,
       [sampleRecord({ slot: { cloud: 'here' }, phase: 'joined' })],
-      SAMPLE_FACTS,
+      SAMPLE_INPUTS,
     )
     return updates.flatMap(({ event }) =>
       event.type === 'drain' ? [event.termination.reason, formatTermination(event.termination)] : [],

@@ -100,16 +100,16 @@ describe('money', () => {
 
   test('that is spent lets workers finish and go, while fixed machines stay', () => {
     const records = [sampleRecord({ ...worked(0, 1), slot: { service: 'head' }, name: 'head' }), worked(0, 1)]
-    const service = { count: 1, dependsOn: [], specHash: '', size: SIZE, isSingleton: false, awaited: 0 }
+    const service = { count: 1, dependsOn: [], specHash: '', size: SIZE, isSingleton: false, notReadyElsewhere: 0 }
     const services = [
       { ...service, service: 'head', isFixed: true },
       { ...service, service: 'worker', isFixed: false },
     ]
     const phases = (amount: number) => {
       const limits = limitsOf({ moneyPerMonth: { amount, currency: 'EUR' } })
-      const desired = { cluster: SAMPLE_CLUSTER, cloud: 'here', services, drained: new Set<string>() }
+      const desired = { cluster: SAMPLE_CLUSTER, cloud: 'here', services, cordoned: new Set<string>() }
       const rules = rulesWith(limits)
-      const event: StateEvent = { type: 'desired-state', desired, facts: { isReady: () => true } }
+      const event: StateEvent = { type: 'desired-state', desired, readiness: { isReady: () => true } }
       const { state } = nextState(stateOf(...records), event, rules)
       return Array.from(state.records.values(), ({ slot, phase }) => `${slot.service} ${phase}`)
     }

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { type DesiredState, diffDesiredState, type ServiceSpec } from '../../src/lifecycle/diff-desired-state.ts'
 import { type InstanceRecord, terminationOf } from '../../src/lifecycle/instance-record.ts'
 import { nextRecord, type RecordEvent } from '../../src/lifecycle/next-record.ts'
-import { SAMPLE_CLUSTER, SAMPLE_FACTS, SAMPLE_SERVICE, sampleRecord } from './sample-record.ts'
+import { SAMPLE_CLUSTER, SAMPLE_INPUTS, SAMPLE_SERVICE, sampleRecord } from './sample-record.ts'
 
 const RULES = { now: 1000, bootTimeoutMs: 900_000, isCreateRepeatable: true }
 const worker = (slot: number, change: Partial<Omit<InstanceRecord, 'slot'>> = {}) =>
@@ -15,7 +15,7 @@ const seen = (state: 'stopped' | 'running'): RecordEvent => ({
 })
 
 describe('a machine that its owner has drained', () => {
-  const drained = after(worker(0), { type: 'maintain', isDesired: true }, { type: 'drained' })
+  const drained = after(worker(0), { type: 'cordon', isCordoned: true }, { type: 'drained' })
 
   test('stays when it has no more work, where one that is to end goes', () => {
     expect(drained).toMatchObject({ phase: 'joined', maintenance: 'drained', termination: undefined })
@@ -35,7 +35,7 @@ describe('a machine that its owner has drained', () => {
   })
 
   test('works again when it is resumed', () => {
-    const { record, effects } = nextRecord(drained, { type: 'maintain', isDesired: false }, RULES)
+    const { record, effects } = nextRecord(drained, { type: 'cordon', isCordoned: false }, RULES)
     expect([record.phase, record.maintenance, effects]).toEqual(['joined', undefined, ['resume']])
   })
 })
@@ -47,18 +47,18 @@ describe('a cluster with drained machines', () => {
     drained: readonly number[],
     change: Partial<ServiceSpec> = {},
     own = records,
-    facts = SAMPLE_FACTS,
+    inputs = SAMPLE_INPUTS,
   ) => {
     const service = { ...SAMPLE_SERVICE, count, ...change }
     const names = new Set(drained.map((slot) => worker(slot).name))
-    const desired: DesiredState = { cluster: SAMPLE_CLUSTER, cloud: 'here', services: [service], drained: names }
-    const { added, updates } = diffDesiredState(desired, own, facts)
+    const desired: DesiredState = { cluster: SAMPLE_CLUSTER, cloud: 'here', services: [service], cordoned: names }
+    const { added, updates } = diffDesiredState(desired, own, inputs)
     const slotOf = (name: string) => own.find((record) => record.name === name)?.slot.slot
     return { added: added.length, updates: updates.map(({ record, event }) => [slotOf(record), event.type]) }
   }
 
   test('starts none in their place', () => {
-    expect(changes(3, [1])).toEqual({ added: 0, updates: [[1, 'maintain']] })
+    expect(changes(3, [1])).toEqual({ added: 0, updates: [[1, 'cordon']] })
   })
 
   test('gives them up first when fewer are desired', () => {
@@ -71,14 +71,14 @@ describe('a cluster with drained machines', () => {
   test('misses none that is silent, since it may be switched off', () => {
     const own = [worker(0, { maintenance: 'drained' }), worker(1)]
     const isLost = ({ slot }: InstanceRecord) => slot.slot === 0
-    expect(changes(2, [0], {}, own, { ...SAMPLE_FACTS, isLost })).toEqual({ added: 0, updates: [] })
-    expect(changes(2, [], {}, own, { ...SAMPLE_FACTS, isLost }).added).toBe(1)
+    expect(changes(2, [0], {}, own, { ...SAMPLE_INPUTS, isLost })).toEqual({ added: 0, updates: [] })
+    expect(changes(2, [], {}, own, { ...SAMPLE_INPUTS, isLost }).added).toBe(1)
   })
 
   test('keeps them when another flavor or image is deployed, until they are resumed', () => {
     const own = [worker(0, { maintenance: 'drained' })]
     expect(changes(1, [0], { specHash: 'other' }, own)).toEqual({ added: 0, updates: [] })
-    expect(changes(1, [], { specHash: 'other' }, own)).toEqual({ added: 1, updates: [[0, 'maintain']] })
+    expect(changes(1, [], { specHash: 'other' }, own)).toEqual({ added: 1, updates: [[0, 'cordon']] })
   })
 
   test('replaces one that is gone by one that works', () => {

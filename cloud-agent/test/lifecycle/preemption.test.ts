@@ -24,10 +24,10 @@ function check(records: readonly InstanceRecord[], change: Partial<StateRules> =
     ...{ ...EMPTY_STATE, orphans: new Map(), deployed: new Set([clusterTag(SAMPLE_CLUSTER)]), ...state },
     records: new Map(records.map((record) => [record.name, record])),
   }
-  const desired = { cluster: SAMPLE_CLUSTER, cloud: 'here', services, drained: new Set<string>() }
+  const desired = { cluster: SAMPLE_CLUSTER, cloud: 'here', services, cordoned: new Set<string>() }
   const step = nextState(
     before,
-    { type: 'desired-state', desired, facts: { isReady: () => true } },
+    { type: 'desired-state', desired, readiness: { isReady: () => true } },
     {
       ...{
         now: NOW,

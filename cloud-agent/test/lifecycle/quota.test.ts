@@ -6,22 +6,22 @@ import { sampleRecord } from './sample-record.ts'
 const REQUESTED_AT = 1000
 const RECORDS = [0, 1].map((slot) => sampleRecord({ slot: { slot }, phase: 'joined', requestedAt: REQUESTED_AT - 1 }))
 const QUOTA = { instances: 10, cpus: undefined, memoryMiB: 4096 }
-const facts = { quota: QUOTA, requestedAt: REQUESTED_AT, limits: NO_LIMIT, records: RECORDS }
+const inputs = { quota: QUOTA, requestedAt: REQUESTED_AT, limits: NO_LIMIT, records: RECORDS }
 
 test('is the least of what cloud and owner allow', () => {
   const limits = { ...NO_LIMIT, machines: 5, cpus: 7, memoryMiB: 100_000 }
-  expect(remainingQuota({ ...facts, limits })).toEqual({ instances: 3, cpus: 3, memoryMiB: 4096 })
-  expect(remainingQuota({ ...facts, limits: { ...limits, machines: 1 } })).toMatchObject({ instances: 0 })
+  expect(remainingQuota({ ...inputs, limits })).toEqual({ instances: 3, cpus: 3, memoryMiB: 4096 })
+  expect(remainingQuota({ ...inputs, limits: { ...limits, machines: 1 } })).toMatchObject({ instances: 0 })
 })
 
 test('leaves out machines that were asked for after the cloud had spoken', () => {
   const later = sampleRecord({ slot: { slot: 2 }, phase: 'booting', requestedAt: REQUESTED_AT + 1 })
   const gone = sampleRecord({ slot: { slot: 3 }, phase: 'gone', requestedAt: REQUESTED_AT + 1 })
   const { size } = later
-  expect(remainingQuota({ ...facts, records: [...RECORDS, later, gone] })).toEqual({
+  expect(remainingQuota({ ...inputs, records: [...RECORDS, later, gone] })).toEqual({
     instances: 9,
     cpus: undefined,
     memoryMiB: 4096 - size.memoryMiB,
   })
-  expect(remainingQuota({ ...facts, quota: { ...QUOTA, instances: 0 }, records: [later] }).instances).toBe(0)
+  expect(remainingQuota({ ...inputs, quota: { ...QUOTA, instances: 0 }, records: [later] }).instances).toBe(0)
 })

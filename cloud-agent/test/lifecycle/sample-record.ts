@@ -1,5 +1,5 @@
 import type { Slot } from '@muster/mesh/mesh.ts'
-import type { DiffFacts, ServiceSpec } from '../../src/lifecycle/diff-desired-state.ts'
+import type { DiffInputs, ServiceSpec } from '../../src/lifecycle/diff-desired-state.ts'
 import { type InstanceRecord, newRecord } from '../../src/lifecycle/instance-record.ts'
 
 export const SAMPLE_CLUSTER = 'clu_01jd0000000000000000000000'
@@ -20,14 +20,14 @@ export const SAMPLE_SERVICE: ServiceSpec = {
   isFixed: false,
   isSingleton: false,
   count: 0,
-  awaited: 0,
+  notReadyElsewhere: 0,
   dependsOn: [],
   specHash: '',
   size: SAMPLE_SIZE,
 }
 
 /** All is well, and nothing was there before. */
-export const SAMPLE_FACTS: DiffFacts = {
+export const SAMPLE_INPUTS: DiffInputs = {
   now: 0,
   isReady: () => true,
   isSuspended: () => false,

@@ -16,8 +16,10 @@ class Workers {
   /** Asks for so many workers, and starts what may start. */
   setDesired(count: number, spot: SpotSpec | undefined): this {
     const services = [{ ...SAMPLE_SERVICE, count, ...(spot === undefined ? {} : { spot }) }]
-    const desired = { cluster: SAMPLE_CLUSTER, cloud: 'here', services, drained: new Set<string>() }
-    return this.dispatch({ type: 'desired-state', desired, facts: { isReady: () => true } }).dispatch({ type: 'due' })
+    const desired = { cluster: SAMPLE_CLUSTER, cloud: 'here', services, cordoned: new Set<string>() }
+    return this.dispatch({ type: 'desired-state', desired, readiness: { isReady: () => true } }).dispatch({
+      type: 'due',
+    })
   }
 
   dispatch(event: StateEvent): this {

@@ -73,13 +73,13 @@ export async function createOwnerWorld() {
     return (response && decodeJson(PeerResponse, response)) as Awaited<ReturnType<typeof sendToPeer>> as never
   }
 
-  const openAgent = async (parties: typeof here, facts: Map<string, unknown>): Promise<TestAgent> => {
+  const openAgent = async (parties: typeof here, entries: Map<string, unknown>): Promise<TestAgent> => {
     const changed = createNotifier()
     const journal = {
-      factNames: (prefix: string) => [...facts.keys()].filter((name) => name.startsWith(prefix)),
-      factOf: (name: string) => facts.get(name),
-      saveFact: (name: string, value: unknown) => void facts.set(name, structuredClone(value)),
-      removeFact: (name: string) => void facts.delete(name),
+      entryKeys: (prefix: string) => [...entries.keys()].filter((name) => name.startsWith(prefix)),
+      getEntry: (name: string) => entries.get(name),
+      setEntry: (name: string, value: unknown) => void entries.set(name, structuredClone(value)),
+      deleteEntry: (name: string) => void entries.delete(name),
     }
     const recipient = { ...parties.recipient, coordinator: coordinator.recipient.coordinator }
     const keyrings = openOwnerKeyrings(journal, clock, () => OWNER)

@@ -81,7 +81,7 @@ function startAgent() {
     catalogPoller: { flavors: () => [SAMPLE_SIZE], current: () => undefined },
     events: { add: (event) => void events.push(event) },
     remoteReadiness: { count: () => 0 },
-    deployments: { all: () => new Map([['clu_1', deploymentOf(desired.workers)]]), endOverdue: () => [] },
+    deployments: { all: () => new Map([['clu_1', deploymentOf(desired.workers)]]), terminateExpired: () => [] },
   })
   const stop = new AbortController()
   const options = { signal: stop.signal, stopTimeoutMs: 1000, clock, log: silentLog }

@@ -6,10 +6,10 @@ import { sampleRecord } from '../lifecycle/sample-record.ts'
 const MINUTE = 60_000
 const LEAST_MS = 15 * MINUTE
 
-/** A journal with one fact. */
+/** A journal with one entry. */
 function journalWith(first?: unknown) {
   const written = [first]
-  return { written, factOf: () => written.at(-1), saveFact: (_: string, value: unknown) => void written.push(value) }
+  return { written, getEntry: () => written.at(-1), setEntry: (_: string, value: unknown) => void written.push(value) }
 }
 
 const recordIn = (phase: Phase) => sampleRecord({ phase, requestedAt: MINUTE })

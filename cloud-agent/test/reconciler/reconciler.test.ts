@@ -67,7 +67,7 @@ function desired(reconciler: Reconciler, count: number): void {
       service: 'worker',
       isFixed: false,
       isSingleton: false,
-      awaited: 0,
+      notReadyElsewhere: 0,
       count,
       dependsOn: [],
       specHash: 'one',
@@ -76,8 +76,8 @@ function desired(reconciler: Reconciler, count: number): void {
   ]
   reconciler.dispatch({
     type: 'desired-state',
-    desired: { cluster: 'clu_1', cloud: 'here', services, drained: new Set() },
-    facts: { isReady: () => true },
+    desired: { cluster: 'clu_1', cloud: 'here', services, cordoned: new Set() },
+    readiness: { isReady: () => true },
   })
 }
 

@@ -4,7 +4,7 @@ import {
   countUnreplaced,
   withRecordChange,
 } from '@muster/cloud-agent/scaling/evicted-workers.ts'
-import { countNow } from '@muster/cloud-agent/scaling/scaling-targets.ts'
+import { effectiveTargetCount } from '@muster/cloud-agent/scaling/scaling-targets.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { expect, test } from 'vitest'
 import { terminationOf } from '../../src/lifecycle/instance-record.ts'
@@ -41,7 +41,9 @@ test('without a queue there is no head to wait for', () => {
 test('while the head is silent, an evicted worker is not replaced: nobody knows whether jobs wait', () => {
   const target = { service: 'worker', count: 3, idle: [], why: [] }
   const known = { generation: 1, at: 0, targets: [target] }
-  expect(countNow({ ...known, evicted: [...EVICTED] }, target, 2, 1000)).toBe(2)
+  expect(effectiveTargetCount({ ...known, evicted: [...EVICTED] }, target, 2, 1000)).toBe(2)
   // With a fallback the agent replaces it by itself, but only on a recent word.
-  expect([countNow(known, target, 2, 119_000), countNow(known, target, 2, 120_000)]).toEqual([3, 2])
+  expect([effectiveTargetCount(known, target, 2, 119_000), effectiveTargetCount(known, target, 2, 120_000)]).toEqual([
+    3, 2,
+  ])
 })

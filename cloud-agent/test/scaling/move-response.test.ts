@@ -5,14 +5,14 @@ import type { InstanceRecord } from '../../src/lifecycle/instance-record.ts'
 import { moveResponseFor } from '../../src/scaling/move-response.ts'
 import { openScalingTargets } from '../../src/scaling/scaling-targets.ts'
 import { SAMPLE_CLUSTER, sampleRecord } from '../lifecycle/sample-record.ts'
-import { createMemoryFacts } from './memory-facts.ts'
+import { createMemoryEntries } from './memory-entries.ts'
 
 const WORKER: ClusterService = { name: 'worker', kind: 'scalable' }
 const HEAD: ClusterService = { name: 'head', kind: 'singleton', demand: { source: 'slurm' } }
 const worker = (slot: number, phase: InstanceRecord['phase'] = 'joined') => sampleRecord({ slot: { slot }, phase })
 
 function open(...services: readonly ClusterService[]) {
-  const scaling = openScalingTargets(createMemoryFacts())
+  const scaling = openScalingTargets(createMemoryEntries())
   const records = [worker(0), worker(1), worker(2)]
   const report = (slot: number, desired: MoveRequest | undefined) =>
     scaling.moveRequests.process(worker(slot), desired, { service: () => services[0], records: () => records, now: 0 })

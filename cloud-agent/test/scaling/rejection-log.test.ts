@@ -9,7 +9,7 @@ import { DEFAULT_LIMITS } from '../../src/lifecycle/limits.ts'
 import { createScaleRequestHandler } from '../../src/scaling/scale-request-handler.ts'
 import { openScalingTargets } from '../../src/scaling/scaling-targets.ts'
 import { sampleDeployment } from '../deployments/sample-deployment.ts'
-import { createMemoryFacts } from './memory-facts.ts'
+import { createMemoryEntries } from './memory-entries.ts'
 
 const DEPLOYMENT = sampleDeployment({
   definition: {
@@ -30,7 +30,7 @@ function startAgent() {
   const clock = createVirtualClock()
   const lines: unknown[] = []
   const members = [member('worker', 'worker', 5), member('former head', 'head', 1), member('head', 'head', 2)]
-  const scaling = openScalingTargets(createMemoryFacts())
+  const scaling = openScalingTargets(createMemoryEntries())
   const node = { mesh: { cluster, members: () => members, resolve: () => [] } } as unknown as MeshNode
   const response = createScaleRequestHandler(node, {
     ...{ clock, scaling, random: createSeededRandom(1), changed: createNotifier() },

@@ -11,7 +11,7 @@ import { openScalingTargets } from '../../src/scaling/scaling-targets.ts'
 import { sampleDeployment } from '../deployments/sample-deployment.ts'
 import { machines } from '../deployments/signed-deployment.ts'
 import { sampleRecord } from '../lifecycle/sample-record.ts'
-import { createMemoryFacts } from './memory-facts.ts'
+import { createMemoryEntries } from './memory-entries.ts'
 
 const DEPLOYMENT = sampleDeployment({
   definition: {
@@ -35,10 +35,10 @@ const CATALOG = {
 } as unknown as ScaleContext['catalog']
 
 let received: string[] = []
-let targets = openScalingTargets(createMemoryFacts())
+let targets = openScalingTargets(createMemoryEntries())
 beforeEach(() => {
   received = []
-  targets = openScalingTargets(createMemoryFacts())
+  targets = openScalingTargets(createMemoryEntries())
 })
 
 function send(peer: string, request: ScaleRequest, change: Partial<ScaleContext> = {}): ScaleResponse {
@@ -96,7 +96,7 @@ describe('the head of a cluster', () => {
     const record = (slot: number, phase: InstanceRecord['phase']) =>
       sampleRecord({ cluster: 'clu_1', slot: { slot }, phase, address: `10.0.0.${slot}` })
     const records = [record(1, 'gone'), record(2, 'gone'), record(3, 'deleting'), record(4, 'joined')]
-    for (const after of records) targets.gone.observe({ before: undefined, after }, services)
+    for (const after of records) targets.deletedAddresses.observe({ before: undefined, after }, services)
     // Another machine has the address of one that is gone.
     const present = [...records.slice(2), sampleRecord({ slot: { slot: 5 }, phase: 'joined', address: '10.0.0.2' })]
     const unreachable = ['10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.4', '192.0.2.1']

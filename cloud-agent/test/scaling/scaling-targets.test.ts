@@ -1,21 +1,21 @@
 import {
-  type KnownTargets,
   openScalingTargets,
+  type StoredTargets,
   scaleDesiredState,
 } from '@muster/cloud-agent/scaling/scaling-targets.ts'
 import { expect, test } from 'vitest'
 import type { DesiredState } from '../../src/lifecycle/diff-desired-state.ts'
 import { SAMPLE_SERVICE, sampleRecord } from '../lifecycle/sample-record.ts'
-import { createMemoryFacts } from './memory-facts.ts'
+import { createMemoryEntries } from './memory-entries.ts'
 
-const received = (generation: number, count: number): KnownTargets => ({
+const received = (generation: number, count: number): StoredTargets => ({
   generation,
   at: 1000,
   targets: [{ service: 'worker', count, idle: [3], why: [] }],
 })
 
 test('numbers of a head that was replaced are not taken; the others outlive the agent', () => {
-  const journal = createMemoryFacts()
+  const journal = createMemoryEntries()
   const targets = openScalingTargets(journal)
   expect(targets.apply('clu_1', received(1, 4))).toBe(true)
   expect(targets.apply('clu_1', received(2, 6))).toBe(true)
@@ -33,14 +33,14 @@ test('a wish has the numbers of the queue; while the head is silent, none is add
     cluster: record.cluster,
     cloud: 'here',
     services: [SAMPLE_SERVICE],
-    drained: new Set(),
+    cordoned: new Set(),
   }
   const known = { ...received(1, 5), targets: [{ service: record.slot.service, count: 5, idle: [], why: [] }] }
   const countAt = (now: number) => scaleDesiredState(desired, known, [record], now).services[0]?.count
   expect([countAt(1000), countAt(1000 + 120_000)]).toEqual([5, 1])
   expect(scaleDesiredState(desired, undefined, [record], 0)).toBe(desired)
   const idle = { ...known, targets: [{ service: record.slot.service, count: 0, idle: [], why: [] }] }
-  const drained = { ...desired, drained: new Set([record.name]) }
+  const drained = { ...desired, cordoned: new Set([record.name]) }
   expect([desired, drained].map((one) => scaleDesiredState(one, idle, [record], 1000).services[0]?.count)).toEqual([
     0, 1,
   ])

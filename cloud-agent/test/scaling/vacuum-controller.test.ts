@@ -6,12 +6,12 @@ import { openScalingTargets } from '../../src/scaling/scaling-targets.ts'
 import { scaleVacuumServices, shareOf } from '../../src/scaling/vacuum-controller.ts'
 import { sampleDeployment } from '../deployments/sample-deployment.ts'
 import { sampleRecord } from '../lifecycle/sample-record.ts'
-import { createMemoryFacts } from './memory-facts.ts'
+import { createMemoryEntries } from './memory-entries.ts'
 
 const PILOT = { name: 'worker', kind: 'scalable', max: 20, vacuum: true, fizzleSeconds: 60 } as const
 const CLUSTER = 'clu_1'
 
-function createCloud(journal = createMemoryFacts()) {
+function createCloud(journal = createMemoryEntries()) {
   const clock = createVirtualClock()
   const scaling = openScalingTargets(journal)
   const reported: StateEvent[] = []
@@ -45,7 +45,7 @@ function createCloud(journal = createMemoryFacts()) {
 const worker = (change: Partial<InstanceRecord> = {}) => sampleRecord({ cluster: CLUSTER, phase: 'joined', ...change })
 
 test('a pause after machines without work outlives the agent, and ends when the cluster is changed', () => {
-  const journal = createMemoryFacts()
+  const journal = createMemoryEntries()
   const before = createCloud(journal)
   expect(before.fill([])).toBe(2)
   expect(before.events).toEqual([

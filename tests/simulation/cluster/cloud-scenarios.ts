@@ -45,7 +45,7 @@ const fullCloud = scenario({
     submit(cluster, 10, 12)
     await cluster.run(12 * MINUTE)
     const [proxy, worker] = machinesOf(torino)
-    const [refusedAt = 0, ...later] = cern.world.cloud.fullAt
+    const [refusedAt = 0, ...later] = cern.world.cloud.quotaRejectionTimes
     const canaries = later.filter((at) => at > refusedAt + 30 * SECOND)
     await runUntil(cluster, 40 * MINUTE, () => torino.world.state.records.size === 0)
     return [
@@ -104,7 +104,7 @@ const lostProxy = scenario({
     const lost = before.filter((record) => !world.members('worker').includes(record))
     return [
       ...atMost(0, lost.length, 'workers ended'),
-      ...(world.serving('squid') === 1 ? [] : ['there is no other proxy']),
+      ...(world.joinedCount('squid') === 1 ? [] : ['there is no other proxy']),
       ...(made(cluster) > before.length + 1 ? [] : ['no more workers come']),
     ]
   },
@@ -137,7 +137,7 @@ const duplicates = scenario({
 
 /** Names of places for which a cloud would list two machines now. */
 function listedTwice({ cloud, now }: World): readonly string[] {
-  const names = cloud.living(now).flatMap(({ tags, listedFrom }) => (listedFrom <= now ? tags.name : []))
+  const names = cloud.existingMachines(now).flatMap(({ tags, listedFrom }) => (listedFrom <= now ? tags.name : []))
   return names.filter((name, at) => names.indexOf(name) < at)
 }
 

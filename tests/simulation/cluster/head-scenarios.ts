@@ -112,7 +112,10 @@ const move = scenario({
     await cluster.run(cluster.random.integer(5 * MINUTE))
     cluster.restartHead()
     await cluster.run(25 * MINUTE)
-    return [...atMost(0, torino.world.serving('worker'), 'workers stay'), ...atMost(0, cluster.queue.lost, 'jobs lost')]
+    return [
+      ...atMost(0, torino.world.joinedCount('worker'), 'workers stay'),
+      ...atMost(0, cluster.queue.lost, 'jobs lost'),
+    ]
   },
 })
 
@@ -166,7 +169,7 @@ const crowdedOut = scenario({
     // A worker may finish its jobs for ten minutes, and then the head has to boot.
     await cluster.run(24 * MINUTE)
     const heads = world.members('head').length
-    const workers = cluster.sites.reduce((sum, site) => sum + site.world.serving('worker'), 0)
+    const workers = cluster.sites.reduce((sum, site) => sum + site.world.joinedCount('worker'), 0)
     for (const site of cluster.sites) site.world.cloud.quota = Infinity
     return [
       ...(heads === 1 ? [] : ['there is no head']),

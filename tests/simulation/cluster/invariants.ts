@@ -49,7 +49,7 @@ export function createInvariants(options: InvariantsOptions): () => readonly str
   }
 
   const unowned = ({ name, world }: Site) =>
-    world.cloud.living(world.now).flatMap((machine) => {
+    world.cloud.existingMachines(world.now).flatMap((machine) => {
       const { id, tags, listedFrom } = machine
       const record = world.state.records.get(tags.name)
       const isOwned = record !== undefined && (record.instance === undefined || record.instance === id)

@@ -73,7 +73,9 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     without: 'agents that remember which machines are gone',
-    tampering: () => ({ changeTargets: (targets) => ({ ...targets, gone: { ...targets.gone, of: () => [] } }) }),
+    tampering: () => ({
+      changeTargets: (targets) => ({ ...targets, deletedAddresses: { ...targets.deletedAddresses, of: () => [] } }),
+    }),
     scenario: SCENARIOS.lostTogether,
   },
   {

@@ -95,7 +95,7 @@ const frozen = scenario({
     const workers = cluster.sites.flatMap((site) => site.world.members('worker').map((record) => ({ site, record })))
     const chosen = workers.filter((_, index) => index % 6 === 0)
     for (let minute = 0; minute < 15; minute += 1) {
-      for (const { site, record } of chosen) site.world.mute(16 * SECOND, record)
+      for (const { site, record } of chosen) site.world.partition(16 * SECOND, record)
       await cluster.run(MINUTE)
     }
   },

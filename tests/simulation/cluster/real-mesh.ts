@@ -82,8 +82,8 @@ function createFollower(
     nodes.delete(record.name)
   }
   return () => {
-    if (world.deaths > deaths && mesh.nodes.has(agentOf(site.name))) mesh.restart(agentOf(site.name))
-    deaths = world.deaths
+    if (world.crashes > deaths && mesh.nodes.has(agentOf(site.name))) mesh.restart(agentOf(site.name))
+    deaths = world.crashes
     if (site.aheadMs !== 0 && mesh.nodes.get(agentOf(site.name))?.skewMs === 0)
       mesh.skew(agentOf(site.name), site.aheadMs)
     for (const record of world.state.records.values()) {

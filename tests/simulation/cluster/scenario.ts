@@ -89,7 +89,7 @@ export async function runUntil(cluster: SimulatedCluster, longestMs: number, isT
 
 /** Whether all machines that a cloud has without jobs are there. */
 function isComplete({ world }: SimulatedCluster['sites'][number]): boolean {
-  return world.specs.length > 0 && world.specs.every(({ service, count }) => world.serving(service) === count)
+  return world.specs.length > 0 && world.specs.every(({ service, count }) => world.joinedCount(service) === count)
 }
 
 function leftOver({ queue, sites }: SimulatedCluster): readonly string[] {
@@ -98,7 +98,7 @@ function leftOver({ queue, sites }: SimulatedCluster): readonly string[] {
     ...(jobs === 0 ? [] : [`${jobs} jobs are never done`]),
     ...sites.flatMap(({ name, world }) => {
       const fixed = world.specs.reduce((sum, { isFixed, count }) => sum + (isFixed ? count : 0), 0)
-      const [living, records] = [world.cloud.living(world.now).length, world.state.records.size]
+      const [living, records] = [world.cloud.existingMachines(world.now).length, world.state.records.size]
       return living === fixed && records === fixed
         ? []
         : [`${name}: ${living} machines and ${records} places are left of ${fixed}`]

@@ -1,7 +1,7 @@
 import type { ScalingTargets } from '@muster/cloud-agent/scaling/scaling-targets.ts'
-import type { MissingProtection } from '@muster/cloud-agent/simulator/missing-protection.ts'
+import type { DisabledSafeguard } from '@muster/cloud-agent/simulator/disabled-safeguard.ts'
 import type { CloudFaults } from '@muster/cloud-agent/simulator/simulated-cloud.ts'
-import { queueOwner, scalableServices } from '@muster/clusters/definition/scalable-services.ts'
+import { findQueueService, scalableServices } from '@muster/clusters/definition/scalable-services.ts'
 import type { MemberView } from '@muster/mesh/mesh.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { createVirtualClock, settlePromises, type VirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
@@ -43,7 +43,7 @@ export interface ClusterOptions {
   /** Whether head and agents speak JSON, which is checked against its schemas. It changes no decision. @default false */
   readonly isEncoded?: boolean
   /** Taken out, to see that it is needed. */
-  readonly missing?: MissingProtection | undefined
+  readonly missing?: DisabledSafeguard | undefined
   /** The same for what agents remember of the head's word. */
   readonly changeTargets?: (targets: ScalingTargets) => ScalingTargets
   /** The same for what the head and an agent say to each other. */
@@ -126,7 +126,7 @@ export function createSimulatedCluster(options: ClusterOptions): SimulatedCluste
     const members = site(home).fixedMembers()
     if (members === homeMembers && head !== undefined) return
     homeMembers = members
-    const owner = queueOwner(definition.services)?.name
+    const owner = findQueueService(definition.services)?.name
     const peer = members.find(({ slot }) => slot.service === owner)?.peer
     if (peer === head?.peer) return
     stopHead()

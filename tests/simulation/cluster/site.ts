@@ -19,7 +19,7 @@ import {
   type ScalingTargets,
   scaleDesiredState,
 } from '@muster/cloud-agent/scaling/scaling-targets.ts'
-import type { MissingProtection } from '@muster/cloud-agent/simulator/missing-protection.ts'
+import type { DisabledSafeguard } from '@muster/cloud-agent/simulator/disabled-safeguard.ts'
 import type { CloudFaults } from '@muster/cloud-agent/simulator/simulated-cloud.ts'
 import { CLUSTER, World } from '@muster/cloud-agent/simulator/world.ts'
 import type { MemberView, MeshNode } from '@muster/mesh/mesh.ts'
@@ -47,7 +47,7 @@ export interface SiteOptions {
   readonly home: string
   readonly seed: number
   readonly faults: CloudFaults
-  readonly missing: MissingProtection | undefined
+  readonly missing: DisabledSafeguard | undefined
   /** The members that its agent hears. */
   readonly visible: () => readonly MemberView[]
   /** Takes a protection out of what the agent remembers of the head's word. */
@@ -83,20 +83,24 @@ export function createSite(options: SiteOptions): Site {
   const world = new World(seed, faults, missing)
   world.name = name
   world.now += aheadMs
-  const facts = createMemoryFacts()
+  const entries = createMemoryEntries()
   const leaving: string[] = []
   const deployment = { ...deploymentOf(options), leaving }
   let catalog: CloudCatalog | undefined
   const start = () =>
-    startAgent(options, { world, deployment, catalog: () => catalog }, options.changeTargets(openScalingTargets(facts)))
-  let [agent, deaths] = [start(), world.deaths]
+    startAgent(
+      options,
+      { world, deployment, catalog: () => catalog },
+      options.changeTargets(openScalingTargets(entries)),
+    )
+  let [agent, deaths] = [start(), world.crashes]
   world.isReady = (service) => agent.isReady(service)
   const visible = createVisibleMembers(world, (record) => memberOf(record, definition))
   world.onChange = (change) => {
     const { scaling } = agent
     const before = scaling.of(CLUSTER)
     scaling.changeEvicted(CLUSTER, (evicted) => withRecordChange(evicted, change, definition))
-    scaling.gone.observe(change, definition.services)
+    scaling.deletedAddresses.observe(change, definition.services)
     if (scaling.of(CLUSTER) !== before) world.specs = agent.specs()
   }
   return {
@@ -123,7 +127,7 @@ export function createSite(options: SiteOptions): Site {
     step(part) {
       world.specs = agent.specs()
       world.run(1, part)
-      if (world.deaths > deaths) [agent, deaths] = [start(), world.deaths]
+      if (world.crashes > deaths) [agent, deaths] = [start(), world.crashes]
     },
   }
 }
@@ -206,7 +210,7 @@ function startAgent(
       changed: createNotifier(),
     }),
     isReady: (service: string) =>
-      isServiceReady(present(), service, { members: visible(), resolve: () => [], isUnfinished: () => false }),
+      isServiceReady(present(), service, { members: visible(), resolve: () => [], isContextPending: () => false }),
     /** The same array as long as nothing else is wished. */
     specs() {
       const known = scaling.of(CLUSTER)
@@ -259,13 +263,13 @@ function deploymentOf({ definition, name, home }: SiteOptions): Deployment {
   }
 }
 
-/** The facts of a journal, which outlive the agent. */
-function createMemoryFacts(): Parameters<typeof openScalingTargets>[0] {
-  const facts = new Map<string, unknown>()
+/** The entries of a journal, which outlive the agent. */
+function createMemoryEntries(): Parameters<typeof openScalingTargets>[0] {
+  const entries = new Map<string, unknown>()
   return {
-    factOf: (name) => facts.get(name),
-    factNames: (prefix) => [...facts.keys()].filter((name) => name.startsWith(prefix)),
-    saveFact: (name, value) => void facts.set(name, value),
-    removeFact: (name) => void facts.delete(name),
+    getEntry: (name) => entries.get(name),
+    entryKeys: (prefix) => [...entries.keys()].filter((name) => name.startsWith(prefix)),
+    setEntry: (name, value) => void entries.set(name, value),
+    deleteEntry: (name) => void entries.delete(name),
   }
 }

@@ -41,7 +41,7 @@ function runWave(seed: number, isReceived = true) {
   }
   for (const record of kept) world.evictions.withdraw(record)
   world.run(3 * MINUTE, deaths)
-  const most = world.cloud.living(world.now).length
+  const most = world.cloud.existingMachines(world.now).length
   world.cloud.hasSpotCapacity = true
   world.run(60 * MINUTE)
   return { world, successors: successors.size, maxCount: most, lost: world.lostJobs }
@@ -54,10 +54,10 @@ test(`a wave of evictions is answered within 10 s, costs no job of those that we
     expect(successors, JSON.stringify(facts)).toBeGreaterThanOrEqual(0.7 * WORKERS)
     expect(lost, JSON.stringify(facts)).toBeLessThanOrEqual(0.1 * WORKERS)
     expect(most, JSON.stringify(facts)).toBeLessThanOrEqual(1 + WORKERS + 0.1 * WORKERS)
-    expect([world.serving('worker'), world.cloud.living(world.now).length], JSON.stringify(facts)).toEqual([
-      WORKERS,
-      WORKERS + 1,
-    ])
+    expect(
+      [world.joinedCount('worker'), world.cloud.existingMachines(world.now).length],
+      JSON.stringify(facts),
+    ).toEqual([WORKERS, WORKERS + 1])
     expect(world.violations).toEqual([])
   }
 })

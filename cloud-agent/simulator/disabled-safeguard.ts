@@ -12,7 +12,7 @@ import type { SimulatedCloud } from './simulated-cloud.ts'
  * - `first-list`: an agent without its journal assumes that the cloud is empty until the first list
  * - `duplicate-agent`: the agent keeps working although another agent uses its key
  */
-export type MissingProtection =
+export type DisabledSafeguard =
   | 'journal'
   | 'lock'
   | 'by-id'
@@ -25,16 +25,16 @@ export type MissingProtection =
 /** Rewrites an event as an agent without the given safeguard would see it. */
 export function distortEvent(
   event: StateEvent,
-  without: MissingProtection | undefined,
+  disabledSafeguard: DisabledSafeguard | undefined,
   cloud: SimulatedCloud,
   now: number,
 ): StateEvent {
-  if (without === 'duplicate-agent' && event.type === 'duplicate-agent')
+  if (disabledSafeguard === 'duplicate-agent' && event.type === 'duplicate-agent')
     return { type: 'duplicate-agent', isPresent: false }
-  if (without === 'alarm' && event.type === 'silence') {
+  if (disabledSafeguard === 'alarm' && event.type === 'silence') {
     return { type: 'silence', silent: new Map([...event.silent].slice(0, 3)), suspected: new Map() }
   }
-  if (without !== 'by-id' || event.type !== 'record' || event.update.event.type !== 'seen') return event
+  if (disabledSafeguard !== 'by-id' || event.type !== 'record' || event.update.event.type !== 'seen') return event
   const { instance } = event.update.event
   const isListed = cloud.list(now).some(({ id }) => id === instance.id)
   const gone = { type: 'confirmed-gone', instance: instance.id } as const

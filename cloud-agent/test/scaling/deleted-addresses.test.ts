@@ -1,7 +1,7 @@
-import { openGoneMachines } from '@muster/cloud-agent/scaling/gone-machines.ts'
 import { expect, test } from 'vitest'
+import { openDeletedAddresses } from '../../src/scaling/deleted-addresses.ts'
 import { sampleRecord } from '../lifecycle/sample-record.ts'
-import { createMemoryFacts } from './memory-facts.ts'
+import { createMemoryEntries } from './memory-entries.ts'
 
 const SERVICES = [{ name: 'head', kind: 'singleton', demand: { source: 'slurm' } } as const]
 const gone = (address: string | undefined) => ({
@@ -10,16 +10,16 @@ const gone = (address: string | undefined) => ({
 })
 
 test('an agent that starts again still knows which machines are gone', () => {
-  const journal = createMemoryFacts()
-  const known = openGoneMachines(journal)
+  const journal = createMemoryEntries()
+  const known = openDeletedAddresses(journal)
   for (const address of ['10.0.0.1', undefined, '10.0.0.2', '10.0.0.1']) known.observe(gone(address), SERVICES)
-  expect(openGoneMachines(journal).of('clu_1')).toEqual(['10.0.0.2', '10.0.0.1'])
+  expect(openDeletedAddresses(journal).of('clu_1')).toEqual(['10.0.0.2', '10.0.0.1'])
   known.forget('clu_1')
-  expect(openGoneMachines(journal).of('clu_1')).toEqual([])
+  expect(openDeletedAddresses(journal).of('clu_1')).toEqual([])
 })
 
 test('only the newest are kept, and none where no queue asks for them', () => {
-  const known = openGoneMachines(createMemoryFacts())
+  const known = openDeletedAddresses(createMemoryEntries())
   known.observe(gone('10.0.0.1'), [])
   expect(known.of('clu_1')).toEqual([])
   for (let index = 0; index <= 1000; index += 1) known.observe(gone(`vm-${index}`), SERVICES)

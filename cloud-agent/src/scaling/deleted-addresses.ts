@@ -1,4 +1,4 @@
-import { queueOwner } from '@muster/clusters/definition/scalable-services.ts'
+import { findQueueService } from '@muster/clusters/definition/scalable-services.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import { Type } from 'typebox'
@@ -9,7 +9,7 @@ import type { RecordChange } from '../lifecycle/agent-state.ts'
  * Persists the addresses of machines that the cloud has confirmed as deleted. A new head needs them: its queue may
  * still have jobs on machines that were lost before it started.
  */
-export interface GoneMachines {
+export interface DeletedAddresses {
   /** The addresses, oldest first. A newer machine may have reused one. */
   of(cluster: string): readonly string[]
   /** Stores the address when a record reaches `gone`. @param services - the services of the record's cluster */
@@ -17,28 +17,28 @@ export interface GoneMachines {
   forget(cluster: string): void
 }
 
-const FACT = 'gone '
-/** Maximum number of addresses per cluster. Queues time out older machines on their own. */
-const MAX_KNOWN = 1000
+const KEY_PREFIX = 'gone '
+/** Maximum number of addresses per cluster. The queue eventually times out older machines on its own. */
+const MAX_ADDRESSES = 1000
 const Addresses = Type.Array(Type.String())
 
-export function openGoneMachines(
-  journal: Pick<Journal, 'factOf' | 'factNames' | 'saveFact' | 'removeFact'>,
-): GoneMachines {
-  const read = (name: string) => decodeJson(Addresses, JSON.stringify(journal.factOf(name))) ?? []
-  const known = new Map(journal.factNames(FACT).map((name) => [name, read(name)]))
-  const addressesOf = (cluster: string): readonly string[] => known.get(FACT + cluster) ?? []
+export function openDeletedAddresses(
+  journal: Pick<Journal, 'getEntry' | 'entryKeys' | 'setEntry' | 'deleteEntry'>,
+): DeletedAddresses {
+  const read = (key: string) => decodeJson(Addresses, JSON.stringify(journal.getEntry(key))) ?? []
+  const cache = new Map(journal.entryKeys(KEY_PREFIX).map((key) => [key, read(key)]))
+  const addressesOf = (cluster: string): readonly string[] => cache.get(KEY_PREFIX + cluster) ?? []
   return {
     of: addressesOf,
     observe({ after: { cluster, phase, address } }, services) {
-      if (phase !== 'gone' || address === undefined || queueOwner(services) === undefined) return
+      if (phase !== 'gone' || address === undefined || findQueueService(services) === undefined) return
       const others = addressesOf(cluster).filter((item) => item !== address)
-      const addresses = [...others, address].slice(-MAX_KNOWN)
-      known.set(FACT + cluster, addresses)
-      journal.saveFact(FACT + cluster, addresses)
+      const addresses = [...others, address].slice(-MAX_ADDRESSES)
+      cache.set(KEY_PREFIX + cluster, addresses)
+      journal.setEntry(KEY_PREFIX + cluster, addresses)
     },
     forget(cluster) {
-      if (known.delete(FACT + cluster)) journal.removeFact(FACT + cluster)
+      if (cache.delete(KEY_PREFIX + cluster)) journal.deleteEntry(KEY_PREFIX + cluster)
     },
   }
 }

@@ -4,11 +4,11 @@ import { MAX_MOVABLE, type ScaleState } from '@muster/protocol/wire/clusters/sca
 import { type InstanceRecord, isWorking } from '../lifecycle/instance-record.ts'
 import { isEvicting } from '../lifecycle/spot-eviction.ts'
 import { countUnreplaced } from './evicted-workers.ts'
-import type { KnownTargets } from './scaling-targets.ts'
+import type { StoredTargets } from './scaling-targets.ts'
 
-/** Inputs of `movingState`. */
-export interface MovingFacts {
-  readonly known: KnownTargets | undefined
+/** Inputs of `moveCandidates`. */
+export interface MoveCandidateInputs {
+  readonly storedTargets: StoredTargets | undefined
   /** Names of the records with an accepted move request. */
   readonly moveRequests: ReadonlySet<string>
   readonly price: Price | undefined
@@ -27,28 +27,28 @@ const MIN_AGE_FOR_PRICE_MOVE_MS = 3_600_000
  *
  * @param records - all of the service's records
  */
-export function movingState(
+export function moveCandidates(
   { name, spot, moveForPrice }: ClusterService,
   records: readonly InstanceRecord[],
-  { known, moveRequests, price, isLost, now }: MovingFacts,
+  { storedTargets, moveRequests, price, isLost, now }: MoveCandidateInputs,
 ): Pick<ScaleState, 'currency' | 'aged' | 'moveRequested' | 'moving' | 'isEvicting' | 'unreplaced'> {
   // Slots that the head has just selected to move. They are about to drain.
-  const named = known?.targets.find(({ service }) => service === name)?.moves?.slots ?? []
-  const isNamed = (record: InstanceRecord) => isWorking(record) && named.includes(record.slot.slot)
-  const numbersOf = (isChosen: (record: InstanceRecord) => boolean) =>
+  const selectedSlots = storedTargets?.targets.find(({ service }) => service === name)?.moves?.slots ?? []
+  const isSelected = (record: InstanceRecord) => isWorking(record) && selectedSlots.includes(record.slot.slot)
+  const movableSlots = (matches: (record: InstanceRecord) => boolean) =>
     records
-      .filter((record) => isChosen(record) && isWorking(record) && !isNamed(record) && !isLost(record))
+      .filter((record) => matches(record) && isWorking(record) && !isSelected(record) && !isLost(record))
       .slice(0, MAX_MOVABLE)
       .map(({ slot }) => slot.slot)
-  const wishing = moveRequests.size === 0 ? [] : numbersOf((record) => moveRequests.has(record.name))
+  const requestingSlots = moveRequests.size === 0 ? [] : movableSlots((record) => moveRequests.has(record.name))
   const moving = records.filter(
-    (item) => (item.phase === 'draining' && item.termination?.reason === 'moved') || isNamed(item),
+    (item) => (item.phase === 'draining' && item.termination?.reason === 'moved') || isSelected(item),
   ).length
-  const unreplaced = countUnreplaced(known?.evicted, name)
+  const unreplaced = countUnreplaced(storedTargets?.evicted, name)
   const isAged = ({ requestedAt, since }: InstanceRecord) => now - (requestedAt ?? since) > MIN_AGE_FOR_PRICE_MOVE_MS
   return {
-    ...(moveForPrice === true && price !== undefined && { currency: price.currency, aged: numbersOf(isAged) }),
-    ...(wishing.length > 0 && { moveRequested: wishing }),
+    ...(moveForPrice === true && price !== undefined && { currency: price.currency, aged: movableSlots(isAged) }),
+    ...(requestingSlots.length > 0 && { moveRequested: requestingSlots }),
     ...(moving > 0 && { moving }),
     ...(spot !== undefined && (unreplaced > 0 || isEvicting(records, now)) && { isEvicting: true }),
     ...(unreplaced > 0 && { unreplaced }),
