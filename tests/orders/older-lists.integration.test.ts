@@ -1,6 +1,6 @@
 import type { ClientStore, OwnerClient } from '@muster/protocol/orders/client.ts'
 import {
-  offerCloud,
+  proposeCloudTransfer,
   readCloudUsers,
   renewCloudUsers,
   shareCloud,
@@ -10,8 +10,8 @@ import {
 import { admitGuests, readGuests, renewGuests, takeMachineOver } from '@muster/protocol/orders/guests.ts'
 import { decodeLink } from '@muster/protocol/orders/link.ts'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type CoordinatorHere, startCoordinatorHere } from '../cli/coordinator-here.ts'
-import { offerMachine } from '../cli/offer-machine.ts'
+import { type CoordinatorHere, startCoordinatorHere } from '../cli/harness/in-process-coordinator.ts'
+import { addUnpairedMachine } from '../cli/harness/unpaired-machine.ts'
 import { type Person, signUp } from '../running/account.ts'
 import { openClientOf } from '../running/own.ts'
 import { createMemoryStore } from './memory-store.ts'
@@ -49,16 +49,19 @@ test('who was taken from a cloud does not come back with an older list, unless i
   await shareCloud(client, cloud.id, 'carol', noLimits)
   const backup = await store.read.cloudAccess.of(cloud.id)
   await unshareCloud(client, cloud.id, 'bob')
-  expect(await readCloudUsers(client, cloud.id)).toMatchObject({ doubt: undefined, users: [{ account: 'carol' }] })
+  expect(await readCloudUsers(client, cloud.id)).toMatchObject({
+    staleReason: undefined,
+    users: [{ account: 'carol' }],
+  })
 
   if (backup !== undefined) await store.write((tx) => tx.cloudAccess.set(backup))
   const again = await open(alice)
   const shown = await readCloudUsers(again, cloud.id)
-  expect([shown.doubt, shown.users, accountsOf(shown.void)]).toEqual(['older', [], ['bob', 'carol']])
+  expect([shown.staleReason, shown.users, accountsOf(shown.void)]).toEqual(['older', [], ['bob', 'carol']])
   for (const change of [
     shareCloud(again, cloud.id, 'bob', noLimits),
     unshareCloud(again, cloud.id, 'carol'),
-    offerCloud(again, cloud.id, 'carol'),
+    proposeCloudTransfer(again, cloud.id, 'carol'),
   ]) {
     await expect(change).rejects.toMatchObject({ code: 'refused' })
   }
@@ -67,15 +70,15 @@ test('who was taken from a cloud does not come back with an older list, unless i
   await renewCloudUsers(again, cloud.id, ({ account }) => account !== 'bob')
   const renewed = await readCloudUsers(again, cloud.id)
   // Above the third, which its agent may have.
-  expect([renewed.doubt, renewed.version, accountsOf(renewed.users)]).toEqual([undefined, 4, ['carol']])
+  expect([renewed.staleReason, renewed.version, accountsOf(renewed.users)]).toEqual([undefined, 4, ['carol']])
   await shareCloud(again, cloud.id, 'bob', noLimits)
-  expect(await readCloudUsers(client, cloud.id)).toMatchObject({ doubt: undefined, version: 5 })
+  expect(await readCloudUsers(client, cloud.id)).toMatchObject({ staleReason: undefined, version: 5 })
 })
 
 test('a guest whose key was taken from a machine does not come back with an older list', async () => {
   const { store } = coordinator
   const client = await open(alice)
-  await offerMachine({ url: coordinator.url, person: alice, client, to: 'bob' }, 'lab')
+  await addUnpairedMachine({ url: coordinator.url, person: alice, client, to: 'bob' }, 'lab')
   const { id = '' } = (await alice.api.machines.list()).items.find(({ name }) => name === 'lab') ?? {}
   await alice.api.machines.shares.set(id, { with: 'carol', right: 'use' })
   await admitGuests(client, id, ({ login }) => login === 'carol')
@@ -87,11 +90,15 @@ test('a guest whose key was taken from a machine does not come back with an olde
   await alice.api.machines.shares.set(id, { with: 'bob', right: 'use' })
   if (backup !== undefined) await store.write((tx) => tx.machineAccess.set(backup))
   const shown = await readGuests(client, id)
-  expect([shown.doubt, shown.guests, shown.void.map(({ login }) => login)]).toEqual(['older', [], ['bob', 'carol']])
+  expect([shown.staleReason, shown.guests, shown.void.map(({ login }) => login)]).toEqual([
+    'older',
+    [],
+    ['bob', 'carol'],
+  ])
   await expect(admitGuests(client, id, () => true)).rejects.toMatchObject({ code: 'refused' })
   await renewGuests(client, id, ({ login }) => login === 'carol')
-  const { doubt, users } = await readGuests(client, id)
-  expect([doubt, users.map(({ login, admitted }) => [login, admitted.length])]).toEqual([
+  const { staleReason, users } = await readGuests(client, id)
+  expect([staleReason, users.map(({ login, admitted }) => [login, admitted.length])]).toEqual([
     undefined,
     [
       ['bob', 0],
@@ -109,21 +116,21 @@ test('what somebody has back from another owner begins with a new list, which no
   const { cloud } = await alice.api.clouds.create({ name: 'lent' })
   await shareCloud(laptop, cloud.id, 'carol', noLimits)
   await readCloudUsers(phone, cloud.id)
-  await offerCloud(laptop, cloud.id, 'bob')
+  await proposeCloudTransfer(laptop, cloud.id, 'bob')
   await takeOverCloud(his, cloud.id)
-  await offerCloud(his, cloud.id, 'alice')
+  await proposeCloudTransfer(his, cloud.id, 'alice')
   await takeOverCloud(laptop, cloud.id)
   for (const client of [laptop, phone]) {
-    expect(await readCloudUsers(client, cloud.id)).toMatchObject({ doubt: undefined, users: [], void: [] })
+    expect(await readCloudUsers(client, cloud.id)).toMatchObject({ staleReason: undefined, users: [], void: [] })
   }
 
-  await offerMachine({ url: coordinator.url, person: bob, client: his, to: 'alice' }, 'back')
+  await addUnpairedMachine({ url: coordinator.url, person: bob, client: his, to: 'alice' }, 'back')
   const { id = '' } = (await bob.api.machines.list()).items.find(({ name }) => name === 'back') ?? {}
   // From the time when it was hers.
   for (const client of [laptop, phone]) await client.rememberList(id, { version: 5, digest: 'of then' })
   await takeMachineOver(laptop, id)
   for (const client of [laptop, phone]) {
-    expect(await readGuests(client, id)).toMatchObject({ doubt: undefined, place: { next: 7 } })
+    expect(await readGuests(client, id)).toMatchObject({ staleReason: undefined, position: { next: 7 } })
   }
 })
 
@@ -133,7 +140,7 @@ test('a client that the others have not let in yet shows the lists as they are, 
   await shareCloud(client, cloud.id, 'bob', noLimits)
   const fresh = await openClientOf(alice.api, 'tablet')
   expect(await fresh.synchronize()).toBe(false)
-  expect(await readCloudUsers(fresh, cloud.id)).toMatchObject({ doubt: undefined, users: [{ account: 'bob' }] })
+  expect(await readCloudUsers(fresh, cloud.id)).toMatchObject({ staleReason: undefined, users: [{ account: 'bob' }] })
   expect(await fresh.seenList(cloud.id)).toBeUndefined()
   await expect(shareCloud(fresh, cloud.id, 'carol', noLimits)).rejects.toMatchObject({ code: 'unknown-client' })
 })

@@ -3,7 +3,7 @@ import { decodeLink } from '@muster/protocol/orders/link.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { type CoordinatorHere, startCoordinatorHere } from '../cli/coordinator-here.ts'
+import { type CoordinatorHere, startCoordinatorHere } from '../cli/harness/in-process-coordinator.ts'
 import { type Person, signUp } from '../running/account.ts'
 import { failureCode } from '../running/claim.ts'
 import { createMemoryStore } from './memory-store.ts'
@@ -37,19 +37,21 @@ describe('the clients of an account', () => {
     const person = await signUp(coordinator.url, 'bob')
     const laptop = await openFor(person, 'laptop')
     await laptop.synchronize()
-    const desk = await openFor(person, 'desk')
-    expect(await desk.synchronize()).toBe(false)
-    await laptop.admit(decodeLink(desk.link()))
-    expect(await desk.synchronize()).toBe(true)
+    const desktop = await openFor(person, 'desk')
+    expect(await desktop.synchronize()).toBe(false)
+    await laptop.admit(decodeLink(desktop.link()))
+    expect(await desktop.synchronize()).toBe(true)
     expect(await laptop.synchronize()).toBe(true)
-    for (const client of [laptop, desk]) expect(namesIn(client)).toEqual(['laptop', 'desk'])
+    for (const client of [laptop, desktop]) expect(namesIn(client)).toEqual(['laptop', 'desk'])
   })
 
   test('nobody is let in by one that is not known itself', async () => {
     const person = await signUp(coordinator.url, 'carol')
-    const [laptop, desk, phone] = await Promise.all(['laptop', 'desk', 'phone'].map((name) => openFor(person, name)))
+    const [laptop, desktop, phone] = await Promise.all(['laptop', 'desk', 'phone'].map((name) => openFor(person, name)))
     await laptop?.synchronize()
-    expect(await failureCode(desk?.admit(decodeLink(phone?.link() ?? '')) ?? Promise.resolve())).toBe('unknown-client')
+    expect(await failureCode(desktop?.admit(decodeLink(phone?.link() ?? '')) ?? Promise.resolve())).toBe(
+      'unknown-client',
+    )
     expect(await phone?.synchronize()).toBe(false)
   })
 
@@ -57,26 +59,26 @@ describe('the clients of an account', () => {
     const person = await signUp(coordinator.url, 'dave')
     const laptop = await openFor(person, 'laptop')
     await laptop.synchronize()
-    const desk = await openFor(person, 'desk')
-    const link = decodeLink(desk.link())
+    const desktop = await openFor(person, 'desk')
+    const link = decodeLink(desktop.link())
     await laptop.admit({ ...link, secret: 'A'.repeat(22) })
-    expect(await desk.synchronize()).toBe(false)
-    expect(namesIn(desk)).toEqual(['desk'])
+    expect(await desktop.synchronize()).toBe(false)
+    expect(namesIn(desktop)).toEqual(['desk'])
   })
 
   test('one that was removed knows it, can let nobody in any more, and can be let in again', async () => {
     const person = await signUp(coordinator.url, 'erin')
     const laptop = await openFor(person, 'laptop')
     await laptop.synchronize()
-    const desk = await openFor(person, 'desk')
-    await laptop.admit(decodeLink(desk.link()))
-    await desk.synchronize()
+    const desktop = await openFor(person, 'desk')
+    await laptop.admit(decodeLink(desktop.link()))
+    await desktop.synchronize()
     await laptop.synchronize()
-    await laptop.remove(desk.party.keys.signing, [])
-    expect(await desk.synchronize()).toBe(false)
+    await laptop.remove(desktop.party.keys.signing, [])
+    expect(await desktop.synchronize()).toBe(false)
     expect(namesIn(laptop)).toEqual(['laptop'])
-    expect(await failureCode(desk.admit(decodeLink((await openFor(person, 'phone')).link())))).toBe('unknown-client')
-    await laptop.admit(decodeLink(desk.link()))
-    expect(await desk.synchronize()).toBe(true)
+    expect(await failureCode(desktop.admit(decodeLink((await openFor(person, 'phone')).link())))).toBe('unknown-client')
+    await laptop.admit(decodeLink(desktop.link()))
+    expect(await desktop.synchronize()).toBe(true)
   })
 })
