@@ -77,7 +77,7 @@ const MISSING = new Set(['ENOENT', 'ENOTDIR'])
 export function openImageTree(root: string): ImageTree {
   if (!existsSync('/proc/self/fd')) {
     throw new ImageError('not-permitted', '/proc is not mounted, so paths cannot be resolved safely', {
-      hint: 'In a chroot, run mount -t proc proc /proc. Or run this command from outside with --root.',
+      hint: 'In a chroot, run "mount -t proc proc /proc". Or run this command outside the chroot with --root.',
     })
   }
   const setsOwner = process.geteuid?.() === 0

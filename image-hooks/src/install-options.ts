@@ -43,7 +43,7 @@ export async function agentToInstall(
       'no-agent',
       'This agent is running from a source checkout, so there is no executable to install',
       {
-        hint: 'Build one with npm run build:bin and pass --agent dist/muster-agent.',
+        hint: 'Build one with "npm run build:bin" and pass --agent dist/muster-agent.',
       },
     )
   }
@@ -71,7 +71,7 @@ export async function readReleaseKeys(path: string | undefined): Promise<Uint8Ar
   const bytes = await readFile(path).catch((cause: unknown) => {
     throw new ImageError('bad-option', `--release-key: ${path} cannot be read`, {
       cause,
-      hint: 'Pass a file with the public key printed by npm run release -- keygen.',
+      hint: 'Pass a file with the public key printed by "npm run release -- keygen".',
     })
   })
   const lines = bytes

@@ -11,7 +11,7 @@ export interface IdentityNote {
 }
 
 const MAX_BYTES = 4096
-const RESET_HINT = 'Run muster-agent install --reset as the last step of the image build to remove it.'
+const RESET_HINT = 'Run "muster-agent install --reset" as the last step of the image build to remove it.'
 
 /** Finds machine-specific files, which are expected on a running machine but not in an image. */
 export async function findIdentity(tree: ImageTree): Promise<readonly IdentityNote[]> {
@@ -40,7 +40,7 @@ export async function findIdentity(tree: ImageTree): Promise<readonly IdentityNo
     notes.push({
       path: '/var/lib/cloud/instance',
       what: 'cloud-init instance data',
-      hint: 'Run cloud-init clean to remove it.',
+      hint: 'Run "cloud-init clean" to remove it.',
       isReset: false,
     })
   }

@@ -42,7 +42,7 @@ export async function readManifest(tree: ImageTree): Promise<Manifest | undefine
   const manifest = decodeManifest(text)
   if (manifest !== undefined) return manifest
   throw new ImageError('damaged-manifest', `${PATHS.manifest} is not a valid install manifest`, {
-    hint: `Delete ${PATHS.manifest} and run muster-agent install again; --force overwrites the existing files.`,
+    hint: `Delete ${PATHS.manifest} and run "muster-agent install" again; --force overwrites the existing files.`,
   })
 }
 
@@ -51,7 +51,7 @@ export async function installedManifest(tree: ImageTree): Promise<Manifest> {
   const manifest = await readManifest(tree)
   if (manifest !== undefined) return manifest
   throw new ImageError('not-installed', `the agent is not installed in ${tree.root}: ${PATHS.manifest} is missing`, {
-    hint: 'Run muster-agent install to install it.',
+    hint: 'Run "muster-agent install" to install it.',
   })
 }
 

@@ -23,7 +23,7 @@ export async function startAgent(
       const reason = messageOf(cause)
       throw new ImageError('start-failed', `${program} ${args.join(' ')}: ${reason}`, {
         cause,
-        hint: `The installation is complete. Check systemctl status ${UNIT} and journalctl -u ${UNIT}.`,
+        hint: `The installation is complete. Check "systemctl status ${UNIT}" and "journalctl -u ${UNIT}".`,
       })
     })
   }

@@ -78,7 +78,7 @@ test.each([
   expect(code).toBe(exitCode)
   expect(new Set(orders.map((order) => order.split(' ')[0]))).toEqual(new Set(['three']))
   expect(stdout).toContain(args)
-  expect(stdout).toContain('Skipped 2 more.')
+  expect(stdout).toContain('Skipped the remaining machines (2).')
 })
 
 test('a later machine that fails stops nobody, and is named in JSON', async () => {

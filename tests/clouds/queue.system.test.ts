@@ -66,7 +66,7 @@ test('jobs bring workers, first where the head is, then in a cloud that is opene
   const found = order.map((pattern) => south.search(pattern))
   expect(found, events).toEqual(found.filter((position) => position >= 0).toSorted((one, other) => one - other))
   const shown = await muster('cluster', 'show', 'farm')
-  expect(shown).toContain('worker is scaled to 0 machines for its queue:\n  no jobs are pending')
+  expect(shown).toContain('worker is scaled to 0 machines based on its queue:\n  no jobs are pending')
   expect(shown).toContain('south: the cluster is not using this cloud: it had no workers')
 
   const move = async (...text: readonly string[]) =>

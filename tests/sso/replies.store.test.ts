@@ -150,8 +150,8 @@ test('a group makes operators, as long as the provider names it; the last one st
     expiresInDays: 1,
   })
   using cli = createCommandLine(world.coordinator.url)
-  const told = await cli.run(['admin', 'accounts'], { env: { MUSTER_TOKEN: token } })
-  expect(told.stderr).toContain('grace is the last operator')
+  const reported = await cli.run(['admin', 'accounts'], { env: { MUSTER_TOKEN: token } })
+  expect(reported.stderr).toContain('grace keeps the operator role only because there is no other operator')
 })
 
 test('a provider is linked by the owner of an account alone, and to one account', async () => {

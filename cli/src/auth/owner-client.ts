@@ -60,7 +60,7 @@ export async function storedParties({ environment }: CliDeps, server: string): P
   )
   if (parties.length > 0) return parties
   throw new CliError('not-signed-in', 'No cloud agent trusts this CLI yet', {
-    hint: `Run "muster client link" here while ${server} is up. Or use a CLI that you have deployed from before.`,
+    hint: `Run "muster client link" on this computer while ${server} is up, or use a CLI that you have deployed from before.`,
   })
 }
 

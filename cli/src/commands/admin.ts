@@ -62,7 +62,7 @@ async function listAccounts(deps: CliDeps, login: string | undefined): Promise<E
   deps.terminal.print(rows.length === 0 ? 'No matching accounts.' : formatTable(deps.terminal, head, rows))
   for (const { login: last } of accounts.filter(({ operator }) => operator === 'kept')) {
     deps.terminal.warn(
-      `${last} is the last operator, although the identity provider no longer grants ${last} that role. Appoint another operator: muster admin appoint LOGIN`,
+      `${last} keeps the operator role only because there is no other operator; the identity provider no longer grants it to ${last}. Appoint another operator: muster admin appoint LOGIN`,
     )
   }
   deps.terminal.printJson({ accounts })
@@ -148,7 +148,7 @@ function addMarketAdministration(parent: Command, host: CommandHost): void {
 
   const decide = parent
     .command('moderate')
-    .description('Moderate a market entry; without flags, reset it to a regular entry')
+    .description('Mark a market entry as official or hide it; without flags, clear both')
     .argument('<context>', 'OWNER/NAME')
     .option('--official', 'Mark the entry as official')
     .option('--hidden', 'Hide the entry from the market; existing users keep access')

@@ -62,9 +62,7 @@ export async function notePendingRequests(deps: CliDeps, api: ApiClient, machine
   for (const { login, through, waiting, isDeclined = false } of users.filter((user) => user.waiting.length > 0)) {
     const who = printable(login)
     if (isDeclined) {
-      terminal.note(
-        `You declined the request from ${who}. To approve it after all: muster machine admit ${name} ${who}`,
-      )
+      terminal.note(`You declined the request from ${who}. To approve it anyway: muster machine admit ${name} ${who}`)
       continue
     }
     const groups = through.filter((one) => one !== login).map(printable)
@@ -75,7 +73,7 @@ export async function notePendingRequests(deps: CliDeps, api: ApiClient, machine
   }
   for (const { login } of former) {
     terminal.note(
-      `The machine still trusts keys of ${printable(login)}, who no longer has access. Open the machine's page to remove them.`,
+      `The machine still trusts the keys of ${printable(login)}, who no longer has access. Remove them on the machine's page in the web UI.`,
     )
   }
 }

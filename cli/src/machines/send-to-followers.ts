@@ -22,9 +22,10 @@ export async function sendToFollowers(deps: CliDeps, api: ApiClient, context: Co
     const reference = { id, name, version: latest.version, digest: digestText(text) }
     const client = await openOwnerClient(deps, api)
     const sent = await notifyFollowers(client, machines, { context: reference, text, isStrict: false }, signal)
-    if (sent.notified.length > 0) terminal.note(`Sent to the machines that follow it: ${namesOf(sent.notified)}.`)
+    if (sent.notified.length > 0)
+      terminal.note(`Sent to the machines that follow this context: ${namesOf(sent.notified)}.`)
     if (sent.unknown.length === 0) return
-    terminal.warn(`These machines also follow it but do not trust this CLI yet: ${namesOf(sent.unknown)}.`)
+    terminal.warn(`These machines follow this context but do not trust this CLI yet: ${namesOf(sent.unknown)}.`)
     terminal.warn('Approve this CLI with "muster client link", then run: muster machine apply MACHINE CONTEXT')
   } catch (error) {
     if (!(error instanceof ApiError) || error.status !== 403) throw error

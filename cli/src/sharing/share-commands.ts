@@ -81,7 +81,7 @@ async function shareResource(
     `Shared ${printable(resource.name)} with ${printable(person)}, who can now ${RIGHT_LABELS[right]}.`,
   )
   if (resource.latest?.format === 'age') {
-    deps.terminal.note('This context is sealed. Send them its passphrase yourself, not through the coordinator.')
+    deps.terminal.note('This context is sealed. Send them the passphrase through a separate channel.')
   }
   const more = await noun.afterChange?.(deps, api, { thing: resource, with: person, right })
   deps.terminal.printJson({ [`${noun.noun}Id`]: resource.id, with: person, right, ...more })

@@ -56,7 +56,8 @@ export function vmNameFor(context: string): string {
 export async function createVmFolder(deps: CliDeps, record: VmRecord): Promise<Vm> {
   const { name } = record
   if (!NAME.test(name)) {
-    const hint = 'Use up to 32 lowercase letters, digits and inner dashes. Set the name with --name.'
+    const hint =
+      'Use up to 32 lowercase letters, digits and dashes, with no dash at the start or end. Set the name with --name.'
     throw new CliError('usage', `"${name}" is not a valid VM name`, { hint })
   }
   const folder = join(vmsFolder(deps), name)

@@ -36,7 +36,7 @@ describe.runIf(hasChromium())('the pages for stock images', () => {
     await page.getByRole('button', { name: /Boot a stock image/ }).click()
     const text = page.getByLabel('User-data', { exact: true })
     await page.getByText(`downloads muster-agent ${machine.release.version} (channel stable)`).waitFor()
-    await page.getByText(/^\d+ of 16384 bytes allowed for user-data\.$/).waitFor()
+    await page.getByText(/^\d+ of 16384 bytes of user-data used\.$/).waitFor()
     expect(await text.textContent()).toMatch(/^#cloud-config\n/)
     expect(await unlabeledControls(page)).toEqual([])
     await page.getByText('Shell script').click()

@@ -205,7 +205,7 @@ describe.runIf(hasChromium() && canBuildTrees())('an owned machine, in a browser
     await form.getByLabel(/^pool-key/).fill(`${POOL_KEY},eve:root:x`)
     await form.getByRole('button', { name: 'Preview changes' }).click()
     await form
-      .getByText(/The value of "pool-key" does not fit/)
+      .getByText(/The value of "pool-key" is not allowed/)
       .first()
       .waitFor()
     await form.getByLabel(/^pool-key/).fill(POOL_KEY)
@@ -233,7 +233,7 @@ describe.runIf(hasChromium() && canBuildTrees())('an owned machine, in a browser
     await signInOnPage(second.page, 'ann', 'a long enough password')
     await openMachine(second.page)
     await second.page.getByText('does not trust this browser yet').waitFor()
-    await second.page.getByText('A context has already been applied').waitFor()
+    await second.page.getByText('This machine already has a context').waitFor()
     await second.page.goto('/settings')
     const link = await second.page.getByLabel('Link', { exact: true }).textContent()
     await page.goto(link ?? '')

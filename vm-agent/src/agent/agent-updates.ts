@@ -64,7 +64,7 @@ export async function createAgentUpdates(deps: AgentUpdatesDeps, options: AgentU
           coordinator: reachability.hasResponded(),
           mesh: cluster.membership.view()?.phase === 'member',
         }),
-        restart: () => again.abort(new DOMException('restarting with another version', 'AbortError')),
+        restart: () => again.abort(new DOMException('restarting to switch versions', 'AbortError')),
       }),
   }
 }

@@ -148,6 +148,6 @@ export function createClientPin(deps: ClientPinDeps): ClientPin {
 
 function hadContext(): AgentError {
   return new AgentError('had-context', 'A context was applied after this PIN was requested from the web UI', {
-    hint: 'Run muster-agent pair --add as root, and enter the PIN that it shows.',
+    hint: 'Run "muster-agent pair --add" as root, and enter the PIN that it shows.',
   })
 }

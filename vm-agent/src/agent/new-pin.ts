@@ -42,7 +42,7 @@ export async function endPairing(stateDir: string, isConfirmed: boolean): Promis
   const owner = await ownerOf(stateDir)
   if (owner !== undefined && !isConfirmed) {
     throw new AgentError('already-paired', `This machine belongs to ${owner}`, {
-      hint: 'To unpair it and show a new PIN, run muster-agent pair --yes. Its configuration is not affected.',
+      hint: 'To unpair it and show a new PIN, run "muster-agent pair --yes". Its configuration is not affected.',
     })
   }
   await dropPairingRecord(stateDir)
@@ -51,7 +51,7 @@ export async function endPairing(stateDir: string, isConfirmed: boolean): Promis
 
 function pausing(resumeInMs: number): AgentError {
   const seconds = Math.ceil(resumeInMs / 1000)
-  return new AgentError('pin-pausing', `Too many wrong attempts: this machine shows no PIN for another ${seconds} s`, {
+  return new AgentError('pin-pausing', `Too many wrong PIN attempts: pairing is blocked for another ${seconds} s`, {
     hint: 'A new PIN then appears automatically.',
   })
 }

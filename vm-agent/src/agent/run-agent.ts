@@ -134,7 +134,7 @@ async function memberFrontend(deps: AgentDeps, { settings, history, signal }: Ag
     services: [],
     async showPin() {
       throw new AgentError('no-coordinator', 'this machine cannot be paired because it has no coordinator', {
-        hint: 'Set coordinator in /etc/muster/agent.conf, and restart the agent.',
+        hint: 'Set "coordinator" in /etc/muster/agent.conf, and restart the agent.',
       })
     },
     refresh: () => notifier.notify(),

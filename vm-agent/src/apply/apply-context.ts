@@ -185,7 +185,8 @@ async function planFor(deps: ApplyDeps, request: PreviewRequest) {
 function refusalOf(diagnostics: readonly Diagnostic[], isStrict: boolean): ApplyError {
   const missing = diagnostics.find(({ code }) => code === 'parameter-missing')
   if (missing !== undefined) {
-    const hint = 'Apply it from its web page or with "muster machine apply", and enter the value there.'
+    const hint =
+      'Apply the context from the machine\'s page in the web UI or with "muster machine apply", and enter the value there.'
     return new ApplyError('parameters-missing', lowerFirst(missing.message), { hint })
   }
   const unfit = diagnostics.find(({ code }) => code === 'parameter-refused')

@@ -48,7 +48,7 @@ const MAX_NAMED = 5
 function nothingRemoved(unnamed: readonly ManagedResource[]): ApplyWarning {
   const named = unnamed.slice(0, MAX_NAMED).map(({ address }) => shownAddress(address))
   const rest = unnamed.length > MAX_NAMED ? ` and ${unnamed.length - MAX_NAMED} more` : ''
-  const message = `nothing from the previous context is removed while this one has errors: ${named.join(', ')}${rest}`
+  const message = `the new context has errors, so these resources from the previous context were not removed: ${named.join(', ')}${rest}`
   return { address: 'context', code: 'nothing-removed', message }
 }
 
@@ -229,7 +229,7 @@ function refuseWhenStrict(
   const problem = notDone[0]?.reason ?? warnings.find(({ code }) => isRefusedWhenStrict(code))?.message
   if (problem === undefined) return
   throw new ApplyError('not-done', problem, {
-    hint: notDone[0]?.needsRoot === true ? 'Run as root, or without --strict.' : 'Fix this, or run without --strict.',
+    hint: notDone[0]?.needsRoot === true ? 'Run as root, or omit --strict.' : 'Fix the problem, or omit --strict.',
   })
 }
 

@@ -54,13 +54,16 @@ export function registerRun(program: Command): void {
     .option('--issue <file>', 'also write the PIN to a file that getty shows above the login prompt')
     .option('--log-format <format>', 'json or human (default: json)')
     .option('--log-level <level>', 'debug, info, warn or error (default: info)')
-    .option('--address <ip>', "this machine's address in its cluster (default: that of the default route's interface)")
+    .option(
+      '--address <ip>',
+      "this machine's address in its cluster (default: the address of the default route's interface)",
+    )
     .option(
       '--dns-listen <address>',
       'listen address for service DNS: ADDRESS:PORT or off (default: 127.53.53.53:53 as root)',
     )
     .option('--metrics-listen <address>', 'listen address for Prometheus metrics: ADDRESS:PORT or off (default: off)')
-    .option('--user-data <on|off>', "apply the context in this machine's user-data (default: on if the root is /)")
+    .option('--user-data <on|off>', "apply the context in this machine's user-data (default: on if --root is /)")
     .addOption(new Option('--notify-socket <path>').env('NOTIFY_SOCKET').hideHelp())
     .addOption(new Option('--watchdog-usec <n>').env('WATCHDOG_USEC').hideHelp())
     .addOption(new Option('--locale <name>').env('LANG').hideHelp())

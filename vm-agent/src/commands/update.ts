@@ -75,7 +75,7 @@ async function check(io: CommandIo, settings: AgentSettings): Promise<UpdateResu
   const source = sourceFor({ clock: systemClock, fetch: createFetch() }, settings)
   if (source === undefined) {
     throw new UpdateError('no-source', 'no update source is configured', {
-      hint: 'Set coordinator or update_url in /etc/muster/agent.conf.',
+      hint: 'Set "coordinator" or "update_url" in /etc/muster/agent.conf.',
     })
   }
   const { current } = await createVersionStore(stateDir).pointers()
@@ -223,6 +223,6 @@ async function rolledBackSince(
 
 function noAgent(): UpdateError {
   return new UpdateError('no-agent', 'the agent is not running on this machine', {
-    hint: 'Start it with systemctl start muster-agent. To check only, run muster-agent update --check.',
+    hint: 'Start it with "systemctl start muster-agent". To only check for an update, run "muster-agent update --check".',
   })
 }

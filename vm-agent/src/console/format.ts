@@ -115,7 +115,7 @@ export function formatApply(summary: ApplySummary): string {
 function interruptedTimes(interrupted: InterruptedApply): string {
   const { startedAt, takenBackAt } = interrupted
   const begun = startedAt === undefined ? '' : `started ${formatTime(startedAt)}, `
-  return `FAILED. ${formatInterruptedApply(interrupted)} (${begun}next start ${formatTime(takenBackAt)})`
+  return `FAILED. ${formatInterruptedApply(interrupted)} (${begun}restarted ${formatTime(takenBackAt)})`
 }
 
 /** Formats the state of the user-data context in one or two sentences. */
@@ -155,13 +155,13 @@ export function formatOutage(outage: OutageView, view: ConsoleView, hasCountdown
   const time = problem.cause === 'clock' ? [`This machine's clock reads ${formatTime(isoTime(view.now))}.`] : []
   const again = retryInMs === undefined ? 'Retrying now.' : `Retrying in ${countdown(retryInMs)}.`
   const promise =
-    view.body.kind === 'offline' ? 'The PIN appears as soon as it works.' : 'The agent retries automatically.'
+    view.body.kind === 'offline' ? 'The PIN appears once the agent connects.' : 'The agent retries automatically.'
   return [problem.detail, ...time, PROBLEM_HINTS[problem.cause], hasCountdown ? `${again} ${promise}` : promise]
 }
 
 const REFUSAL_HINTS: Readonly<Record<string, string>> = {
   'token-used':
-    'Another machine already used this join token, perhaps the one that this was cloned from. Use a new token.',
+    'Another machine already used this join token, perhaps the one this machine was cloned from. Use a new token.',
   'token-expired': 'The join token has expired. Use a new token.',
   'token-unknown': 'The join token was not issued by this cluster. Use a new token.',
   'slot-superseded': 'Another machine has replaced this one. Use a new join token, or delete this machine.',

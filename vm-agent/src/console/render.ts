@@ -79,7 +79,7 @@ function pinText(
   const who = body.owner === undefined ? 'Sign in' : `Sign in as ${body.owner}`
   const lines = ['', `${who} and enter this PIN at`, '', `${INDENT}${body.verificationUrl}`, '']
   if (body.outage !== undefined) {
-    lines.push('THE COORDINATOR CANNOT BE REACHED JUST NOW.', ...formatOutage(body.outage, view, true), '')
+    lines.push('THE COORDINATOR IS CURRENTLY UNREACHABLE.', ...formatOutage(body.outage, view, true), '')
   } else if (body.claimant !== undefined) lines.push(`${body.claimant} is using this PIN now.`)
   else if (body.wrongTries > 0) lines.push(`A wrong PIN was entered (${body.wrongTries} of 3).`)
   const left = countdown(body.expiresInMs)

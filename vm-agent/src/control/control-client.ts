@@ -81,7 +81,7 @@ function toError(cause: unknown, pid: number | undefined): unknown {
         },
       )
     case 'not-permitted':
-      return new AgentConnectionError('not-permitted', "only the agent's own user can connect to it", {
+      return new AgentConnectionError('not-permitted', 'only the user that runs the agent can connect to it', {
         cause,
         hint: "Run this as the agent's user, usually root.",
       })
@@ -93,13 +93,13 @@ function toError(cause: unknown, pid: number | undefined): unknown {
 function noAgent(cause: unknown): AgentConnectionError {
   return new AgentConnectionError('no-agent', 'the agent is not running on this machine', {
     cause,
-    hint: 'Start it with systemctl start muster-agent or muster-agent run. For an agent in a tree, pass --root.',
+    hint: 'Start it with "systemctl start muster-agent" or "muster-agent run". For an agent in a tree, pass --root.',
   })
 }
 
 function notReady(pid: number, cause: unknown): AgentConnectionError {
   return new AgentConnectionError('not-ready', `the agent (process ${pid}) is not listening on its control socket`, {
     cause,
-    hint: 'Try again in a moment. If the problem persists, run systemctl restart muster-agent.',
+    hint: 'Try again in a moment. If the problem persists, run "systemctl restart muster-agent".',
   })
 }

@@ -139,5 +139,5 @@ function formatCloneNotice(changed: readonly ChangedEvidence[]): string {
 }
 
 function formatWeakEvidence(stateDir: string): string {
-  return `/etc/machine-id has changed, but nothing else indicates whether this machine is a clone. If it is, stop the agent and remove ${stateDir}.`
+  return `/etc/machine-id has changed, so this machine may be a clone, but no other identifier confirms it. If it is a clone, stop the agent and remove ${stateDir}.`
 }

@@ -77,5 +77,5 @@ export function isSameRecord(left: IdentityRecord, right: IdentityRecord): boole
 }
 
 function hintFor(path: string): string {
-  return `If this machine is not a clone, remove ${path}. If it is, also remove agent.key, machine.json and mesh from that directory.`
+  return `Remove ${path}. If this machine is a clone, also remove agent.key, machine.json and mesh from the same directory.`
 }

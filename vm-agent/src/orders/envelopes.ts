@@ -48,7 +48,7 @@ async function openMachineParty(stateDir: string, { privateKey }: AgentKey, rand
   try {
     return await openParty({ signing: privateKey.export({ format: 'jwk' }).d ?? '', sealing })
   } catch (cause) {
-    const hint = `Remove ${path}, restart the agent, and add your client again with muster-agent pair --add.`
+    const hint = `Remove ${path}, restart the agent, and add your client again with "muster-agent pair --add".`
     throw damagedFile(path, 'it does not contain an age key', { cause, hint })
   }
 }
@@ -87,7 +87,7 @@ function shortened(reply: MachineReply): MachineReply {
     case 'finished':
       return {
         ...reply,
-        report: ['The report is too large to send. Run muster-agent status on the machine to see it.'],
+        report: ['The report is too large to send. Run "muster-agent status" on the machine to see it.'],
       }
     case 'progress':
       return { ...reply, address: '', message: '' }

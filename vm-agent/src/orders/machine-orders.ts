@@ -145,7 +145,7 @@ export function createMachineOrders(deps: MachineOrdersDeps, first: OrdersState 
     if (state === undefined) throw new Error('a machine without an owner does not accept orders')
     if (keyring.accountId !== state.authority.accountId) {
       throw new AgentError('other-account', 'The PIN was entered from a different account and was rejected', {
-        hint: 'Sign in as the owner of this machine. To change the owner, run muster-agent pair --yes.',
+        hint: 'Sign in as the owner of this machine. To change the owner, run "muster-agent pair --yes".',
       })
     }
     const { keys } = await openEnvelopes()

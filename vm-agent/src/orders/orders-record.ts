@@ -71,7 +71,7 @@ export async function newOwnerOf(stateDir: string, { machineId, owner }: OwnedMa
 
 async function readOrders(stateDir: string): Promise<Static<typeof Stored> | undefined> {
   const path = join(stateDir, ORDERS_FILE)
-  const hint = `Remove ${path}. The machine then accepts no orders until you add a client with muster-agent pair --add.`
+  const hint = `Remove ${path}. The machine then accepts no remote commands until you add a client with "muster-agent pair --add".`
   return await readStateRecord(path, Stored, hint)
 }
 

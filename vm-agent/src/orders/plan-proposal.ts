@@ -44,7 +44,10 @@ function planResult({ changes, diagnostics: found, warnings, parameters: states 
     .filter(({ code }) => code === 'nothing-removed')
     .map(({ code, message }) => note(code, message))
   if (leftOut.length === 0) return { changes: [...shown], diagnostics: [...removals, ...diagnostics], parameters }
-  const cut = note('plan-cut', `The plan has ${total} changes. Too many to list: ${leftOut.join(', ')}.`)
+  const cut = note(
+    'plan-cut',
+    `The plan has ${total} changes, too many to list in full. Not shown: ${leftOut.join(', ')}.`,
+  )
   return { changes: [...shown], total, diagnostics: [cut, ...removals, ...diagnostics], parameters }
 }
 

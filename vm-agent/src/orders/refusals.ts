@@ -16,17 +16,20 @@ const MESSAGES: Readonly<Record<Code, readonly [message: string, hint: string]>>
   'no-context': ['The machine has no stored context to follow', 'Apply one of your saved contexts first.'],
   'not-following': [
     'The machine does not follow this context',
-    'Following was turned off, or ended when another context was applied or an apply was undone.',
+    'Automatic updates were turned off. Applying another context or undoing an apply also turns them off.',
   ],
-  'version-old': ['The machine has already had this version or a newer one', 'To go back to it, apply it manually.'],
+  'version-old': [
+    'The machine has already received this version or a newer one',
+    'To go back to this version, apply it manually.',
+  ],
   interrupted: [
     'The agent restarted before it could report the result',
-    'Reload the machine to see its current state.',
+    "Reload the machine's page to see its current state.",
   ],
   'owner-only': ['Only the owner can control automatic updates', 'Apply the new version manually.'],
   'plan-too-large': [
     'The plan is too large to be shown for approval',
-    'Run muster-agent plan on the machine to see it.',
+    'Run "muster-agent plan" on the machine to see it.',
   ],
 }
 

@@ -46,7 +46,7 @@ export const PROBLEM_HINTS: Readonly<Record<ProblemCause, string>> = {
   unreachable: 'Check the network cable or virtual network, and the default route.',
   timeout: 'Check the network and any firewalls between this machine and the coordinator.',
   tls: "Install the CA certificate, or correct the coordinator's address.",
-  clock: "Set this machine's clock (date, NTP): the certificate is not valid at the time it shows.",
+  clock: "Set this machine's clock, or enable NTP: the certificate is not valid at the time that the clock shows.",
   proxy: 'Check the proxy settings, and that the network does not require a login page.',
   server: "The problem is on the coordinator's side; contact its operator.",
   busy: 'No action is needed: the coordinator is busy, and this machine will retry.',

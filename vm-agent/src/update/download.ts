@@ -119,7 +119,7 @@ async function freeOnDisk(path: string): Promise<number> {
 
 function damaged(file: ReleaseFile, what: string): UpdateError {
   return new UpdateError('damaged', `${file.name} ${file.sha256.slice(0, 12)} does not match the release: ${what}`, {
-    hint: 'Check the server with npm run release -- verify. The next attempt downloads the file again.',
+    hint: 'Check the server with "npm run release -- verify". The next attempt downloads the file again.',
   })
 }
 

@@ -76,7 +76,7 @@ function rejectionReason(release: Release, { running, seen, now }: ReleaseFacts)
     return `it is dated ${release.publishedAt}, but a release dated ${seen.publishedAt} was already seen`
   }
   if (seen !== undefined && compareVersions(release.version, seen.version) < 0) {
-    return `${seen.version} was already seen on this channel`
+    return `a newer version, ${seen.version}, was already seen on this channel`
   }
   // A development checkout may have any version string.
   if (isVersion(running) && compareVersions(release.version, running) < 0) return `it is older than ${running}`

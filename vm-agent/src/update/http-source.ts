@@ -39,7 +39,7 @@ export function createHttpSource({ clock, fetch }: HttpSourceDeps, baseUrl: stri
       if (response.status === 404) {
         await response.body?.cancel()
         throw new UpdateError('no-channel', `${baseUrl} has no channel ${channel}`, {
-          hint: 'Publish to that channel, or set update_channel to an existing one.',
+          hint: 'Publish a release to that channel, or set "update_channel" to an existing one.',
         })
       }
       if (!response.ok) throw await badStatus(baseUrl, response)
@@ -47,7 +47,7 @@ export function createHttpSource({ clock, fetch }: HttpSourceDeps, baseUrl: stri
       let bytes = 0
       for await (const piece of piecesOf(response, signal)) {
         bytes += piece.length
-        if (bytes > MAX_CHANNEL_CHARS) throw unreachable(baseUrl, 'the response is too long to be a channel')
+        if (bytes > MAX_CHANNEL_CHARS) throw unreachable(baseUrl, 'the response is too large to be a channel file')
         pieces.push(piece)
       }
       return Buffer.concat(pieces).toString('utf8')

@@ -87,7 +87,7 @@ export async function openUpdates(deps: OpenUpdatesDeps, options: OpenUpdatesOpt
   }
 }
 
-const NO_LAUNCHER = 'this agent was not started by its service, which is required to switch versions'
+const NO_LAUNCHER = 'this agent cannot switch versions because it was not started by its systemd service'
 
 /** Returns the configured release source, if any. */
 export function sourceFor(

@@ -175,7 +175,7 @@ export function createUpdatePerformer(deps: UpdateDeps, facts: UpdateFacts, star
 function sourceOf({ source }: Pick<UpdateDeps, 'source'>): ReleaseSource {
   if (source !== undefined) return source
   throw new UpdateError('no-source', 'no update source is configured', {
-    hint: 'Set coordinator or update_url in /etc/muster/agent.conf.',
+    hint: 'Set "coordinator" or "update_url" in /etc/muster/agent.conf.',
   })
 }
 

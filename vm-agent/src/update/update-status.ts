@@ -54,7 +54,7 @@ export function formatUpdate(state: UpdateState): string {
       return `${state.candidate.release.version} is installed and will start once the machine is idle`
     case 'beginning':
     case 'restarting':
-      return 'restarting with another version'
+      return 'restarting to switch versions'
     case 'trial':
     case 'confirming':
       return `${state.trial.version} is on trial`

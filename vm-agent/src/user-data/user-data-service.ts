@@ -138,8 +138,8 @@ export function createUserData(deps: UserDataDeps): UserData {
 
   async function giveUp(entry: UserDataEntry): Promise<void> {
     const problem = entry.problem ?? {
-      message: `it was interrupted on ${MAX_TRIES} consecutive starts of this machine`,
-      hint: 'It may be rebooting the machine. Fix it, then apply it with muster-agent apply FILE.',
+      message: `the apply was interrupted on ${MAX_TRIES} consecutive boots`,
+      hint: 'The context may be rebooting the machine. Fix the context, then apply it with "muster-agent apply FILE".',
     }
     const after: UserDataEntry = { ...entry, phase: 'failed', at: now(), problem }
     await writeUserDataEntry(applyDeps.stateDirectory, after)

@@ -32,6 +32,6 @@ test('status tells in words what the cloud agent wants, and shows neither text n
   } as const
   await writeAssignment(state, { cluster: 'clu_a', outcome, isRestored: true, ...waiting })
   expect((await runAgent(['status', '--root', root])).stdout).toMatch(
-    /disk errors\n +Accepted, but no cloud in use has capacity/,
+    /disk errors\n +Accepted, but no active cloud has capacity/,
   )
 })

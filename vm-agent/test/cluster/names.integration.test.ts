@@ -21,6 +21,6 @@ test.runIf(canMakeNamespaces)('programs of the system find services by name, and
     four: '10.0.0.1',
     six: 'fd00::1',
     nobody: 'not found',
-    doctor: { status: 'ok', message: 'six.service.muster is fd00::1' },
+    doctor: { status: 'ok', message: 'six.service.muster resolves to fd00::1' },
   })
 })

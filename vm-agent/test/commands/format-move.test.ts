@@ -12,7 +12,7 @@ test('a request is shown with its answer, and with the name of the cluster', () 
     'Deferred: too many ask. The request remains pending.',
     'Run "muster-agent status" to follow its progress; the owner can use "muster cluster events farm".',
   ])
-  expect(linesOf({ move: { since } })[1]).toBe('Its cloud agent has not responded yet.')
+  expect(linesOf({ move: { since } })[1]).toBe('The cloud agent has not responded yet.')
   expect(linesOf({ move: { since, status: { state: 'refused', why: 'no\u001b' } } }).slice(1)).toEqual([
     'Refused: no\ufffd.',
   ])

@@ -153,7 +153,7 @@ test('a certificate that is not valid yet shows what time the machine believes i
   const problem = { cause: 'clock', detail: 'The certificate is not valid now.' } as const
   const text = printed(viewOf({ kind: 'offline', problem, retryInMs: 1 }))
   expect(text).toContain("This machine's clock reads 22 Nov 2026 15:04 UTC.")
-  expect(text).toContain('The PIN appears as soon as it works.')
+  expect(text).toContain('The PIN appears once the agent connects.')
 })
 
 test('steps of an apply are not counted before their number is known', () => {

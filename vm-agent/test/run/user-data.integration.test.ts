@@ -126,7 +126,7 @@ describe.runIf(isRoot)('a script in raw user-data', () => {
       await agent.cut()
     }
     const last = machine.start()
-    await last.shows('User-data: NOT APPLIED: it was interrupted on 5 consecutive starts of this machine.')
+    await last.shows('User-data: NOT APPLIED: the apply was interrupted on 5 consecutive boots.')
     await last.shows('It will not be retried.')
     await last.stop()
   })

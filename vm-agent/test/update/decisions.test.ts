@@ -44,7 +44,7 @@ describe('a release', () => {
       'of a version below one that was seen is refused',
       release(),
       seen('1.3.0', NOW - 2 * DAY),
-      '1.3.0 was already seen',
+      'a newer version, 1.3.0, was already seen',
     ],
     ['for other machines is refused', release({}, { arch: 'arm64' }), facts(), 'no agent for linux x64'],
     ['of another program is refused', release({}, { name: 'muster' }), facts(), 'no agent for linux x64'],

@@ -70,7 +70,7 @@ export function createCoordinatorControl(deps: CliDeps, api: ApiClient, cluster:
         if (cloud.isOnline || forgottenClouds.includes(cloud.name)) continue
         const remaining = formatCount(cloud.machines.length, 'machine')
         terminal.note(
-          `The agent for ${cloud.name} is offline; ${remaining} may still be running there. If it is gone for good, use --forget.`,
+          `The agent for ${cloud.name} is offline; ${remaining} may still be running there. If the agent is permanently gone, use --forget.`,
         )
       }
     },

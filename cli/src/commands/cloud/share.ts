@@ -76,7 +76,7 @@ export function addCloudShare(parent: Command, host: CommandHost): void {
     .argument('<cloud>', 'Cloud name or ID; OWNER/NAME for a cloud shared with you')
     .argument('[person]', 'User or group, as listed by "muster cloud share"; omit to remove your own access')
     .option('--transfer', 'Only cancel the pending ownership transfer')
-    .option('--renew', 'Re-sign an invalid access list for everyone else on it')
+    .option('--renew', 'If the access list is no longer valid, re-sign it for the remaining users')
   unshare.action((name: string, person: string | undefined, options: CloseOptions) =>
     host.run(unshare, (deps) => {
       if (options.transfer === true) return withdraw(deps, name, person)
@@ -221,7 +221,7 @@ async function openOwnCloud(deps: CliDeps, name: string) {
 function requireChangeable({ name, report }: Cloud, person: string): void {
   if (report !== undefined && report.access === undefined) {
     throw new CliError('not-allowed', `The agent for ${name} only accepts users listed in its config file`, {
-      hint: 'Add them to "users" in that file. Or remove "remote_users = off", and update the agent if it is outdated.',
+      hint: 'Add the user or group to "users" in that file. Or remove "remote_users = off", and update the agent if it is outdated.',
     })
   }
   if (report?.users?.some(({ account, isSigned }) => account === person && isSigned !== true) === true) {
@@ -270,7 +270,9 @@ async function giveCloudBack(deps: CliDeps, api: ApiClient, cloud: Cloud): Promi
   const call = { signal: deps.signal }
   const { account } = await api.accounts.session(call)
   await api.clouds.giveBack(cloud.id, call)
-  deps.terminal.print(`${referenceOf(cloud)} is no longer shared with ${account.login}. ${cloud.owner} can see this.`)
+  deps.terminal.print(
+    `${referenceOf(cloud)} is no longer shared with ${account.login}. ${cloud.owner} can see that you gave up access.`,
+  )
   deps.terminal.printJson({ cloudId: cloud.id, with: account.login })
   return EXIT.done
 }

@@ -49,7 +49,7 @@ async function remove(deps: CliDeps, reference: string, options: DeleteOptions):
     const { id, name } = cluster
     const deployment = await control.findDeployment()
     if (deployment === undefined && forget.length > 0) {
-      throw new CliError('usage', `${name} was never deployed, so there is no cloud to forget`)
+      throw new CliError('usage', `${name} was never deployed, so --forget does not apply`)
     }
     const isDeleted = deleteDefinition !== undefined && !keepDefinition
     if (yes !== true && !(await terminal.confirm(formatPrompt(cluster, deployment, isDeleted), signal))) {

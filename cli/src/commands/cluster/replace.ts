@@ -35,7 +35,7 @@ async function replace(
   const { terminal } = deps
   if (oldIsGone !== true) {
     throw new CliError('usage', `Cannot verify that the old ${service} has stopped`, {
-      hint: 'Make sure it will never run again, since two of them would split the queue. Then add --old-is-gone.',
+      hint: 'Make sure that the old machine will never run again: two running at once would split the queue. Then add --old-is-gone.',
     })
   }
   const replaced: ReplacedMachine = { service, ...(to === undefined ? {} : { cloud: to }) }

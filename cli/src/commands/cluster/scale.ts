@@ -29,7 +29,7 @@ export function addClusterScale(parent: Command, host: CommandHost): void {
     .argument('<cluster>', 'Cluster name or ID')
     .argument('<service=count...>', 'SERVICE=N, or SERVICE=N@CLOUD for a single cloud', parseCountOverride)
     .option('--no-wait', 'Do not wait for the machines to become ready')
-    .option('-y, --yes', 'Skip the confirmation prompt, even if more than the counts would change')
+    .option('-y, --yes', 'Skip the confirmation prompt, even if the plan changes more than machine counts')
     .addHelpText('after', EXAMPLES)
   command.action((reference: string, counts: readonly CountOverride[], flags: ScaleFlags) =>
     host.run(command, (deps) => scale(deps, reference, counts, flags)),

@@ -143,7 +143,7 @@ function neededText({ service, count, why }: NeededMachines, defined: ClusterSer
   const head =
     defined?.vacuum === true
       ? `${service} is scaled to ${machines} (vacuum mode):`
-      : `${service} is scaled to ${machines} for its queue:`
+      : `${service} is scaled to ${machines} based on its queue:`
   return [head, ...why.map((reason) => `  ${printable(reason)}`)].join('\n')
 }
 

@@ -65,7 +65,7 @@ async function simulate(deps: CliDeps, file: string, { jobs: jobsFile, boot }: S
   }
   if (definition.services.some(({ vacuum }) => vacuum === true)) {
     throw new CliError('usage', `${displayName(file)} has vacuum workers, which cannot be simulated`, {
-      hint: 'Remove "vacuum" to simulate workers that scale with a queue.',
+      hint: 'Remove "vacuum" from the definition to simulate workers that scale with a queue.',
     })
   }
   const trace = parseJobTrace(new TextDecoder().decode(await readBytes(terminal, jobsFile, MAX_FILE_BYTES)))

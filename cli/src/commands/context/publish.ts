@@ -126,8 +126,8 @@ async function findCurrent(
 function rejectUnsealing(current: Context | undefined, text: string, options: PublishOptions): void {
   const staysReadable = options.seal !== true && options.plain !== true && !isSealed(text)
   if (current?.latest.format !== 'age' || !staysReadable) return
-  throw new CliError('usage', `"${options.name}" is sealed, but this version would not be`, {
-    hint: 'Add --seal, or --plain to let the coordinator read it.',
+  throw new CliError('usage', `"${options.name}" is sealed, but this version would be saved unencrypted`, {
+    hint: 'Add --seal to encrypt it, or --plain to let the coordinator read it.',
   })
 }
 

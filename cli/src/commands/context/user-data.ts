@@ -46,7 +46,10 @@ export function addContextUserData(parent: Command, host: CommandHost): void {
     .option('--join <file>', 'Include the [muster] section written by "muster cluster authorize"')
     .option('--coordinator <url>', 'Coordinator URL for the machine (default: its public URL)')
     .option('--mirror <url>', 'Mirror of the dist folder to try first (repeatable)', collect, [])
-    .option('--release-key <file>', "Keys to pin and to verify the channel with (default: the coordinator's keys)")
+    .option(
+      '--release-key <file>',
+      "Release keys to pin on the machine and verify the channel with (default: the coordinator's keys)",
+    )
     .option('--passphrase-file <file>', 'Read the passphrase for a sealed context from a file ("-" for standard input)')
     .option('--gzip', 'Compress the output, which cloud-init accepts; requires --out')
     .option('-o, --out <file>', 'Write the output to a new file readable only by you')

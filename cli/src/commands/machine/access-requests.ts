@@ -89,7 +89,7 @@ async function decline(deps: CliDeps, reference: string, person: string): Promis
   if (user === undefined) throw notWaiting(machine, person)
   await api.machines.declineAccess(machine.id, user.accountId, { signal: deps.signal })
   const isKnown = user.admitted.length > 0 ? ' Their previously approved clients keep access.' : ''
-  deps.terminal.print(`Declined the request from ${printable(person)}, who can see this.${isKnown}`)
+  deps.terminal.print(`Declined the request from ${printable(person)}, who can see that you declined.${isKnown}`)
   deps.terminal.printJson({ machineId: machine.id, declined: person })
   return EXIT.done
 }

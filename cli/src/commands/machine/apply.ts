@@ -102,7 +102,7 @@ async function applyToAll(
     onRolled: (one) => terminal.print(lineOf(deps, proposal, one)),
   })
   const left = rolled.filter((one) => !one.isDone && one.error === undefined)
-  if (left.length > 0) terminal.print(`Skipped ${left.length} more.`)
+  if (left.length > 0) terminal.print(`Skipped the remaining machines (${left.length}).`)
   terminal.printJson({ machines: rolled.map(jsonOf) })
   const [tried] = rolled
   if (tried !== undefined && !tried.isDone && tried.error instanceof CliError) throw tried.error

@@ -24,7 +24,7 @@ export function addMarketDeprecate(parent: Command, host: CommandHost): void {
     .option('--reason <text>', 'One-sentence reason, shown to users')
     .option('--successor <context>', 'Recommended replacement: OWNER/NAME, or NAME for one of yours')
     .option('--end', 'Remove the deprecation')
-    .option('--cluster', 'Treat the name as a cluster definition')
+    .option('--cluster', 'Deprecate a cluster definition instead of a context')
   command.action((name: string, options: DeprecateOptions) =>
     host.run(command, (deps) => deprecate(deps, name, options)),
   )

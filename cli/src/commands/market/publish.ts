@@ -122,7 +122,7 @@ async function openVersion(deps: CliDeps, api: ApiClient, { id, name }: Publisha
   const { value, etag } = await api.contexts.get(id, { signal })
   if (value.latest.version !== version) {
     const hint = `Publish the latest version (${value.latest.version}), or remove the values manually.`
-    throw new CliError('usage', 'Only the latest version can be converted to use parameters', { hint })
+    throw new CliError('usage', 'Private values can only be replaced with parameters in the latest version', { hint })
   }
   const note = `version ${version} with private values replaced by parameters`
   const saved = await api.contexts.saveVersion(id, { format: 'plain', body: text, note }, etag, { signal })

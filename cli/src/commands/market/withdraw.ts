@@ -12,9 +12,9 @@ import { findPublishable } from './find-entry.ts'
 export function addMarketWithdraw(parent: Command, host: CommandHost): void {
   const withdraw = parent
     .command('withdraw')
-    .description('Withdraw a version from the market; machines that use it keep it')
+    .description('Withdraw a version from the market; machines that already use it are not affected')
     .argument('<context>', 'NAME@VERSION')
-    .option('--cluster', 'Treat the name as a cluster definition')
+    .option('--cluster', 'Withdraw a cluster definition instead of a context')
   withdraw.action((name: string, { cluster = false }: { cluster?: boolean }) =>
     host.run(withdraw, (deps) => withdrawVersion(deps, name, cluster)),
   )

@@ -52,8 +52,8 @@ function LastOperatorNote({ login }: { readonly login: string }) {
   if (self?.operator !== 'kept') return null
   return (
     <Alert color="yellow" variant="light" title="You are the last operator">
-      Your identity provider no longer lists you as an operator. You keep the role until there is another operator, so
-      assign it to someone else.
+      Your identity provider no longer lists you as an operator. You keep the role only until there is another operator.
+      Make someone else an operator.
     </Alert>
   )
 }

@@ -99,8 +99,8 @@ const PAGE_HINTS: Readonly<Record<string, string>> = {
   'no-agent': 'Add a cloud, or start the agent for an existing one.',
   'cluster-deployed': 'Terminate its machines first.',
   'unknown-cloud': 'Add it under Clouds, or choose another one.',
-  'secrets-sealed': 'Authorize this browser in Settings, from the browser that deployed the cluster.',
-  'agent-silent': 'Check when it was last seen on the Clouds page.',
+  'secrets-sealed': 'Open Settings in the browser that deployed the cluster, and authorize this browser there.',
+  'agent-silent': 'Check the Clouds page for when the agent was last seen.',
   'not-signed-in': 'Sign in again. Your input is kept until you leave this page.',
 }
 

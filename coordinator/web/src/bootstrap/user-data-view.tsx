@@ -49,7 +49,7 @@ export function UserDataView(props: UserDataViewProps) {
         </List.Item>
       </List>
       <Text size="sm" c={isTooLarge ? 'red' : 'dimmed'}>
-        {made.sizeBytes} of {MAX_USER_DATA_BYTES} bytes allowed for user-data.
+        {made.sizeBytes} of {MAX_USER_DATA_BYTES} bytes of user-data used.
       </Text>
       {isTooLarge ? (
         <GzipDownload text={made.text} />

@@ -83,8 +83,8 @@ function TransferForm({ cloudId, onClose }: { readonly cloudId: string; readonly
       <Stack>
         {transfer.error !== null && <ProblemAlert error={transfer.error} />}
         <Text size="sm">
-          Nothing changes until the new owner accepts. You then lose access, as does everyone you shared the cloud with
-          here. Users listed in the agent’s config file keep their access. Delete your own clusters in this cloud first.
+          Nothing changes until the new owner accepts. You and everyone you shared the cloud with then lose access,
+          except users listed in the agent’s config file. Delete your own clusters in this cloud first.
         </Text>
         <TextInput
           label="Username"
@@ -96,7 +96,7 @@ function TransferForm({ cloudId, onClose }: { readonly cloudId: string; readonly
           data-autofocus
         />
         <Text size="sm" c="dimmed">
-          The agent and its credentials stay on their current host. Let the new owner know where it is.
+          The agent and its credentials stay on their current host. Let the new owner know which host that is.
         </Text>
         <Group justify="flex-end">
           <Button variant="default" onClick={onClose}>
@@ -131,8 +131,8 @@ export function IncomingTransfer({ cloud }: { readonly cloud: Cloud }) {
         {decline.error !== null && <ProblemAlert error={decline.error} />}
         <Group justify="space-between">
           <Text size="sm" flex="1 1 260px">
-            If you accept, the agent trusts only your browsers and CLIs, and you pay for its machines. Request access to
-            the agent’s host as well.
+            If you accept, the agent trusts only your browsers and CLIs, and you pay for the cloud’s machines. Ask the
+            current owner for access to the agent’s host as well.
           </Text>
           <Group gap="xs">
             <Button

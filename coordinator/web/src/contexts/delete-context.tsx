@@ -25,7 +25,7 @@ export function DeleteContext({ context, etag, machineCount }: DeleteContextProp
       <Text size="sm">
         {machineCount === 0
           ? 'Deletes the context with all its versions. This cannot be undone.'
-          : `This context is in use by machines (${machineCount}). Apply a different context to them or forget them before you delete it.`}
+          : `This context is in use by machines (${machineCount}). Before you delete it, apply a different context to those machines or remove them from your account.`}
       </Text>
       <Button
         color="red"

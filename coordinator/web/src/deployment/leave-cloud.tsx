@@ -1,5 +1,5 @@
 import { Button, Group, Text } from '@mantine/core'
-import { hasCloudLeft, stayingServices } from '@muster/clusters/operations/move-workers.ts'
+import { hasRemainingCloud, pinnedServices } from '@muster/clusters/operations/move-workers.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { useLeaveCloud } from '../api/deployment-mutations.ts'
@@ -15,8 +15,8 @@ interface LeaveCloudProps {
 export function LeaveCloud({ cluster: { id, definition }, deployment, cloud }: LeaveCloudProps) {
   const leave = useLeaveCloud(id, definition, cloud)
   const isLeaving = deployment.leaving?.includes(cloud) === true
-  const canLeave = hasCloudLeft(definition.clouds, [...(deployment.leaving ?? []), cloud])
-  const staying = stayingServices({ definition, machines: deployment.machines }, cloud)
+  const canLeave = hasRemainingCloud(definition.clouds, [...(deployment.leaving ?? []), cloud])
+  const staying = pinnedServices({ definition, machines: deployment.machines }, cloud)
   return (
     <>
       {leave.error !== null && <ProblemAlert error={leave.error} />}
@@ -24,7 +24,7 @@ export function LeaveCloud({ cluster: { id, definition }, deployment, cloud }: L
         <Text size="sm">
           {isLeaving &&
             'Workers are leaving this cloud. Replacements launch first for pending jobs, and running jobs are allowed to finish. '}
-          {isLeaving && staying.length > 0 && `Singleton services stay: ${staying.join(', ')}.`}
+          {isLeaving && staying.length > 0 && `Singleton services stay in this cloud: ${staying.join(', ')}.`}
           {deployment.destination === cloud && 'Workers were moved to this cloud. New workers launch here first.'}
         </Text>
         {(isLeaving || canLeave) && (

@@ -38,7 +38,7 @@ const MESSAGES: Readonly<Record<ApplySummary['outcome'], OutcomeMessage>> = {
 
 const NOT_FILLED_IN: OutcomeMessage = {
   title: 'Waiting for parameters',
-  text: 'The context requires a value that this machine does not have. Apply it manually to enter the value. Nothing was changed.',
+  text: 'The context requires a parameter that is not set on this machine. Apply the context manually to enter a value. Nothing was changed.',
   color: 'yellow',
 }
 

@@ -84,7 +84,7 @@ const AVAILABLE = {
 }
 const TO_FILL_IN = {
   ...{ color: 'yellow', icon: <IconForms />, title: 'needs parameter values', button: 'Enter values' },
-  text: 'It requires a value that this machine does not have. The machine stays unchanged until you enter it.',
+  text: 'This version requires a parameter that is not set on this machine. The machine stays unchanged until you enter a value.',
 }
 
 function NewVersion({ machineId, contextId, version, isRefused }: NewVersionProps) {

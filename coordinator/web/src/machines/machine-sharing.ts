@@ -1,4 +1,4 @@
-import { admitGuests, letInBy, takeMachineOver } from '@muster/protocol/orders/guests.ts'
+import { admitGuests, admittedByShare, takeMachineOver } from '@muster/protocol/orders/guests.ts'
 import { OrderError } from '@muster/protocol/orders/order-error.ts'
 import { api } from '../api/api.ts'
 import type { Owner } from '../orders/owner-query.ts'
@@ -6,7 +6,7 @@ import type { SharedKind } from '../sharing/shared-kind.ts'
 
 const RIGHTS: SharedKind['rights'] = {
   read: 'They can view its state, addresses, context name and apply results. They cannot make changes.',
-  use: 'They can also apply contexts, which is equivalent to root access. This browser signs their keys for the machine. Members of an identity provider group must request access, and you approve each one.',
+  use: 'They can also apply contexts, which is equivalent to root access. This browser signs their keys so that the machine trusts them. Members of an identity provider group must request access, and you approve each one.',
   own: 'They can apply contexts now. Once they accept the transfer, the machine trusts only them and you lose access.',
 }
 
@@ -19,7 +19,7 @@ const RIGHTS: SharedKind['rights'] = {
 export function sharedMachines(self: Owner | undefined, isOwn: boolean): SharedKind {
   const { shares } = api.machines
   const update = async (machineId: string, name: string | undefined) => {
-    if (self !== undefined) await admitGuests(self.client, machineId, letInBy(name))
+    if (self !== undefined) await admitGuests(self.client, machineId, admittedByShare(name))
   }
   return {
     subject: 'machines',

@@ -71,7 +71,8 @@ function reasonFor({ keys, status: { pinRequests } }: Machine): string {
   if (pinRequests?.isAccepted === true)
     return 'The machine is offline. Once it is back online, you can request a PIN from here.'
   if (pinRequests !== undefined)
-    return 'A context has already been applied, so without the original browser only root on the machine can authorize you.'
-  const isOld = keys === undefined ? 'It was paired before signed orders were supported, and its' : 'Its'
+    return 'This machine already has a context. Without the browser that paired it, you need root access on the machine to authorize this one.'
+  const isOld =
+    keys === undefined ? 'The machine was paired before remote management was supported, and its' : 'The machine’s'
   return `${isOld} agent is too old to support remote PIN requests.`
 }

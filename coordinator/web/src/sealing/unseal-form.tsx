@@ -35,8 +35,8 @@ export function UnsealForm({ sealed, digest, version, name }: UnsealFormProps) {
       <form onSubmit={submit}>
         <Stack gap="sm" maw={460}>
           <Text size="sm">
-            The coordinator has only the encrypted text. Your passphrase is never sent. It unseals the text in this
-            browser until you close the page.
+            The coordinator has only the encrypted text. The text is unsealed in this browser and stays readable until
+            you close the page. Your passphrase is never sent.
           </Text>
           {opening.error !== null && <ProblemAlert error={opening.error} />}
           <PasswordInput

@@ -22,7 +22,7 @@ export function AdmitClient({ owner }: { readonly owner: Owner }) {
       {read.newcomer === undefined ? (
         <TextInput
           label="Authorize another browser or CLI"
-          description="Paste the link shown there."
+          description="Paste the link shown by that browser or CLI."
           value={text}
           error={read.problem}
           autoComplete="off"

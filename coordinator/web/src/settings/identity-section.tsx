@@ -24,7 +24,7 @@ export function IdentitySection({ identities }: { readonly identities: IdentityL
           <Text size="sm" c="dimmed">
             {identities.hasPassword
               ? 'Use single sign-on instead of this account’s password.'
-              : 'This account has no password, so you sign in with one of these providers. Tokens expire some time after your last sign-in.'}
+              : 'This account has no password, so you sign in with one of these providers. API tokens stop working if you do not sign in regularly.'}
           </Text>
         </Stack>
         <LinkedIdentities identities={identities} />

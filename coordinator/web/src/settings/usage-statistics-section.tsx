@@ -20,7 +20,7 @@ export function UsageStatisticsSection() {
         {change.error !== null && <ProblemAlert error={change.error} />}
         <Switch
           label="Include my machines in usage statistics"
-          description="Listings show how many machines use them, including cluster machines, and how many failed to apply them. Counts are anonymous and appear only once a listing has at least 5 users."
+          description="Listings show how many machines use them, including cluster machines, and on how many the apply failed. Counts are anonymous and appear only once a listing has at least 5 users."
           checked={change.isPending ? change.variables : (isCounted ?? false)}
           disabled={isCounted === undefined || change.isPending}
           onChange={(event) => change.mutate(event.currentTarget.checked)}

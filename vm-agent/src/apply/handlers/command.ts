@@ -60,7 +60,7 @@ async function run(desired: Command, machine: Machine): Promise<Performed> {
     return { warnings: [...warnings, ...(await missingResult(desired, machine))] }
   const message = `the command ${desired.name} ${describeRun(kept)}`
   if (desired.onFailure === 'continue') return { warnings: [...warnings, { code: 'command-failed', message }] }
-  throw new ApplyError('command-failed', message, { hint: 'Its output is in that file.' })
+  throw new ApplyError('command-failed', message, { hint: "See that file for the command's output." })
 }
 
 async function missingResult(desired: Command, machine: Machine): Promise<readonly HandlerWarning[]> {

@@ -66,7 +66,9 @@ async function run(desired: Script, machine: Machine, program: readonly string[]
   if (result.exitCode === 0 && !result.isTimedOut) return { warnings }
   const message = `the script ${describeRun(kept)}`
   if (desired.onFailure === 'abort') {
-    throw new ApplyError('command-failed', message, { hint: 'Fix the script; its output is in that file.' })
+    throw new ApplyError('command-failed', message, {
+      hint: "Check the script's output in that file, then fix the script.",
+    })
   }
   return { warnings: [...warnings, { code: result.isTimedOut ? 'script-timeout' : 'script-failed', message }] }
 }

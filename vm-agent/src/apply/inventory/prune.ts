@@ -140,7 +140,7 @@ function releaseEffect(trace: Trace): readonly Release[] {
  * join file does not make the machine leave.
  */
 function staysMember({ address }: ManagedResource): Finding {
-  const message = `kept, so the machine stays in its cluster; remove ${JOIN_FILE} to leave it`
+  const message = `kept so that the machine stays in its cluster; to leave the cluster, remove ${JOIN_FILE}`
   return {
     action: 'none',
     warnings: [{ code: 'kept', message }],

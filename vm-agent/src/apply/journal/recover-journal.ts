@@ -25,7 +25,7 @@ async function rollBack(deps: TransactionDeps, transaction: StoredTransaction): 
   const result = await undoTransaction(deps, directory, records)
   const begin = records.find((record) => record.type === 'begin')
   if (begin === undefined && !isDamaged) return undefined
-  const damage = isDamaged ? ['the journal is damaged; changes missing from it were not rolled back'] : []
+  const damage = isDamaged ? ['the journal is damaged; any changes that it does not record were not rolled back'] : []
   return {
     of: records.some((record) => record.type === 'rollback') ? 'rollback' : 'apply',
     contextDigest: begin?.contextDigest ?? 'unknown',

@@ -59,7 +59,7 @@ function problemOf(listen: ListenAddress, error: unknown): string {
   const code = systemCode(error) ?? 'error'
   const next: Readonly<Record<string, string>> = {
     EACCES: 'ports below 1024 need root',
-    EADDRINUSE: 'the address is in use; set dns_listen to another one',
+    EADDRINUSE: 'the address is in use; set "dns_listen" to another one',
   }
   return `DNS cannot listen on ${formatListenAddress(listen)} (${code}${next[code] === undefined ? '' : `: ${next[code]}`})`
 }

@@ -74,7 +74,7 @@ function byAgent(location: AgentLocation, now: AbortSignal): Applier {
 /** The error after the user interrupts twice. */
 function abandonedApplyError(): AgentConnectionError {
   return new AgentConnectionError('not-ready', 'the agent did not report the result of the apply', {
-    hint: 'A rollback was requested. Check muster-agent status.',
+    hint: 'A rollback was requested. Check "muster-agent status".',
   })
 }
 

@@ -79,6 +79,6 @@ function decodeNumber(value: string): number {
 
 function noSuchEntry(number: number, count: number): CommandError {
   return new CommandError('not-found', `there is no entry ${number}; the history has ${count}`, {
-    hint: 'Run muster-agent history to list them.',
+    hint: 'Run "muster-agent history" to list the entries.',
   })
 }

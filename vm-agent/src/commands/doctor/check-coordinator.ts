@@ -17,7 +17,7 @@ export const coordinatorCheck: DoctorCheck = {
       return {
         status: 'ok',
         message: 'not paired, and no coordinator is configured',
-        hint: 'To pair this machine, set coordinator in /etc/muster/agent.conf.',
+        hint: 'To pair this machine, set "coordinator" in /etc/muster/agent.conf.',
       }
     }
     const deadline = timeoutSignal(clock, TIMEOUT_MS, signal)
@@ -43,7 +43,7 @@ async function fetchLiveness(coordinatorUrl: string, signal: AbortSignal): Promi
 function judge(coordinatorUrl: string, { ok, status, headers }: FetchResponse, now: number): DoctorResult {
   if (status >= 300 && status < 400) {
     const target = printable(headers.get('location') ?? 'another address')
-    const hint = "Configure the coordinator's final address."
+    const hint = 'Set "coordinator" to the URL that it redirects to.'
     return { status: 'fail', message: `${coordinatorUrl} redirects to ${target}`, hint }
   }
   if (!ok) {

@@ -57,7 +57,7 @@ async function resolveName(
   try {
     const found = await Promise.race([lookup(name, { all: true }), aborted.promise])
     const right = found.find(({ address }) => endpoints.some((endpoint) => endpoint.address === address))
-    if (right !== undefined) return { status: 'ok', message: `${name} is ${right.address}` }
+    if (right !== undefined) return { status: 'ok', message: `${name} resolves to ${right.address}` }
     return {
       status: 'warn',
       message: `${name} resolves to an address that the cluster does not list: ${found[0]?.address}`,

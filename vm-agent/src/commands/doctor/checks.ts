@@ -94,7 +94,11 @@ export const rightsCheck: DoctorCheck = {
     if (process.geteuid?.() === 0) return { status: 'ok', message: 'running as root' }
     const message = `running as user ${process.geteuid?.() ?? 'unknown'}`
     if (root === '/') return { status: 'fail', message, hint: 'Run as root to configure the running system.' }
-    return { status: 'warn', message, hint: 'Without root, owners are not set and scripts are not run in the tree.' }
+    return {
+      status: 'warn',
+      message,
+      hint: 'Without root, file ownership is not set and scripts are not run in the tree.',
+    }
   },
 }
 

@@ -73,7 +73,7 @@ describe('another context', () => {
     const warning = expect.objectContaining({
       code: 'nothing-removed',
       message: expect.stringMatching(
-        /^nothing from the previous context is removed while this one has errors: .*user:ann/,
+        /^the new context has errors, so these resources from the previous context were not removed: .*user:ann/,
       ),
     })
     expect((await previewContext(deps, requestFor(broken))).warnings).toContainEqual(warning)

@@ -1,6 +1,6 @@
 import { Button, Group, Paper, SimpleGrid, Stack, Text, Title } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
-import { cloudFacts, serviceFacts } from '@muster/clusters/definition/format-definition.ts'
+import { formatCloudSettings, formatServiceSettings } from '@muster/clusters/definition/format-definition.ts'
 import { includesRight } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { IconPencil } from '@tabler/icons-react'
@@ -20,7 +20,7 @@ export function DefinitionView({ cluster, etag }: { readonly cluster: Cluster; r
       <Group justify="space-between">
         <Text size="sm" c="dimmed" component="div">
           Version {cluster.version}, saved <AgeText at={cluster.updatedAt} />. Machines use the version that the owner
-          last deployed or, without a deployment, last saved.
+          last deployed. If the cluster is not deployed, they use the latest saved version.
         </Text>
         {includesRight(cluster.right, 'edit') && (
           <Button variant="default" leftSection={<IconPencil size={16} />} onClick={editing.open}>
@@ -58,7 +58,7 @@ export function DefinitionParts({ definition: { services, clouds }, isOwn }: Def
             <Title order={3} mb="xs">
               {service.name}
             </Title>
-            <FactList facts={serviceFacts(service)} />
+            <FactList facts={formatServiceSettings(service)} />
           </Paper>
         ))}
       </SimpleGrid>
@@ -72,7 +72,7 @@ export function DefinitionParts({ definition: { services, clouds }, isOwn }: Def
             <FactList
               facts={[
                 { label: 'Admitted by', value: isOwn ? admittersOf(cloud.agents ?? []) : undefined },
-                ...cloudFacts(cloud),
+                ...formatCloudSettings(cloud),
               ]}
             />
           </Paper>

@@ -18,16 +18,16 @@ const PHASES: Readonly<Record<Exclude<ClusterMesh['phase'], 'member'>, Staleness
   lapsed: {
     title: 'The coordinator’s membership has expired',
     detail:
-      'It receives no updates from this cluster until it has a new certificate. The members may still be healthy.',
+      'The coordinator receives no updates from this cluster until it has a new certificate. The members may still be healthy.',
   },
   refused: {
     title: 'This cluster rejected the coordinator',
     detail:
-      'It no longer receives updates. Its log shows which member rejected it and why. The members may still be healthy.',
+      'The coordinator no longer receives updates. Its log shows which member rejected it and why. The members may still be healthy.',
   },
   left: {
     title: 'The coordinator has left this cluster',
-    detail: 'It no longer receives updates. The members may still be healthy.',
+    detail: 'The coordinator no longer receives updates. The members may still be healthy.',
   },
 }
 

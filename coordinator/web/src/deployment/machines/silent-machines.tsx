@@ -21,7 +21,7 @@ export function SilentMachines({ clusterId, machines }: SilentMachinesProps) {
           <Group key={`${machine.service} ${machine.cloud}`} justify="space-between" gap="sm">
             <Text size="sm" flex="1 1 220px" className="breakable">
               The agent for {machine.cloud} is offline, and <b>{machine.service}</b> may still be running there. It will
-              not fail over automatically, because running two at once is unsafe.
+              not fail over automatically, because running two instances at once is unsafe.
             </Text>
             <ReplaceMachine clusterId={clusterId} machine={machine} />
           </Group>
