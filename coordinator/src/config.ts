@@ -135,7 +135,7 @@ export async function readConfig(options: CommandOptions, facts: ProcessFacts): 
 }
 
 function releasesOf(folder: string, keysFile: string): ReleaseConfig | undefined {
-  if (folder === '' && keysFile !== '') throw invalid('release-keys requires dist-dir')
+  if (folder === '' && keysFile !== '') throw invalid('"release-keys" requires "dist-dir"')
   return folder === '' ? undefined : { folder, keysFile: keysFile || undefined }
 }
 
@@ -167,7 +167,7 @@ function locateStore(data: string, facts: ProcessFacts): StoreLocation {
 function decodeListen(value: string): ListenAddress {
   const match = /^(?:\[([0-9a-f:.]+)\]|([^:[\]]*)):(\d{1,5})$/i.exec(value)
   const port = Number(match?.[3])
-  if (match === null || port > 65_535) throw invalid(`listen must be HOST:PORT, not "${value}"`)
+  if (match === null || port > 65_535) throw invalid(`"listen" must be HOST:PORT, not "${value}"`)
   return { host: match[1] ?? (match[2] || '::'), port }
 }
 

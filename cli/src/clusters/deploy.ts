@@ -48,7 +48,7 @@ export async function deploy(
   if (options.prompt !== undefined && !(await terminal.confirm(options.prompt, signal))) {
     throw new CliError('declined', 'Nothing was changed')
   }
-  const known = draft.present === undefined ? [] : await readLog(deps, api, draft.present.id, 0)
+  const known = draft.existingCluster === undefined ? [] : await readLog(deps, api, draft.existingCluster.id, 0)
   const clients = client.keyring().clients.map(({ sealing }) => sealing)
   const { cluster, deployment } = await startDeployment(api, draft, { contents, clients }, { signal })
   await rememberAgents(deps, api.baseUrl, cluster)

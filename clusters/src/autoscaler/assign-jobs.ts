@@ -38,9 +38,9 @@ export function assignJobs(
   const unschedulable: WaitingJobs[] = []
   for (const jobs of waiting) {
     if (jobs.jobs === 0) continue
-    const found = hasConstraints(jobs) ? assignByShape(jobs, shapes) : assignBySlots(jobs, services)
-    if (found === undefined) unschedulable.push(jobs)
-    else assigned.push(found)
+    const assignment = hasConstraints(jobs) ? assignByShape(jobs, shapes) : assignBySlots(jobs, services)
+    if (assignment === undefined) unschedulable.push(jobs)
+    else assigned.push(assignment)
   }
   return { assigned, unschedulable }
 }
@@ -69,7 +69,10 @@ function assignBySlots({ slots, jobs }: WaitingJobs, services: readonly Scalable
 /** Whether a worker of this shape can run the job, or its share of a multi-machine job. */
 export function canRun(shape: WorkerShape, jobs: WaitingJobs): boolean {
   const { needs = [[]] } = jobs
-  return isLargeEnough(shape, jobs) && needs.some((all) => all.every((one) => shape.features.includes(one)))
+  return (
+    isLargeEnough(shape, jobs) &&
+    needs.some((featureSet) => featureSet.every((feature) => shape.features.includes(feature)))
+  )
 }
 
 /**
@@ -90,24 +93,26 @@ export function maxConcurrentWorkers(shapes: readonly WorkerShape[], limit: 'max
 
 function assignByShape(waiting: WaitingJobs, shapes: readonly WorkerShape[]): AssignedJobs | undefined {
   const { slots, jobs, machines = 1, memoryMiB = 0 } = waiting
-  const fitting = Map.groupBy(
+  const shapesByService = Map.groupBy(
     shapes.filter((shape) => canRun(shape, waiting)),
     ({ service }) => service,
   )
   // A multi-machine job needs capacity for all its machines up front. A single-machine job can simply wait for
   // capacity.
-  const [best] = [...fitting]
+  const [best] = [...shapesByService]
     .filter(([, group]) => machines === 1 || maxConcurrentWorkers(group, 'maxCountNow') >= machines)
-    .toSorted(([one, here], [other, there]) => there.length - here.length || bySize(one, other))
+    .toSorted(
+      ([left, leftShapes], [right, rightShapes]) => rightShapes.length - leftShapes.length || bySize(left, right),
+    )
   if (best === undefined) return undefined
   const [service, group] = best
   // Plan with the largest shape. In clouds with smaller workers, more are launched once those fill up.
-  const largest = Math.max(...group.map((shape) => shape.memoryMiB ?? Number.POSITIVE_INFINITY))
-  const share = memoryMiB === 0 ? 0 : service.slots / Math.floor(largest / memoryMiB)
+  const maxMemoryMiB = Math.max(...group.map((shape) => shape.memoryMiB ?? Number.POSITIVE_INFINITY))
+  const slotsByMemory = memoryMiB === 0 ? 0 : service.slots / Math.floor(maxMemoryMiB / memoryMiB)
   const isEverywhere = group.length === shapes.filter((shape) => shape.service === service).length
   const clouds = isEverywhere ? undefined : group.map(({ cloud }) => cloud)
   // Parallel jobs can share workers with each other, but each one needs `machines` distinct workers.
   const minSlots = machines > 1 ? machines * service.slots : 0
-  const needed = Math.max(minSlots, Math.max(slots, share) * machines * jobs)
-  return { service, clouds, slots: needed, memoryMiB, isParallel: machines > 1 }
+  const requiredSlots = Math.max(minSlots, Math.max(slots, slotsByMemory) * machines * jobs)
+  return { service, clouds, slots: requiredSlots, memoryMiB, isParallel: machines > 1 }
 }

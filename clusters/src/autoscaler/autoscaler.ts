@@ -22,7 +22,7 @@ import {
 } from './black-holes.ts'
 import { type Ceilings, nextCeilings, withCurrentCapacity } from './capacity-ceilings.ts'
 import { withCloudMinimums } from './cloud-minimums.ts'
-import { acceptsTargets, buildCloudView, withFormerClouds } from './cloud-view.ts'
+import { acceptsTargets, buildCloudView, withUnreachedClouds } from './cloud-view.ts'
 import {
   type DrainingMigration,
   decideMigrations,
@@ -50,8 +50,8 @@ export interface QueueWorker extends WorkerId {
   readonly usedMemoryMiB?: number | undefined
   readonly features?: readonly string[] | undefined
   /**
-   * Jobs that recently finished on this worker, and (`failed`) how many of them failed within seconds. Undefined if the
-   * queue does not report this.
+   * Number of jobs that recently finished on this worker. `failed` is how many of them failed within seconds. Both are
+   * undefined if the queue does not report them.
    */
   readonly ended?: number | undefined
   readonly failed?: number | undefined
@@ -150,7 +150,7 @@ const REGISTRATION_TIMEOUT_MS = 600_000
  * service up; workers that exceed the idle timeout are removed.
  */
 export function decideScaling(rawInput: AutoscalerInput, state: AutoscalerState): ScalingDecision {
-  const input = withFormerClouds(rawInput)
+  const input = withUnreachedClouds(rawInput)
   const { now, definition, queue } = input
   const services = scalableServices(definition.services)
   const { workers = [], unlisted = [] } = queue ?? {}
@@ -166,36 +166,50 @@ export function decideScaling(rawInput: AutoscalerInput, state: AutoscalerState)
   const ceilings = nextCeilings(state.ceilings, input)
   const { queues, notes } = demandOf(input, services, shapes, ceilings)
   const view = { now, services, queues, clouds }
-  const moves = decideMigrations(view, workers, withCloudMinimums(view, decideRestrictedScaleUp), state.surges)
-  const { departures, waiting, surges } = moves
-  const scaleUp = { ...moves.scaleUp, requests: limitTrials(moves.scaleUp.requests, blackHoles) }
-  const unused = workers.filter(({ usedSlots }) => usedSlots === 0)
-  const idleSince = trackSince(unused, state.idleSince, now)
+  const migration = decideMigrations(view, workers, withCloudMinimums(view, decideRestrictedScaleUp), state.surges)
+  const { drainingMigrations, waiting, surges } = migration
+  const scaleUp = { ...migration.scaleUp, requests: limitTrials(migration.scaleUp.requests, blackHoles) }
+  const workersWithoutJobs = workers.filter(({ usedSlots }) => usedSlots === 0)
+  const idleSince = trackSince(workersWithoutJobs, state.idleSince, now)
   const removedLastMinute = state.recentlyRemoved.filter(({ at }) => now - at < MINUTE_MS)
   // Do not scale down a service that is growing or migrating: migrations rely on the free job slots of the other
   // workers.
-  const needed = new Set([...scaleUp.requests, ...departures].map(({ service }) => service))
-  const idle = services.flatMap((one) =>
-    needed.has(one.name)
+  const servicesInDemand = new Set([...scaleUp.requests, ...drainingMigrations].map(({ service }) => service))
+  const idleToRemove = services.flatMap((service) =>
+    servicesInDemand.has(service.name)
       ? []
-      : idleWorkers(one, { workers: unused, clouds, idleSince, recentlyRemoved: removedLastMinute, now }),
+      : idleWorkers(service, {
+          workers: workersWithoutJobs,
+          clouds,
+          idleSince,
+          recentlyRemoved: removedLastMinute,
+          now,
+        }),
   )
-  const leaving = [...new Set([...blackHolesAmong(workers, blackHoles), ...idle])]
-  const responsive = clouds.filter(({ name }) => acceptsTargets(input.clouds.get(name), now))
-  const removals = { leaving, unregistered, departures, waiting, notes }
+  const toRemove = [...new Set([...blackHolesAmong(workers, blackHoles), ...idleToRemove])]
+  const responsiveClouds = clouds.filter(({ name }) => acceptsTargets(input.clouds.get(name), now))
+  const removals = { toRemove, unregistered, drainingMigrations, waiting, notes }
   const targets = new Map(
-    responsive.map((cloud) => [cloud.name, services.map((one) => targetOf(one, cloud, scaleUp, removals))]),
+    responsiveClouds.map((cloud) => [
+      cloud.name,
+      services.map((service) => targetOf(service, cloud, scaleUp, removals)),
+    ]),
   )
-  const growing = new Set(scaleUp.requests.map(({ cloud }) => cloud))
-  const phaseDecision = decidePhases({ now, clouds: responsive, shortages: scaleUp.shortages, growing }, state.phases)
-  const untilIdleMs = Math.min(...services.flatMap((service) => timesUntilIdleTimeout(service, unused, idleSince, now)))
+  const growingClouds = new Set(scaleUp.requests.map(({ cloud }) => cloud))
+  const phaseDecision = decidePhases(
+    { now, clouds: responsiveClouds, shortages: scaleUp.shortages, growing: growingClouds },
+    state.phases,
+  )
+  const untilIdleMs = Math.min(
+    ...services.flatMap((service) => timesUntilIdleTimeout(service, workersWithoutJobs, idleSince, now)),
+  )
   const untilDueMs = Math.min(
     untilIdleMs,
     phaseDecision.untilOpenMs,
-    responsive.some(hasRefused) ? SHORT_DECISION_INTERVAL_MS : Infinity,
+    responsiveClouds.some(hasRejectedLaunches) ? SHORT_DECISION_INTERVAL_MS : Infinity,
   )
   const quietMs = Math.min(untilDueMs, isQuiet(queue, clouds) ? QUIET_INTERVAL_MS : scaleUp.nextMs)
-  const recentlyRemoved = [...removedLastMinute, ...idle.map(({ service }) => ({ service, at: now }))]
+  const recentlyRemoved = [...removedLastMinute, ...idleToRemove.map(({ service }) => ({ service, at: now }))]
   return {
     targets,
     phases: phaseDecision.phases,
@@ -212,15 +226,15 @@ export function decideScaling(rawInput: AutoscalerInput, state: AutoscalerState)
       ceilings,
     },
     nextMs: Math.min(scaleUp.nextMs, untilDueMs),
-    quietMs: leaving.length + departures.length > 0 ? 0 : quietMs,
+    quietMs: toRemove.length + drainingMigrations.length > 0 ? 0 : quietMs,
   }
 }
 
 /**
- * Whether launches that a cloud rejected still count against `max`. This decision releases them, so the next one can
- * use the headroom.
+ * Whether launches that a cloud rejected still count against `max`. The current decision cancels them, so the next
+ * decision can launch elsewhere.
  */
-function hasRefused({ services }: CloudView): boolean {
+function hasRejectedLaunches({ services }: CloudView): boolean {
   return services
     .values()
     .some(
@@ -235,48 +249,61 @@ function isQuiet(queue: QueueSnapshot | undefined, clouds: readonly CloudView[])
 }
 
 function isChanging({ isLost, isLeaving, overflow, services }: CloudView): boolean {
-  const isAnyMoving = [...services.values()].some(({ provisioning, draining }) => provisioning + draining > 0)
-  return isAnyMoving || isLost === true || isLeaving === true || overflow?.phase.state === 'opening'
+  const hasMachinesInTransition = [...services.values()].some(
+    ({ provisioning, draining }) => provisioning + draining > 0,
+  )
+  return hasMachinesInTransition || isLost === true || isLeaving === true || overflow?.phase.state === 'opening'
 }
 
 function targetOf(
   { name: service }: ScalableService,
   cloud: CloudView,
-  { requests, moves, reasons }: ScaleUp,
+  { requests, removals: busyRemovals, reasons }: ScaleUp,
   {
-    leaving,
+    toRemove,
     unregistered,
-    departures,
+    drainingMigrations,
     waiting,
     notes,
-  }: Record<'leaving' | 'unregistered', readonly WorkerId[]> & {
-    readonly departures: readonly DrainingMigration[]
+  }: Record<'toRemove' | 'unregistered', readonly WorkerId[]> & {
+    readonly drainingMigrations: readonly DrainingMigration[]
     readonly waiting: readonly PendingMigration[]
     readonly notes: readonly string[]
   },
 ): ScaleTarget {
   const { live = 0, provisioning = 0, drained = 0 } = cloud.services.get(service) ?? {}
-  const isOwn = (request: ScalingRequest) => request.service === service && request.cloud === cloud.name
-  const isHere = (worker: WorkerId) => worker.service === service && worker.cloud === cloud.name
+  const isMatchingRequest = (request: ScalingRequest) => request.service === service && request.cloud === cloud.name
+  const isMatchingWorker = (worker: WorkerId) => worker.service === service && worker.cloud === cloud.name
   // Unregistered machines are not counted as live, so removing them does not lower the count.
-  const moved = departures.filter(isHere)
-  const [idle, lost] = [
-    [...leaving.filter((worker) => isHere(worker) && !moved.some(({ slot }) => slot === worker.slot)), ...moved],
-    unregistered.filter(isHere),
+  const migrating = drainingMigrations.filter(isMatchingWorker)
+  const [removed, unregisteredInCloud] = [
+    [
+      ...toRemove.filter((worker) => isMatchingWorker(worker) && !migrating.some(({ slot }) => slot === worker.slot)),
+      ...migrating,
+    ],
+    unregistered.filter(isMatchingWorker),
   ]
-  const message =
-    lost.length === 0 ? [] : [`${cloud.name}: deleting machines that are not registered with the queue: ${lost.length}`]
-  const { need = '', obstacles = [] } = reasons.find((one) => one.service === service) ?? {}
+  const messages =
+    unregisteredInCloud.length === 0
+      ? []
+      : [`${cloud.name}: deleting machines that are not registered with the queue: ${unregisteredInCloud.length}`]
+  const { need = '', obstacles = [] } = reasons.find((reason) => reason.service === service) ?? {}
   return {
     service,
     count: Math.max(
       0,
-      live + provisioning + drained + sumOf(requests.filter(isOwn)) - Math.max(idle.length, sumOf(moves.filter(isOwn))),
+      live +
+        provisioning +
+        drained +
+        sumOf(requests.filter(isMatchingRequest)) -
+        Math.max(removed.length, sumOf(busyRemovals.filter(isMatchingRequest))),
     ),
-    idle: [...idle, ...lost].map(({ slot }) => slot),
-    ...(moved[0] && { moves: { slots: moved.map(({ slot }) => slot), why: moved[0].why.slice(0, MAX_REASON_LENGTH) } }),
-    ...migrationStatus(waiting.filter(isHere)),
-    why: [need, ...message, ...notes, ...obstacles]
+    idle: [...removed, ...unregisteredInCloud].map(({ slot }) => slot),
+    ...(migrating[0] && {
+      moves: { slots: migrating.map(({ slot }) => slot), why: migrating[0].why.slice(0, MAX_REASON_LENGTH) },
+    }),
+    ...migrationStatus(waiting.filter(isMatchingWorker)),
+    why: [need, ...messages, ...notes, ...obstacles]
       .slice(0, MAX_REASONS)
       .map((text) => text.slice(0, MAX_REASON_LENGTH)),
   }
@@ -288,7 +315,7 @@ function allowancesAfter(
 ): readonly Allowance[] {
   return clouds.flatMap(({ name: cloud, services }) =>
     Array.from(services, ([service, { allowed }]) => {
-      const target = targets.get(cloud)?.find((one) => one.service === service)
+      const target = targets.get(cloud)?.find((candidate) => candidate.service === service)
       return { service, cloud, count: Math.max(allowed, target?.count ?? 0) }
     }).filter(({ count }) => count > 0),
   )

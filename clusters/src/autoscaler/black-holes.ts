@@ -30,22 +30,22 @@ const HISTORY_TTL_MS = 6 * 3_600_000
  */
 export function nextBlackHoles(state: BlackHoleState, workers: readonly QueueWorker[], now: number): BlackHoleState {
   const seenSince = trackSince(workers, state.seenSince, now)
-  const sinceOf = (worker: WorkerId) => seenSince.get(workerKey(worker)) ?? now
-  const proven = state.found.length === 0 ? [] : workers.filter(({ ended = 0, failed = 0 }) => ended > failed)
-  const known = state.found.filter(
+  const firstSeenAt = (worker: WorkerId) => seenSince.get(workerKey(worker)) ?? now
+  const healthyWorkers = state.found.length === 0 ? [] : workers.filter(({ ended = 0, failed = 0 }) => ended > failed)
+  const retainedHoles = state.found.filter(
     (hole) =>
       now - hole.at < HISTORY_TTL_MS &&
-      !proven.some((worker) => isSameServiceAndCloud(worker, hole) && sinceOf(worker) > hole.at),
+      !healthyWorkers.some((worker) => isSameServiceAndCloud(worker, hole) && firstSeenAt(worker) > hole.at),
   )
-  const fresh = workers.filter(
+  const failingWorkers = workers.filter(
     (worker) =>
       (worker.ended ?? 0) >= MIN_FAILED_JOBS &&
       worker.failed === worker.ended &&
-      now - sinceOf(worker) < NEW_WORKER_MS &&
-      !known.some((hole) => workerKey(hole) === workerKey(worker) && hole.at >= sinceOf(worker)),
+      now - firstSeenAt(worker) < NEW_WORKER_MS &&
+      !retainedHoles.some((hole) => workerKey(hole) === workerKey(worker) && hole.at >= firstSeenAt(worker)),
   )
-  const found = fresh.map(({ service, cloud, slot }) => ({ service, cloud, slot, at: now }))
-  return { seenSince, found: [...known, ...found] }
+  const newHoles = failingWorkers.map(({ service, cloud, slot }) => ({ service, cloud, slot, at: now }))
+  return { seenSince, found: [...retainedHoles, ...newHoles] }
 }
 
 /**
@@ -85,17 +85,20 @@ export function limitTrials(requests: readonly ScalingRequest[], { found }: Blac
   )
 }
 
-function refusalFor(holes: BlackHoleState['found'], hasOther: boolean, now: number): string | undefined {
+function refusalFor(holes: BlackHoleState['found'], hasTrialWorker: boolean, now: number): string | undefined {
   if (holes.length < MAX_BLACK_HOLES) return undefined
   const leftMs = cooldownLeftMs(holes, now)
-  if (leftMs <= 0 && !hasOther) return undefined
-  const next = leftMs > 0 ? `a trial worker launches in ${formatDuration(leftMs)}` : 'a trial worker is being tested'
-  return `all jobs failed within seconds on ${holes.length} new workers; ${next}. Check the job output, then fix the jobs, the context or the image`
+  if (leftMs <= 0 && !hasTrialWorker) return undefined
+  const nextStep =
+    leftMs > 0
+      ? `one trial worker will be launched in ${formatDuration(leftMs)}`
+      : 'waiting for a trial worker to complete a job'
+  return `all jobs failed within seconds on ${holes.length} new workers; ${nextStep}. Check the job output, then fix the jobs, the context or the image`
 }
 
 /** Time left until the next trial worker may be launched; 0 or less if it may be launched now. */
 function cooldownLeftMs(holes: BlackHoleState['found'], now: number): number {
-  return holes.length < MAX_BLACK_HOLES ? 0 : lastOf(holes) + COOLDOWN_MS - now
+  return holes.length < MAX_BLACK_HOLES ? 0 : lastDetectedAt(holes) + COOLDOWN_MS - now
 }
 
 /** Whether a trial worker exists: one that appeared after the last black hole and has no verdict yet. */
@@ -103,13 +106,13 @@ function hasTrial({ seenSince }: BlackHoleState, holes: BlackHoleState['found'])
   const [first] = holes
   if (first === undefined) return false
   const prefix = `${first.service} ${first.cloud} `
-  return [...seenSince].some(([key, since]) => key.startsWith(prefix) && since > lastOf(holes))
+  return [...seenSince].some(([key, since]) => key.startsWith(prefix) && since > lastDetectedAt(holes))
 }
 
-function lastOf(holes: BlackHoleState['found']): number {
+function lastDetectedAt(holes: BlackHoleState['found']): number {
   return Math.max(...holes.map(({ at }) => at))
 }
 
-function isSameServiceAndCloud(one: Omit<WorkerId, 'slot'>, other: Omit<WorkerId, 'slot'>): boolean {
-  return one.service === other.service && one.cloud === other.cloud
+function isSameServiceAndCloud(left: Omit<WorkerId, 'slot'>, right: Omit<WorkerId, 'slot'>): boolean {
+  return left.service === right.service && left.cloud === right.cloud
 }

@@ -19,7 +19,7 @@ export interface Boot {
  * would favor the slowest of each burst.
  */
 export function withBoot(boots: readonly Boot[], boot: Boot): readonly Boot[] {
-  return [...boots, boot].sort((one, other) => one.sequence - other.sequence).slice(-MAX_BOOTS)
+  return [...boots, boot].sort((left, right) => left.sequence - right.sequence).slice(-MAX_BOOTS)
 }
 
 /**

@@ -14,8 +14,8 @@ interface Ceiling {
 }
 
 /**
- * Ceilings keyed by `SERVICE CLOUD`. A cloud stops reporting the rejection once workers are removed; the ceiling is
- * kept longer so that they are not relaunched immediately.
+ * Ceilings keyed by `SERVICE CLOUD`. A cloud stops reporting the rejection once workers are removed. The ceiling is
+ * kept longer, so that the same failing launch is not retried immediately.
  */
 export type Ceilings = ReadonlyMap<string, Ceiling>
 
@@ -25,21 +25,21 @@ type CeilingInput = Pick<AutoscalerInput, 'now' | 'definition' | 'clouds'>
 const RETRY_AFTER_MS = 3_600_000
 
 /** Records a ceiling for each full cloud, and drops ceilings that have expired or that the cloud has since exceeded. */
-export function nextCeilings(before: Ceilings, { now, clouds }: CeilingInput): Ceilings {
+export function nextCeilings(previous: Ceilings, { now, clouds }: CeilingInput): Ceilings {
   const next = new Map<string, Ceiling>()
   for (const [cloud, { at, response }] of clouds) {
     for (const { service, maxCount = 0, countWhenFull, live } of response.services) {
-      if (countWhenFull === undefined && before.size === 0) continue
+      if (countWhenFull === undefined && previous.size === 0) continue
       const key = `${service} ${cloud}`
-      const former = before.get(key)
+      const previousCeiling = previous.get(key)
       // Keep the highest value: the reported maximum dips briefly while machines are created and deleted.
-      const known =
+      const ceiling =
         countWhenFull === undefined
-          ? former
-          : { machines: countWhenFull, maxCount: Math.max(maxCount, former?.maxCount ?? 0), at }
-      if (known === undefined || now - known.at >= RETRY_AFTER_MS) continue
-      const hasGrown = live > known.machines || maxCount > known.maxCount
-      if (!hasGrown) next.set(key, known)
+          ? previousCeiling
+          : { machines: countWhenFull, maxCount: Math.max(maxCount, previousCeiling?.maxCount ?? 0), at }
+      if (ceiling === undefined || now - ceiling.at >= RETRY_AFTER_MS) continue
+      const hasGrown = live > ceiling.machines || maxCount > ceiling.maxCount
+      if (!hasGrown) next.set(key, ceiling)
     }
   }
   return next
@@ -52,32 +52,38 @@ export function withCurrentCapacity(
   ceilings: Ceilings,
 ): readonly WorkerShape[] {
   const { clouds, services } = input.definition
-  const fixed = services.reduce((sum, { kind, count = 1 }) => sum + (kind === 'per-cloud' ? count : 0), 0)
+  const perCloudMachines = services.reduce((sum, { kind, count = 1 }) => sum + (kind === 'per-cloud' ? count : 0), 0)
   return shapes.map((shape) => {
     const cloud = clouds.find(({ name }) => name === shape.cloud)
     const response = input.clouds.get(shape.cloud)?.response
     const state = response?.services.find(({ service }) => service === shape.service.name)
     if (cloud === undefined || response === undefined || state === undefined) return shape
     const ceiling = ceilings.get(`${shape.service.name} ${shape.cloud}`)
-    return { ...shape, maxCountNow: Math.min(shape.maxCount, maxCountNow(cloud, response, state, { ceiling, fixed })) }
+    return {
+      ...shape,
+      maxCountNow: Math.min(shape.maxCount, maxCountNow(cloud, response, state, { ceiling, perCloudMachines })),
+    }
   })
 }
 
 /**
- * How many workers of a service a cloud can currently hold. `fixed` is the number of machines that a closed overflow
- * cloud needs before any worker.
+ * How many workers of a service a cloud can currently hold. `perCloudMachines` is the number of machines that a closed
+ * overflow cloud needs before any worker.
  */
 function maxCountNow(
   { max = Number.POSITIVE_INFINITY }: ClusterCloud,
   { machines, phase, isLeaving }: ScaleResponse,
   { live, provisioning, drained, countWhenFull, maxCount = Number.POSITIVE_INFINITY }: ScaleState,
-  { ceiling, fixed }: { readonly ceiling: Ceiling | undefined; readonly fixed: number },
+  { ceiling, perCloudMachines }: { readonly ceiling: Ceiling | undefined; readonly perCloudMachines: number },
 ): number {
   if (isLeaving === true) return live
-  const present = live + provisioning
+  const currentCount = live + provisioning
   // Ignore the ceiling while the cloud still has that many workers and is not rejecting: trying one more costs nothing.
-  const isCapped = ceiling !== undefined && (countWhenFull !== undefined || present + drained < ceiling.machines)
-  const byCloud = (isCapped ? Math.min(maxCount, ceiling.machines) : maxCount) - drained
-  const byDefinition = present + max - machines
-  return Math.max(present, Math.min(byCloud, byDefinition) - (phase?.state === 'closed' ? fixed : 0))
+  const isCapped = ceiling !== undefined && (countWhenFull !== undefined || currentCount + drained < ceiling.machines)
+  const cloudLimit = (isCapped ? Math.min(maxCount, ceiling.machines) : maxCount) - drained
+  const definitionLimit = currentCount + max - machines
+  return Math.max(
+    currentCount,
+    Math.min(cloudLimit, definitionLimit) - (phase?.state === 'closed' ? perCloudMachines : 0),
+  )
 }

@@ -16,8 +16,8 @@ export function cancelDrains(
   const requests: ScalingRequest[] = []
   for (const cloud of clouds.filter(isUsable).toSorted(cheapestFirst(service))) {
     const { draining, moving = 0, isEvicting } = serviceIn(service, cloud)
-    const taken = isEvicting === true ? 0 : Math.min(draining - moving, count - sumOf(requests))
-    if (taken > 0) requests.push({ service: service.name, cloud: cloud.name, count: taken })
+    const resumable = isEvicting === true ? 0 : Math.min(draining - moving, count - sumOf(requests))
+    if (resumable > 0) requests.push({ service: service.name, cloud: cloud.name, count: resumable })
   }
   return requests
 }
@@ -48,8 +48,8 @@ export function requestLaunches(
     return cloud.weight === 0 ? Number.MAX_VALUE : price
   }
   const requests: ScalingRequest[] = []
-  for (const [, equals] of [...Map.groupBy(usable, rankOf)].toSorted(([one], [other]) => one - other)) {
-    requests.push(...spread(service, equals, capacities, count - sumOf(requests)))
+  for (const [, sameRankClouds] of [...Map.groupBy(usable, rankOf)].toSorted(([left], [right]) => left - right)) {
+    requests.push(...spread(service, sameRankClouds, capacities, count - sumOf(requests)))
   }
   return requests
 }
@@ -60,9 +60,9 @@ export function currenciesOf(service: ScalableService, clouds: readonly CloudVie
 }
 
 /** Sorts clouds by price, unpriced ones last. Ties are broken by name to keep decisions deterministic. */
-export function cheapestFirst(service: ScalableService): (one: CloudView, other: CloudView) => number {
+export function cheapestFirst(service: ScalableService): (left: CloudView, right: CloudView) => number {
   const priceOf = (cloud: CloudView) => serviceIn(service, cloud).price ?? Number.MAX_VALUE
-  return (one, other) => priceOf(one) - priceOf(other) || compareStrings(one.name, other.name)
+  return (left, right) => priceOf(left) - priceOf(right) || compareStrings(left.name, right.name)
 }
 
 function spread(

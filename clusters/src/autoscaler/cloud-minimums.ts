@@ -23,10 +23,10 @@ interface MinimumScaleUp {
 /**
  * Scales each cloud up to its `min`, regardless of the queue.
  *
- * @param decideRest - decides the rest of the scale-up
+ * @param decideRemaining - decides the rest of the scale-up
  */
-export function withCloudMinimums(view: ScalingView, decideRest: (view: ScalingView) => ScaleUp): ScaleUp {
-  if (view.clouds.every(({ minimum }) => minimum === undefined)) return decideRest(view)
+export function withCloudMinimums(view: ScalingView, decideRemaining: (view: ScalingView) => ScaleUp): ScaleUp {
+  if (view.clouds.every(({ minimum }) => minimum === undefined)) return decideRemaining(view)
   const clouds = [...view.clouds]
   const results: MinimumScaleUp[] = []
   for (const [index, cloud] of view.clouds.entries()) {
@@ -36,15 +36,15 @@ export function withCloudMinimums(view: ScalingView, decideRest: (view: ScalingV
     results.push(result)
     clouds[index] = result.cloud
   }
-  const rest = decideRest({ ...view, clouds })
+  const remainingScaleUp = decideRemaining({ ...view, clouds })
   return {
-    ...rest,
-    requests: [...results.flatMap(({ requests }) => requests), ...rest.requests],
-    shortages: [...results.flatMap(({ shortages }) => shortages), ...rest.shortages],
-    reasons: rest.reasons.map((reason) => {
-      const all = [reason, ...results.filter(({ service }) => service === reason.service)]
-      const obstacles = [...new Set(all.flatMap((one) => one.obstacles))]
-      return { ...reason, need: all.map(({ need }) => need).join('; '), obstacles }
+    ...remainingScaleUp,
+    requests: [...results.flatMap(({ requests }) => requests), ...remainingScaleUp.requests],
+    shortages: [...results.flatMap(({ shortages }) => shortages), ...remainingScaleUp.shortages],
+    reasons: remainingScaleUp.reasons.map((reason) => {
+      const allReasons = [reason, ...results.filter(({ service }) => service === reason.service)]
+      const obstacles = [...new Set(allReasons.flatMap((entry) => entry.obstacles))]
+      return { ...reason, need: allReasons.map(({ need }) => need).join('; '), obstacles }
     }),
   }
 }
@@ -62,9 +62,9 @@ function scaleUpToMinimum(service: ScalableService, cloud: CloudView, allowed: n
   const resumed = cancelDrains(service, [cloud], count)
   const started = requestLaunches(service, [cloud], new Map([[cloud.name, cloud.quota]]), count - sumOf(resumed))
   const requested = sumOf(resumed) + sumOf(started)
-  const missing = count - requested
-  const canOpen = missing > 0 && cloud.overflow?.phase.state === 'closed' && counts.refusal === undefined
-  const after = {
+  const shortfall = count - requested
+  const canOpen = shortfall > 0 && cloud.overflow?.phase.state === 'closed' && counts.refusal === undefined
+  const updatedCounts = {
     ...counts,
     provisioning: counts.provisioning + requested,
     draining: counts.draining - sumOf(resumed),
@@ -73,10 +73,10 @@ function scaleUpToMinimum(service: ScalableService, cloud: CloudView, allowed: n
   return {
     service: service.name,
     requests: [...resumed, ...started],
-    shortages: canOpen ? [{ service: service.name, count: missing, isUrgent: true, clouds: [cloud.name] }] : [],
-    need: `min is ${min} in ${cloud.name}`,
+    shortages: canOpen ? [{ service: service.name, count: shortfall, isUrgent: true, clouds: [cloud.name] }] : [],
+    need: `"min" is ${min} in the cloud ${cloud.name}`,
     obstacles: [
-      ...(missing > 0 ? obstaclesIn(service, [cloud]) : []),
+      ...(shortfall > 0 ? obstaclesIn(service, [cloud]) : []),
       ...(deficit > Math.max(0, allowed)
         ? [`${service.name} is limited to ${formatCount(service.max, 'machine')}`]
         : []),
@@ -84,7 +84,7 @@ function scaleUpToMinimum(service: ScalableService, cloud: CloudView, allowed: n
     cloud: {
       ...cloud,
       quota: cloud.quota - sumOf(started),
-      services: new Map(cloud.services).set(service.name, after),
+      services: new Map(cloud.services).set(service.name, updatedCounts),
     },
   }
 }
@@ -95,10 +95,12 @@ export function aboveMinimums<Worker extends { readonly cloud: string }>(
   clouds: readonly CloudView[],
   workers: readonly Worker[],
 ): readonly Worker[] {
-  const kept = clouds.flatMap((cloud) => {
+  const retainedWorkers = clouds.flatMap((cloud) => {
     const min = minIn(service, cloud)
     if (min === 0) return []
-    return workers.filter((one) => one.cloud === cloud.name).slice(Math.max(0, serviceIn(service, cloud).live - min))
+    return workers
+      .filter((worker) => worker.cloud === cloud.name)
+      .slice(Math.max(0, serviceIn(service, cloud).live - min))
   })
-  return kept.length === 0 ? workers : workers.filter((one) => !kept.includes(one))
+  return retainedWorkers.length === 0 ? workers : workers.filter((worker) => !retainedWorkers.includes(worker))
 }

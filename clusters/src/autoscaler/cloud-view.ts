@@ -25,18 +25,18 @@ export function acceptsTargets(snapshot: CloudSnapshot | undefined, now: number)
  * Adds the clouds that this head has never reached, using the allowances that the previous head left with the other
  * agents. An agent that was offline may have outdated numbers, so the highest count wins.
  */
-export function withFormerClouds(input: AutoscalerInput): AutoscalerInput {
+export function withUnreachedClouds(input: AutoscalerInput): AutoscalerInput {
   const { startedAt, clouds } = input
   const allowances = [...clouds.values()].flatMap(({ response }) => response.allowances ?? [])
   const unreached = allowances.filter(({ cloud }) => !clouds.has(cloud))
   if (unreached.length === 0) return input
-  const former = Array.from(
+  const inferredSnapshots = Array.from(
     Map.groupBy(unreached, ({ cloud }) => cloud),
-    ([name, known]): [string, CloudSnapshot] => {
+    ([name, cloudAllowances]): [string, CloudSnapshot] => {
       const sent = Array.from(
-        Map.groupBy(known, ({ service }) => service),
-        ([service, all]) => {
-          return { service, count: Math.max(...all.map(({ count }) => count)), idle: [], why: [] }
+        Map.groupBy(cloudAllowances, ({ service }) => service),
+        ([service, serviceAllowances]) => {
+          return { service, count: Math.max(...serviceAllowances.map(({ count }) => count)), idle: [], why: [] }
         },
       )
       const services = sent.map(({ service }) => ({ service, ...NO_MACHINES }))
@@ -46,7 +46,7 @@ export function withFormerClouds(input: AutoscalerInput): AutoscalerInput {
       ]
     },
   )
-  return { ...input, clouds: new Map([...former, ...clouds]) }
+  return { ...input, clouds: new Map([...inferredSnapshots, ...clouds]) }
 }
 
 /**
@@ -92,7 +92,7 @@ export function buildCloudView(
       { ...counts, live: registered, provisioning: isLeaving ? 0 : starting, allowed, ...unresponsive },
     ] as const
   })
-  const free = Math.max(0, Math.min(quota, max - machines))
+  const freeCapacity = Math.max(0, Math.min(quota, max - machines))
   const overflow = overflowSettings(cloud, definition, snapshot.response)
   const minimum = isLeaving ? undefined : minimumOf(cloud, definition)
   return [
@@ -103,7 +103,7 @@ export function buildCloudView(
       isLeaving,
       isDestination,
       weight,
-      quota: free,
+      quota: freeCapacity,
       minimum,
       overflow,
       services: new Map(byName),
@@ -123,12 +123,12 @@ function overflowSettings(
   { phase, isLeaving, isDestination, bootTimeoutMs = defaultBootTimeoutMs([]) }: ScaleResponse,
 ): OverflowCloud | undefined {
   if (phase === undefined) return undefined
-  const fixed = services.filter(({ kind }) => kind === 'per-cloud')
+  const perCloudServices = services.filter(({ kind }) => kind === 'per-cloud')
   return {
     phase,
-    fixed: fixed.reduce((sum, { count = 1 }) => sum + count, 0),
+    perCloudMachines: perCloudServices.reduce((sum, { count = 1 }) => sum + count, 0),
     // Allow one boot per service, since they may depend on each other, plus one for a replacement.
-    startTimeoutMs: (fixed.length + 1) * bootTimeoutMs,
+    startTimeoutMs: (perCloudServices.length + 1) * bootTimeoutMs,
     openAfterMs: isDestination === true || min > 0 ? 0 : openAfterSeconds * 1000,
     closeAfterMs: isLeaving === true ? 0 : closeAfterSeconds * 1000,
   }

@@ -1,7 +1,7 @@
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { MAX_MOVABLE, type ScaleTarget } from '@muster/protocol/wire/clusters/scaling.ts'
 import { type ScalableService } from '../definition/scalable-services.ts'
-import { nameMachines } from '../definition/slots.ts'
+import { formatMachineNames } from '../definition/slots.ts'
 import { sumOf } from '../planning/spread-machines.ts'
 import type { QueueWorker } from './autoscaler.ts'
 import { requestLaunches } from './choose-clouds.ts'
@@ -26,7 +26,7 @@ export type Surges = ReadonlyMap<string, number>
 /** A scale-up decision together with its migrations. */
 export interface MigrationDecision {
   readonly scaleUp: ScaleUp
-  readonly departures: readonly DrainingMigration[]
+  readonly drainingMigrations: readonly DrainingMigration[]
   readonly waiting: readonly PendingMigration[]
   readonly surges: Surges
 }
@@ -45,19 +45,19 @@ interface MigrationInput {
 
 /**
  * Migrates individual workers, launching the replacement first. A worker starts draining once the other workers have
- * free job slots for its jobs and all pending ones, or once the service has `max` machines without it. Until then,
- * replacements are launched, even above `max`.
+ * enough free job slots for its jobs and all pending jobs, or once the service has `max` machines without it. Until
+ * then, replacements are launched, even above `max`.
  *
  * @param scaleUp - the scale-up without migrations; pending jobs get capacity first
- * @param before - the surges of the previous decision
+ * @param previousSurges - the surges of the previous decision
  */
 export function decideMigrations(
   { now, services, queues, clouds }: ScalingView,
   workers: readonly QueueWorker[],
   scaleUp: ScaleUp,
-  before: Surges,
+  previousSurges: Surges,
 ): MigrationDecision {
-  let moves: MigrationDecision = { scaleUp, departures: [], waiting: [], surges: before }
+  let decision: MigrationDecision = { scaleUp, drainingMigrations: [], waiting: [], surges: previousSurges }
   for (const service of services) {
     const queue = queues.get(service.name)
     if (!isFresh(queue, now)) continue
@@ -67,46 +67,50 @@ export function decideMigrations(
       workers,
       queue.restricted?.flatMap((jobs) => jobs.clouds) ?? [],
     )
-    if (migrations === undefined && service.movesForPrice !== true && !before.has(service.name)) continue
+    if (migrations === undefined && service.movesForPrice !== true && !previousSurges.has(service.name)) continue
     const requested = sumOf(scaleUp.requests.filter((request) => request.service === service.name))
     const input = { service, clouds, workers, waiting: queue.waiting, requested }
-    moves =
+    decision =
       migrations === undefined
-        ? addReason(moves, service, '', priceObstacles(service, clouds))
-        : applyMigrations(moves, input, migrations)
-    moves = limitSurge(moves, input, migrations?.workers.length ?? 0)
+        ? addReason(decision, service, '', priceObstacles(service, clouds))
+        : applyMigrations(decision, input, migrations)
+    decision = limitSurge(decision, input, migrations?.workers.length ?? 0)
   }
-  return moves
+  return decision
 }
 
 /** The status to report to the workers of one service and cloud that are waiting to migrate. */
 export function migrationStatus(waiting: readonly PendingMigration[]): Pick<ScaleTarget, 'requests'> {
   if (waiting.length === 0) return {}
-  const numbers = (hasCapacity: boolean) =>
-    waiting.flatMap((one) => (one.hasCapacity === hasCapacity ? one.slot : [])).slice(0, MAX_MOVABLE)
-  return { requests: { replacing: numbers(true), noCapacity: numbers(false) } }
+  const slotsWith = (hasCapacity: boolean) =>
+    waiting.flatMap((migration) => (migration.hasCapacity === hasCapacity ? migration.slot : [])).slice(0, MAX_MOVABLE)
+  return { requests: { replacing: slotsWith(true), noCapacity: slotsWith(false) } }
 }
 
-function applyMigrations(moves: MigrationDecision, input: MigrationInput, migrations: Migrations): MigrationDecision {
+function applyMigrations(
+  decision: MigrationDecision,
+  input: MigrationInput,
+  migrations: Migrations,
+): MigrationDecision {
   const { service, clouds } = input
   const { workers, why, isUrgent } = migrations
   if (workers.length === 0) {
     const draining = formatCount(countAcross(service, clouds, 'moving'), 'worker')
-    return addReason(moves, service, `waiting for ${draining} to drain before more move ${why}`, [])
+    return addReason(decision, service, `waiting for ${draining} to drain before more move ${why}`, [])
   }
-  const free = freeSlots(input, migrations)
-  const drainable = workers.filter((_, index) => canDrain(workers.slice(0, index + 1), input, free))
-  const desired = replacements(workers, input, free)
-  const capacities = new Map(moves.scaleUp.capacities)
+  const freeSlotCount = freeSlots(input, migrations)
+  const drainable = workers.filter((_, index) => canDrain(workers.slice(0, index + 1), input, freeSlotCount))
+  const desired = countReplacements(workers, input, freeSlotCount)
+  const capacities = new Map(decision.scaleUp.capacities)
   const requests: ScalingRequest[] = []
   for (const group of migrations.destinations)
     requests.push(...requestLaunches(service, group, capacities, desired - sumOf(requests)))
-  const missing = desired - sumOf(requests)
-  const shortages = isUrgent && missing > 0 ? [{ service: service.name, count: missing, isUrgent }] : []
-  const { scaleUp, departures, waiting, surges } = moves
+  const shortfall = desired - sumOf(requests)
+  const shortages = isUrgent && shortfall > 0 ? [{ service: service.name, count: shortfall, isUrgent }] : []
+  const { scaleUp, drainingMigrations, waiting, surges } = decision
   const provisioning = countAcross(service, clouds, 'provisioning') + input.requested + sumOf(requests)
-  const staying = isUrgent && provisioning + missing > 0 ? workers.slice(drainable.length) : []
-  const hasCapacity = (index: number) => provisioning > 0 && index < staying.length - missing
+  const pendingWorkers = isUrgent && provisioning + shortfall > 0 ? workers.slice(drainable.length) : []
+  const hasCapacity = (index: number) => provisioning > 0 && index < pendingWorkers.length - shortfall
   const next = {
     scaleUp: {
       ...scaleUp,
@@ -114,72 +118,78 @@ function applyMigrations(moves: MigrationDecision, input: MigrationInput, migrat
       requests: [...scaleUp.requests, ...requests],
       shortages: [...scaleUp.shortages, ...shortages],
     },
-    departures: [...departures, ...drainable.map((worker) => ({ ...worker, why }))],
-    waiting: [...waiting, ...staying.map((worker, index) => ({ ...worker, hasCapacity: hasCapacity(index) }))],
+    drainingMigrations: [...drainingMigrations, ...drainable.map((worker) => ({ ...worker, why }))],
+    waiting: [...waiting, ...pendingWorkers.map((worker, index) => ({ ...worker, hasCapacity: hasCapacity(index) }))],
     surges,
   }
-  const message = `${formatCount(workers.length, 'worker')} ${workers.length === 1 ? 'is' : 'are'} moving ${why} (${nameMachines(workers)})`
-  const full = `no capacity for ${formatCount(missing, 'replacement')}; a worker keeps running until others can take over`
-  return addReason(next, service, message, missing > 0 ? [full] : [])
+  const message = `${formatCount(workers.length, 'worker')} ${workers.length === 1 ? 'is' : 'are'} moving ${why} (${formatMachineNames(workers)})`
+  const noCapacityMessage = `no capacity for ${formatCount(shortfall, 'replacement')}; a worker keeps running until others can take over`
+  return addReason(next, service, message, shortfall > 0 ? [noCapacityMessage] : [])
 }
 
 /** Free job slots on the workers that can absorb the migrating load. */
 function freeSlots({ service, workers }: MigrationInput, migrations: Migrations): number {
   const clouds = new Set(migrations.destinations.flat().map(({ name }) => name))
   return workers
-    .filter((one) => one.service === service.name && clouds.has(one.cloud) && !migrations.workers.includes(one))
+    .filter(
+      (worker) => worker.service === service.name && clouds.has(worker.cloud) && !migrations.workers.includes(worker),
+    )
     .reduce((sum, { slots, usedSlots }) => sum + Math.max(0, slots - usedSlots), 0)
 }
 
 function canDrain(
-  leaving: readonly QueueWorker[],
+  migrating: readonly QueueWorker[],
   { service, clouds, waiting }: MigrationInput,
-  free: number,
+  freeSlotCount: number,
 ): boolean {
-  const left = countAcross(service, clouds, 'live') - leaving.length
+  const remainingCount = countAcross(service, clouds, 'live') - migrating.length
   return (
-    left + countUnusable(service, clouds) >= service.max ||
-    (left >= service.min && waiting + usedSlots(leaving) <= free)
+    remainingCount + countUnusable(service, clouds) >= service.max ||
+    (remainingCount >= service.min && waiting + usedSlots(migrating) <= freeSlotCount)
   )
 }
 
 /** How many replacements to launch, in addition to the machines already provisioning. */
-function replacements(leaving: readonly QueueWorker[], input: MigrationInput, free: number): number {
+function countReplacements(migrating: readonly QueueWorker[], input: MigrationInput, freeSlotCount: number): number {
   const { service, clouds, waiting, requested } = input
-  const forJobs = Math.ceil((waiting + usedSlots(leaving) - free) / service.slots)
-  const forMin = service.min - countAcross(service, clouds, 'live') + leaving.length
+  const forJobs = Math.ceil((waiting + usedSlots(migrating) - freeSlotCount) / service.slots)
+  const forMin = service.min - countAcross(service, clouds, 'live') + migrating.length
   const desired = Math.max(forJobs, forMin) - countAcross(service, clouds, 'provisioning') - requested
-  const allowed = service.max + leaving.length - countAcross(service, clouds, 'allowed') - requested
-  return Math.max(0, Math.min(desired, allowed, leaving.length))
+  const allowed = service.max + migrating.length - countAcross(service, clouds, 'allowed') - requested
+  return Math.max(0, Math.min(desired, allowed, migrating.length))
 }
 
 /**
  * Removes surge machines above `max` whose migration was canceled. While no jobs are pending, the normal idle timeout
  * removes them instead.
  *
- * @param moving - number of workers that still have to migrate
+ * @param migratingCount - number of workers that still have to migrate
  */
 function limitSurge(
-  moves: MigrationDecision,
+  decision: MigrationDecision,
   { service, clouds, waiting }: MigrationInput,
-  moving: number,
+  migratingCount: number,
 ): MigrationDecision {
-  const present =
+  const currentCount =
     countAcross(service, clouds, 'live') + countAcross(service, clouds, 'provisioning') + countUnusable(service, clouds)
-  const surge = Math.max(moving, Math.min(moves.surges.get(service.name) ?? 0, present - service.max))
-  const surges = new Map(moves.surges).set(service.name, surge)
+  const surge = Math.max(migratingCount, Math.min(decision.surges.get(service.name) ?? 0, currentCount - service.max))
+  const surges = new Map(decision.surges).set(service.name, surge)
   if (surge === 0) surges.delete(service.name)
   // While a cloud is being evacuated, the surplus machines serve as replacements.
-  const isUsed = clouds.some((cloud) => cloud.isLeaving === true && serviceIn(service, cloud).live > 0)
-  const surplus = waiting === 0 || isUsed ? 0 : surge - moving
-  const taken: ScalingRequest[] = []
+  const isEvacuating = clouds.some((cloud) => cloud.isLeaving === true && serviceIn(service, cloud).live > 0)
+  const surplus = waiting === 0 || isEvacuating ? 0 : surge - migratingCount
+  const removals: ScalingRequest[] = []
   for (const key of ['provisioning', 'live'] as const) {
     for (const cloud of clouds) {
-      const count = Math.min(serviceIn(service, cloud)[key], surplus - sumOf(taken))
-      if (count > 0) taken.push({ service: service.name, cloud: cloud.name, count })
+      const count = Math.min(serviceIn(service, cloud)[key], surplus - sumOf(removals))
+      if (count > 0) removals.push({ service: service.name, cloud: cloud.name, count })
     }
   }
-  return { ...moves, surges, scaleUp: { ...moves.scaleUp, moves: [...moves.scaleUp.moves, ...taken] } }
+  return {
+    ...decision,
+    surges,
+    scaleUp: { ...decision.scaleUp, removals: [...decision.scaleUp.removals, ...removals] },
+  }
 }
 
 /** Machines that count against `max` but accept no jobs. */
@@ -193,18 +203,18 @@ function usedSlots(workers: readonly QueueWorker[]): number {
 }
 
 function addReason(
-  moves: MigrationDecision,
+  decision: MigrationDecision,
   { name }: ScalableService,
   message: string,
   obstacles: readonly string[],
 ): MigrationDecision {
-  const reasons = moves.scaleUp.reasons.map((one) => {
-    if (one.service !== name) return one
+  const reasons = decision.scaleUp.reasons.map((reason) => {
+    if (reason.service !== name) return reason
     return {
-      ...one,
-      need: message === '' ? one.need : `${one.need}; ${message}`,
-      obstacles: [...one.obstacles, ...obstacles],
+      ...reason,
+      need: message === '' ? reason.need : `${reason.need}; ${message}`,
+      obstacles: [...reason.obstacles, ...obstacles],
     }
   })
-  return { ...moves, scaleUp: { ...moves.scaleUp, reasons } }
+  return { ...decision, scaleUp: { ...decision.scaleUp, reasons } }
 }

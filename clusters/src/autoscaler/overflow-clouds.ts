@@ -59,16 +59,16 @@ const MIN_SHORTAGE = 2
  * full, and meanwhile its machines appear to be provisioning.
  */
 const SHORTAGE_GAP_MS = 60_000
-/** A cloud that has been opening for this long may never become ready, so it no longer blocks opening another one. */
+/** A cloud that has been opening for this long may never become ready, so it no longer blocks opening another cloud. */
 const OPENING_OVERDUE_MS = 900_000
 /** Initial backoff before retrying a cloud that failed to open. It doubles with each failure. */
 const FIRST_RETRY_MS = 600_000
-const LONGEST_RETRY_MS = 6 * 3_600_000
+const MAX_RETRY_MS = 6 * 3_600_000
 
 /**
  * Decides which overflow clouds to open and close. A cloud is opened after a sustained capacity shortage in the others.
  * It is closed after it has had no workers for a while, or if its fixed services do not become ready. Only one cloud
- * opens at a time, unless that one is overdue.
+ * opens at a time, unless its opening is overdue.
  */
 export function decidePhases(input: PhaseInput, state: PhaseState): PhaseDecision {
   const { now, clouds } = input
@@ -97,8 +97,8 @@ export function decidePhases(input: PhaseInput, state: PhaseState): PhaseDecisio
   if (shortage?.seenAt === now) {
     const opened = cloudToOpen(overflowClouds, shortages, now, shortage.since)
     if (opened !== undefined) {
-      const why = `opened ${opened.name}: ${whyOpened(opened, shortages, input, now - shortage.since)}`
-      phases.set(opened.name, { state: 'opening', since: now, failures: opened.overflow.phase.failures, why })
+      const reason = `opened ${opened.name}: ${formatOpenReason(opened, shortages, input, now - shortage.since)}`
+      phases.set(opened.name, { state: 'opening', since: now, failures: opened.overflow.phase.failures, why: reason })
     }
   }
   const waits =
@@ -106,12 +106,17 @@ export function decidePhases(input: PhaseInput, state: PhaseState): PhaseDecisio
   return { phases, state: { shortage, emptySince }, untilOpenMs: Math.min(...waits.filter((ms) => ms > 0)) }
 }
 
-function nextPhase(cloud: ClosableCloud, emptySince: number | undefined, isShort: boolean, now: number): CloudPhase {
+function nextPhase(
+  cloud: ClosableCloud,
+  emptySince: number | undefined,
+  hasShortage: boolean,
+  now: number,
+): CloudPhase {
   const { name, isReady, overflow } = cloud
   const { phase, startTimeoutMs, closeAfterMs } = overflow
   // A closed cloud can have workers if it hosted the head until now.
-  const isUsed = phase.state === 'closed' && workersIn(cloud) > 0
-  if (isUsed) return { state: 'open', since: now, failures: 0, why: `opened ${name}: it has workers` }
+  const isClosedWithWorkers = phase.state === 'closed' && workersIn(cloud) > 0
+  if (isClosedWithWorkers) return { state: 'open', since: now, failures: 0, why: `opened ${name}: it has workers` }
   if (phase.state === 'opening') {
     if (isReady) return { ...phase, state: 'open', since: now }
     if (now - phase.since < startTimeoutMs) return phase
@@ -125,12 +130,12 @@ function nextPhase(cloud: ClosableCloud, emptySince: number | undefined, isShort
       : `it had no workers for ${formatDuration(closeAfterMs)}`
   const why = `closed ${name}: ${reason}`
   // If there is still a shortage, the cloud launched no workers although they were needed: count that as a failure.
-  return { state: 'closed', since: now, failures: isShort ? phase.failures + 1 : 0, why }
+  return { state: 'closed', since: now, failures: hasShortage ? phase.failures + 1 : 0, why }
 }
 
-function shortageAt(now: number, isShort: boolean, before: PhaseState['shortage']): PhaseState['shortage'] {
-  const known = before !== undefined && now - before.seenAt <= SHORTAGE_GAP_MS ? before : undefined
-  return isShort ? { since: known?.since ?? now, seenAt: now } : known
+function shortageAt(now: number, hasShortage: boolean, previous: PhaseState['shortage']): PhaseState['shortage'] {
+  const ongoing = previous !== undefined && now - previous.seenAt <= SHORTAGE_GAP_MS ? previous : undefined
+  return hasShortage ? { since: ongoing?.since ?? now, seenAt: now } : ongoing
 }
 
 /**
@@ -149,19 +154,23 @@ function cloudToOpen(
       return counts === undefined || counts.refusal !== undefined ? [] : [counts.price ?? Number.MAX_VALUE]
     })
   const candidates = overflowClouds.filter((cloud) => {
-    const { phase, fixed, openAfterMs } = cloud.overflow
+    const { phase, perCloudMachines, openAfterMs } = cloud.overflow
     const isDue = now - since >= openAfterMs && now - phase.since >= retryMs(phase)
     return (
-      phase.state === 'closed' && cloud.isLeaving !== true && isDue && cloud.quota > fixed && pricesIn(cloud).length > 0
+      phase.state === 'closed' &&
+      cloud.isLeaving !== true &&
+      isDue &&
+      cloud.quota > perCloudMachines &&
+      pricesIn(cloud).length > 0
     )
   })
   const [best] = candidates.toSorted(
-    (one, other) =>
-      one.overflow.phase.failures - other.overflow.phase.failures ||
-      Number(other.isDestination === true) - Number(one.isDestination === true) ||
-      Math.min(...pricesIn(one)) - Math.min(...pricesIn(other)) ||
-      other.weight - one.weight ||
-      compareStrings(one.name, other.name),
+    (left, right) =>
+      left.overflow.phase.failures - right.overflow.phase.failures ||
+      Number(right.isDestination === true) - Number(left.isDestination === true) ||
+      Math.min(...pricesIn(left)) - Math.min(...pricesIn(right)) ||
+      right.weight - left.weight ||
+      compareStrings(left.name, right.name),
   )
   return best
 }
@@ -171,15 +180,20 @@ function shortagesFor({ name }: CloudView, shortages: readonly Shortage[]): read
 }
 
 function retryMs({ failures }: CloudPhase): number {
-  return failures === 0 ? 0 : backoffMs(failures - 1, FIRST_RETRY_MS, LONGEST_RETRY_MS)
+  return failures === 0 ? 0 : backoffMs(failures - 1, FIRST_RETRY_MS, MAX_RETRY_MS)
 }
 
-function whyOpened(opened: CloudView, shortages: readonly Shortage[], { clouds }: PhaseInput, ms: number): string {
+function formatOpenReason(
+  opened: CloudView,
+  shortages: readonly Shortage[],
+  { clouds }: PhaseInput,
+  ms: number,
+): string {
   if (opened.isDestination === true) return 'the workers were moved to this cloud'
-  if (opened.minimum !== undefined) return `its min is ${formatCount(opened.minimum.count, 'worker')}`
-  const count = shortages.reduce((sum, one) => sum + one.count, 0)
-  const used = clouds.filter(({ overflow }) => overflow?.phase.state !== 'closed').map(({ name }) => name)
-  return `no capacity for ${formatCount(count, 'machine')} in ${used.join(', ')} for ${formatDuration(ms)}`
+  if (opened.minimum !== undefined) return `its "min" is ${formatCount(opened.minimum.count, 'worker')}`
+  const count = shortages.reduce((sum, shortage) => sum + shortage.count, 0)
+  const cloudsInUse = clouds.filter(({ overflow }) => overflow?.phase.state !== 'closed').map(({ name }) => name)
+  return `no capacity for ${formatCount(count, 'machine')} in ${cloudsInUse.join(', ')} for ${formatDuration(ms)}`
 }
 
 function isOverflow(cloud: CloudView): cloud is ClosableCloud {

@@ -3,7 +3,7 @@ import { type Static, Type } from 'typebox'
 /** Maximum number of groups of pending jobs in one report. */
 export const MAX_WAITING = 10_000
 /** Maximum number of alternative feature sets per job. */
-export const MAX_CHOICES = 64
+export const MAX_FEATURE_SETS = 64
 
 const slots = (description: string) => Type.Integer({ minimum: 1, maximum: 100_000, description })
 const jobs = (description: string) => Type.Integer({ minimum: 0, maximum: 1_000_000_000, description })
@@ -25,7 +25,7 @@ export const WaitingJobs = Type.Object({
   memoryMiB: memory('Memory that each job needs on one machine.'),
   needs: Type.Optional(
     Type.Array(features('A worker that has all of these features can run the jobs.'), {
-      maxItems: MAX_CHOICES,
+      maxItems: MAX_FEATURE_SETS,
       description: 'Alternative sets of features; any one set is enough. Omit for jobs that can run on any worker.',
     }),
   ),

@@ -8,33 +8,39 @@ export function buildQueueView(
   assigned: readonly AssignedJobs[],
   { readAt, workers }: QueueSnapshot,
 ): QueueView {
-  const own = assigned.filter((jobs) => jobs.service.name === service)
+  const serviceJobs = assigned.filter((jobs) => jobs.service.name === service)
   const available = workers
     .filter((worker) => worker.service === service && worker.slots > worker.usedSlots)
     .map((worker) => ({ worker, free: worker.slots - worker.usedSlots }))
-  const anywhere = own.filter(({ clouds }) => clouds === undefined)
+  const unrestrictedJobs = serviceJobs.filter(({ clouds }) => clouds === undefined)
   const byClouds = Map.groupBy(
-    own.filter(({ clouds }) => clouds !== undefined),
+    serviceJobs.filter(({ clouds }) => clouds !== undefined),
     ({ clouds }) => clouds?.join(),
   )
   // Jobs with the fewest eligible clouds get the free job slots first.
   const groups = [...byClouds.values()]
     .map((jobs) => ({ jobs, clouds: jobs[0]?.clouds ?? [] }))
-    .toSorted((one, other) => one.clouds.length - other.clouds.length)
+    .toSorted((left, right) => left.clouds.length - right.clouds.length)
   const restricted = groups.map(({ jobs, clouds }): RestrictedJobs => {
     const waiting = slotsOf(jobs)
     const fits = hasMemoryFor(jobs)
     let free = 0
     for (const entry of available.filter(({ worker }) => clouds.includes(worker.cloud) && fits(worker))) {
-      const taken = Math.min(entry.free, waiting - free)
-      entry.free -= taken
-      free += taken
+      const reservedSlots = Math.min(entry.free, waiting - free)
+      entry.free -= reservedSlots
+      free += reservedSlots
     }
     return { clouds, waiting, free }
   })
-  const fits = hasMemoryFor(anywhere)
+  const fits = hasMemoryFor(unrestrictedJobs)
   const free = available.reduce((sum, entry) => sum + (fits(entry.worker) ? entry.free : 0), 0)
-  return { readAt, waiting: slotsOf(anywhere), free, restricted, hasParallelJobs: own.some((jobs) => jobs.isParallel) }
+  return {
+    readAt,
+    waiting: slotsOf(unrestrictedJobs),
+    free,
+    restricted,
+    hasParallelJobs: serviceJobs.some((jobs) => jobs.isParallel),
+  }
 }
 
 /**
@@ -42,6 +48,6 @@ export function buildQueueView(
  * slots are unusable.
  */
 function hasMemoryFor(jobs: readonly AssignedJobs[]): (worker: QueueWorker) => boolean {
-  const minMemoryMiB = jobs.reduce((low, { memoryMiB }) => Math.min(low, memoryMiB), jobs[0]?.memoryMiB ?? 0)
+  const minMemoryMiB = jobs.reduce((lowest, { memoryMiB }) => Math.min(lowest, memoryMiB), jobs[0]?.memoryMiB ?? 0)
   return ({ memoryMiB, usedMemoryMiB = 0 }) => memoryMiB === undefined || memoryMiB - usedMemoryMiB >= minMemoryMiB
 }

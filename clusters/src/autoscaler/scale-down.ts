@@ -43,14 +43,14 @@ export function idleWorkers(
   },
 ): readonly QueueWorker[] {
   const { name, min, idleMs } = service
-  const evacuated = new Set(clouds.filter(({ isLeaving }) => isLeaving === true).map((cloud) => cloud.name))
-  const due = workers.filter((worker) => {
+  const evacuatingClouds = new Set(clouds.filter(({ isLeaving }) => isLeaving === true).map((cloud) => cloud.name))
+  const candidates = workers.filter((worker) => {
     const since = worker.service === name ? idleSince.get(workerKey(worker)) : undefined
-    return since !== undefined && (now - since >= idleMs || evacuated.has(worker.cloud))
+    return since !== undefined && (now - since >= idleMs || evacuatingClouds.has(worker.cloud))
   })
-  const idle = aboveMinimums(service, clouds, due)
+  const idle = aboveMinimums(service, clouds, candidates)
   const live = clouds.reduce((sum, cloud) => sum + (cloud.services.get(name)?.live ?? 0), 0)
-  const removedLastMinute = recentlyRemoved.filter((one) => one.service === name).length
+  const removedLastMinute = recentlyRemoved.filter((removal) => removal.service === name).length
   return idle.slice(0, decideScaleDown({ live, min, idle: idle.length, removedLastMinute }))
 }
 

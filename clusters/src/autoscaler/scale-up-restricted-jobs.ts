@@ -50,50 +50,52 @@ export function decideRestrictedScaleUp(view: ScalingView): ScaleUp {
     }
     queues.set(service.name, { ...queue, requested })
   }
-  const rest = decideScaleUp({ ...view, queues, clouds })
+  const unrestricted = decideScaleUp({ ...view, queues, clouds })
   return {
-    ...rest,
-    requests: [...results.flatMap(({ requests }) => requests), ...rest.requests],
-    reasons: rest.reasons.map((reason) => joinReasons(results, reason, queues.get(reason.service)?.waiting !== 0)),
-    shortages: [...results.flatMap(({ shortages }) => shortages), ...rest.shortages],
-    nextMs: results.some(({ isLimited }) => isLimited) ? SHORT_DECISION_INTERVAL_MS : rest.nextMs,
+    ...unrestricted,
+    requests: [...results.flatMap(({ requests }) => requests), ...unrestricted.requests],
+    reasons: unrestricted.reasons.map((reason) =>
+      joinReasons(results, reason, queues.get(reason.service)?.waiting !== 0),
+    ),
+    shortages: [...results.flatMap(({ shortages }) => shortages), ...unrestricted.shortages],
+    nextMs: results.some(({ isLimited }) => isLimited) ? SHORT_DECISION_INTERVAL_MS : unrestricted.nextMs,
   }
 }
 
 function scaleUpForJobs(
   jobs: RestrictedJobs,
   service: ScalableService,
-  all: readonly CloudView[],
+  allClouds: readonly CloudView[],
   limit: number,
 ): RestrictedScaleUp {
-  const clouds = all.filter(({ name }) => jobs.clouds.includes(name))
+  const clouds = allClouds.filter(({ name }) => jobs.clouds.includes(name))
   const needed = Math.ceil((jobs.waiting - jobs.free) / service.slots)
-  const awaited: ScalingRequest[] = []
+  const alreadyProvisioning: ScalingRequest[] = []
   for (const cloud of clouds) {
-    const count = Math.min(serviceIn(service, cloud).provisioning, needed - sumOf(awaited))
-    awaited.push({ service: service.name, cloud: cloud.name, count })
+    const count = Math.min(serviceIn(service, cloud).provisioning, needed - sumOf(alreadyProvisioning))
+    alreadyProvisioning.push({ service: service.name, cloud: cloud.name, count })
   }
-  const desired = needed - sumOf(awaited)
-  const allowed = Math.max(0, service.max - countAcross(service, all, 'allowed'))
+  const desired = needed - sumOf(alreadyProvisioning)
+  const allowed = Math.max(0, service.max - countAcross(service, allClouds, 'allowed'))
   const count = Math.min(desired, allowed, limit)
   const capacities = new Map(clouds.map(({ name, quota }) => [name, quota]))
   const resumed = cancelDrains(service, clouds, count)
   const started = requestLaunches(service, clouds, capacities, count - sumOf(resumed))
-  const missing = count - sumOf(resumed) - sumOf(started)
-  const canOpen = missing > 0 && clouds.some(({ overflow }) => overflow?.phase.state === 'closed')
+  const shortfall = count - sumOf(resumed) - sumOf(started)
+  const canOpen = shortfall > 0 && clouds.some(({ overflow }) => overflow?.phase.state === 'closed')
   const isUrgent =
-    countAcross(service, clouds, 'live') + countAcross(service, clouds, 'provisioning') + count === missing
+    countAcross(service, clouds, 'live') + countAcross(service, clouds, 'provisioning') + count === shortfall
   return {
     service: service.name,
     need: `pending jobs restricted to ${jobs.clouds.join(' or ')} need ${formatCount(jobs.waiting, 'slot')}`,
     obstacles: [
-      ...(missing > 0 ? obstaclesIn(service, clouds) : []),
+      ...(shortfall > 0 ? obstaclesIn(service, clouds) : []),
       ...(desired > allowed ? [`${service.name} is limited to ${formatCount(service.max, 'machine')}`] : []),
     ],
     requests: [...resumed, ...started],
-    shortages: canOpen ? [{ service: service.name, count: missing, isUrgent, clouds: jobs.clouds }] : [],
+    shortages: canOpen ? [{ service: service.name, count: shortfall, isUrgent, clouds: jobs.clouds }] : [],
     isLimited: Math.min(desired, allowed) > limit,
-    clouds: all.map((cloud) => withReserved(cloud, service, { awaited, resumed, started })),
+    clouds: allClouds.map((cloud) => withReserved(cloud, service, { alreadyProvisioning, resumed, started })),
   }
 }
 
@@ -101,33 +103,40 @@ function scaleUpForJobs(
 function withReserved(
   cloud: CloudView,
   service: ScalableService,
-  taken: Record<'awaited' | 'resumed' | 'started', readonly ScalingRequest[]>,
+  reserved: Record<'alreadyProvisioning' | 'resumed' | 'started', readonly ScalingRequest[]>,
 ): CloudView {
   const countOf = (requests: readonly ScalingRequest[]) =>
     sumOf(requests.filter((request) => request.cloud === cloud.name))
-  const [awaited, resumed, started] = [countOf(taken.awaited), countOf(taken.resumed), countOf(taken.started)]
-  if (awaited + resumed + started === 0) return cloud
+  const [alreadyProvisioning, resumed, started] = [
+    countOf(reserved.alreadyProvisioning),
+    countOf(reserved.resumed),
+    countOf(reserved.started),
+  ]
+  if (alreadyProvisioning + resumed + started === 0) return cloud
   const counts = serviceIn(service, cloud)
-  const after = {
+  const updatedCounts = {
     ...counts,
-    live: counts.live + awaited + resumed + started,
-    provisioning: counts.provisioning - awaited,
+    live: counts.live + alreadyProvisioning + resumed + started,
+    provisioning: counts.provisioning - alreadyProvisioning,
     draining: counts.draining - resumed,
     allowed: counts.allowed + resumed + started,
   }
-  return { ...cloud, quota: cloud.quota - started, services: new Map(cloud.services).set(service.name, after) }
+  return { ...cloud, quota: cloud.quota - started, services: new Map(cloud.services).set(service.name, updatedCounts) }
 }
 
 function joinReasons(
   results: readonly ScaleUpReason[],
-  rest: ScaleUpReason,
+  unrestricted: ScaleUpReason,
   hasOtherPendingJobs: boolean,
 ): ScaleUpReason {
-  const own = results.filter(({ service }) => service === rest.service)
-  if (own.length === 0) return rest
+  const serviceResults = results.filter(({ service }) => service === unrestricted.service)
+  if (serviceResults.length === 0) return unrestricted
   return {
-    service: rest.service,
-    need: [...own.map(({ need }) => need), ...(hasOtherPendingJobs ? [`other ${rest.need}`] : [])].join('; '),
-    obstacles: [...new Set([...own, rest].flatMap(({ obstacles }) => obstacles))],
+    service: unrestricted.service,
+    need: [
+      ...serviceResults.map(({ need }) => need),
+      ...(hasOtherPendingJobs ? [`other ${unrestricted.need}`] : []),
+    ].join('; '),
+    obstacles: [...new Set([...serviceResults, unrestricted].flatMap(({ obstacles }) => obstacles))],
   }
 }

@@ -16,7 +16,7 @@ import {
 
 /** Normal interval between scaling decisions. */
 const DECISION_INTERVAL_MS = 15_000
-/** Shorter interval, used when the batch limit held machines back. It leaves time for a fresh queue report. */
+/** Shorter interval, used when the batch limit deferred some launches. It leaves time for a fresh queue report. */
 export const SHORT_DECISION_INTERVAL_MS = 5_000
 /** Queue data older than this never triggers a scale-up. */
 const MAX_QUEUE_AGE_MS = 90_000
@@ -53,7 +53,7 @@ export interface ScaleUp {
    * Busy machines to remove now, because the owner is evacuating their cloud or a migration was canceled. They drain
    * first.
    */
-  readonly moves: readonly ScalingRequest[]
+  readonly removals: readonly ScalingRequest[]
   /** Machines that are needed but that no cloud had capacity for. */
   readonly shortages: readonly Shortage[]
   /** Free machine count by cloud name, after these requests. */
@@ -62,7 +62,7 @@ export interface ScaleUp {
   readonly nextMs: number
 }
 
-interface Need {
+interface Demand {
   readonly count: number
   readonly message: string
   /** What keeps the count below the queue's demand. */
@@ -82,7 +82,7 @@ export function decideScaleUp(view: ScalingView): ScaleUp {
   return {
     requests: results.flatMap(({ requests }) => requests),
     reasons: results.map(({ reason }) => reason),
-    moves: results.flatMap(({ moves }) => moves),
+    removals: results.flatMap(({ removals }) => removals),
     shortages: results.flatMap(({ shortage }) => (shortage.count > 0 ? [shortage] : [])),
     capacities,
     nextMs: results.some(({ isLimited }) => isLimited) ? SHORT_DECISION_INTERVAL_MS : DECISION_INTERVAL_MS,
@@ -95,43 +95,44 @@ function scaleUpService(
   capacities: Map<string, number>,
 ) {
   const queue = queues.get(service.name)
-  const moving = isFresh(queue, now) ? countEvacuable(service, clouds) : 0
-  const need = computeNeed(service, clouds, queue, now, moving)
+  const evacuableCount = isFresh(queue, now) ? countEvacuable(service, clouds) : 0
+  const need = computeDemand(service, clouds, queue, now, evacuableCount)
   // Evacuate workers only once no replacement is still needed or provisioning.
-  const canLeave = need.count === 0 && countAcross(service, clouds, 'provisioning') === 0
+  const canEvacuate = need.count === 0 && countAcross(service, clouds, 'provisioning') === 0
   const resumed = cancelDrains(service, clouds, need.count)
   const started = requestLaunches(service, clouds, capacities, need.count - sumOf(resumed))
-  const missing = need.count - sumOf(resumed) - sumOf(started)
-  const full = missing > 0 ? obstaclesIn(service, clouds) : []
-  const present =
-    countAcross(service, clouds, 'live') + countAcross(service, clouds, 'provisioning') + need.count - missing
-  const isUrgent = moving > 0 || present < Math.max(1, service.min) || (missing > 0 && queue?.hasParallelJobs === true)
+  const shortfall = need.count - sumOf(resumed) - sumOf(started)
+  const capacityObstacles = shortfall > 0 ? obstaclesIn(service, clouds) : []
+  const currentCount =
+    countAcross(service, clouds, 'live') + countAcross(service, clouds, 'provisioning') + need.count - shortfall
+  const isUrgent =
+    evacuableCount > 0 || currentCount < Math.max(1, service.min) || (shortfall > 0 && queue?.hasParallelJobs === true)
   return {
     requests: [...resumed, ...started],
-    moves: canLeave ? requestEvacuations(service, clouds, moving) : [],
-    reason: { service: service.name, need: need.message, obstacles: [...full, ...need.obstacles] },
-    shortage: { service: service.name, count: missing, isUrgent },
+    removals: canEvacuate ? requestEvacuations(service, clouds, evacuableCount) : [],
+    reason: { service: service.name, need: need.message, obstacles: [...capacityObstacles, ...need.obstacles] },
+    shortage: { service: service.name, count: shortfall, isUrgent },
     isLimited: need.isLimited,
   }
 }
 
-function computeNeed(
+function computeDemand(
   service: ScalableService,
   clouds: readonly CloudView[],
   queue: QueueView | undefined,
   now: number,
-  moving: number,
-): Need {
+  evacuableCount: number,
+): Demand {
   const { min, max, slots } = service
   const provisioning = countAcross(service, clouds, 'provisioning')
-  const present = countAcross(service, clouds, 'live') + provisioning - moving
-  const minCount = Math.max(0, min - present)
-  const below = minCount === 0 ? '' : `; min is ${min}`
+  const currentCount = countAcross(service, clouds, 'live') + provisioning - evacuableCount
+  const minCount = Math.max(0, min - currentCount)
+  const minNote = minCount === 0 ? '' : `; "min" is ${min}`
   if (!isFresh(queue, now)) {
     const message = queue === undefined ? 'the queue has not been read yet' : 'the queue is not responding'
     return {
       count: minCount,
-      message: `${message}${below}`,
+      message: `${message}${minNote}`,
       obstacles: ['stale queue data never triggers a scale-up'],
       isLimited: false,
     }
@@ -139,19 +140,19 @@ function computeNeed(
   const unserved = Math.max(0, queue.waiting - queue.free)
   // Launch at least one machine into an empty cluster: the queue may still report free job slots on machines that were
   // just deleted.
-  const first = queue.waiting > 0 && present === 0 ? 1 : 0
+  const firstMachineCount = queue.waiting > 0 && currentCount === 0 ? 1 : 0
   // Replace evicted machines early. Their jobs are still running, and would have to wait for a boot once they are
   // requeued.
   const evicted = countAcross(service, clouds, 'unreplaced')
-  const desired = Math.max(minCount, first, Math.ceil(unserved / slots) - provisioning, evicted)
+  const desired = Math.max(minCount, firstMachineCount, Math.ceil(unserved / slots) - provisioning, evicted)
   const { requested = 0 } = queue
-  const limit = Math.max(MIN_BATCH_LIMIT, present - requested, evicted)
-  const left = Math.max(0, limit - requested)
-  const allowed = Math.max(0, max + moving - countAcross(service, clouds, 'allowed'))
-  const isLimited = Math.min(desired, allowed) > left
+  const limit = Math.max(MIN_BATCH_LIMIT, currentCount - requested, evicted)
+  const batchHeadroom = Math.max(0, limit - requested)
+  const allowed = Math.max(0, max + evacuableCount - countAcross(service, clouds, 'allowed'))
+  const isLimited = Math.min(desired, allowed) > batchHeadroom
   return {
-    count: Math.min(desired, allowed, left),
-    message: `${formatDemand(queue, provisioning, isRefusing(service, clouds))}${below}${clouds.map((cloud) => formatEvictions(service, cloud)).join('')}`,
+    count: Math.min(desired, allowed, batchHeadroom),
+    message: `${formatDemand(queue, provisioning, isRejectingLaunches(service, clouds))}${minNote}${clouds.map((cloud) => formatEvictions(service, cloud)).join('')}`,
     obstacles: [
       ...(desired > allowed ? [`${service.name} is limited to ${formatCount(max, 'machine')}`] : []),
       ...(desired > allowed ? clouds.flatMap((cloud) => formatLostCloud(service, cloud)) : []),
@@ -172,7 +173,7 @@ function formatDemand({ waiting, free }: QueueView, provisioning: number, isRefu
  * Whether provisioning machines are in a cloud that is rejecting launches. They count for a while but may never be
  * created.
  */
-function isRefusing(service: ScalableService, clouds: readonly CloudView[]): boolean {
+function isRejectingLaunches(service: ScalableService, clouds: readonly CloudView[]): boolean {
   return clouds
     .map((cloud) => serviceIn(service, cloud))
     .some(({ provisioning, refusal }) => provisioning > 0 && refusal !== undefined)
@@ -198,18 +199,18 @@ export function isFresh(queue: QueueView | undefined, now: number): queue is Que
 
 /** How many machines may be evacuated now, limited by the migration budget. */
 function countEvacuable(service: ScalableService, clouds: readonly CloudView[]): number {
-  const left = clouds.filter(({ isLeaving }) => isLeaving === true)
-  return Math.min(countAcross(service, left, 'live'), disruptionBudget(service, clouds))
+  const evacuatingClouds = clouds.filter(({ isLeaving }) => isLeaving === true)
+  return Math.min(countAcross(service, evacuatingClouds, 'live'), disruptionBudget(service, clouds))
 }
 
 /** How many more machines of a service may start migrating now, for any reason. */
 export function disruptionBudget(service: ScalableService, clouds: readonly CloudView[]): number {
-  const atOnce = Math.max(1, Math.floor(countAcross(service, clouds, 'live') * MIGRATION_FRACTION))
+  const maxConcurrent = Math.max(1, Math.floor(countAcross(service, clouds, 'live') * MIGRATION_FRACTION))
   const inProgress = clouds.reduce((sum, cloud) => {
     const { draining, moving = 0 } = serviceIn(service, cloud)
     return sum + (cloud.isLeaving === true ? draining : moving)
   }, 0)
-  return Math.max(0, atOnce - inProgress)
+  return Math.max(0, maxConcurrent - inProgress)
 }
 
 function requestEvacuations(
@@ -219,29 +220,29 @@ function requestEvacuations(
 ): readonly ScalingRequest[] {
   const requests: ScalingRequest[] = []
   for (const cloud of clouds.filter(({ isLeaving }) => isLeaving === true)) {
-    const taken = Math.min(serviceIn(service, cloud).live, count - sumOf(requests))
-    if (taken > 0) requests.push({ service: service.name, cloud: cloud.name, count: taken })
+    const evacuationCount = Math.min(serviceIn(service, cloud).live, count - sumOf(requests))
+    if (evacuationCount > 0) requests.push({ service: service.name, cloud: cloud.name, count: evacuationCount })
   }
   return requests
 }
 
 /** Explains why these clouds cannot take the remaining machines. */
 export function obstaclesIn(service: ScalableService, clouds: readonly CloudView[]): readonly string[] {
-  const awaited = clouds.find((cloud) => isPendingDestination(service.name, cloud))
-  if (awaited === undefined) return clouds.map((cloud) => obstacleIn(service, cloud))
-  return [`${awaited.name}: the workers were moved there; waiting for its fixed services to be ready`]
+  const pendingDestination = clouds.find((cloud) => isPendingDestination(service.name, cloud))
+  if (pendingDestination === undefined) return clouds.map((cloud) => obstacleIn(service, cloud))
+  return [`${pendingDestination.name}: the workers were moved there; waiting for its fixed services to be ready`]
 }
 
 function obstacleIn(service: ScalableService, cloud: CloudView): string {
   const { refusal } = serviceIn(service, cloud)
   if (refusal !== undefined) return `${cloud.name}: ${refusal}`
   if (cloud.isLeaving === true) return `${cloud.name}: the workers were moved out of this cloud`
-  if (cloud.overflow?.phase.state === 'closed') return whyClosed(cloud.name, cloud.overflow)
+  if (cloud.overflow?.phase.state === 'closed') return formatClosedReason(cloud.name, cloud.overflow)
   if (!cloud.isReady) return `${cloud.name}: its fixed services are not ready yet`
   return `${cloud.name}: no capacity left`
 }
 
-function whyClosed(name: string, { phase, openAfterMs }: OverflowCloud): string {
+function formatClosedReason(name: string, { phase, openAfterMs }: OverflowCloud): string {
   if (phase.failures > 0) return phase.why
   return `${name}: opens when the other clouds have been short of two or more machines for ${formatDuration(openAfterMs)}`
 }

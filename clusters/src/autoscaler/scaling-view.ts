@@ -4,7 +4,7 @@ import type { ScalableService } from '../definition/scalable-services.ts'
 /** Pending jobs that are restricted to certain clouds. */
 export interface RestrictedJobs {
   readonly clouds: readonly string[]
-  /** Job slots that they require, and (`free`) how many of those are available in these clouds. */
+  /** Job slots that these jobs require. `free` is how many of those slots are available in these clouds. */
   readonly waiting: number
   readonly free: number
 }
@@ -36,9 +36,11 @@ export interface ServiceInCloud
    * that takes.
    */
   readonly provisioning: number
-  /** Finishing their jobs before deletion. The drain can be canceled unless they are migrating. */
+  /** Machines that are finishing their jobs before deletion. The drain can be canceled unless they are migrating. */
   readonly draining: number
-  /** Drained by the owner and kept running. They accept no jobs but still count as machines of the service. */
+  /**
+   * Cordoned by the owner and kept running. These machines accept no jobs but still count as machines of the service.
+   */
   readonly drained: number
   /**
    * Upper bound on the machines that may exist, whether or not the agent received the last targets. This is what counts
@@ -60,7 +62,7 @@ export const NO_MACHINES: ServiceInCloud = { live: 0, provisioning: 0, draining:
 export interface OverflowCloud {
   readonly phase: CloudPhase
   /** Number of machines that the per-cloud services need. */
-  readonly fixed: number
+  readonly perCloudMachines: number
   /** The per-cloud services have failed if they are not ready within this time. */
   readonly startTimeoutMs: number
   readonly openAfterMs: number
@@ -119,7 +121,7 @@ export function countAcross(
   clouds: readonly CloudView[],
   key: 'live' | 'provisioning' | 'draining' | 'drained' | 'allowed' | 'moving' | 'unreplaced',
 ): number {
-  return clouds.reduce((all, cloud) => all + (serviceIn(service, cloud)[key] ?? 0), 0)
+  return clouds.reduce((sum, cloud) => sum + (serviceIn(service, cloud)[key] ?? 0), 0)
 }
 
 /** Whether workers may be launched in a cloud. */
@@ -135,6 +137,6 @@ export function isPendingDestination(service: string, cloud: CloudView): boolean
   const { isDestination, overflow, quota, services } = cloud
   if (isDestination !== true || overflow === undefined || isUsable(cloud)) return false
   const { state, failures } = overflow.phase
-  const canOpen = state === 'opening' || (state === 'closed' && quota > overflow.fixed)
+  const canOpen = state === 'opening' || (state === 'closed' && quota > overflow.perCloudMachines)
   return canOpen && failures === 0 && services.get(service)?.refusal === undefined
 }

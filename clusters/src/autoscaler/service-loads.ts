@@ -10,6 +10,7 @@ export function serviceLoads(
   return Array.from(queues, ([service, { waiting, restricted = [] }]) => ({
     service,
     waiting: restricted.reduce((sum, jobs) => sum + jobs.waiting, waiting),
-    unused: workers.filter((one) => one.service === service && one.cloud === cloud && one.usedSlots === 0).length,
+    unused: workers.filter((worker) => worker.service === service && worker.cloud === cloud && worker.usedSlots === 0)
+      .length,
   }))
 }

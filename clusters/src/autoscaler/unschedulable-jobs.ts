@@ -5,18 +5,18 @@ import { canRun, isLargeEnough, maxConcurrentWorkers } from './assign-jobs.ts'
 import type { WaitingJobs } from './queue-report.ts'
 import type { WorkerShape } from './worker-shapes.ts'
 
-const LARGER_FLAVOR_HINT = 'Give a service a larger flavor, or request less'
+const LARGER_FLAVOR_HINT = 'Give a service a larger flavor, or request fewer resources'
 
 /**
- * Formats messages about unschedulable jobs. These trigger no scale-up, so without a message they would stay pending
- * unnoticed.
+ * Formats messages about unschedulable jobs. These jobs trigger no scale-up, so without a message they would stay
+ * pending unnoticed.
  *
  * @param unschedulable - as returned by `assignJobs`
- * @param refused - number of further jobs that the queue itself reports as unschedulable
+ * @param reportedByQueue - number of additional jobs that the queue itself reports as unschedulable
  */
 export function formatUnschedulableJobs(
   unschedulable: readonly WaitingJobs[],
-  refused: number,
+  reportedByQueue: number,
   services: readonly ScalableService[],
   shapes: readonly WorkerShape[],
 ): readonly string[] {
@@ -27,34 +27,36 @@ export function formatUnschedulableJobs(
       return maxConcurrentWorkers(fitting, 'maxCount') < (jobs.machines ?? 1) ? 'machines' : 'quota'
     return shapes.some((shape) => isLargeEnough(shape, jobs)) ? 'features' : 'memory'
   })
-  const count = refused + countOf(features ?? [])
-  const example = features?.[0]?.needs?.map((all) => all.join(' and ')).join(' or ')
+  const count = reportedByQueue + countOf(features ?? [])
+  const example = features?.[0]?.needs?.map((featureSet) => featureSet.join(' and ')).join(' or ')
   const jobs = `${formatCount(count, 'job')}${example ? ` (such as ${example})` : ''}`
   return [
     ...(slots === undefined ? [] : [formatTooManySlots(slots, services)]),
     ...(memory === undefined ? [] : [formatTooMuchMemory(memory, shapes)]),
     ...(machines === undefined ? [] : [formatTooManyMachines(machines)]),
     ...(quota === undefined ? [] : [formatNoCapacity(quota, shapes)]),
-    ...(count === 0 ? [] : [`no worker meets the requirements of ${jobs}. Compare the requirements with the workers`]),
+    ...(count === 0
+      ? []
+      : [`no worker meets the requirements of ${jobs}. Compare what the jobs request with what the workers provide`]),
   ]
 }
 
 function formatTooManySlots(jobs: readonly WaitingJobs[], services: readonly ScalableService[]): string {
-  const need = formatCount(Math.max(...jobs.map(({ slots }) => slots)), 'slot')
+  const largestRequest = formatCount(Math.max(...jobs.map(({ slots }) => slots)), 'slot')
   const maxSlots = Math.max(0, ...services.map(({ slots }) => slots))
-  return `too large for every worker: ${formatCount(countOf(jobs), 'job')} (up to ${need}; a worker has ${maxSlots}). ${LARGER_FLAVOR_HINT}`
+  return `too large for every worker: ${formatCount(countOf(jobs), 'job')} (up to ${largestRequest}; a worker has ${maxSlots}). ${LARGER_FLAVOR_HINT}`
 }
 
 function formatTooManyMachines(jobs: readonly WaitingJobs[]): string {
-  const need = Math.max(...jobs.map(({ machines = 1 }) => machines))
-  return `more machines needed at once than max allows: ${formatCount(countOf(jobs), 'job')} (up to ${need}). Raise max, or request fewer`
+  const largestRequest = Math.max(...jobs.map(({ machines = 1 }) => machines))
+  return `more machines needed at once than "max" allows: ${formatCount(countOf(jobs), 'job')} (up to ${largestRequest}). Raise "max", or request fewer machines`
 }
 
 function formatNoCapacity(jobs: readonly WaitingJobs[], shapes: readonly WorkerShape[]): string {
-  const largest = jobs.reduce((one, other) => ((other.machines ?? 1) > (one.machines ?? 1) ? other : one))
+  const largest = jobs.reduce((left, right) => ((right.machines ?? 1) > (left.machines ?? 1) ? right : left))
   const sizes = `up to ${largest.machines}; there is capacity for ${maxConcurrentWorkers(shapesFor(largest, shapes), 'maxCountNow')}`
-  const next = 'The launch is retried later. Add quota or another cloud, or request fewer'
-  return `more machines needed at once than the clouds have capacity for: ${formatCount(countOf(jobs), 'job')} (${sizes}). ${next}`
+  const hint = 'The launch is retried later. Add quota or another cloud, or request fewer machines'
+  return `more machines needed at once than the clouds have capacity for: ${formatCount(countOf(jobs), 'job')} (${sizes}). ${hint}`
 }
 
 function shapesFor(jobs: WaitingJobs, shapes: readonly WorkerShape[]): readonly WorkerShape[] {
@@ -62,8 +64,8 @@ function shapesFor(jobs: WaitingJobs, shapes: readonly WorkerShape[]): readonly 
 }
 
 function formatTooMuchMemory(jobs: readonly WaitingJobs[], shapes: readonly WorkerShape[]): string {
-  const { slots, memoryMiB = 0 } = jobs.reduce((one, other) =>
-    (other.memoryMiB ?? 0) > (one.memoryMiB ?? 0) ? other : one,
+  const { slots, memoryMiB = 0 } = jobs.reduce((left, right) =>
+    (right.memoryMiB ?? 0) > (left.memoryMiB ?? 0) ? right : left,
   )
   const maxMemoryMiB = Math.max(
     0,

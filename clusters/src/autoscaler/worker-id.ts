@@ -11,19 +11,20 @@ export function workerKey({ service, cloud, slot }: WorkerId): string {
 }
 
 /**
- * Tracks since when each worker has been continuously on a list, keyed by `workerKey`.
+ * Tracks how long each worker has been continuously on a list. Returns the time at which it first appeared, keyed by
+ * `workerKey`.
  *
- * @param before - the result for the previous list
+ * @param previous - the result for the previous list
  */
 export function trackSince(
   workers: readonly WorkerId[],
-  before: ReadonlyMap<string, number>,
+  previous: ReadonlyMap<string, number>,
   now: number,
 ): ReadonlyMap<string, number> {
   const since = new Map<string, number>()
   for (const worker of workers) {
     const key = workerKey(worker)
-    since.set(key, before.get(key) ?? now)
+    since.set(key, previous.get(key) ?? now)
   }
   return since
 }

@@ -22,11 +22,11 @@ type WorkerResources = Pick<WorkerShape, 'memoryMiB' | 'features'>
 interface ObservedShape {
   /** The expected resources, serialized. When this changes, future workers will differ from the observed ones. */
   readonly expected: string
-  /** Slots of the workers that predate that change. */
-  readonly older: readonly number[]
-  /** The observed resources; undefined until a worker has registered since that change. */
+  /** Slots of the workers that were launched before `expected` last changed. */
+  readonly olderSlots: readonly number[]
+  /** The observed resources; undefined until a worker has registered since `expected` last changed. */
   readonly seen: WorkerResources | undefined
-  /** When the last of the newer workers disappeared, in epoch milliseconds. */
+  /** When the last worker that was launched since that change disappeared, in epoch milliseconds. */
   readonly emptySince?: number
 }
 
@@ -41,8 +41,8 @@ type ShapeInput = Pick<AutoscalerInput, 'definition' | 'clouds'>
 /** Fraction of a flavor's memory that is available to jobs. The kernel uses some, and Slurm gets 90% of the rest. */
 const MEMORY_FOR_JOBS = 0.85
 /**
- * After this long without workers, an observed shape is raised to the expected one again. The workers that fell short
- * may simply have been broken.
+ * After this long without workers, an observed shape is reset to at least the expected resources. The workers that
+ * reported less may simply have been broken.
  */
 const RETRY_AFTER_MS = 3_600_000
 
@@ -59,8 +59,8 @@ export function workerShapes(input: ShapeInput, shapes: ObservedShapes): readonl
         .filter(({ max }) => max !== 0)
         .map(({ name: cloud, max = service.max }) => {
           const expected = expectedResources(service.name, cloud, input)
-          const known = shapes.get(`${service.name} ${cloud}`)
-          const seen = known?.expected === JSON.stringify(expected) ? known.seen : undefined
+          const observed = shapes.get(`${service.name} ${cloud}`)
+          const seen = observed?.expected === JSON.stringify(expected) ? observed.seen : undefined
           return { service, cloud, maxCount: Math.min(max, service.max), ...(seen ?? expected) }
         }),
     )
@@ -68,66 +68,74 @@ export function workerShapes(input: ShapeInput, shapes: ObservedShapes): readonl
 
 /** Updates the observed shapes with the memory and features of the workers in a queue snapshot. */
 export function nextObservedShapes(
-  before: ObservedShapes,
+  previous: ObservedShapes,
   workers: readonly QueueWorker[],
   input: ShapeInput & Pick<AutoscalerInput, 'now'>,
 ): ObservedShapes {
   const reporting = workers.filter(({ memoryMiB, features }) => memoryMiB !== undefined || features !== undefined)
-  if (reporting.length === 0 && before.size === 0) return before
-  const present = Map.groupBy(reporting, ({ service, cloud }) => `${service} ${cloud}`)
-  const keys = new Set([...before.keys(), ...present.keys()])
+  if (reporting.length === 0 && previous.size === 0) return previous
+  const workersByKey = Map.groupBy(reporting, ({ service, cloud }) => `${service} ${cloud}`)
+  const keys = new Set([...previous.keys(), ...workersByKey.keys()])
   return new Map(
     Array.from(keys, (key) => {
       const [service = '', cloud = ''] = key.split(' ')
       return [
         key,
-        nextObservedShape(before.get(key), present.get(key) ?? [], expectedResources(service, cloud, input), input.now),
+        nextObservedShape(
+          previous.get(key),
+          workersByKey.get(key) ?? [],
+          expectedResources(service, cloud, input),
+          input.now,
+        ),
       ]
     }),
   )
 }
 
 function nextObservedShape(
-  before: ObservedShape | undefined,
+  previous: ObservedShape | undefined,
   workers: readonly QueueWorker[],
   declared: WorkerResources,
   now: number,
 ): ObservedShape {
   const expected = JSON.stringify(declared)
   const slots = workers.map(({ slot }) => slot)
-  if (before !== undefined && before.expected !== expected) return { expected, older: slots, seen: undefined }
-  const older = before?.older.filter((slot) => slots.includes(slot)) ?? []
-  const newer = workers.filter(({ slot }) => !older.includes(slot))
-  if (newer.length > 0) {
-    const former = before?.emptySince === undefined ? before?.seen : undefined
-    return { expected, older, seen: predictResources(newer, declared, former) }
+  if (previous !== undefined && previous.expected !== expected) return { expected, olderSlots: slots, seen: undefined }
+  const olderSlots = previous?.olderSlots.filter((slot) => slots.includes(slot)) ?? []
+  const newerWorkers = workers.filter(({ slot }) => !olderSlots.includes(slot))
+  if (newerWorkers.length > 0) {
+    const previousResources = previous?.emptySince === undefined ? previous?.seen : undefined
+    return { expected, olderSlots, seen: predictResources(newerWorkers, declared, previousResources) }
   }
-  const { seen, emptySince = now } = before ?? {}
-  const isOld = seen !== undefined && now - emptySince >= RETRY_AFTER_MS
-  return { expected, older, emptySince, seen: isOld ? atLeast(declared, seen) : seen }
+  const { seen, emptySince = now } = previous ?? {}
+  const isExpired = seen !== undefined && now - emptySince >= RETRY_AFTER_MS
+  return { expected, olderSlots, emptySince, seen: isExpired ? maxResources(declared, seen) : seen }
 }
 
 /**
  * Predicts the resources of the next worker. An undeclared feature counts only if every worker has had it; otherwise
  * workers would be launched endlessly for a feature that only one host has.
  *
- * @param former - the resources from the previous snapshot, if it had workers
+ * @param previousResources - the resources from the previous snapshot, if it had workers
  */
 function predictResources(
   workers: readonly QueueWorker[],
   declared: WorkerResources,
-  former: WorkerResources | undefined,
+  previousResources: WorkerResources | undefined,
 ): WorkerResources {
   const sizes = workers.flatMap(({ memoryMiB }) => memoryMiB ?? [])
-  const shown = workers.map(({ features = declared.features }) => features)
-  const haveAll = (feature: string) => [...shown, former?.features ?? [feature]].every((all) => all.includes(feature))
+  const featureLists = workers.map(({ features = declared.features }) => features)
+  const isOnEveryWorker = (feature: string) =>
+    [...featureLists, previousResources?.features ?? [feature]].every((featureList) => featureList.includes(feature))
   return {
     memoryMiB: sizes.length === 0 ? declared.memoryMiB : Math.max(...sizes),
-    features: [...new Set(shown.flat())].filter((one) => declared.features.includes(one) || haveAll(one)).sort(),
+    features: [...new Set(featureLists.flat())]
+      .filter((feature) => declared.features.includes(feature) || isOnEveryWorker(feature))
+      .sort(),
   }
 }
 
-function atLeast(declared: WorkerResources, seen: WorkerResources): WorkerResources {
+function maxResources(declared: WorkerResources, seen: WorkerResources): WorkerResources {
   return {
     memoryMiB: declared.memoryMiB === undefined ? undefined : Math.max(declared.memoryMiB, seen.memoryMiB ?? 0),
     features: [...new Set([...declared.features, ...seen.features])].sort(),
@@ -139,9 +147,9 @@ function atLeast(declared: WorkerResources, seen: WorkerResources): WorkerResour
  * the cloud agent is preferred.
  */
 function expectedResources(name: string, cloud: string, { definition, clouds }: ShapeInput): WorkerResources {
-  const service = definition.services.find((one) => one.name === name)
-  const chosen = clouds.get(cloud)?.response.services.find((one) => one.service === name)
-  const memoryMiB = chosen?.memoryMiB ?? service?.flavor?.memoryMiB
+  const service = definition.services.find((service) => service.name === name)
+  const reported = clouds.get(cloud)?.response.services.find((state) => state.service === name)
+  const memoryMiB = reported?.memoryMiB ?? service?.flavor?.memoryMiB
   return {
     memoryMiB: memoryMiB === undefined ? undefined : Math.floor(memoryMiB * MEMORY_FOR_JOBS),
     features: [...new Set([cloud, ...featuresOf(service)])].sort(),

@@ -25,8 +25,8 @@ export function firstDayOf({ per }: Pick<Budget, 'per'>, now: number): string {
  * @param days - costs in all clouds, going back at least to `firstDayOf`
  */
 export function budgetUsed(budget: Budget, days: readonly DayCosts[], now: number): number {
-  const first = firstDayOf(budget, now)
-  const { seconds, money } = sumCosts(days.flatMap(({ day, services }) => (day >= first ? services : [])))
+  const firstDay = firstDayOf(budget, now)
+  const { seconds, money } = sumCosts(days.flatMap(({ day, services }) => (day >= firstDay ? services : [])))
   if (budget.machineHours !== undefined) return seconds / HOUR_S
   return money.find(({ currency }) => currency === budget.currency)?.amount ?? 0
 }
@@ -45,14 +45,14 @@ export function formatBudget(budget: Budget): string {
 
 /** Formats the current status of a budget and its effect on the cluster. */
 export function formatBudgetStatus(budget: Budget, used: number, now: number): string {
-  const whole = formatBudget(budget)
+  const budgetText = formatBudget(budget)
   switch (budgetLevel(budget, used)) {
     case 'open':
-      return `${formatAmount(budget, used)} of ${whole} used`
+      return `${formatAmount(budget, used)} of ${budgetText} used`
     case 'near':
-      return `${formatAmount(budget, used)} of ${whole} used; no workers are launched once it is spent`
+      return `${formatAmount(budget, used)} of ${budgetText} used; no workers are launched once it is spent`
     case 'spent':
-      return `the cluster's budget of ${whole} is spent; worker launches resume at ${nextPeriod(budget, now)}`
+      return `the cluster's budget of ${budgetText} is spent; worker launches resume at ${nextPeriod(budget, now)}`
   }
 }
 
@@ -73,17 +73,17 @@ export function formatBudgetUsage(budget: Budget, used: number, now: number): st
 export function budgetForecast(budget: Budget, prices: readonly Price[], machines: number): string {
   const hourly =
     budget.machineHours === undefined ? prices.find(({ currency }) => currency === budget.currency)?.amount : machines
-  const whole = formatBudget(budget)
+  const budgetText = formatBudget(budget)
   const hours = (budget.machineHours ?? budget.amount ?? 0) / (hourly ?? 0)
-  if (hours >= HOURS_IN[budget.per]) return `${whole}, which is enough for these machines`
-  return `${whole}, which these machines use up in ${formatHours(hours * HOUR_S)}; after that, no workers are launched`
+  if (hours >= HOURS_IN[budget.per]) return `${budgetText}, which is enough for these machines`
+  return `${budgetText}, which these machines use up in ${formatHours(hours * HOUR_S)}; after that, no workers are launched`
 }
 
 /** Explains why machines with this price cannot be counted against the budget; undefined if they can. */
 export function budgetMismatch(budget: Budget | undefined, price: Price | undefined): string | undefined {
   if (budget?.currency === undefined || price?.currency === budget.currency) return undefined
-  const known = price === undefined ? 'no price is known here' : `prices here are in ${price.currency}`
-  return `the cluster's budget is in ${budget.currency}, but ${known}; a machineHours budget works in all clouds`
+  const priceNote = price === undefined ? 'no price is known here' : `prices here are in ${price.currency}`
+  return `the cluster's budget is in ${budget.currency}, but ${priceNote}; a "machineHours" budget works in all clouds`
 }
 
 function formatAmount({ machineHours, currency = '' }: Budget, amount: number): string {

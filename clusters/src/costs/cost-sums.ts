@@ -19,13 +19,16 @@ export function sumCosts(parts: readonly CostSum[]): CostSum {
 /** Merges entries for the same day and service, oldest day first. */
 export function sumDays(parts: readonly DayCosts[]): readonly DayCosts[] {
   const days = Map.groupBy(parts, ({ day }) => day)
-  return Array.from(days, ([day, same]) => {
+  return Array.from(days, ([day, entries]) => {
     const services = Map.groupBy(
-      same.flatMap((one) => one.services),
+      entries.flatMap((entry) => entry.services),
       ({ service }) => service,
     )
-    return { day, services: Array.from(services, ([service, all]) => ({ service, ...sumCosts(all) })) }
-  }).toSorted((one, other) => compareStrings(one.day, other.day))
+    return {
+      day,
+      services: Array.from(services, ([service, serviceCosts]) => ({ service, ...sumCosts(serviceCosts) })),
+    }
+  }).toSorted((left, right) => compareStrings(left.day, right.day))
 }
 
 function sumMoney(prices: readonly Price[]): Price[] {

@@ -20,13 +20,13 @@ const HOUR_S = 3600
 
 /** Sums a cluster's costs by service, by cloud and by day. */
 export function costOverview(reported: readonly CloudDayCosts[]): CostOverview {
-  const parts = reported.flatMap(({ cloud, day, services }) => services.map((one) => ({ cloud, day, ...one })))
-  const by = (key: 'service' | 'cloud' | 'day') =>
+  const parts = reported.flatMap(({ cloud, day, services }) => services.map((costs) => ({ cloud, day, ...costs })))
+  const sumBy = (key: 'service' | 'cloud' | 'day') =>
     Array.from(
       Map.groupBy(parts, (part) => part[key]),
-      ([name, all]) => ({ name, ...sumCosts(all) }),
+      ([name, group]) => ({ name, ...sumCosts(group) }),
     )
-  return { total: sumCosts(parts), services: by('service'), clouds: by('cloud'), days: by('day') }
+  return { total: sumCosts(parts), services: sumBy('service'), clouds: sumBy('cloud'), days: sumBy('day') }
 }
 
 /** Formats machine time as hours: `12.5 h`. */

@@ -2,7 +2,7 @@ import type { CloudHistory, ClusterUse, UsagePoint } from '@muster/protocol/wire
 import { sumCosts } from './cost-sums.ts'
 
 /** Cluster-wide machine counts, valid until the next point in the series. */
-export interface UsageMoment {
+export interface UsageSample {
   /** Epoch milliseconds. */
   readonly at: number
   /** Undefined (unknown) while an agent with machines was unreachable. */
@@ -17,14 +17,14 @@ export interface Decision {
 
 /** A cluster's usage over time, summed over its clouds, oldest first. */
 export interface UsageSeries {
-  readonly moments: readonly UsageMoment[]
+  readonly moments: readonly UsageSample[]
   readonly decisions: readonly Decision[]
 }
 
 /** The last reported usage of one cloud, and whether its agent is unreachable. */
 interface CloudState {
   readonly use: ClusterUse | undefined
-  readonly isSilent: boolean
+  readonly isUnreachable: boolean
 }
 
 /**
@@ -34,10 +34,10 @@ interface CloudState {
  */
 export function usageSeries(history: readonly CloudHistory[], from: number): UsageSeries {
   const points = history
-    .flatMap(({ cloud, points: own }) =>
-      own.map((point) => ({ cloud, at: Math.max(from, Date.parse(point.at)), point })),
+    .flatMap(({ cloud, points: cloudPoints }) =>
+      cloudPoints.map((point) => ({ cloud, at: Math.max(from, Date.parse(point.at)), point })),
     )
-    .toSorted((one, other) => one.at - other.at)
+    .toSorted((left, right) => left.at - right.at)
   const states = new Map<string, CloudState>()
   const totals = new Map<number, ClusterUse | undefined>()
   for (const { cloud, at, point } of points) {
@@ -52,12 +52,12 @@ export function usageSeries(history: readonly CloudHistory[], from: number): Usa
   }
 }
 
-function nextState(before: CloudState | undefined, { use }: UsagePoint): CloudState {
-  return use === undefined ? { use: before?.use, isSilent: true } : { use, isSilent: false }
+function nextState(previous: CloudState | undefined, { use }: UsagePoint): CloudState {
+  return use === undefined ? { use: previous?.use, isUnreachable: true } : { use, isUnreachable: false }
 }
 
 function totalOf(clouds: readonly CloudState[]): ClusterUse | undefined {
-  if (clouds.some(({ use, isSilent }) => isSilent && !isEmpty(use))) return undefined
+  if (clouds.some(({ use, isUnreachable }) => isUnreachable && !isEmpty(use))) return undefined
   const uses = clouds.flatMap(({ use }) => use ?? [])
   const sum = (key: 'desired' | 'running' | 'draining') => uses.reduce((total, use) => total + use[key], 0)
   // Every cloud reports the cluster-wide demand, so take the maximum instead of the sum.

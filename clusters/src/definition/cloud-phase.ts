@@ -1,10 +1,10 @@
 import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { CloudPhase } from '@muster/protocol/wire/clusters/scaling.ts'
-import { queueOwner } from './scalable-services.ts'
+import { findQueueService } from './scalable-services.ts'
 
 /** The phase of an overflow cloud before the head has made any decision about it. */
-export const FIRST_PHASE: CloudPhase = {
+export const INITIAL_PHASE: CloudPhase = {
   state: 'closed',
   since: 0,
   failures: 0,
@@ -24,10 +24,10 @@ interface PlannedCluster {
  */
 export function isOverflowCloud({ definition, machines }: PlannedCluster, cloud: string): boolean {
   const { services, clouds } = definition
-  if (queueOwner(services) === undefined || !services.some(isPerCloud)) return false
+  if (findQueueService(services) === undefined || !services.some(isPerCloud)) return false
   if (clouds.find(({ name }) => name === cloud)?.max === 0) return false
   const singletons = services.filter(({ kind }) => kind === 'singleton').map(({ name }) => name)
-  return !machines.some((one) => one.cloud === cloud && one.count > 0 && singletons.includes(one.service))
+  return !machines.some((entry) => entry.cloud === cloud && entry.count > 0 && singletons.includes(entry.service))
 }
 
 /**
@@ -41,13 +41,13 @@ export function machinesInPhase<Machines extends Pick<DeployedMachines, 'service
   { state }: Pick<CloudPhase, 'state'>,
 ): readonly Machines[] {
   const counts = new Map(services.filter(isPerCloud).map(({ name, count = 1 }) => [name, count]))
-  return machines.map((one) => {
-    const count = one.cloud === cloud ? counts.get(one.service) : undefined
-    return count === undefined ? one : { ...one, count: state === 'closed' ? 0 : count }
+  return machines.map((entry) => {
+    const count = entry.cloud === cloud ? counts.get(entry.service) : undefined
+    return count === undefined ? entry : { ...entry, count: state === 'closed' ? 0 : count }
   })
 }
 
-const DOES: Readonly<Record<CloudPhase['state'], string>> = {
+const PHASE_DESCRIPTIONS: Readonly<Record<CloudPhase['state'], string>> = {
   closed: 'is not using this cloud',
   opening: 'is starting its services in this cloud',
   open: 'is using this cloud',
@@ -58,7 +58,7 @@ const DOES: Readonly<Record<CloudPhase['state'], string>> = {
  * the event log.
  */
 export function formatPhase({ state, why }: CloudPhase): string {
-  return `${DOES[state]}: ${why.replace(/^(opened|closed) \S+: /, '')}`
+  return `${PHASE_DESCRIPTIONS[state]}: ${why.replace(/^(opened|closed) \S+: /, '')}`
 }
 
 function isPerCloud({ kind }: ClusterService): boolean {

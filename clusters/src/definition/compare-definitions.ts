@@ -1,5 +1,10 @@
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
-import { cloudFacts, clusterFacts, type DefinitionFact, serviceFacts } from './format-definition.ts'
+import {
+  type DisplaySetting,
+  formatCloudSettings,
+  formatClusterSettings,
+  formatServiceSettings,
+} from './format-definition.ts'
 
 /** A service, cloud or cluster-level setting that differs between two definitions. */
 export interface DefinitionDifference {
@@ -11,9 +16,9 @@ export interface DefinitionDifference {
 }
 
 /** The settings of each subject in a definition. */
-type Parts = ReadonlyMap<string, readonly DefinitionFact[]>
+type SettingsBySubject = ReadonlyMap<string, readonly DisplaySetting[]>
 
-const NOTHING = 'none'
+const UNSET = 'none'
 
 /**
  * Diffs two definitions. Added and changed subjects come first, in the order of the second definition, followed by
@@ -23,34 +28,34 @@ export function compareDefinitions(
   first: ClusterDefinition,
   second: ClusterDefinition,
 ): readonly DefinitionDifference[] {
-  const [before, after] = [partsOf(first), partsOf(second)]
-  const present = [...after].flatMap(([subject, facts]): readonly DefinitionDifference[] => {
-    const former = before.get(subject)
-    if (former === undefined) return [{ change: 'added', subject, details: facts.map(formatFact) }]
-    const details = changesOf(former, facts)
+  const [before, after] = [settingsBySubject(first), settingsBySubject(second)]
+  const addedOrChanged = [...after].flatMap(([subject, settings]): readonly DefinitionDifference[] => {
+    const previousSettings = before.get(subject)
+    if (previousSettings === undefined) return [{ change: 'added', subject, details: settings.map(formatSetting) }]
+    const details = changesOf(previousSettings, settings)
     return details.length === 0 ? [] : [{ change: 'changed', subject, details }]
   })
-  const gone = [...before].flatMap(([subject, facts]): readonly DefinitionDifference[] =>
-    after.has(subject) ? [] : [{ change: 'removed', subject, details: facts.map(formatFact) }],
+  const removed = [...before].flatMap(([subject, settings]): readonly DefinitionDifference[] =>
+    after.has(subject) ? [] : [{ change: 'removed', subject, details: settings.map(formatSetting) }],
   )
-  return [...present, ...gone]
+  return [...addedOrChanged, ...removed]
 }
 
-function partsOf(definition: ClusterDefinition): Parts {
+function settingsBySubject(definition: ClusterDefinition): SettingsBySubject {
   return new Map([
-    ...definition.services.map((service) => [`service ${service.name}`, serviceFacts(service)] as const),
-    ...definition.clouds.map((cloud) => [`cloud ${cloud.name}`, cloudFacts(cloud)] as const),
-    ['cluster', clusterFacts(definition)],
+    ...definition.services.map((service) => [`service ${service.name}`, formatServiceSettings(service)] as const),
+    ...definition.clouds.map((cloud) => [`cloud ${cloud.name}`, formatCloudSettings(cloud)] as const),
+    ['cluster', formatClusterSettings(definition)],
   ])
 }
 
-function formatFact({ label, value }: DefinitionFact): string {
+function formatSetting({ label, value }: DisplaySetting): string {
   return `${label}: ${value}`
 }
 
-function changesOf(before: readonly DefinitionFact[], after: readonly DefinitionFact[]): readonly string[] {
-  const valueIn = (facts: readonly DefinitionFact[], label: string) =>
-    facts.find((fact) => fact.label === label)?.value ?? NOTHING
+function changesOf(before: readonly DisplaySetting[], after: readonly DisplaySetting[]): readonly string[] {
+  const valueIn = (settings: readonly DisplaySetting[], label: string) =>
+    settings.find((setting) => setting.label === label)?.value ?? UNSET
   const labels = new Set([...after, ...before].map(({ label }) => label))
   return [...labels].flatMap((label) => {
     const [old, next] = [valueIn(before, label), valueIn(after, label)]

@@ -4,8 +4,11 @@ import type { ClusterCloud, ClusterDefinition, ClusterService } from '@muster/pr
 import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 
 /** Resolves a cloud of a definition among the clouds that the account may use. */
-export function knownCloud({ name, cloud = name }: ClusterCloud, known: readonly Cloud[]): Cloud | undefined {
-  return known.find((one) => referenceOf(one) === cloud)
+export function resolveCloud(
+  { name, cloud = name }: ClusterCloud,
+  availableClouds: readonly Cloud[],
+): Cloud | undefined {
+  return availableClouds.find((candidate) => referenceOf(candidate) === cloud)
 }
 
 /**
@@ -14,21 +17,21 @@ export function knownCloud({ name, cloud = name }: ClusterCloud, known: readonly
  * @param references - `NAME` or `OWNER/NAME` of each cloud
  */
 export function replaceClouds(definition: ClusterDefinition, references: readonly string[]): ClusterDefinition {
-  const taken = new Set<string>()
+  const usedNames = new Set<string>()
   const clouds = [...new Set(references)].map((reference) => {
-    const named = definition.clouds.find(({ name, cloud = name }) => cloud === reference)
-    const cloud = named ?? newCloud(reference, taken)
-    taken.add(cloud.name)
+    const existing = definition.clouds.find(({ name, cloud = name }) => cloud === reference)
+    const cloud = existing ?? newCloud(reference, usedNames)
+    usedNames.add(cloud.name)
     return cloud
   })
   return withClouds(definition, clouds)
 }
 
 /** Creates the entry for a new cloud. Its name gets the owner as a prefix if two owners use the same cloud name. */
-function newCloud(reference: string, taken: ReadonlySet<string>): ClusterCloud {
+function newCloud(reference: string, usedNames: ReadonlySet<string>): ClusterCloud {
   const [owner = '', name] = reference.split('/')
   if (name === undefined) return { name: reference }
-  const isFree = !taken.has(name)
+  const isFree = !usedNames.has(name)
   return { name: isFree ? name : `${owner.replaceAll(/[^a-z0-9]+/g, '-')}-${name}`.slice(0, 63), cloud: reference }
 }
 
@@ -36,28 +39,28 @@ function newCloud(reference: string, taken: ReadonlySet<string>): ClusterCloud {
  * Adds back, with `max: 0`, the clouds that were removed from the definition but still have machines. That way their
  * agents receive the change and delete the machines.
  *
- * @param former - the clouds of the previous definition
+ * @param previousClouds - the clouds of the previous definition
  */
-export function withLeavingClouds(
+export function withRemovedClouds(
   definition: ClusterDefinition,
   machines: readonly DeployedMachines[],
-  former: readonly ClusterCloud[] = [],
+  previousClouds: readonly ClusterCloud[] = [],
 ): ClusterDefinition {
-  const named = definition.clouds.map(({ name }) => name)
+  const definedNames = definition.clouds.map(({ name }) => name)
   const occupied = new Set(machines.filter(({ count }) => count > 0).map(({ cloud }) => cloud))
-  const leaving = [...occupied]
-    .filter((name) => !named.includes(name))
+  const removedClouds = [...occupied]
+    .filter((name) => !definedNames.includes(name))
     .map((name) => {
-      const { cloud } = former.find((one) => one.name === name) ?? {}
+      const { cloud } = previousClouds.find((previous) => previous.name === name) ?? {}
       return { name, ...(cloud === undefined ? {} : { cloud }), max: 0 }
     })
-  return leaving.length === 0 ? definition : withClouds(definition, [...definition.clouds, ...leaving])
+  return removedClouds.length === 0 ? definition : withClouds(definition, [...definition.clouds, ...removedClouds])
 }
 
 /** Fills in each cloud's current agent, which admits that cloud's machines to the cluster. */
-export function withAgents(definition: ClusterDefinition, known: readonly Cloud[]): ClusterDefinition {
+export function withAgents(definition: ClusterDefinition, availableClouds: readonly Cloud[]): ClusterDefinition {
   const clouds = definition.clouds.map((cloud): ClusterCloud => {
-    const { peer, report } = knownCloud(cloud, known) ?? {}
+    const { peer, report } = resolveCloud(cloud, availableClouds) ?? {}
     return peer === undefined ? cloud : { ...cloud, agents: [{ peer, addresses: report?.addresses ?? [] }] }
   })
   return { ...definition, clouds }

@@ -8,7 +8,7 @@ import type {
 import { formatSettings } from './cluster-settings.ts'
 
 /** One setting of a definition, formatted for display. */
-export interface DefinitionFact {
+export interface DisplaySetting {
   readonly label: string
   readonly value: string
 }
@@ -20,10 +20,10 @@ const KINDS: Readonly<Record<ClusterService['kind'], string>> = {
 }
 
 /** Formats all settings of a service except its name. */
-export function serviceFacts(service: ClusterService): readonly DefinitionFact[] {
+export function formatServiceSettings(service: ClusterService): readonly DisplaySetting[] {
   const { kind, count, min, max, context, parameters = {}, flavor, image, access, spot, provides = [] } = service
   const { slotsPerVm, idleSeconds, vacuum, fizzleSeconds, dependsOn = [], demand, keep = [] } = service
-  return facts({
+  return toDisplaySettings({
     Kind: KINDS[kind],
     Machines: kind === 'scalable' ? `${min ?? 0} to ${max ?? 'any'}` : count?.toString(),
     Context: context,
@@ -47,8 +47,8 @@ export function serviceFacts(service: ClusterService): readonly DefinitionFact[]
 }
 
 /** Formats the settings of a cloud. Its agents are omitted, because they are specific to the owner. */
-export function cloudFacts({ cloud, weight, min, max, ...rest }: ClusterCloud): readonly DefinitionFact[] {
-  return facts({
+export function formatCloudSettings({ cloud, weight, min, max, ...rest }: ClusterCloud): readonly DisplaySetting[] {
+  return toDisplaySettings({
     Cloud: cloud,
     Weight: weight?.toString(),
     'At least': min === undefined ? undefined : formatCount(min, 'worker'),
@@ -59,11 +59,11 @@ export function cloudFacts({ cloud, weight, min, max, ...rest }: ClusterCloud): 
 }
 
 /** Formats the cluster-level settings. */
-export function clusterFacts(settings: ClusterSettings): readonly DefinitionFact[] {
-  return facts(Object.fromEntries(formatSettings(settings)))
+export function formatClusterSettings(settings: ClusterSettings): readonly DisplaySetting[] {
+  return toDisplaySettings(Object.fromEntries(formatSettings(settings)))
 }
 
-function facts(values: Readonly<Record<string, string | 0 | undefined>>): readonly DefinitionFact[] {
+function toDisplaySettings(values: Readonly<Record<string, string | 0 | undefined>>): readonly DisplaySetting[] {
   return Object.entries(values).flatMap(([label, value]) => (value ? [{ label, value }] : []))
 }
 
@@ -97,8 +97,9 @@ function formatSelectors({
 
 function formatPort({ name, port, probe }: ProvidedPort): string {
   if (probe === undefined) return `${name} ${port}`
-  const how = probe.type === 'command' ? probe.command.join(' ') : probe.type === 'http' ? `http ${probe.path}` : 'tcp'
-  return `${name} ${port} (${how})`
+  const probeText =
+    probe.type === 'command' ? probe.command.join(' ') : probe.type === 'http' ? `http ${probe.path}` : 'tcp'
+  return `${name} ${port} (${probeText})`
 }
 
 /** Formats a duration without rounding, so that different values look different in a diff. */

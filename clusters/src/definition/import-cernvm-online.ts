@@ -37,17 +37,18 @@ export interface ImportRefusal {
   readonly hint: string
 }
 
-type Services = Pick<ClusterDefinition['services'][number], 'min' | 'max' | 'slotsPerVm' | 'idleSeconds'>
+type WorkerLimits = Pick<ClusterDefinition['services'][number], 'min' | 'max' | 'slotsPerVm' | 'idleSeconds'>
 
 const SECTION = 'elastiq-setup'
 /** The numeric elastiq settings that map to keys of the worker service, with their valid ranges. */
-const NUMBERS: Readonly<Record<string, readonly [key: keyof Services, lowest: number, highest: number]>> = {
-  quota_min_vms: ['min', 0, 100_000],
-  quota_max_vms: ['max', 0, 100_000],
-  elastiq_n_jobs_per_vm: ['slotsPerVm', 1, 4096],
-  elastiq_idle_for_time_s: ['idleSeconds', 10, 604_800],
-}
-const NOT_TAKEN: readonly (readonly [keys: RegExp, why: string])[] = [
+const NUMERIC_SETTINGS: Readonly<Record<string, readonly [key: keyof WorkerLimits, lowest: number, highest: number]>> =
+  {
+    quota_min_vms: ['min', 0, 100_000],
+    quota_max_vms: ['max', 0, 100_000],
+    elastiq_n_jobs_per_vm: ['slotsPerVm', 1, 4096],
+    elastiq_idle_for_time_s: ['idleSeconds', 10, 604_800],
+  }
+const SKIP_REASONS: readonly (readonly [keys: RegExp, why: string])[] = [
   [/^ec2_(aws_|api_|key_name$)/, 'the cloud agent holds the endpoint and credentials: see "muster cloud add"'],
   [/^ec2_image_id$/, 'the cloud agent has a default image; set "image" on the service to override it'],
   [/^ec2_flavour$/, 'the cheapest flavor is used; set the requirements in the service\'s "flavor"'],
@@ -82,7 +83,7 @@ export function importCluster(text: string, clouds: readonly string[]): Imported
   const settings = readSettings(head.lines.slice(start + 1, end))
   const worker = settings.get('ec2_user_data_b64')
   const workerText = worker === undefined ? undefined : decodeBase64Text(worker.value)
-  const { limits, notes } = takeLimits(settings)
+  const { limits, notes } = importLimits(settings)
   const { name } = head
   const definition = writeClusterFile(name, {
     description: 'From CernVM Online',
@@ -134,24 +135,24 @@ function readSettings(lines: readonly Line[]): ReadonlyMap<string, Setting> {
   )
 }
 
-function takeLimits(settings: ReadonlyMap<string, Setting>) {
-  const limits: { -readonly [Key in keyof Services]: Services[Key] } = {}
+function importLimits(settings: ReadonlyMap<string, Setting>) {
+  const limits: { -readonly [Key in keyof WorkerLimits]: WorkerLimits[Key] } = {}
   const notes = [...settings].map(([key, { line, value }]): ImportNote => {
-    const taken = (text: string) => ({ line, key, isTaken: true, text })
-    const left = (text: string) => ({ line, key, isTaken: false, text })
+    const imported = (text: string) => ({ line, key, isTaken: true, text })
+    const skipped = (text: string) => ({ line, key, isTaken: false, text })
     if (key === 'ec2_user_data_b64') {
       const isReadable = decodeBase64Text(value) !== undefined
-      return isReadable ? taken('context of the service "worker"') : left('not valid base64 text')
+      return isReadable ? imported('context of the service "worker"') : skipped('not valid base64 text')
     }
-    if (key === 'elastiq_batch_plugin' && value === 'htcondor') return taken('"demand" of the service "head"')
-    const [field, lowest, highest] = NUMBERS[key] ?? []
+    if (key === 'elastiq_batch_plugin' && value === 'htcondor') return imported('"demand" of the service "head"')
+    const [field, min, max] = NUMERIC_SETTINGS[key] ?? []
     if (field === undefined) {
-      return left(NOT_TAKEN.find(([keys]) => keys.test(key))?.[1] ?? 'Muster has no equivalent setting')
+      return skipped(SKIP_REASONS.find(([keys]) => keys.test(key))?.[1] ?? 'Muster has no equivalent setting')
     }
     const number = /^\d{1,7}$/.test(value) ? Number(value) : -1
-    if (number < Number(lowest) || number > Number(highest)) return left(`must be between ${lowest} and ${highest}`)
+    if (number < Number(min) || number > Number(max)) return skipped(`must be between ${min} and ${max}`)
     limits[field] = number
-    return taken(`"${field}" of the service "worker"`)
+    return imported(`"${field}" of the service "worker"`)
   })
   return { limits, notes }
 }
@@ -161,8 +162,8 @@ function withoutPlugin(lines: readonly Line[]): string {
   return lines
     .map(({ text, terminator }) => {
       const [, start, names = ''] = /^(\s*plugins\s*=)(.*)$/i.exec(text) ?? []
-      const others = names.split(/[\s,]+/).filter((one) => one !== '' && one !== SECTION)
-      return (start !== undefined && names.includes(SECTION) ? start + others.join(' ') : text) + terminator
+      const otherPlugins = names.split(/[\s,]+/).filter((plugin) => plugin !== '' && plugin !== SECTION)
+      return (start !== undefined && names.includes(SECTION) ? start + otherPlugins.join(' ') : text) + terminator
     })
     .join('')
 }

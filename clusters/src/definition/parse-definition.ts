@@ -66,9 +66,9 @@ function decodeTree(tree: unknown, source: Source): DecodedCluster {
     ...kindProblems(tree, source),
   ]
   const candidate = Value.Clean(NewCluster, toWire(tree))
-  const broken = schemaProblems(candidate, source)
-  diagnostics.push(...broken)
-  const isValid = broken.length === 0 && Value.Check(NewCluster, candidate)
+  const schemaDiagnostics = schemaProblems(candidate, source)
+  diagnostics.push(...schemaDiagnostics)
+  const isValid = schemaDiagnostics.length === 0 && Value.Check(NewCluster, candidate)
   for (const { path, isKey, message, hint } of findClusterProblems(isValid ? candidate : validPart(candidate))) {
     const span = (isKey ? keySpanOf : valueSpanOf)(toFilePath(path), source)
     diagnostics.push(error(span, 'invalid-value', message, hint))
@@ -84,7 +84,7 @@ function headerProblems(tree: YamlMap, source: Source): readonly Diagnostic[] {
   const expected = { apiVersion: CLUSTER_API_VERSION, kind: 'Cluster' }
   return Object.entries(expected).flatMap(([key, value]) => {
     if (tree[key] === value) return []
-    return [error(valueSpanOf([key], source), 'invalid-value', `${key} must be ${value}`, `Write: ${key}: ${value}`)]
+    return [error(valueSpanOf([key], source), 'invalid-value', `"${key}" must be ${value}`, `Write: ${key}: ${value}`)]
   })
 }
 
@@ -92,14 +92,19 @@ function originProblems({ origin }: YamlMap, source: Source): readonly Diagnosti
   if (origin === undefined || Value.Check(FileOrigin, origin)) return []
   const hint = 'Use the form alice/analysis@3, or omit it.'
   return [
-    error(valueSpanOf(['metadata', 'origin'], source), 'invalid-value', 'origin is not a valid cluster version', hint),
+    error(
+      valueSpanOf(['metadata', 'origin'], source),
+      'invalid-value',
+      '"origin" is not a valid cluster version',
+      hint,
+    ),
   ]
 }
 
 function unknownProblems(tree: YamlMap, source: Source): readonly Diagnostic[] {
-  return unknownKeys(tree).map(({ path, known }) => {
+  return unknownKeys(tree).map(({ path, validKeys }) => {
     const key = String(path.at(-1))
-    const hint = didYouMean(key, known)
+    const hint = didYouMean(key, validKeys)
     const message = `Unknown key "${key}" is ignored`
     const span = keySpanOf(path, source)
     return { severity: 'warning', code: 'unknown-key', message, span, ...(hint === undefined ? {} : { hint }) }
@@ -115,31 +120,35 @@ function kindProblems(tree: YamlMap, source: Source): readonly Diagnostic[] {
     if (type !== 'fixed' && type !== 'scalable') {
       const hint = didYouMean(String(type), ['fixed', 'scalable'])
       const span = valueSpanOf(['services', index, 'type'], source)
-      return [error(span, 'invalid-value', 'type must be fixed or scalable', hint)]
+      return [error(span, 'invalid-value', '"type" must be fixed or scalable', hint)]
     }
     const span = valueSpanOf(['services', index, 'placement'], source)
     if (type === 'scalable' && placement !== undefined) {
-      return [error(span, 'invalid-value', 'A scalable service cannot have a placement')]
+      return [error(span, 'invalid-value', 'A scalable service cannot have "placement"')]
     }
     if (placement === undefined || placement === 'singleton' || placement === 'perCloud') return []
-    return [error(span, 'invalid-value', 'placement must be singleton or perCloud')]
+    return [error(span, 'invalid-value', '"placement" must be singleton or perCloud')]
   })
 }
 
 /** Reports one schema error per path. Further errors at the same path come from union alternatives and add nothing. */
 function schemaProblems(candidate: unknown, source: Source): readonly Diagnostic[] {
   const reported = new Set<string>()
-  return Value.Errors(NewCluster, candidate).flatMap((found) => {
-    const { instancePath } = found
+  return Value.Errors(NewCluster, candidate).flatMap((schemaError) => {
+    const { instancePath } = schemaError
     // Errors in `kind` were already reported as `type` or `placement`.
     if (reported.has(instancePath) || instancePath.endsWith('/kind')) return []
     reported.add(instancePath)
     const wirePath = instancePath.split('/').slice(1).map(indexOrName)
-    const missing = missingKeys(candidate, found, wirePath).map(toFilePath)
+    const missing = missingKeys(candidate, schemaError, wirePath).map(toFilePath)
     if (missing.length > 0) return missing.map((path) => missingKey(path, source))
     const path = toFilePath(wirePath)
     return [
-      error(valueSpanOf(path, source), 'invalid-value', `${nameOf(path)} ${formatSchemaError(NewCluster, found)}`),
+      error(
+        valueSpanOf(path, source),
+        'invalid-value',
+        `${nameOf(path)} ${formatSchemaError(NewCluster, schemaError)}`,
+      ),
     ]
   })
 }
@@ -164,13 +173,15 @@ function validPart(candidate: unknown): ClusterDefinition {
   const validSettings = Object.entries(ClusterSettings.properties).flatMap(([key, schema]) =>
     Value.Check(schema, fields[key]) ? [[key, fields[key]]] : [],
   )
-  const nameIn = (one: unknown, index: number) =>
-    isMap(one) && typeof one['name'] === 'string' ? one['name'] : `broken ${index}`
+  const nameIn = (entry: unknown, index: number) =>
+    isMap(entry) && typeof entry['name'] === 'string' ? entry['name'] : `broken ${index}`
   return {
-    services: listOf(services).map((one, index) =>
-      Value.Check(ClusterService, one) ? one : { name: nameIn(one, index), kind: 'singleton' },
+    services: listOf(services).map((service, index) =>
+      Value.Check(ClusterService, service) ? service : { name: nameIn(service, index), kind: 'singleton' },
     ),
-    clouds: listOf(clouds).map((one, index) => (Value.Check(ClusterCloud, one) ? one : { name: nameIn(one, index) })),
+    clouds: listOf(clouds).map((cloud, index) =>
+      Value.Check(ClusterCloud, cloud) ? cloud : { name: nameIn(cloud, index) },
+    ),
     ...Object.fromEntries(validSettings),
   }
 }

@@ -12,11 +12,13 @@ export interface ReadyCluster {
 }
 
 /** The placeholder line that is replaced with the user's clouds. */
-const ANY_CLOUD = '  - agent: my-cloud\n'
+const CLOUD_PLACEHOLDER = '  - agent: my-cloud\n'
 
 /** Returns the definition's text with these clouds filled in; unchanged if the list is empty. */
-export function definitionIn({ text }: ReadyCluster, clouds: readonly string[]): string {
-  return clouds.length === 0 ? text : text.replace(ANY_CLOUD, clouds.map((name) => `  - agent: ${name}\n`).join(''))
+export function withCloudsFilledIn({ text }: ReadyCluster, clouds: readonly string[]): string {
+  return clouds.length === 0
+    ? text
+    : text.replace(CLOUD_PLACEHOLDER, clouds.map((name) => `  - agent: ${name}\n`).join(''))
 }
 
 /** Reads a built-in definition's summary and contexts from its text. */

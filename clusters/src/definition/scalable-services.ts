@@ -46,16 +46,16 @@ export function serviceForJob(services: readonly ScalableService[], slots: numbe
 }
 
 /** Sorts services by job slots per machine, then by memory. */
-export function bySize(one: ScalableService, other: ScalableService): number {
-  return one.slots - other.slots || (one.memoryMiB ?? 0) - (other.memoryMiB ?? 0)
+export function bySize(left: ScalableService, right: ScalableService): number {
+  return left.slots - right.slots || (left.memoryMiB ?? 0) - (right.memoryMiB ?? 0)
 }
 
 /** The service that runs the batch queue (the head); undefined if no service has `demand`. */
-export function queueOwner(services: readonly ClusterService[]): ClusterService | undefined {
+export function findQueueService(services: readonly ClusterService[]): ClusterService | undefined {
   return services.find(({ demand }) => demand !== undefined)
 }
 
 /** Whether workers scale automatically, from a queue or in vacuum mode. Otherwise the owner sets their count. */
 export function isSelfScaling(services: readonly ClusterService[]): boolean {
-  return queueOwner(services) !== undefined || services.some(({ vacuum }) => vacuum === true)
+  return findQueueService(services) !== undefined || services.some(({ vacuum }) => vacuum === true)
 }

@@ -14,7 +14,7 @@ export type SlotEntry =
   | { readonly type: 'voided'; readonly hash: string }
 
 /** Input for choosing the next machine's slot. */
-export interface SlotFacts {
+export interface SlotInput {
   readonly definition: ClusterDefinition
   /** The issuer's journal, oldest first. */
   readonly entries: readonly SlotEntry[]
@@ -24,14 +24,14 @@ export interface SlotFacts {
 }
 
 /** A slot for which a token was issued. */
-interface GivenSlot extends ClusterSlot {
+interface IssuedSlot extends ClusterSlot {
   /** The peer that joined with this slot and generation. */
   readonly holder: string | undefined
   readonly expiresAt: number
 }
 
 /** A slot whose machine was authorized and has not joined yet. */
-export type AwaitedSlot = ClusterSlot & { readonly expiresAt: number }
+export type PendingSlot = ClusterSlot & { readonly expiresAt: number }
 
 /** The display name of a cluster machine: `worker-3`. */
 export function machineName({ service, slot }: Pick<ClusterSlot, 'service' | 'slot'>): string {
@@ -45,8 +45,8 @@ const MAX_NAMED = 3
  * Formats a list of machines with the names that commands accept: `worker-3@cern, worker-0@aws, worker-1@aws and 2
  * more`.
  */
-export function nameMachines(machines: readonly Pick<ClusterSlot, 'service' | 'cloud' | 'slot'>[]): string {
-  const named = machines.slice(0, MAX_NAMED).map((one) => `${machineName(one)}@${one.cloud}`)
+export function formatMachineNames(machines: readonly Pick<ClusterSlot, 'service' | 'cloud' | 'slot'>[]): string {
+  const named = machines.slice(0, MAX_NAMED).map((entry) => `${machineName(entry)}@${entry.cloud}`)
   return named.join(', ') + (machines.length > MAX_NAMED ? ` and ${machines.length - MAX_NAMED} more` : '')
 }
 
@@ -56,35 +56,38 @@ export function shortPeer(peer: string): string {
 }
 
 /** Slots with an unused, unexpired token, in order of issue. */
-export function awaitedSlots(entries: readonly SlotEntry[], now: number): readonly AwaitedSlot[] {
-  return givenSlots(entries)
-    .filter((one) => one.holder === undefined && one.expiresAt > now)
+export function pendingSlots(entries: readonly SlotEntry[], now: number): readonly PendingSlot[] {
+  return issuedSlots(entries)
+    .filter((entry) => entry.holder === undefined && entry.expiresAt > now)
     .map(({ service, cloud, slot, generation, expiresAt }) => ({ service, cloud, slot, generation, expiresAt }))
 }
 
 /** Chooses the slot and generation of the next machine. @throws {SlotError} */
-export function chooseSlot(request: NewClusterMachine, facts: SlotFacts): ClusterSlot {
-  const given = givenSlots(facts.entries)
-  const taken = uniqueSlots(given.filter((one) => isTaken(one, facts)))
+export function chooseSlot(request: NewClusterMachine, input: SlotInput): ClusterSlot {
+  const issued = issuedSlots(input.entries)
+  const taken = uniqueSlots(issued.filter((entry) => isTaken(entry, input)))
   const { service, cloud } = request
-  const bounds = boundsOf(request, facts.definition)
-  const slot = request.slot ?? lowestFree(taken.filter((one) => isAt(one, request)))
+  const bounds = boundsOf(request, input.definition)
+  const slot = request.slot ?? lowestFreeSlot(taken.filter((entry) => isSameServiceAndCloud(entry, request)))
   if (request.slot !== undefined && request.slot >= bounds.slots) {
     throw new SlotError('no-such-slot', `The slots of ${service} are 0 to ${bounds.slots - 1}.`)
   }
-  const isReplacement = taken.some((one) => isAt(one, request) && one.slot === slot)
+  const isReplacement = taken.some((entry) => isSameServiceAndCloud(entry, request) && entry.slot === slot)
   if (slot >= bounds.slots || (!isReplacement && bounds.isFull(taken))) {
     throw new SlotError('no-free-slot', `There is no free slot for ${service} in ${cloud}.`)
   }
-  const before = given.filter((one) => isAt(one, request) && one.slot === slot)
-  const generation = Math.max(0, ...before.map((one) => one.generation + (one.holder === undefined ? 0 : 1)))
+  const previousGenerations = issued.filter((entry) => isSameServiceAndCloud(entry, request) && entry.slot === slot)
+  const generation = Math.max(
+    0,
+    ...previousGenerations.map((entry) => entry.generation + (entry.holder === undefined ? 0 : 1)),
+  )
   return { service, cloud, slot, generation }
 }
 
 interface Bounds {
   /** Exclusive upper bound of the slot numbers. */
   readonly slots: number
-  readonly isFull: (taken: readonly GivenSlot[]) => boolean
+  readonly isFull: (taken: readonly IssuedSlot[]) => boolean
 }
 
 /**
@@ -92,36 +95,37 @@ interface Bounds {
  * for all others.
  */
 function boundsOf({ service, cloud }: NewClusterMachine, definition: ClusterDefinition): Bounds {
-  const defined = definition.services.find(({ name }) => name === service)
-  const where = definition.clouds.find(({ name }) => name === cloud)
-  if (defined === undefined) throw new SlotError('no-such-slot', `The definition has no service ${service}.`)
-  if (where === undefined) throw new SlotError('no-such-slot', `The definition has no cloud ${cloud}.`)
-  const maxCount = (defined.kind === 'scalable' ? defined.max : defined.count) ?? Number.POSITIVE_INFINITY
-  const inCloud = where.max ?? Number.POSITIVE_INFINITY
+  const serviceSpec = definition.services.find(({ name }) => name === service)
+  const cloudSpec = definition.clouds.find(({ name }) => name === cloud)
+  if (serviceSpec === undefined) throw new SlotError('no-such-slot', `The definition has no service ${service}.`)
+  if (cloudSpec === undefined) throw new SlotError('no-such-slot', `The definition has no cloud ${cloud}.`)
+  const maxCount = (serviceSpec.kind === 'scalable' ? serviceSpec.max : serviceSpec.count) ?? Number.POSITIVE_INFINITY
+  const cloudMax = cloudSpec.max ?? Number.POSITIVE_INFINITY
   return {
     slots: maxCount,
     isFull(taken) {
-      const same = taken.filter((one) => one.service === service)
-      const counted = defined.kind === 'per-cloud' ? same.filter((one) => one.cloud === cloud) : same
-      return counted.length >= maxCount || taken.filter((one) => one.cloud === cloud).length >= inCloud
+      const serviceSlots = taken.filter((entry) => entry.service === service)
+      const counted =
+        serviceSpec.kind === 'per-cloud' ? serviceSlots.filter((entry) => entry.cloud === cloud) : serviceSlots
+      return counted.length >= maxCount || taken.filter((entry) => entry.cloud === cloud).length >= cloudMax
     },
   }
 }
 
 /** Counts a slot's current machine and its pending replacement only once. */
-function uniqueSlots(given: readonly GivenSlot[]): readonly GivenSlot[] {
-  return [...new Map(given.map((one) => [JSON.stringify([one.service, one.cloud, one.slot]), one])).values()]
+function uniqueSlots(issued: readonly IssuedSlot[]): readonly IssuedSlot[] {
+  return [...new Map(issued.map((entry) => [JSON.stringify([entry.service, entry.cloud, entry.slot]), entry])).values()]
 }
 
-function isTaken(one: GivenSlot, { isRevoked, now }: SlotFacts): boolean {
-  return one.holder === undefined ? one.expiresAt > now : !isRevoked(one.holder)
+function isTaken(entry: IssuedSlot, { isRevoked, now }: SlotInput): boolean {
+  return entry.holder === undefined ? entry.expiresAt > now : !isRevoked(entry.holder)
 }
 
-function isAt(one: ClusterSlot, request: NewClusterMachine): boolean {
-  return one.service === request.service && one.cloud === request.cloud
+function isSameServiceAndCloud(entry: ClusterSlot, request: NewClusterMachine): boolean {
+  return entry.service === request.service && entry.cloud === request.cloud
 }
 
-function lowestFree(taken: readonly GivenSlot[]): number {
+function lowestFreeSlot(taken: readonly IssuedSlot[]): number {
   const slots = new Set(taken.map(({ slot }) => slot))
   let slot = 0
   while (slots.has(slot)) slot += 1
@@ -129,17 +133,17 @@ function lowestFree(taken: readonly GivenSlot[]): number {
 }
 
 /** The newest used token and the newest unused token of each slot. */
-function givenSlots(entries: readonly SlotEntry[]): readonly GivenSlot[] {
+function issuedSlots(entries: readonly SlotEntry[]): readonly IssuedSlot[] {
   const holders = new Map<string, string>()
   for (const entry of entries) if (entry.type === 'used') holders.set(entry.hash, entry.peer)
-  const given = new Map<string, GivenSlot>()
+  const issued = new Map<string, IssuedSlot>()
   for (const entry of entries) {
     if (entry.type !== 'issued') continue
     const { hash, slot, expiresAt } = entry.token
     const key = JSON.stringify([slot.service, slot.cloud, slot.slot, holders.has(hash)])
-    const known = given.get(key)
-    if (known !== undefined && known.generation > slot.generation) continue
-    given.set(key, { ...slot, holder: holders.get(hash), expiresAt })
+    const existing = issued.get(key)
+    if (existing !== undefined && existing.generation > slot.generation) continue
+    issued.set(key, { ...slot, holder: holders.get(hash), expiresAt })
   }
-  return [...given.values()]
+  return [...issued.values()]
 }

@@ -5,7 +5,7 @@ import { ClusterFile } from './file-schema.ts'
 export interface UnknownKey {
   readonly path: readonly (string | number)[]
   /** The valid keys at that position, for "did you mean" hints. */
-  readonly known: readonly string[]
+  readonly validKeys: readonly string[]
 }
 
 /** Finds all keys in a parsed definition file that its schema does not have. */
@@ -16,12 +16,12 @@ export function unknownKeys(tree: unknown): readonly UnknownKey[] {
 function findUnknownKeys(value: unknown, schema: TSchema, path: UnknownKey['path']): readonly UnknownKey[] {
   if (Array.isArray(value)) return value.flatMap((item, index) => findUnknownKeys(item, schema, [...path, index]))
   const properties = propertiesOf(schema)
-  const known = Object.keys(properties)
+  const validKeys = Object.keys(properties)
   // Without fixed keys, the value is a scalar or a free-form map such as `parameters`.
-  if (typeof value !== 'object' || value === null || known.length === 0) return []
+  if (typeof value !== 'object' || value === null || validKeys.length === 0) return []
   return Object.entries(value).flatMap(([key, item]) => {
-    const child = known.includes(key) ? properties[key] : undefined
-    return child === undefined ? [{ path: [...path, key], known }] : findUnknownKeys(item, child, [...path, key])
+    const child = validKeys.includes(key) ? properties[key] : undefined
+    return child === undefined ? [{ path: [...path, key], validKeys }] : findUnknownKeys(item, child, [...path, key])
   })
 }
 

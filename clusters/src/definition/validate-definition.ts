@@ -2,7 +2,7 @@ import { didYouMean } from '@muster/contexts/userdata/diagnostics/suggest.ts'
 import { isRealTime } from '@muster/protocol/time/is-real-time.ts'
 import type { Budget, ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import { DEMAND_SOURCES } from '@muster/protocol/wire/clusters/clusters.ts'
-import { queueOwner, scalableServices, serviceForJob } from './scalable-services.ts'
+import { findQueueService, scalableServices, serviceForJob } from './scalable-services.ts'
 
 /** Names of the built-in services that every cluster has. */
 const RESERVED_SERVICES: readonly string[] = ['cloud-agent', 'coordinator']
@@ -31,19 +31,19 @@ export function findClusterProblems(definition: ClusterDefinition): readonly Clu
     (cloud.agents ?? []).map(({ peer }, position) => ({ peer, path: ['clouds', index, 'agents', position, 'peer'] })),
   )
   return [
-    ...repeated(names, (index) => ['services', index, 'name'], 'Two services have this name'),
-    ...repeated(
+    ...duplicateProblems(names, (index) => ['services', index, 'name'], 'Two services have this name'),
+    ...duplicateProblems(
       clouds.map(({ name }) => name),
       (index) => ['clouds', index, 'name'],
       'Two clouds have this name',
     ),
-    ...repeated(
+    ...duplicateProblems(
       agents.map(({ peer }) => peer),
       (index) => agents[index]?.path ?? [],
       'Two agents have this PeerId',
     ),
     ...services.flatMap((service, index) =>
-      problemsOfService(service, ['services', index], { names, clouds: clouds.map(({ name }) => name) }),
+      serviceProblems(service, ['services', index], { names, clouds: clouds.map(({ name }) => name) }),
     ),
     ...demandProblems(services),
     ...vacuumProblems(services),
@@ -68,19 +68,19 @@ function tooManyAddresses({ clouds }: ClusterDefinition): readonly ClusterProble
   return [{ path: ['clouds'], message, hint: 'One or two per agent are enough.' }]
 }
 
-const BUDGETS = 'For example { amount: 50, currency: EUR, per: day }, or { machineHours: 500, per: month }.'
+const BUDGET_HINT = 'For example { amount: 50, currency: EUR, per: day }, or { machineHours: 500, per: month }.'
 
 /** A budget is either an amount in one currency or a number of machine hours. */
 function budgetProblems({ amount, currency, machineHours }: Budget): readonly ClusterProblem[] {
   const path = ['budget']
   if (machineHours !== undefined) {
     if (amount === undefined && currency === undefined) return []
-    return [{ path, message: 'A budget is either money or machine hours', hint: BUDGETS }]
+    return [{ path, message: 'A budget is either money or machine hours', hint: BUDGET_HINT }]
   }
-  if (amount === undefined) return [{ path, message: 'The amount of the budget is missing', hint: BUDGETS }]
-  if (currency === undefined) return [{ path, message: 'The currency of the budget is missing', hint: BUDGETS }]
+  if (amount === undefined) return [{ path, message: 'The amount of the budget is missing', hint: BUDGET_HINT }]
+  if (currency === undefined) return [{ path, message: 'The currency of the budget is missing', hint: BUDGET_HINT }]
   if (Intl.supportedValuesOf('currency').includes(currency)) return []
-  return [{ path: [...path, 'currency'], message: `"${currency}" is not a valid currency`, hint: BUDGETS }]
+  return [{ path: [...path, 'currency'], message: `"${currency}" is not a valid currency`, hint: BUDGET_HINT }]
 }
 
 type Path = readonly (string | number)[]
@@ -90,28 +90,28 @@ interface KnownNames {
   readonly clouds: readonly string[]
 }
 
-function problemsOfService(
+function serviceProblems(
   service: ClusterService,
   path: Path,
   { names, clouds }: KnownNames,
 ): readonly ClusterProblem[] {
   const { name, dependsOn = [], provides = [] } = service
-  const found: ClusterProblem[] = [...misplacedFields(service, path)]
+  const problems: ClusterProblem[] = [...misplacedFields(service, path)]
   if (RESERVED_SERVICES.includes(name)) {
-    found.push({ path: [...path, 'name'], message: `"${name}" is a reserved name` })
+    problems.push({ path: [...path, 'name'], message: `"${name}" is a reserved name` })
   }
-  for (const [index, needed] of dependsOn.entries()) {
-    if (names.includes(needed)) continue
-    const hint = didYouMean(needed, names)
-    const message = `There is no service "${needed}"`
-    found.push({ path: [...path, 'dependsOn', index], message, ...(hint === undefined ? {} : { hint }) })
+  for (const [index, dependency] of dependsOn.entries()) {
+    if (names.includes(dependency)) continue
+    const hint = didYouMean(dependency, names)
+    const message = `There is no service "${dependency}"`
+    problems.push({ path: [...path, 'dependsOn', index], message, ...(hint === undefined ? {} : { hint }) })
   }
   for (const field of ['flavor', 'image'] as const) {
     for (const cloud of Object.keys(service[field]?.names ?? {})) {
       if (clouds.includes(cloud)) continue
       const hint = didYouMean(cloud, clouds)
       const message = `There is no cloud "${cloud}"`
-      found.push({
+      problems.push({
         path: [...path, field, 'names', cloud],
         isKey: true,
         message,
@@ -119,38 +119,38 @@ function problemsOfService(
       })
     }
   }
-  found.push(...keepProblems(service, path))
+  problems.push(...keepProblems(service, path))
   const portNames = provides.map((port) => port.name)
   const pathOfPort = (index: number) => [...path, 'provides', index, 'name']
-  return [...found, ...repeated(portNames, pathOfPort, 'Two ports of this service have this name')]
+  return [...problems, ...duplicateProblems(portNames, pathOfPort, 'Two ports of this service have this name')]
 }
 
 type Hints = readonly (readonly [field: keyof ClusterService, hint: string])[]
 
 const FIXED_ONLY: Hints = [
-  ['count', 'Use min and max instead.'],
+  ['count', 'Use "min" and "max" instead.'],
   ['demand', 'Set it on the fixed service that runs the queue.'],
   ['keep', 'Its machines can be deleted at any time. Keep the data on a fixed service.'],
   ['access', 'Set it on the fixed service that users connect to.'],
 ]
-const FOR_WORKERS = 'Set it on the scalable service that runs the jobs.'
+const WORKER_KEY_HINT = 'Set it on the scalable service that runs the jobs.'
 const SCALABLE_ONLY: Hints = [
-  ['min', 'Use count instead.'],
-  ['max', 'Use count instead.'],
-  ['slotsPerVm', FOR_WORKERS],
+  ['min', 'Use "count" instead.'],
+  ['max', 'Use "count" instead.'],
+  ['slotsPerVm', WORKER_KEY_HINT],
   ['idleSeconds', 'Fixed machines keep running when idle. Remove it, or make the service scalable.'],
-  ['vacuum', FOR_WORKERS],
+  ['vacuum', WORKER_KEY_HINT],
   ['fizzleSeconds', 'Set it on a scalable service with "vacuum".'],
   ['spot', 'A cloud can reclaim spot machines at any time, so only scalable services can use them.'],
   [
     'moveForPrice',
-    'Only workers move for price. Set it on a scalable service, or move this one with "muster cluster deploy --on".',
+    'Only workers migrate to cheaper clouds. Set it on a scalable service, or move this service with "muster cluster deploy --on".',
   ],
 ]
 
 function misplacedFields(service: ClusterService, path: Path): readonly ClusterProblem[] {
   const isScalable = service.kind === 'scalable'
-  const found = (isScalable ? FIXED_ONLY : SCALABLE_ONLY)
+  const problems = (isScalable ? FIXED_ONLY : SCALABLE_ONLY)
     .filter(([field]) => service[field] !== undefined)
     .map(([field, hint]): ClusterProblem => {
       const message = isScalable
@@ -159,8 +159,8 @@ function misplacedFields(service: ClusterService, path: Path): readonly ClusterP
       return { path: [...path, field], isKey: true, message, hint }
     })
   const { min = 0, max } = service
-  if (max === undefined || max >= min) return found
-  return [...found, { path: [...path, 'max'], message: `max (${max}) is less than min (${min})` }]
+  if (max === undefined || max >= min) return problems
+  return [...problems, { path: [...path, 'max'], message: `max (${max}) is less than min (${min})` }]
 }
 
 /** `moveForPrice` requires a queue, because only the head's autoscaler compares prices at run time. */
@@ -177,22 +177,22 @@ function priceProblems(services: readonly ClusterService[]): readonly ClusterPro
 
 /** Validates `demand`. Only one queue is allowed: two autoscalers would delete each other's workers. */
 function demandProblems(services: readonly ClusterService[]): readonly ClusterProblem[] {
-  const owners = services.flatMap(({ demand, count = 1, kind }, index) =>
+  const queueServices = services.flatMap(({ demand, count = 1, kind }, index) =>
     demand === undefined
       ? []
-      : [{ demand, isOne: kind === 'singleton' && count === 1, path: ['services', index, 'demand'] }],
+      : [{ demand, isSingleMachine: kind === 'singleton' && count === 1, path: ['services', index, 'demand'] }],
   )
-  return owners.flatMap(({ demand: { source, command }, isOne, path }, index): ClusterProblem[] => {
+  return queueServices.flatMap(({ demand: { source, command }, isSingleMachine, path }, index): ClusterProblem[] => {
     if (index > 0) return [{ path, message: 'Only one service can have "demand"' }]
-    if (!isOne)
+    if (!isSingleMachine)
       return [
         {
           path,
           message: 'The service that runs the queue must have exactly one machine',
-          hint: 'Set placement: singleton.',
+          hint: 'Set "placement: singleton".',
         },
       ]
-    if (!DEMAND_SOURCES.some((known) => known === source)) {
+    if (!DEMAND_SOURCES.some((supported) => supported === source)) {
       const message = `Unknown queue source "${source}"`
       return [{ path: [...path, 'source'], message, hint: `Supported sources: ${DEMAND_SOURCES.join(', ')}.` }]
     }
@@ -204,12 +204,12 @@ function demandProblems(services: readonly ClusterService[]): readonly ClusterPr
 
 /** Reports each dependency cycle once, at the first service in it. */
 function cycleProblems(services: readonly ClusterService[]): readonly ClusterProblem[] {
-  const needs = new Map(services.map(({ name, dependsOn = [] }) => [name, dependsOn]))
-  const known = new Set<string>()
+  const dependencies = new Map(services.map(({ name, dependsOn = [] }) => [name, dependsOn]))
+  const reported = new Set<string>()
   return services.flatMap(({ name }, index): ClusterProblem[] => {
-    const cycle = known.has(name) ? undefined : shortestPath(needs, name, name)
+    const cycle = reported.has(name) ? undefined : shortestPath(dependencies, name, name)
     if (cycle === undefined) return []
-    for (const other of cycle) known.add(other)
+    for (const member of cycle) reported.add(member)
     const path = ['services', index, 'dependsOn']
     if (cycle.length === 2) return [{ path, message: `"${name}" depends on itself` }]
     const message = `These services depend on each other, so none can start: ${cycle.join(' → ')}`
@@ -219,16 +219,16 @@ function cycleProblems(services: readonly ClusterService[]): readonly ClusterPro
 
 /** The shortest dependency path between two services, including both ends; undefined if there is none. */
 function shortestPath(
-  needs: ReadonlyMap<string, readonly string[]>,
+  dependencies: ReadonlyMap<string, readonly string[]>,
   from: string,
   to: string,
 ): readonly string[] | undefined {
   const seen = new Set<string>()
   let paths: readonly (readonly string[])[] = [[from]]
   while (paths.length > 0) {
-    const longer = paths.flatMap((path) => (needs.get(path.at(-1) ?? '') ?? []).map((next) => [...path, next]))
-    const found = longer.find((path) => path.at(-1) === to)
-    if (found !== undefined) return found
+    const longer = paths.flatMap((path) => (dependencies.get(path.at(-1) ?? '') ?? []).map((next) => [...path, next]))
+    const completePath = longer.find((path) => path.at(-1) === to)
+    if (completePath !== undefined) return completePath
     paths = longer.filter((path) => {
       const end = path.at(-1) ?? ''
       return !seen.has(end) && seen.add(end)
@@ -237,7 +237,7 @@ function shortestPath(
   return undefined
 }
 
-function repeated(
+function duplicateProblems(
   names: readonly string[],
   pathOf: (index: number) => Path,
   message: string,
@@ -260,17 +260,21 @@ function keepProblems({ keep = [], context }: ClusterService, path: Path): reado
       const hint = 'Specify the folder where the service stores its data.'
       return [{ path: folderPath, message: `${folder} is a system folder`, hint }]
     }
-    const other = keep.find((one, at) => at !== index && (one === folder ? at < index : folder.startsWith(`${one}/`)))
-    return other === undefined ? [] : [{ path: folderPath, message: `${folder} is already included in ${other}` }]
+    const parentFolder = keep.find(
+      (candidate, at) => at !== index && (candidate === folder ? at < index : folder.startsWith(`${candidate}/`)),
+    )
+    return parentFolder === undefined
+      ? []
+      : [{ path: folderPath, message: `${folder} is already included in ${parentFolder}` }]
   })
 }
 
 /** Finds clouds whose `min` can never be satisfied. */
 function minimumProblems({ services, clouds }: ClusterDefinition): readonly ClusterProblem[] {
   if (clouds.every(({ min = 0 }) => min === 0)) return []
-  const service = queueOwner(services) && serviceForJob(scalableServices(services), 1)
-  const fixed = services.reduce((sum, { kind, count = 1 }) => sum + (kind === 'per-cloud' ? count : 0), 0)
-  const all = clouds.reduce((sum, { min = 0 }) => sum + min, 0)
+  const service = findQueueService(services) && serviceForJob(scalableServices(services), 1)
+  const perCloudMachines = services.reduce((sum, { kind, count = 1 }) => sum + (kind === 'per-cloud' ? count : 0), 0)
+  const totalMin = clouds.reduce((sum, { min = 0 }) => sum + min, 0)
   return clouds.flatMap(({ min = 0, max = Number.POSITIVE_INFINITY }, index): readonly ClusterProblem[] => {
     const path = ['clouds', index, 'min']
     if (min === 0) return []
@@ -278,29 +282,29 @@ function minimumProblems({ services, clouds }: ClusterDefinition): readonly Clus
       const message = 'A cloud\'s "min" requires workers that scale with a queue'
       return [{ path, isKey: true, message, hint: 'Remove it, or set "demand" on the service that runs the queue.' }]
     }
-    if (min + fixed > max) {
-      const message = `This cloud would have ${min + fixed} machines, but its max is ${max}`
-      return [{ path, message, hint: 'Its fixed services count against its max, too.' }]
+    if (min + perCloudMachines > max) {
+      const message = `This cloud would have ${min + perCloudMachines} machines, but its "max" is ${max}`
+      return [{ path, message, hint: 'Its fixed services also count against "max".' }]
     }
-    if (all <= service.max) return []
-    const message = `The min values of the clouds add up to ${all} workers, but the max of "${service.name}" is ${service.max}`
-    return [{ path, message, hint: 'Lower min on the clouds, or raise max on the service.' }]
+    if (totalMin <= service.max) return []
+    const message = `The "min" values of the clouds add up to ${totalMin} workers, but "max" of the service "${service.name}" is ${service.max}`
+    return [{ path, message, hint: 'Lower "min" on the clouds, or raise "max" on the service.' }]
   })
 }
 
 /** Keys that apply only to workers that are launched for pending jobs. */
-const FOR_JOBS = ['min', 'slotsPerVm', 'idleSeconds'] as const
+const QUEUE_ONLY_KEYS = ['min', 'slotsPerVm', 'idleSeconds'] as const
 
 /**
  * Finds settings that conflict with `vacuum`, where machines fetch their own work and no queue is visible to Muster.
  */
 function vacuumProblems(services: readonly ClusterService[]): readonly ClusterProblem[] {
-  const owner = services.find(({ demand }) => demand !== undefined)
+  const queueService = services.find(({ demand }) => demand !== undefined)
   const isAnyVacuum = services.some(({ vacuum }) => vacuum === true)
   return services.flatMap((service, index): readonly ClusterProblem[] => {
     if (service.kind !== 'scalable') return []
     const path = ['services', index]
-    if (service.vacuum === true) return problemsOfVacuum(service, path, owner)
+    if (service.vacuum === true) return vacuumServiceProblems(service, path, queueService)
     if (service.fizzleSeconds !== undefined) {
       const message = '"fizzleSeconds" requires "vacuum: true"'
       return [{ path: [...path, 'fizzleSeconds'], isKey: true, message }]
@@ -311,23 +315,23 @@ function vacuumProblems(services: readonly ClusterService[]): readonly ClusterPr
   })
 }
 
-function problemsOfVacuum(
+function vacuumServiceProblems(
   service: ClusterService,
   path: Path,
-  owner: ClusterService | undefined,
+  queueService: ClusterService | undefined,
 ): readonly ClusterProblem[] {
   const vacuum = { path: [...path, 'vacuum'], isKey: true } as const
-  const found = FOR_JOBS.filter((field) => service[field] !== undefined).map((field): ClusterProblem => {
+  const problems = QUEUE_ONLY_KEYS.filter((field) => service[field] !== undefined).map((field): ClusterProblem => {
     const message = `A service with "vacuum: true" cannot have "${field}"`
     return { path: [...path, field], isKey: true, message, hint: 'Its machines shut down when they find no work.' }
   })
-  if (owner !== undefined) {
-    const message = `The queue of "${owner.name}" already determines the number of workers`
-    found.push({ ...vacuum, message, hint: `Remove "vacuum" here, or "demand" from "${owner.name}".` })
+  if (queueService !== undefined) {
+    const message = `The queue of "${queueService.name}" already determines the number of workers`
+    problems.push({ ...vacuum, message, hint: `Remove "vacuum" here, or "demand" from "${queueService.name}".` })
   }
   if (service.max === undefined) {
     const message = 'A service with "vacuum: true" needs "max"'
-    found.push({ ...vacuum, message, hint: 'For example max: 20, which applies across all clouds.' })
+    problems.push({ ...vacuum, message, hint: 'For example "max: 20", which applies across all clouds.' })
   }
-  return found
+  return problems
 }

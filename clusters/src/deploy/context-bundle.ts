@@ -31,7 +31,7 @@ export type OpenContext = (version: ContextVersion) => Promise<string>
 export async function pinContexts(
   api: ApiClient,
   definition: ClusterDefinition,
-  { running, ...options }: RunningOptions,
+  { running, ...options }: ContextLookupOptions,
 ): Promise<ClusterDefinition> {
   const pins = new Map<string, string>()
   for (const reference of newContexts(definition, running)) {
@@ -46,7 +46,7 @@ export async function pinContexts(
 }
 
 /** Options for looking up a definition's contexts. */
-export interface RunningOptions extends CallOptions {
+export interface ContextLookupOptions extends CallOptions {
   /**
    * The deployed definition. Its contexts are not looked up again: the agents already have them, and they may since
    * have been withdrawn or deleted.
@@ -81,9 +81,9 @@ export async function packBundle(api: ApiClient, options: PackOptions): Promise<
   const { definition, previous, open, random, signal } = options
   const contexts: BundleContents['contexts'] = []
   for (const reference of new Set(definition.services.flatMap(({ context }) => context ?? []))) {
-    const known = previous?.contexts.find((context) => context.reference === reference)
-    if (known !== undefined) {
-      contexts.push(known)
+    const cached = previous?.contexts.find((context) => context.reference === reference)
+    if (cached !== undefined) {
+      contexts.push(cached)
       continue
     }
     const { stored, ...found } = await loadContext(api, reference, { signal })
@@ -103,7 +103,7 @@ export async function packBundle(api: ApiClient, options: PackOptions): Promise<
 export async function checkContexts(
   api: ApiClient,
   definition: ClusterDefinition,
-  { running, ...options }: RunningOptions,
+  { running, ...options }: ContextLookupOptions,
 ): Promise<void> {
   for (const reference of newContexts(definition, running)) {
     const { stored, ...found } = await loadContext(api, reference, options)

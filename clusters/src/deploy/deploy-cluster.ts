@@ -9,7 +9,7 @@ import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { Cluster, ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedMachines, Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { Value } from 'typebox/value'
-import { knownCloud, replaceClouds, withAgents, withLeavingClouds } from '../definition/definition-clouds.ts'
+import { replaceClouds, resolveCloud, withAgents, withRemovedClouds } from '../definition/definition-clouds.ts'
 import { DeployError } from '../planning/deploy-error.ts'
 import { type DeploymentStep, deploymentSteps } from '../planning/deployment-steps.ts'
 import { fetchCatalogs } from '../planning/fetch-catalogs.ts'
@@ -41,7 +41,7 @@ export interface DeploymentDraft {
   /** The currently deployed definition. Undefined if none is deployed, or if a newer version has been saved since. */
   readonly running: ClusterDefinition | undefined
   /** The existing cluster with this name, and its latest deployment, if any. */
-  readonly present: Cluster | undefined
+  readonly existingCluster: Cluster | undefined
   readonly deployment: Deployment | undefined
   /** The agents' public keys, to which the contexts are sealed. */
   readonly sealingKeys: readonly string[]
@@ -67,25 +67,25 @@ export async function draftDeployment(
   requireFutureEnd(desired, now)
   const clouds = await allItems((page) => api.clouds.list(page), options)
   requireClouds(on ?? [], clouds)
-  const [present] = (await api.clusters.list({ ...options, name })).items
-  const deployment = present === undefined ? undefined : await findDeployment(api, present.id, options)
+  const [existingCluster] = (await api.clusters.list({ ...options, name })).items
+  const deployment = existingCluster === undefined ? undefined : await findDeployment(api, existingCluster.id, options)
   if (deployment?.state === 'ending') {
     throw new DeployError('cluster-ending', `The machines of ${name} are being deleted`, {
       hint: 'Wait until they are gone, or give the new cluster another name.',
     })
   }
-  const running = runningCluster(present, deployment)
+  const running = runningCluster(existingCluster, deployment)
   const placed = on === undefined ? desired : replaceClouds(desired, on)
-  const former = present?.definition.clouds ?? []
-  const chosen = withLeavingClouds(withCounts(placed, counts), running?.machines ?? [], former)
+  const previousClouds = existingCluster?.definition.clouds ?? []
+  const chosen = withRemovedClouds(withCounts(placed, counts), running?.machines ?? [], previousClouds)
   const definition = await pinContexts(api, withAgents(chosen, clouds), { ...options, running: running?.definition })
-  const userDataBytes = joinBytes(definition)
+  const userDataBytes = joinSectionBytes(definition)
   const catalogs = await fetchCatalogs(api.clouds, definition.clouds, clouds, { ...options, userDataBytes })
   const plan = planDeployment(definition, catalogs, { running, counts })
   const machines = deployedMachines(plan)
   const steps = deploymentSteps(running, { definition, machines })
-  const sealingKeys = definition.clouds.flatMap((cloud) => knownCloud(cloud, clouds)?.sealing ?? [])
-  const state = { running: running?.definition, present, deployment }
+  const sealingKeys = definition.clouds.flatMap((cloud) => resolveCloud(cloud, clouds)?.sealing ?? [])
+  const state = { running: running?.definition, existingCluster, deployment }
   return { name, definition, plan, machines, steps, ...state, sealingKeys }
 }
 
@@ -105,8 +105,8 @@ export function requireDeployable({ plan, sealingKeys }: DeploymentDraft): void 
 
 /** Formats each cloud's reason for not providing the missing machines. */
 function reasonsOf({ machines, missing }: DeploymentPlan): string {
-  const lacking = machines.filter(({ service }) => missing.some((one) => one.service === service))
-  const reasons = lacking.flatMap(({ cloud, reason }) => (reason === undefined ? [] : [`${cloud}: ${reason}. `]))
+  const shortEntries = machines.filter(({ service }) => missing.some((shortfall) => shortfall.service === service))
+  const reasons = shortEntries.flatMap(({ cloud, reason }) => (reason === undefined ? [] : [`${cloud}: ${reason}. `]))
   return [...new Set(reasons)].slice(0, MAX_REASONS).join('')
 }
 
@@ -136,7 +136,7 @@ export async function startDeployment(
   const seal = async (cluster: string) =>
     contents === undefined ? {} : { bundle: await sealBundle({ cluster, ...contents }, recipients) }
   // Seal once up front to check the size. A new cluster has no id yet, so use a dummy of the same length.
-  await seal(draft.present?.id ?? `clu_${'0'.repeat(26)}`)
+  await seal(draft.existingCluster?.id ?? `clu_${'0'.repeat(26)}`)
   const cluster = await saveDefinition(api, draft, options)
   const deployment = await api.clusters.deploy(
     cluster.id,
@@ -152,21 +152,22 @@ export async function startDeployment(
 }
 
 /** Whether the previously sealed bundle can be reused: contexts, parameters and agents are all unchanged. */
-export function canReuseBundle({ present, definition, deployment }: DeploymentDraft): boolean {
+export function canReuseBundle({ existingCluster, definition, deployment }: DeploymentDraft): boolean {
   const contentsOf = ({ services, clouds }: ClusterDefinition) => [
     services.map(({ context, parameters }) => [context ?? '', parameters ?? {}]),
     clouds.map(({ agents = [] }) => agents.map(({ peer }) => peer)),
   ]
-  const isSame = present !== undefined && Value.Equal(contentsOf(present.definition), contentsOf(definition))
-  return isSame && deployment?.state === 'running' && deployment.definitionVersion === present.version
+  const isSame =
+    existingCluster !== undefined && Value.Equal(contentsOf(existingCluster.definition), contentsOf(definition))
+  return isSame && deployment?.state === 'running' && deployment.definitionVersion === existingCluster.version
 }
 
 async function saveDefinition(api: ApiClient, draft: DeploymentDraft, options: CallOptions): Promise<Cluster> {
-  const { name, definition, present } = draft
-  if (present === undefined) return (await api.clusters.create({ name, ...definition }, options)).value
-  if (Value.Equal(present.definition, definition)) return present
-  const { etag } = await api.clusters.get(present.id, options)
-  return (await api.clusters.define(present.id, definition, etag, options)).value
+  const { name, definition, existingCluster } = draft
+  if (existingCluster === undefined) return (await api.clusters.create({ name, ...definition }, options)).value
+  if (Value.Equal(existingCluster.definition, definition)) return existingCluster
+  const { etag } = await api.clusters.get(existingCluster.id, options)
+  return (await api.clusters.define(existingCluster.id, definition, etag, options)).value
 }
 
 /** The latest deployment of a cluster; undefined if it was never deployed. */
@@ -184,26 +185,29 @@ export async function findDeployment(
   }
 }
 
-function runningCluster(present: Cluster | undefined, deployment: Deployment | undefined): RunningCluster | undefined {
-  if (present === undefined || deployment?.state !== 'running') return undefined
+function runningCluster(
+  existingCluster: Cluster | undefined,
+  deployment: Deployment | undefined,
+): RunningCluster | undefined {
+  if (existingCluster === undefined || deployment?.state !== 'running') return undefined
   const { machines, drained } = deployment
-  const isDeployed = deployment.definitionVersion === present.version
-  return { definition: isDeployed ? present.definition : undefined, machines, drained }
+  const isDeployed = deployment.definitionVersion === existingCluster.version
+  return { definition: isDeployed ? existingCluster.definition : undefined, machines, drained }
 }
 
 function requireFutureEnd(definition: ClusterDefinition, now: number): void {
   if (!isPastEndTime(definition, now)) return
   throw new DeployError('time-over', `endsAt (${definition.endsAt}) is in the past`, {
-    hint: 'Change or remove endsAt.',
+    hint: 'Change or remove "endsAt".',
   })
 }
 
-function requireClouds(names: readonly string[], known: readonly Cloud[]): void {
-  const references = known.map(referenceOf)
+function requireClouds(names: readonly string[], availableClouds: readonly Cloud[]): void {
+  const references = availableClouds.map(referenceOf)
   const unknown = names.find((name) => !references.includes(name))
   if (unknown === undefined) return
   throw new DeployError('unknown-cloud', `You have no cloud "${unknown}"`, {
-    hint: known.length === 0 ? 'Add one: muster cloud add NAME' : `You have ${references.join(', ')}.`,
+    hint: availableClouds.length === 0 ? 'Add one: muster cloud add NAME' : `You have ${references.join(', ')}.`,
   })
 }
 
@@ -215,7 +219,7 @@ function deployedMachines({ machines }: DeploymentPlan): readonly DeployedMachin
 }
 
 /** Size in bytes of the largest `[muster]` join section among the cluster's agents. */
-function joinBytes({ clouds }: ClusterDefinition): number {
+function joinSectionBytes({ clouds }: ClusterDefinition): number {
   const sections = clouds.flatMap(({ agents = [] }) =>
     agents.map(({ peer, addresses }) => {
       const names = { cluster: `clu_${'0'.repeat(26)}`, coordinator: peer, issuer: peer }

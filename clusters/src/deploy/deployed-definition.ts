@@ -36,15 +36,15 @@ export async function definitionToRevise(
  */
 export async function definitionChanges(
   api: ApiClient,
-  { present, deployment, definition }: DeploymentDraft,
+  { existingCluster, deployment, definition }: DeploymentDraft,
   options: CallOptions,
 ): Promise<readonly DefinitionDifference[]> {
-  const before = await deployedDefinition(api, present, deployment, options)
+  const before = await deployedDefinition(api, existingCluster, deployment, options)
   if (before === undefined) return []
   // A removed cloud stays in the deployed definition with `max: 0` until the next deployment. Do not report it as
   // removed again.
   const clouds = before.clouds.filter(
-    ({ name, max }) => max !== 0 || definition.clouds.some((one) => one.name === name),
+    ({ name, max }) => max !== 0 || definition.clouds.some((cloud) => cloud.name === name),
   )
   return compareDefinitions({ ...before, clouds }, definition)
 }

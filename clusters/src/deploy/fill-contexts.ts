@@ -31,9 +31,9 @@ export function requireParameterValues(
 ): void {
   for (const service of services) {
     const context = contexts.find(({ reference }) => reference === service.context)
-    const fault = context && renderServiceContext(context.text, service).diagnostics.find(isError)
-    if (context === undefined || fault === undefined) continue
-    throw new DeployError('parameters-missing', `${context.reference} of "${service.name}": ${fault.message}`, {
+    const error = context && renderServiceContext(context.text, service).diagnostics.find(isError)
+    if (context === undefined || error === undefined) continue
+    throw new DeployError('parameters-missing', `${context.reference} of "${service.name}": ${error.message}`, {
       hint: 'Set the value under "parameters" of this service.',
     })
   }

@@ -14,17 +14,17 @@ const MAX_ATTEMPTS = 5
 export async function reviseDeployment(
   api: ApiClient,
   clusterId: string,
-  change: (seen: Deployment) => Omit<DeploymentChange, 'after'>,
+  change: (current: Deployment) => Omit<DeploymentChange, 'after'>,
   options: CallOptions,
 ): Promise<Deployment> {
-  for (let tries = 1; ; tries += 1) {
-    const seen = await api.clusters.deployment(clusterId, options)
-    const request = change(seen)
+  for (let attempt = 1; ; attempt += 1) {
+    const current = await api.clusters.deployment(clusterId, options)
+    const request = change(current)
     try {
-      return await api.clusters.revise(clusterId, { after: seen.revision, ...request }, options)
+      return await api.clusters.revise(clusterId, { after: current.revision, ...request }, options)
     } catch (error) {
       const isConflict = error instanceof ApiError && error.code === 'deployment-changed'
-      if (!isConflict || tries >= MAX_ATTEMPTS) throw error
+      if (!isConflict || attempt >= MAX_ATTEMPTS) throw error
     }
   }
 }

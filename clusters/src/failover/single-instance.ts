@@ -16,7 +16,7 @@ export function isSingleInstance({ kind, count = 1 }: Pick<ClusterService, 'kind
 }
 
 /** One revision of a deployment. */
-interface Deployed {
+interface DeployedRevision {
   readonly revision: number
   readonly definition: Pick<ClusterDefinition, 'services'>
   readonly machines: readonly DeployedMachines[]
@@ -29,16 +29,22 @@ interface Deployed {
  * @param before - the running revision
  * @param desired - the new machines; any `leftIn` and `isLost` in them are ignored
  */
-export function withFormerClouds(before: Deployed, desired: readonly DeployedMachines[]): readonly DeployedMachines[] {
-  const single = new Set(before.definition.services.filter(isSingleInstance).map(({ name }) => name))
-  const plain = desired.map(({ leftIn: _leftIn, isLost: _isLost, ...one }): DeployedMachines => one)
-  const former = before.machines.flatMap((one): DeployedMachines[] => {
-    const isHere = plain.some((other) => isSameServiceAndCloud(one, other) && other.count > 0)
-    if (isHere || !single.has(one.service)) return []
-    if (one.count > 0) return [{ ...one, count: 0, leftIn: before.revision + 1 }]
-    return one.leftIn === undefined ? [] : [one]
+export function withFormerClouds(
+  before: DeployedRevision,
+  desired: readonly DeployedMachines[],
+): readonly DeployedMachines[] {
+  const singleInstanceServices = new Set(before.definition.services.filter(isSingleInstance).map(({ name }) => name))
+  const unmarked = desired.map(({ leftIn: _leftIn, isLost: _isLost, ...entry }): DeployedMachines => entry)
+  const previousHosts = before.machines.flatMap((entry): DeployedMachines[] => {
+    const staysInCloud = unmarked.some((candidate) => isSameServiceAndCloud(entry, candidate) && candidate.count > 0)
+    if (staysInCloud || !singleInstanceServices.has(entry.service)) return []
+    if (entry.count > 0) return [{ ...entry, count: 0, leftIn: before.revision + 1 }]
+    return entry.leftIn === undefined ? [] : [entry]
   })
-  return [...plain.filter((one) => !former.some((other) => isSameServiceAndCloud(one, other))), ...former]
+  return [
+    ...unmarked.filter((entry) => !previousHosts.some((candidate) => isSameServiceAndCloud(entry, candidate))),
+    ...previousHosts,
+  ]
 }
 
 /**
@@ -48,18 +54,18 @@ export function withFormerClouds(before: Deployed, desired: readonly DeployedMac
  * @throws {DeployError} unknown-service, count-refused, machines-missing
  */
 export function replaceLostMachine(
-  { revision, definition, machines }: Deployed,
+  { revision, definition, machines }: DeployedRevision,
   { service, cloud }: ReplacedMachine,
 ): readonly DeployedMachines[] {
   requireSingleInstance(definition, service)
-  const own = machines.filter((one) => one.service === service)
-  const isAwaited = own.some(({ leftIn, isLost }) => leftIn !== undefined && isLost !== true)
-  const isNext = ({ cloud: cloudName, count, isLost }: DeployedMachines) => {
+  const serviceEntries = machines.filter((entry) => entry.service === service)
+  const isReleasePending = serviceEntries.some(({ leftIn, isLost }) => leftIn !== undefined && isLost !== true)
+  const isDestination = ({ cloud: cloudName, count, isLost }: DeployedMachines) => {
     if (cloud !== undefined) return cloudName === cloud
-    return isAwaited ? count > 0 : count === 0 && isLost !== true
+    return isReleasePending ? count > 0 : count === 0 && isLost !== true
   }
-  const next = own.find(isNext)
-  if (next === undefined) {
+  const destination = serviceEntries.find(isDestination)
+  if (destination === undefined) {
     throw new DeployError(
       'machines-missing',
       `No flavor and image are known for "${service}" in ${cloud ?? 'other clouds'}`,
@@ -68,23 +74,27 @@ export function replaceLostMachine(
       },
     )
   }
-  if (next.count > 0 && !isAwaited) {
-    throw new DeployError('count-refused', `"${service}" is in ${next.cloud}, whose agent replaces it automatically`, {
-      hint: 'Specify another cloud.',
-    })
+  if (destination.count > 0 && !isReleasePending) {
+    throw new DeployError(
+      'count-refused',
+      `"${service}" is in ${destination.cloud}, whose agent replaces it automatically`,
+      {
+        hint: 'Specify another cloud.',
+      },
+    )
   }
-  return withServicesOfCloud(definition, machines, next.cloud).map((one): DeployedMachines => {
-    if (one.service !== service) return one
-    const { leftIn, isLost: _isLost, ...rest } = one
-    if (one === next) return { ...rest, count: 1 }
-    if (one.count > 0) return { ...rest, count: 0, leftIn: revision + 1, isLost: true }
+  return withPerCloudServices(definition, machines, destination.cloud).map((entry): DeployedMachines => {
+    if (entry.service !== service) return entry
+    const { leftIn, isLost: _isLost, ...rest } = entry
+    if (entry === destination) return { ...rest, count: 1 }
+    if (entry.count > 0) return { ...rest, count: 0, leftIn: revision + 1, isLost: true }
     return leftIn === undefined ? rest : { ...rest, leftIn, isLost: true }
   })
 }
 
 /** Enables the per-cloud services in a cloud that receives a single-instance machine, whether or not it has workers. */
-export function withServicesOfCloud(
-  { services }: Deployed['definition'],
+export function withPerCloudServices(
+  { services }: DeployedRevision['definition'],
   machines: readonly DeployedMachines[],
   cloud: string,
 ): readonly DeployedMachines[] {
@@ -92,7 +102,7 @@ export function withServicesOfCloud(
 }
 
 /** @throws {DeployError} unknown-service, count-refused */
-function requireSingleInstance({ services }: Deployed['definition'], serviceName: string): void {
+function requireSingleInstance({ services }: DeployedRevision['definition'], serviceName: string): void {
   const service = services.find(({ name }) => name === serviceName)
   if (service === undefined) {
     const names = services.map(({ name }) => name)
@@ -106,6 +116,6 @@ function requireSingleInstance({ services }: Deployed['definition'], serviceName
   })
 }
 
-function isSameServiceAndCloud(one: DeployedMachines, other: DeployedMachines): boolean {
-  return one.service === other.service && one.cloud === other.cloud
+function isSameServiceAndCloud(left: DeployedMachines, right: DeployedMachines): boolean {
+  return left.service === right.service && left.cloud === right.cloud
 }

@@ -58,12 +58,12 @@ const ORDER_TTL_MS = 5 * 60_000
 
 /** Creates a client for one cloud agent. Nothing is sent before the first call. */
 export function createAgentClient({ signer, account, agent, cluster, send, now }: AgentClientDeps): AgentClient {
-  let last = 0
+  let lastNumber = 0
 
   const sendRequest = async (request: ClusterRequest): Promise<ClusterOrderResponse> => {
-    last = Math.max(last + 1, now())
+    lastNumber = Math.max(lastNumber + 1, now())
     const expiresAt = new Date(now() + ORDER_TTL_MS).toISOString()
-    const order: ClusterOrder = { agent, account, cluster, number: last, expiresAt, request }
+    const order: ClusterOrder = { agent, account, cluster, number: lastNumber, expiresAt, request }
     const response = decodeJson(ClusterOrderResponse, await send(signStatement('cluster-order', order, signer)))
     if (response !== undefined) return response
     throw new OrderError('protocol', 'The cloud agent sent a response that this version does not understand', {

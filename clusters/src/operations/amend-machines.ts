@@ -25,10 +25,10 @@ export function countMachines(
   withCounts(definition, overrides)
   const overridden = services.filter(({ name }) => overrides.some(({ service }) => service === name))
   const fixed = overridden.find(({ kind }) => kind !== 'scalable')
-  if (fixed !== undefined) throw fixedService(fixed.name)
+  if (fixed !== undefined) throw fixedServiceError(fixed.name)
   const allocations = machines.map(({ service, cloud, count }) => {
-    const isCounted = overridden.some(({ name }) => name === service)
-    return { service, cloud, count: isCounted ? 0 : count, before: count }
+    const isOverridden = overridden.some(({ name }) => name === service)
+    return { service, cloud, count: isOverridden ? 0 : count, before: count }
   })
   const hasCapacity = (name: string) =>
     sumOf(allocations.filter(({ cloud }) => cloud === name)) <
@@ -37,16 +37,17 @@ export function countMachines(
     target: targetOf(service, clouds, machines, overrides),
     own: allocations.filter((allocation) => allocation.service === service.name),
   }))
-  for (const { target, own } of targets) spreadMachines(target, own, clouds, ({ count, before }) => count < before)
-  for (const { target, own } of targets) {
-    spreadMachines(target, own, clouds, ({ cloud }) => hasCapacity(cloud))
-    const missing = target.total - sumOf(own)
-    if (missing === 0) continue
+  for (const { target, own: serviceAllocations } of targets)
+    spreadMachines(target, serviceAllocations, clouds, ({ count, before }) => count < before)
+  for (const { target, own: serviceAllocations } of targets) {
+    spreadMachines(target, serviceAllocations, clouds, ({ cloud }) => hasCapacity(cloud))
+    const shortfall = target.total - sumOf(serviceAllocations)
+    if (shortfall === 0) continue
     throw new DeployError(
       'machines-missing',
-      `The limits of the cluster's clouds do not allow ${missing} more machines`,
+      `The limits of the cluster's clouds do not allow ${shortfall} more machines`,
       {
-        hint: "Raise a cloud's max in the definition once the coordinator is reachable.",
+        hint: 'Raise a cloud\'s "max" in the definition once the coordinator is reachable.',
       },
     )
   }
@@ -64,31 +65,31 @@ export function amendMachines(
   desired: readonly DesiredMachines[],
 ): readonly DeployedMachines[] {
   const countOf = new Map(desired.map(({ service, cloud, count }) => [`${service}/${cloud}`, count]))
-  const counted = machines.map((one) => ({ ...one, count: countOf.get(`${one.service}/${one.cloud}`) ?? 0 }))
-  const known = new Set(machines.map(({ service, cloud }) => `${service}/${cloud}`))
-  const unknown = desired.find(({ service, cloud, count }) => count > 0 && !known.has(`${service}/${cloud}`))
+  const amended = machines.map((entry) => ({ ...entry, count: countOf.get(`${entry.service}/${entry.cloud}`) ?? 0 }))
+  const deployedKeys = new Set(machines.map(({ service, cloud }) => `${service}/${cloud}`))
+  const unknown = desired.find(({ service, cloud, count }) => count > 0 && !deployedKeys.has(`${service}/${cloud}`))
   if (unknown !== undefined || countOf.size < desired.length) {
     const where = unknown === undefined ? 'a service' : `${unknown.service} in ${unknown.cloud}`
-    throw refused(`No flavor and image are known for ${where}`)
+    throw countError(`No flavor and image are known for ${where}`)
   }
   for (const { name, kind, min = 0, max = Number.POSITIVE_INFINITY } of definition.services) {
-    const isOwn = ({ service }: DeployedMachines) => service === name
-    const [before, after] = [sumOf(machines.filter(isOwn)), sumOf(counted.filter(isOwn))]
-    if (kind === 'singleton' && after !== before) throw fixedService(name)
+    const isOfService = ({ service }: DeployedMachines) => service === name
+    const [before, after] = [sumOf(machines.filter(isOfService)), sumOf(amended.filter(isOfService))]
+    if (kind === 'singleton' && after !== before) throw fixedServiceError(name)
     if (kind === 'scalable' && after !== before && (after < min || after > max)) {
-      throw refused(`"${name}" would have ${after} machines, which the definition does not allow`)
+      throw countError(`"${name}" would have ${after} machines, which the definition does not allow`)
     }
   }
   // Amendments never move fixed services, because agents may fail them over to another cloud at any time.
   const scalable = new Set(definition.services.filter(({ kind }) => kind === 'scalable').map(({ name }) => name))
-  return counted.map((one, index) => (scalable.has(one.service) ? one : (machines[index] ?? one)))
+  return amended.map((entry, index) => (scalable.has(entry.service) ? entry : (machines[index] ?? entry)))
 }
 
-function fixedService(name: string): DeployError {
-  return refused(`"${name}" is a fixed service: its count is set in the definition`)
+function fixedServiceError(name: string): DeployError {
+  return countError(`"${name}" is a fixed service: its count is set in the definition`)
 }
 
-function refused(message: string): DeployError {
+function countError(message: string): DeployError {
   const hint = 'Change it with "muster cluster deploy" once the coordinator is reachable.'
   return new DeployError('count-refused', message, { hint })
 }

@@ -28,8 +28,8 @@ export interface DrainRequest {
  */
 export function findMachine({ clouds }: Pick<Deployment, 'clouds'>, reference: string): FoundMachine {
   const [name = '', cloudName] = reference.split('@')
-  const all = clouds.flatMap((cloud) => cloud.machines.map((machine) => ({ cloud, machine })))
-  const found = all.filter(
+  const allMachines = clouds.flatMap((cloud) => cloud.machines.map((machine) => ({ cloud, machine })))
+  const found = allMachines.filter(
     ({ cloud, machine }) => machineName(machine) === name && (cloudName === undefined || cloud.name === cloudName),
   )
   const cloudNames = [...new Set(found.map(({ cloud }) => cloud.name))]
@@ -40,7 +40,7 @@ export function findMachine({ clouds }: Pick<Deployment, 'clouds'>, reference: s
   }
   const [newest] = found.toSorted((left, right) => right.machine.generation - left.machine.generation)
   if (newest !== undefined) return newest
-  const names = all.map(
+  const names = allMachines.map(
     ({ cloud, machine }) => machineName(machine) + (cloudName === undefined ? '' : `@${cloud.name}`),
   )
   throw new DeployError('no-such-machine', `The cluster has no machine "${reference}"`, {
@@ -60,7 +60,7 @@ export async function drainMachines(
   request: DrainRequest,
   options: CallOptions,
 ): Promise<Deployment> {
-  return await reviseDeployment(api, clusterId, (seen) => ({ drained: drainedAfter(seen, request) }), options)
+  return await reviseDeployment(api, clusterId, (current) => ({ drained: drainedAfter(current, request) }), options)
 }
 
 /**
@@ -70,8 +70,8 @@ export async function drainMachines(
  */
 export function drainedAfter(deployment: Deployment, { machines, isDrained }: DrainRequest): ClusterSlot[] {
   const slots = machines.map((name) => slotOf(deployment, name))
-  const others = (deployment.drained ?? []).filter((one) => !slots.some((slot) => isSame(one, slot)))
-  return isDrained ? [...others, ...slots] : others
+  const otherDrained = (deployment.drained ?? []).filter((drained) => !slots.some((slot) => isSameSlot(drained, slot)))
+  return isDrained ? [...otherDrained, ...slots] : otherDrained
 }
 
 function slotOf(deployment: Deployment, name: string): ClusterSlot {
@@ -92,6 +92,6 @@ function slotOf(deployment: Deployment, name: string): ClusterSlot {
   return { service, cloud: cloud.name, slot, generation }
 }
 
-function isSame(one: ClusterSlot, other: ClusterSlot): boolean {
-  return one.service === other.service && one.cloud === other.cloud && one.slot === other.slot
+function isSameSlot(left: ClusterSlot, right: ClusterSlot): boolean {
+  return left.service === right.service && left.cloud === right.cloud && left.slot === right.slot
 }

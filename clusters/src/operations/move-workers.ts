@@ -1,7 +1,7 @@
 import { didYouMean } from '@muster/contexts/userdata/diagnostics/suggest.ts'
 import type { ClusterCloud, ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedMachines, LeavingClouds } from '@muster/protocol/wire/clusters/deployments.ts'
-import { queueOwner } from '../definition/scalable-services.ts'
+import { findQueueService } from '../definition/scalable-services.ts'
 import { DeployError } from '../planning/deploy-error.ts'
 import { type CountOverride, isUsed } from '../planning/machine-targets.ts'
 
@@ -20,7 +20,7 @@ interface MovingCluster {
 }
 
 /** The overrides for a new deployment that migrates manually scaled workers. */
-export interface Move {
+export interface ManualMovePlan {
   /** The cluster's clouds after the migration, in the form that `replaceClouds` accepts. */
   readonly on: readonly string[]
   readonly counts: readonly CountOverride[]
@@ -38,27 +38,30 @@ export interface MigrationPlan {
  * workers.
  */
 export function pinnedServices({ definition, machines }: MovingCluster, cloud: string): readonly string[] {
-  const isHere = (name: string) => machines.some((one) => one.service === name && one.cloud === cloud && one.count > 0)
-  return definition.services.filter(({ name, kind }) => kind === 'singleton' && isHere(name)).map(({ name }) => name)
+  const runsInCloud = (name: string) =>
+    machines.some((entry) => entry.service === name && entry.cloud === cloud && entry.count > 0)
+  return definition.services
+    .filter(({ name, kind }) => kind === 'singleton' && runsInCloud(name))
+    .map(({ name }) => name)
 }
 
 /**
  * Plans the migration of autoscaled workers. In vacuum mode each cloud fills its own share, so no destination is set.
  *
- * @param before - the clouds that are already being evacuated
+ * @param evacuatingClouds - the clouds that are already being evacuated
  * @throws {DeployError} unknown-cloud, last-cloud
  */
 export function planMigration(
   { clouds, services }: ClusterDefinition,
-  before: Readonly<LeavingClouds>,
+  evacuatingClouds: Readonly<LeavingClouds>,
   { from, to }: MoveWorkersRequest,
 ): MigrationPlan {
   const destination = nameOf(clouds, to)
   if (destination !== undefined) requireCloud(clouds, destination)
   requireValidSource(clouds, from, to)
-  const leaving = [...new Set([...before, from])].filter((name) => name !== destination)
+  const leaving = [...new Set([...evacuatingClouds, from])].filter((name) => name !== destination)
   if (!hasRemainingCloud(clouds, leaving)) throw noRemainingCloudError(from)
-  return destination === undefined || queueOwner(services) === undefined ? { leaving } : { leaving, destination }
+  return destination === undefined || findQueueService(services) === undefined ? { leaving } : { leaving, destination }
 }
 
 /** Whether any usable cloud remains if these clouds are evacuated. */
@@ -69,12 +72,12 @@ export function hasRemainingCloud(clouds: readonly ClusterCloud[], leaving: Read
 /** Removes a cloud from the list of those being evacuated. @throws {DeployError} unknown-cloud */
 export function cancelEvacuation(
   { clouds }: ClusterDefinition,
-  before: Readonly<LeavingClouds>,
+  evacuatingClouds: Readonly<LeavingClouds>,
   to: string,
 ): LeavingClouds {
   const name = nameOf(clouds, to) ?? to
   requireCloud(clouds, name)
-  return before.filter((one) => one !== name)
+  return evacuatingClouds.filter((cloud) => cloud !== name)
 }
 
 /**
@@ -83,26 +86,32 @@ export function cancelEvacuation(
  * @param keepsFixed - keep the cloud's fixed services running, so the cloud stays in the definition
  * @throws {DeployError} unknown-cloud, last-cloud
  */
-export function planMove(cluster: MovingCluster, { from, to }: MoveWorkersRequest, keepsFixed = false): Move {
+export function planManualMove(
+  cluster: MovingCluster,
+  { from, to }: MoveWorkersRequest,
+  keepsFixed = false,
+): ManualMovePlan {
   const { definition, machines } = cluster
   const { clouds, services } = definition
   requireValidSource(clouds, from, to)
-  const others = clouds.filter((cloud) => isUsed(cloud) && cloud.name !== from)
-  const [heaviest] = others.toSorted((one, other) => (other.weight ?? 1) - (one.weight ?? 1))
+  const otherClouds = clouds.filter((cloud) => isUsed(cloud) && cloud.name !== from)
+  const [heaviest] = otherClouds.toSorted((left, right) => (right.weight ?? 1) - (left.weight ?? 1))
   const isEmptied = !keepsFixed && pinnedServices(cluster, from).length === 0
   const target = to ?? (isEmptied ? undefined : heaviest && referenceOf(heaviest))
-  if (others.length === 0 && target === undefined) throw noRemainingCloudError(from)
-  const stays = clouds.filter((cloud) => isUsed(cloud) && (cloud.name !== from || !isEmptied)).map(referenceOf)
-  const on = [...new Set([...stays, ...(target === undefined ? [] : [target])])]
-  const there = nameOf(clouds, target)
-  if (there === undefined) return { on, counts: [] }
+  if (otherClouds.length === 0 && target === undefined) throw noRemainingCloudError(from)
+  const remainingClouds = clouds
+    .filter((cloud) => isUsed(cloud) && (cloud.name !== from || !isEmptied))
+    .map(referenceOf)
+  const on = [...new Set([...remainingClouds, ...(target === undefined ? [] : [target])])]
+  const targetName = nameOf(clouds, target)
+  if (targetName === undefined) return { on, counts: [] }
   const countIn = (service: string, cloud: string) =>
-    machines.find((one) => one.service === service && one.cloud === cloud)?.count ?? 0
+    machines.find((entry) => entry.service === service && entry.cloud === cloud)?.count ?? 0
   const counts = services
     .filter(({ name, kind }) => kind === 'scalable' && countIn(name, from) > 0)
     .flatMap(({ name: service }) => [
       ...(isEmptied ? [] : [{ service, cloud: from, count: 0 }]),
-      { service, cloud: there, count: countIn(service, there) + countIn(service, from) },
+      { service, cloud: targetName, count: countIn(service, targetName) + countIn(service, from) },
     ])
   return { on, counts }
 }
@@ -113,8 +122,8 @@ function referenceOf({ name, cloud = name }: ClusterCloud): string {
 
 /** Resolves a cloud reference to its name in the definition. A cloud that is not in it yet keeps its own name. */
 function nameOf(clouds: readonly ClusterCloud[], reference: string | undefined): string | undefined {
-  const known = clouds.find((cloud) => referenceOf(cloud) === reference || cloud.name === reference)
-  return known?.name ?? reference?.split('/').at(-1)
+  const defined = clouds.find((cloud) => referenceOf(cloud) === reference || cloud.name === reference)
+  return defined?.name ?? reference?.split('/').at(-1)
 }
 
 function requireValidSource(clouds: readonly ClusterCloud[], from: string, to: string | undefined): void {

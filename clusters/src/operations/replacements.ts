@@ -5,8 +5,8 @@ import { replaceLostMachine } from '../failover/single-instance.ts'
 import { amendMachines } from './amend-machines.ts'
 
 /*
- * Each amendment supersedes the previous one, so it must repeat that one's replacements. Otherwise the head would
- * return to a cloud that its owner has declared lost.
+ * Each amendment supersedes the previous amendment, so it must repeat all earlier replacements. Otherwise the head
+ * would return to a cloud that its owner has declared lost.
  */
 
 /** All replacements requested for a revision, up to and including this amendment, oldest first. */
@@ -36,7 +36,7 @@ export function machinesAfter(
   return replacementsOf(amendment)
     .filter(({ number }) => number > applied)
     .reduce(
-      (machines, one) => replaceLostMachine({ ...deployed, machines }, one),
+      (machines, replacement) => replaceLostMachine({ ...deployed, machines }, replacement),
       amendMachines(deployed, change.machines),
     )
 }

@@ -3,7 +3,7 @@ import type { CatalogFlavor, CatalogImage, CloudCatalog } from '@muster/protocol
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 
 /** The flavor and image of a service in one cloud, or a user-facing reason why none match. */
-export type MachineChoice =
+export type FlavorAndImageResult =
   | { readonly flavor: CatalogFlavor; readonly image: CatalogImage }
   | { readonly refusal: string }
 
@@ -11,7 +11,11 @@ export type MachineChoice =
  * Chooses the image and flavor for a service in one cloud: the cheapest flavor that is large enough, or the smallest if
  * prices are unknown.
  */
-export function chooseMachine(service: ClusterService, cloud: string, catalog: CloudCatalog): MachineChoice {
+export function chooseFlavorAndImage(
+  service: ClusterService,
+  cloud: string,
+  catalog: CloudCatalog,
+): FlavorAndImageResult {
   const image = chooseImage(service, cloud, catalog)
   if (typeof image === 'string') return { refusal: image }
   const flavor = chooseFlavor(service, cloud, image, catalog.flavors)
@@ -26,17 +30,17 @@ function chooseFlavor(
 ): CatalogFlavor | string {
   const name = spec.names?.[cloud]
   if (name !== undefined) {
-    return flavors.find((one) => one.name === name || one.id === name) ?? `there is no flavor "${name}"`
+    return flavors.find((flavor) => flavor.name === name || flavor.id === name) ?? `there is no flavor "${name}"`
   }
   const { cpus = 1, tags = [] } = spec
   const memoryMiB = Math.max(spec.memoryMiB ?? 0, image.minMemoryMiB ?? 0)
   const diskGiB = Math.max(spec.diskGiB ?? 0, image.minDiskGiB ?? 0)
-  const tagged = flavors.filter((one) => tags.every((tag) => one.tags.includes(tag)))
+  const tagged = flavors.filter((flavor) => tags.every((tag) => flavor.tags.includes(tag)))
   if (tagged.length === 0)
     return tags.length === 0 ? 'its catalog has no flavors' : `no flavor has the tags ${tags.join(', ')}`
-  const isLarge = (one: CatalogFlavor) =>
-    one.cpus >= cpus && one.memoryMiB >= memoryMiB && (one.diskGiB ?? Number.POSITIVE_INFINITY) >= diskGiB
-  const sufficient = tagged.filter(isLarge)
+  const isLargeEnough = (flavor: CatalogFlavor) =>
+    flavor.cpus >= cpus && flavor.memoryMiB >= memoryMiB && (flavor.diskGiB ?? Number.POSITIVE_INFINITY) >= diskGiB
+  const sufficient = tagged.filter(isLargeEnough)
   const currencies = new Set(sufficient.map(({ price }) => price?.currency))
   // Sort by price only if all candidates are priced in the same currency. Otherwise the comparison would not be
   // transitive.
@@ -46,7 +50,7 @@ function chooseFlavor(
   )
   if (best !== undefined) return best
   const needs = [
-    `${cpus} ${cpus === 1 ? 'processor' : 'processors'}`,
+    `${cpus} ${cpus === 1 ? 'CPU' : 'CPUs'}`,
     ...(memoryMiB === 0 ? [] : [`${memoryMiB} MiB of memory`]),
     ...(diskGiB === 0 ? [] : [`${diskGiB} GiB of disk`]),
   ]
@@ -71,16 +75,16 @@ function chooseImage(
   const { images, defaultImage } = catalog
   const name = spec.names?.[cloud]
   if (name !== undefined) {
-    return images.find((one) => one.name === name || one.id === name) ?? `there is no image "${name}"`
+    return images.find((image) => image.name === name || image.id === name) ?? `there is no image "${name}"`
   }
   const { cernvm, tags = [] } = spec
   if (cernvm === undefined && tags.length === 0) {
     const chosen = images.find(({ id }) => id === defaultImage) ?? (images.length === 1 ? images[0] : undefined)
-    return chosen ?? 'it has no default image; set one under image.names'
+    return chosen ?? 'it has no default image; set one under "image.names"'
   }
   const found = images
-    .filter((one) => tags.every((tag) => one.tags.includes(tag)))
-    .filter((one) => cernvm === undefined || isVersion(cernvmVersionOf(one), cernvm))
+    .filter((image) => tags.every((tag) => image.tags.includes(tag)))
+    .filter((image) => cernvm === undefined || isVersion(cernvmVersionOf(image), cernvm))
     .toSorted((left, right) => compareVersions(cernvmVersionOf(right), cernvmVersionOf(left)))
   const expected = [...(cernvm === undefined ? [] : [`CernVM ${cernvm}`]), ...tags].join(', ')
   return found[0] ?? `no image matches: ${expected}`
@@ -88,7 +92,7 @@ function chooseImage(
 
 /** Reads the CernVM version from an image's `cernvm=4.6` tag or from its name, such as `CernVM 4.6.1 (x86_64)`. */
 function cernvmVersionOf({ name, tags }: CatalogImage): string | undefined {
-  const tag = tags.find((one) => one.startsWith('cernvm='))?.slice('cernvm='.length)
+  const tag = tags.find((label) => label.startsWith('cernvm='))?.slice('cernvm='.length)
   return tag ?? /cernvm[\s_v-]*([0-9]+(?:\.[0-9]+){0,2})/i.exec(name)?.[1]
 }
 
@@ -97,7 +101,7 @@ function isVersion(version: string | undefined, expected: string): boolean {
 }
 
 function compareVersions(left = '', right = ''): number {
-  const [one, two] = [left.split('.').map(Number), right.split('.').map(Number)]
-  const at = [0, 1, 2].find((index) => (one[index] ?? 0) !== (two[index] ?? 0))
-  return at === undefined ? 0 : (one[at] ?? 0) - (two[at] ?? 0)
+  const [leftParts, rightParts] = [left.split('.').map(Number), right.split('.').map(Number)]
+  const at = [0, 1, 2].find((index) => (leftParts[index] ?? 0) !== (rightParts[index] ?? 0))
+  return at === undefined ? 0 : (leftParts[at] ?? 0) - (rightParts[at] ?? 0)
 }

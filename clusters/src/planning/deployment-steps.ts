@@ -32,16 +32,16 @@ interface NextCluster {
 /** Diffs the running machines against the next deployment, in the order of the next definition. */
 export function deploymentSteps(before: RunningCluster | undefined, after: NextCluster): readonly DeploymentStep[] {
   const old = before?.machines ?? []
-  const gone = old.filter((one) => !after.machines.some((other) => isSameServiceAndCloud(one, other)))
+  const removed = old.filter((entry) => !after.machines.some((candidate) => isSameServiceAndCloud(entry, candidate)))
   return [
     ...after.machines.flatMap((next) =>
       stepsAt(
-        old.find((one) => isSameServiceAndCloud(one, next)),
+        old.find((entry) => isSameServiceAndCloud(entry, next)),
         next,
         contextChange(before?.definition, after.definition, next.service),
       ),
     ),
-    ...gone.flatMap((one) => stepsAt(one, { ...one, count: 0 }, undefined)),
+    ...removed.flatMap((entry) => stepsAt(entry, { ...entry, count: 0 }, undefined)),
   ]
 }
 
@@ -55,14 +55,14 @@ function stepsAt(
   next: DeployedMachines,
   newContext: string | undefined,
 ): readonly DeploymentStep[] {
-  const present = old?.count ?? 0
-  const both = Math.min(present, next.count)
-  const replaced = old === undefined ? undefined : machineChange(old, next)
-  const stays = newContext === undefined ? 'keep' : 'context'
+  const currentCount = old?.count ?? 0
+  const keptCount = Math.min(currentCount, next.count)
+  const replacementReason = old === undefined ? undefined : machineChange(old, next)
+  const keptKind = newContext === undefined ? 'keep' : 'context'
   const steps: readonly (readonly [StepKind, number, string | undefined])[] = [
-    replaced === undefined ? [stays, both, newContext] : ['replace', both, replaced],
-    ['add', next.count - both, undefined],
-    ['remove', present - both, undefined],
+    replacementReason === undefined ? [keptKind, keptCount, newContext] : ['replace', keptCount, replacementReason],
+    ['add', next.count - keptCount, undefined],
+    ['remove', currentCount - keptCount, undefined],
   ]
   const { service, cloud } = next
   return steps.flatMap(([kind, count, change]) => (count > 0 ? [{ kind, service, cloud, count, change }] : []))
@@ -80,6 +80,6 @@ function contextChange(before: ClusterDefinition | undefined, after: ClusterDefi
   return old === next ? undefined : `${old ?? 'none'} → ${next ?? 'none'}`
 }
 
-function isSameServiceAndCloud(one: DeployedMachines, other: DeployedMachines): boolean {
-  return one.service === other.service && one.cloud === other.cloud
+function isSameServiceAndCloud(left: DeployedMachines, right: DeployedMachines): boolean {
+  return left.service === right.service && left.cloud === right.cloud
 }

@@ -4,10 +4,10 @@ import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { CloudCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { ClusterCloud } from '@muster/protocol/wire/clusters/clusters.ts'
-import { knownCloud } from '../definition/definition-clouds.ts'
+import { resolveCloud } from '../definition/definition-clouds.ts'
 import { formatAllowance } from './format-catalog.ts'
 import type { CatalogResult } from './plan-deployment.ts'
-import { quotaIn, shareIn } from './shared-cloud-quota.ts'
+import { guestUsageIn, quotaIn } from './shared-cloud-quota.ts'
 
 /** Overall timeout for fetching the catalogs of all clouds. */
 const CATALOG_TIMEOUT_MS = 3000
@@ -26,23 +26,25 @@ export interface FetchCatalogsOptions {
  * others.
  *
  * @param clouds - the definition's clouds
- * @param known - the clouds that the account may use
+ * @param availableClouds - the clouds that the account may use
  */
 export async function fetchCatalogs(
   api: CloudsApi,
   clouds: readonly ClusterCloud[],
-  known: readonly Cloud[],
+  availableClouds: readonly Cloud[],
   { signal, timeoutMs = CATALOG_TIMEOUT_MS, userDataBytes }: FetchCatalogsOptions,
 ): Promise<ReadonlyMap<string, CatalogResult>> {
-  const limit = AbortSignal.timeout(timeoutMs)
+  const timeoutSignal = AbortSignal.timeout(timeoutMs)
   const resultOf = async (defined: ClusterCloud): Promise<CatalogResult> => {
-    const cloud = knownCloud(defined, known)
-    if (cloud === undefined) return { unavailable: unknownCloudReason(defined, known) }
+    const cloud = resolveCloud(defined, availableClouds)
+    if (cloud === undefined) return { unavailable: unknownCloudReason(defined, availableClouds) }
     const reason = unavailableReason(cloud)
     if (reason !== undefined) return { unavailable: reason }
     try {
-      const { catalog } = await api.catalog(cloud.id, { signal: signal ? AbortSignal.any([signal, limit]) : limit })
-      if (catalog.maxUserDataBytes >= userDataBytes) return shareOf(cloud, catalog)
+      const { catalog } = await api.catalog(cloud.id, {
+        signal: signal ? AbortSignal.any([signal, timeoutSignal]) : timeoutSignal,
+      })
+      if (catalog.maxUserDataBytes >= userDataBytes) return withAllowance(cloud, catalog)
       return {
         unavailable: `it accepts ${catalog.maxUserDataBytes} bytes of user-data, but ${userDataBytes} are needed`,
       }
@@ -53,7 +55,7 @@ export async function fetchCatalogs(
           unavailable: error.code === 'no-catalog' ? 'its agent has not reported its catalog yet' : error.message,
         }
       }
-      if (limit.aborted) return { unavailable: `no response within ${timeoutMs / 1000} s` }
+      if (timeoutSignal.aborted) return { unavailable: `no response within ${timeoutMs / 1000} s` }
       throw error
     }
   }
@@ -66,11 +68,12 @@ function unavailableReason({ isEnabled, isEnrolled, isOnline }: Cloud): string |
   return isOnline ? undefined : 'its agent is offline'
 }
 
-function unknownCloudReason({ name, cloud }: ClusterCloud, known: readonly Cloud[]): string {
+function unknownCloudReason({ name, cloud }: ClusterCloud, availableClouds: readonly Cloud[]): string {
   if (cloud !== undefined) return `${cloud} is not shared with you`
-  const other = known.find((one) => one.name === name)
-  if (other === undefined) return `you have no cloud with this name${formatKnownClouds(known.map(referenceOf))}`
-  return `it belongs to ${other.owner}: to use it, set "cloud: ${referenceOf(other)}"`
+  const sharedCloud = availableClouds.find((candidate) => candidate.name === name)
+  if (sharedCloud === undefined)
+    return `you have no cloud with this name${formatKnownClouds(availableClouds.map(referenceOf))}`
+  return `it belongs to ${sharedCloud.owner}: to use it, set "cloud: ${referenceOf(sharedCloud)}"`
 }
 
 function formatKnownClouds(names: readonly string[]): string {
@@ -79,8 +82,8 @@ function formatKnownClouds(names: readonly string[]): string {
 }
 
 /** Caps a shared cloud's quota at this account's allowance. */
-function shareOf(cloud: Cloud, catalog: CloudCatalog): CatalogResult {
-  const share = shareIn(cloud)
+function withAllowance(cloud: Cloud, catalog: CloudCatalog): CatalogResult {
+  const share = guestUsageIn(cloud)
   if (share === undefined || Object.keys(share.allowance).length === 0) return { catalog }
   const limit = `${cloud.owner} allows you ${formatAllowance(share.allowance)}`
   return { catalog: { ...catalog, quota: quotaIn(cloud, catalog.quota) }, limit }

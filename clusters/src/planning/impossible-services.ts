@@ -2,7 +2,7 @@ import type { DeploymentPlan } from './plan-deployment.ts'
 
 /**
  * A service for which no cloud has a matching flavor and image, with reasons such as `meadow: no flavor has 4
- * processors`.
+ * CPUs`.
  */
 export interface ImpossibleService {
   readonly service: string
@@ -10,8 +10,8 @@ export interface ImpossibleService {
 }
 
 /**
- * Finds services that could never get a machine even though the plan is complete. Autoscaled services start at 0, so
- * the problem would otherwise go unnoticed until jobs are stuck.
+ * Finds services that could never get a machine even though the plan can be deployed. Autoscaled services start with 0
+ * machines, so the problem would otherwise go unnoticed until jobs are stuck.
  */
 export function impossibleServices({
   machines,
@@ -19,7 +19,7 @@ export function impossibleServices({
 }: Pick<DeploymentPlan, 'machines' | 'missing'>): readonly ImpossibleService[] {
   const services = Map.groupBy(machines, ({ service }) => service)
   return Array.from(services).flatMap(([service, allocations]) => {
-    const isMissing = missing.some((one) => one.service === service)
+    const isMissing = missing.some((shortfall) => shortfall.service === service)
     if (isMissing || allocations.some(({ flavor }) => flavor !== undefined)) return []
     return [
       {

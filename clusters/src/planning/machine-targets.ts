@@ -6,7 +6,7 @@ import type {
   ServiceKind,
 } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
-import { queueOwner } from '../definition/scalable-services.ts'
+import { findQueueService } from '../definition/scalable-services.ts'
 import { DeployError } from './deploy-error.ts'
 
 /** Overrides a service's machine count: cluster-wide, or in one cloud for a scalable service. */
@@ -44,27 +44,33 @@ export function targetOf(
   overrides: readonly CountOverride[],
 ): MachineTarget {
   const { name, kind, count = 1, min = 0, max = Number.POSITIVE_INFINITY } = service
-  const used = clouds.filter(isUsed).map((cloud) => cloud.name)
-  const limit = (maxCount: (cloud: string) => number) => (cloud: string) => (used.includes(cloud) ? maxCount(cloud) : 0)
+  const enabledClouds = clouds.filter(isUsed).map((cloud) => cloud.name)
+  const limit = (maxCount: (cloud: string) => number) => (cloud: string) =>
+    enabledClouds.includes(cloud) ? maxCount(cloud) : 0
   const target = { service: name, kind }
-  if (kind === 'per-cloud') return { ...target, total: count * used.length, maxIn: limit(() => count) }
+  if (kind === 'per-cloud') return { ...target, total: count * enabledClouds.length, maxIn: limit(() => count) }
   if (kind === 'singleton') return { ...target, total: count, maxIn: limit(() => count) }
-  const present = new Map(running.filter((one) => one.service === name).map((one) => [one.cloud, one.count]))
-  const own = overrides.filter((override) => override.service === name)
-  const desired = own.find(({ cloud }) => cloud === undefined)?.count
-  if (own.length === 0 || desired !== undefined) {
-    const total = desired ?? Math.min(Math.max(sum(present.values()), min), max)
+  const currentCounts = new Map(
+    running.filter((entry) => entry.service === name).map((entry) => [entry.cloud, entry.count]),
+  )
+  const serviceOverrides = overrides.filter((override) => override.service === name)
+  const desired = serviceOverrides.find(({ cloud }) => cloud === undefined)?.count
+  if (serviceOverrides.length === 0 || desired !== undefined) {
+    const total = desired ?? Math.min(Math.max(sum(currentCounts.values()), min), max)
     return { ...target, total: withinBounds(service, total), maxIn: limit(() => max) }
   }
-  const byCloud = new Map([...present, ...own.map((override) => [override.cloud ?? '', override.count] as const)])
+  const byCloud = new Map([
+    ...currentCounts,
+    ...serviceOverrides.map((override) => [override.cloud ?? '', override.count] as const),
+  ])
   const maxIn = limit((cloud) => byCloud.get(cloud) ?? 0)
-  return { ...target, total: withinBounds(service, sum(used.map(maxIn))), maxIn }
+  return { ...target, total: withinBounds(service, sum(enabledClouds.map(maxIn))), maxIn }
 }
 
 function withinBounds({ name, min = 0, max = Number.POSITIVE_INFINITY }: ClusterService, total: number): number {
-  const would = `"${name}" would have ${total} machines`
-  if (total > max) throw refused(`${would}, but its max is ${max}`, 'Change max in the definition first.')
-  if (total < min) throw refused(`${would}, but its min is ${min}`, 'Change min in the definition first.')
+  const prefix = `"${name}" would have ${total} machines`
+  if (total > max) throw countError(`${prefix}, but its "max" is ${max}`, 'Change "max" in the definition first.')
+  if (total < min) throw countError(`${prefix}, but its "min" is ${min}`, 'Change "min" in the definition first.')
   return total
 }
 
@@ -76,52 +82,55 @@ function withinBounds({ name, min = 0, max = Number.POSITIVE_INFINITY }: Cluster
 export function withCounts(definition: ClusterDefinition, overrides: readonly CountOverride[]): ClusterDefinition {
   const names = definition.services.map(({ name }) => name)
   for (const { service, cloud } of overrides) {
-    if (!names.includes(service)) throw unknown('service', service, names)
+    if (!names.includes(service)) throw unknownNameError('service', service, names)
     const clouds = definition.clouds.map(({ name }) => name)
-    if (cloud !== undefined && !clouds.includes(cloud)) throw unknown('cloud', cloud, clouds)
+    if (cloud !== undefined && !clouds.includes(cloud)) throw unknownNameError('cloud', cloud, clouds)
   }
-  const owner = queueOwner(definition.services)
+  const queueService = findQueueService(definition.services)
   const services = definition.services.map((service) => {
-    const own = overrides.filter((override) => override.service === service.name)
-    if (own.length === 0) return service
+    const serviceOverrides = overrides.filter((override) => override.service === service.name)
+    if (serviceOverrides.length === 0) return service
     if (service.vacuum === true) {
-      throw refused(`"${service.name}" scales automatically in vacuum mode`, 'Change max in the definition.')
+      throw countError(`"${service.name}" scales automatically in vacuum mode`, 'Change "max" in the definition.')
     }
-    if (owner === undefined || service.kind !== 'scalable') return changed(service, own)
-    throw refused(
-      `"${service.name}" scales automatically with the queue of "${owner.name}"`,
-      'Change min and max in the definition.',
+    if (queueService === undefined || service.kind !== 'scalable') return withCount(service, serviceOverrides)
+    throw countError(
+      `"${service.name}" scales automatically with the queue of "${queueService.name}"`,
+      'Change "min" and "max" in the definition.',
     )
   })
   return { ...definition, services }
 }
 
-function changed(service: ClusterService, overrides: readonly CountOverride[]): ClusterService {
+function withCount(service: ClusterService, overrides: readonly CountOverride[]): ClusterService {
   const { name, kind } = service
   const total = overrides.find(({ cloud }) => cloud === undefined)
   if (total !== undefined && overrides.length > 1) {
-    throw refused(`"${name}" was given conflicting counts`, 'Give one for the whole cluster, or one for each cloud.')
+    throw countError(
+      `"${name}" was given conflicting counts`,
+      'Specify one count for the whole cluster, or one count per cloud.',
+    )
   }
   if (kind === 'scalable') return service
   if (total === undefined) {
-    throw refused(`"${name}" is a fixed service, so its count cannot be set per cloud`, `Use ${name}=N.`)
+    throw countError(`"${name}" is a fixed service, so its count cannot be set per cloud`, `Use ${name}=N.`)
   }
   if (total.count >= 1 && total.count <= 1000) return { ...service, count: total.count }
-  throw refused(
+  throw countError(
     'A fixed service must have 1 to 1000 machines',
     `To run no "${name}" machines, remove the service from the definition.`,
   )
 }
 
-function refused(message: string, hint: string): DeployError {
+function countError(message: string, hint: string): DeployError {
   return new DeployError('count-refused', message, { hint })
 }
 
-function unknown(kind: 'service' | 'cloud', name: string, known: readonly string[]): DeployError {
-  const hint = didYouMean(name, known) ?? `It has ${known.join(', ')}.`
+function unknownNameError(kind: 'service' | 'cloud', name: string, validNames: readonly string[]): DeployError {
+  const hint = didYouMean(name, validNames) ?? `It has ${validNames.join(', ')}.`
   return new DeployError(`unknown-${kind}`, `The cluster has no ${kind} "${name}"`, { hint })
 }
 
 function sum(numbers: Iterable<number>): number {
-  return [...numbers].reduce((total, one) => total + one, 0)
+  return [...numbers].reduce((total, value) => total + value, 0)
 }

@@ -11,21 +11,25 @@ export function planBudget(
 ): string {
   const scalable = services.filter(({ kind }) => kind === 'scalable').map(({ name }) => name)
   const workers = machines.filter(({ service, flavor }) => scalable.includes(service) && flavor !== undefined)
-  // Compare the reason too: an unreachable cloud also has no prices in the plan, but may well have them.
-  const barred = workers.filter(({ flavor, reason }) => reason && reason === budgetMismatch(budget, flavor?.price))
-  const why = `no price in ${budget.currency} is known`
-  if (barred.length > 0 && barred.length === workers.length) {
-    return `${formatBudget(budget)}, so no worker can be launched: ${why} for them. A machineHours budget works in all clouds`
+  // Check the reason as well as the price: the plan has no prices for an unreachable cloud either, although that cloud
+  // may have prices.
+  const blockedWorkers = workers.filter(
+    ({ flavor, reason }) => reason && reason === budgetMismatch(budget, flavor?.price),
+  )
+  const noPriceReason = `no price in ${budget.currency} is known`
+  if (blockedWorkers.length > 0 && blockedWorkers.length === workers.length) {
+    return `${formatBudget(budget)}, so no worker can be launched: ${noPriceReason} for them. A "machineHours" budget works in all clouds`
   }
-  const present = machines.filter(({ count }) => count > 0)
+  const plannedEntries = machines.filter(({ count }) => count > 0)
   const isUncounted =
-    present.length > 0 && present.every(({ flavor }) => budgetMismatch(budget, flavor?.price) !== undefined)
+    plannedEntries.length > 0 &&
+    plannedEntries.every(({ flavor }) => budgetMismatch(budget, flavor?.price) !== undefined)
   const forecast = isUncounted
-    ? `${formatBudget(budget)}, which cannot be applied to these machines: ${why} for them`
+    ? `${formatBudget(budget)}, which cannot be applied to these machines: ${noPriceReason} for them`
     : budgetForecast(budget, prices, sumOf(machines))
-  if (barred.length === 0) return forecast
-  const locations = barred.map(({ service, cloud }) => `${service} in ${cloud}`).join(', ')
-  return `${forecast}. Never launched, because ${why}: ${locations}`
+  if (blockedWorkers.length === 0) return forecast
+  const locations = blockedWorkers.map(({ service, cloud }) => `${service} in ${cloud}`).join(', ')
+  return `${forecast}. Never launched, because ${noPriceReason}: ${locations}`
 }
 
 /**
@@ -34,10 +38,10 @@ export function planBudget(
  */
 export function pricesOf(machines: readonly PlannedMachines[]): Pick<DeploymentPlan, 'prices' | 'unpriced'> {
   const parts = machines.flatMap(({ flavor, count, spot }) => {
-    const cheaper = flavor?.spotPrice === undefined ? 0 : (spot?.count ?? 0)
+    const spotMachines = flavor?.spotPrice === undefined ? 0 : (spot?.count ?? 0)
     return [
-      { price: flavor?.spotPrice, count: cheaper },
-      { price: flavor?.price, count: count - cheaper },
+      { price: flavor?.spotPrice, count: spotMachines },
+      { price: flavor?.price, count: count - spotMachines },
     ]
   })
   const amounts = new Map<string, number>()

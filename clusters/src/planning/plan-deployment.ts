@@ -16,7 +16,7 @@ import type { DeployedMachines, DrainedMachines } from '@muster/protocol/wire/cl
 import { budgetMismatch } from '../costs/budget.ts'
 import { isOverflowCloud } from '../definition/cloud-phase.ts'
 import { isSelfScaling } from '../definition/scalable-services.ts'
-import { chooseMachine } from './choose-flavor-and-image.ts'
+import { chooseFlavorAndImage } from './choose-flavor-and-image.ts'
 import { type CountOverride, isUsed, type MachineTarget, targetOf } from './machine-targets.ts'
 import { planBudget, pricesOf } from './plan-costs.ts'
 import { type PlannedSpot, plannedSpot } from './spot-share.ts'
@@ -113,22 +113,32 @@ export function planDeployment(
   { running, counts = [] }: PlanOptions = {},
 ): DeploymentPlan {
   const { services, clouds, budget, endsAt } = definition
-  const work: readonly ServiceAllocations[] = services.map((service) => ({
+  const serviceAllocations: readonly ServiceAllocations[] = services.map((service) => ({
     target: targetOf(service, clouds, running?.machines ?? [], counts),
     allocations: clouds.map((cloud) =>
       withinBudget(allocationIn(service, cloud, catalogs.get(cloud.name), running), service, budget),
     ),
   }))
-  const staying = work.flatMap(({ allocations }) => allocations)
-  const isAllowed = (name: string) =>
-    sumOf(staying.filter(({ cloud }) => cloud === name)) <
+  const allAllocations = serviceAllocations.flatMap(({ allocations }) => allocations)
+  const isBelowCloudMax = (name: string) =>
+    sumOf(allAllocations.filter(({ cloud }) => cloud === name)) <
     (clouds.find((cloud) => cloud.name === name)?.max ?? Number.POSITIVE_INFINITY)
-  for (const { target, allocations } of work) {
-    spreadMachines(target, allocations, clouds, ({ cloud, count, working }) => count < working && isAllowed(cloud))
-    spreadMachines(target, allocations, clouds, ({ cloud, count, present }) => count < present && isAllowed(cloud))
+  for (const { target, allocations } of serviceAllocations) {
+    spreadMachines(
+      target,
+      allocations,
+      clouds,
+      ({ cloud, count, working }) => count < working && isBelowCloudMax(cloud),
+    )
+    spreadMachines(
+      target,
+      allocations,
+      clouds,
+      ({ cloud, count, present }) => count < present && isBelowCloudMax(cloud),
+    )
   }
   const quotas = new Map(
-    clouds.map((cloud) => [cloud.name, availableQuota(cloud, catalogs.get(cloud.name), staying, running)]),
+    clouds.map((cloud) => [cloud.name, availableQuota(cloud, catalogs.get(cloud.name), allAllocations, running)]),
   )
   const hasQuotaFor = ({ cloud, flavor }: Pick<Allocation, 'cloud' | 'flavor'>) =>
     flavor !== undefined && hasCapacity(quotas.get(cloud) ?? {}, flavor)
@@ -136,53 +146,63 @@ export function planDeployment(
     if (flavor !== undefined) quotas.set(cloud, subtract(quotas.get(cloud) ?? {}, flavor, count))
   }
   const fill = (kind: ServiceKind) => {
-    for (const { target, allocations } of work.filter((one) => one.target.kind === kind)) {
-      const isFree = (allocation: Allocation) => allocation.reason === undefined && hasQuotaFor(allocation)
-      const takeOne = (allocation: Allocation) => reserveQuota(allocation)
+    for (const { target, allocations } of serviceAllocations.filter((entry) => entry.target.kind === kind)) {
+      const canLaunch = (allocation: Allocation) => allocation.reason === undefined && hasQuotaFor(allocation)
+      const reserveOne = (allocation: Allocation) => reserveQuota(allocation)
       spreadMachines(
         target,
         allocations,
         clouds,
-        (allocation) => allocation.count < allocation.before && isFree(allocation),
-        takeOne,
+        (allocation) => allocation.count < allocation.before && canLaunch(allocation),
+        reserveOne,
       )
-      spreadMachines(target, allocations, clouds, isFree, takeOne)
+      spreadMachines(target, allocations, clouds, canLaunch, reserveOne)
     }
   }
   fill('per-cloud')
   fill('singleton')
   const overflowClouds = clouds
     .map(({ name }) => name)
-    .filter((name) => isOverflowCloud({ definition, machines: staying }, name))
-  const needed = work.map((one) => withoutOverflowClouds(one, overflowClouds, reserveQuota))
+    .filter((name) => isOverflowCloud({ definition, machines: allAllocations }, name))
+  const activeAllocations = serviceAllocations.map((entry) =>
+    withoutOverflowClouds(entry, overflowClouds, reserveQuota),
+  )
   fill('scalable')
-  const areWorkersLater = isSelfScaling(services)
-  const machines = needed.flatMap(({ target, allocations }) => {
-    const isMissing = sumOf(allocations) < target.total
-    const isLaterService = areWorkersLater && target.kind === 'scalable'
+  const isAutoscaled = isSelfScaling(services)
+  const machines = activeAllocations.flatMap(({ target, allocations }) => {
+    const hasShortfall = sumOf(allocations) < target.total
+    const isAutoscaledService = isAutoscaled && target.kind === 'scalable'
     const spec = services.find(({ name }) => name === target.service)
     return allocations.map(
       ({ present: _present, working: _working, before: _before, ...allocation }): PlannedMachines => {
-        const isShort = allocation.count < target.maxIn(allocation.cloud) && (isMissing || allocation.count === 0)
+        const isShort = allocation.count < target.maxIn(allocation.cloud) && (hasShortfall || allocation.count === 0)
         const isFull = allocation.flavor !== undefined && !hasQuotaFor(allocation)
-        const isLater = isLaterService && allocation.count === 0 && target.maxIn(allocation.cloud) > 0
+        const isDeferred = isAutoscaledService && allocation.count === 0 && target.maxIn(allocation.cloud) > 0
         const isOverflow = target.kind === 'per-cloud' && overflowClouds.includes(allocation.cloud)
-        const whyNone = isOverflow ? WHY_OVERFLOW : isLater ? deferralReason(spec) : undefined
+        const noMachinesReason = isOverflow ? OVERFLOW_REASON : isDeferred ? deferralReason(spec) : undefined
         const spot = plannedSpot(spec?.spot, allocation.count, catalogs.get(allocation.cloud))
         return {
           ...allocation,
-          reason: allocation.reason ?? (isFull && isShort ? noCapacityReason(catalogs.get(allocation.cloud)) : whyNone),
+          reason:
+            allocation.reason ??
+            (isFull && isShort ? noCapacityReason(catalogs.get(allocation.cloud)) : noMachinesReason),
           ...(spot === undefined ? {} : { spot }),
         }
       },
     )
   })
-  const missing = needed
+  const missing = activeAllocations
     .map(({ target, allocations }) => ({ service: target.service, count: target.total - sumOf(allocations) }))
     .filter(({ count }) => count > 0)
-  const shown = clouds.filter((cloud) => isUsed(cloud) && 'catalog' in (catalogs.get(cloud.name) ?? {}))
-  const left = shown.map(({ name }) => ({ cloud: name, quota: quotas.get(name) ?? {} }))
-  const plan = { machines, quotas: left, missing, ...pricesOf(machines), ...(endsAt === undefined ? {} : { endsAt }) }
+  const reachableClouds = clouds.filter((cloud) => isUsed(cloud) && 'catalog' in (catalogs.get(cloud.name) ?? {}))
+  const remainingQuotas = reachableClouds.map(({ name }) => ({ cloud: name, quota: quotas.get(name) ?? {} }))
+  const plan = {
+    machines,
+    quotas: remainingQuotas,
+    missing,
+    ...pricesOf(machines),
+    ...(endsAt === undefined ? {} : { endsAt }),
+  }
   return budget === undefined ? plan : { ...plan, budget: planBudget(budget, services, plan) }
 }
 
@@ -192,7 +212,7 @@ function withinBudget(allocation: Allocation, { kind }: ClusterService, budget: 
   return isWorker ? { ...allocation, reason: budgetMismatch(budget, allocation.flavor.price) } : allocation
 }
 
-const WHY_OVERFLOW = 'starts when the other clouds run out of capacity'
+const OVERFLOW_REASON = 'starts when the other clouds run out of capacity'
 
 function deferralReason(service: ClusterService | undefined): string {
   return service?.vacuum === true ? 'scales up while machines find work' : 'scales up when jobs are pending'
@@ -227,28 +247,32 @@ function allocationIn(
   result: CatalogResult | undefined,
   running: RunningCluster | undefined,
 ): Allocation {
-  const old = running?.machines.find((one) => one.service === service.name && one.cloud === cloud && one.count > 0)
-  const here = { service: service.name, cloud, count: 0, before: old?.count ?? 0 }
-  const drained = running?.drained?.filter((one) => one.service === service.name && one.cloud === cloud).length ?? 0
-  const stay = (present: number) => ({ present, working: Math.max(0, present - drained) })
+  const old = running?.machines.find(
+    (entry) => entry.service === service.name && entry.cloud === cloud && entry.count > 0,
+  )
+  const base = { service: service.name, cloud, count: 0, before: old?.count ?? 0 }
+  const drained =
+    running?.drained?.filter((entry) => entry.service === service.name && entry.cloud === cloud).length ?? 0
+  const runningCounts = (present: number) => ({ present, working: Math.max(0, present - drained) })
   const before = running?.definition?.services.find(({ name }) => name === service.name)
   const reason = result === undefined ? 'it has no agent' : 'unavailable' in result ? result.unavailable : undefined
   const catalog = result !== undefined && 'catalog' in result ? result.catalog : undefined
   // If the spec is unchanged, do not replace running machines just because a cheaper flavor or newer image has
   // appeared.
-  const isAsBefore = before !== undefined && serializeSpec(before, cloud) === serializeSpec(service, cloud)
-  if (old !== undefined && (catalog === undefined || isAsBefore)) {
-    return { ...here, ...knownMachine(old, catalog), ...stay(old.count), reason }
+  const isSpecUnchanged = before !== undefined && serializeSpec(before, cloud) === serializeSpec(service, cloud)
+  if (old !== undefined && (catalog === undefined || isSpecUnchanged)) {
+    return { ...base, ...runningFlavorAndImage(old, catalog), ...runningCounts(old.count), reason }
   }
-  if (catalog === undefined) return { ...here, flavor: undefined, image: undefined, ...stay(0), reason }
-  const choice = chooseMachine(service, cloud, catalog)
-  if ('refusal' in choice) return { ...here, flavor: undefined, image: undefined, ...stay(0), reason: choice.refusal }
+  if (catalog === undefined) return { ...base, flavor: undefined, image: undefined, ...runningCounts(0), reason }
+  const choice = chooseFlavorAndImage(service, cloud, catalog)
+  if ('refusal' in choice)
+    return { ...base, flavor: undefined, image: undefined, ...runningCounts(0), reason: choice.refusal }
   const isSame = old?.flavor === choice.flavor.id && old.image === choice.image.id
-  return { ...here, ...choice, ...stay(isSame ? old.count : 0), reason: undefined }
+  return { ...base, ...choice, ...runningCounts(isSame ? old.count : 0), reason: undefined }
 }
 
 /** Looks up the flavor and image of running machines. Those no longer in the catalog get a stub with only the id. */
-function knownMachine({ flavor, image }: DeployedMachines, catalog: CloudCatalog | undefined) {
+function runningFlavorAndImage({ flavor, image }: DeployedMachines, catalog: CloudCatalog | undefined) {
   return {
     flavor: catalog?.flavors.find(({ id }) => id === flavor) ?? {
       id: flavor,
@@ -277,16 +301,16 @@ function availableQuota(
 ): CloudQuota {
   if (result === undefined || 'unavailable' in result) return {}
   const { quota, flavors } = result.catalog
-  const here = allocations.filter(({ cloud }) => cloud === name)
+  const cloudAllocations = allocations.filter(({ cloud }) => cloud === name)
   let free = quota
   for (const old of running?.machines.filter(({ cloud }) => cloud === name) ?? []) {
     const isSame = (allocation: Allocation) =>
       allocation.service === old.service && allocation.flavor?.id === old.flavor && allocation.image?.id === old.image
     const flavor = flavors.find(({ id }) => id === old.flavor)
-    const leaving = old.count - (here.find(isSame)?.count ?? 0)
-    if (flavor !== undefined) free = subtract(free, flavor, -leaving)
+    const removedCount = old.count - (cloudAllocations.find(isSame)?.count ?? 0)
+    if (flavor !== undefined) free = subtract(free, flavor, -removedCount)
   }
-  const allowed = (max ?? Number.POSITIVE_INFINITY) - sumOf(here)
+  const allowed = (max ?? Number.POSITIVE_INFINITY) - sumOf(cloudAllocations)
   const instances = Math.min(allowed, free.instances ?? Number.POSITIVE_INFINITY)
   return Number.isFinite(instances) ? { ...free, instances } : free
 }

@@ -3,13 +3,13 @@ import type { CloudQuota, CloudUser } from '@muster/protocol/wire/clusters/cloud
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 
 /** This account's allowance and usage in a shared cloud; undefined for its own clouds. */
-export function shareIn({ owner, report }: Cloud): CloudUser | undefined {
+export function guestUsageIn({ owner, report }: Cloud): CloudUser | undefined {
   return owner === undefined ? undefined : report?.users?.[0]
 }
 
 /** The cloud's remaining quota, capped by this account's allowance if the cloud is shared. */
 export function quotaIn(cloud: Cloud, quota: CloudQuota): CloudQuota {
-  const share = shareIn(cloud)
+  const share = guestUsageIn(cloud)
   return share === undefined ? quota : capQuota(share, quota)
 }
 
@@ -17,15 +17,15 @@ function capQuota({ allowance, machines, cpus, memoryMiB, spent }: CloudUser, qu
   const { moneyPerMonth: budget } = allowance
   const isSpent =
     budget !== undefined && spent.some((sum) => sum.currency === budget.currency && sum.amount >= budget.amount)
-  const left = (maxCount: number | undefined, used: number, free: number | undefined) => {
+  const remaining = (maxCount: number | undefined, used: number, free: number | undefined) => {
     const amounts = [free, maxCount === undefined ? undefined : Math.max(0, maxCount - used)].filter(
-      (one) => one !== undefined,
+      (amount) => amount !== undefined,
     )
     return amounts.length === 0 ? undefined : Math.min(...amounts)
   }
-  const instances = isSpent ? 0 : left(allowance.machines, machines, quota.instances)
-  const freeCpus = left(allowance.cpus, cpus, quota.cpus)
-  const freeMemory = left(allowance.memoryMiB, memoryMiB, quota.memoryMiB)
+  const instances = isSpent ? 0 : remaining(allowance.machines, machines, quota.instances)
+  const freeCpus = remaining(allowance.cpus, cpus, quota.cpus)
+  const freeMemory = remaining(allowance.memoryMiB, memoryMiB, quota.memoryMiB)
   return {
     ...withoutUndefined({ instances, cpus: freeCpus, memoryMiB: freeMemory }),
   }

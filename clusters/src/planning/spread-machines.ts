@@ -13,7 +13,7 @@ export function spreadMachines<Allocation extends CloudCount>(
   allocations: readonly Allocation[],
   clouds: readonly ClusterCloud[],
   mayGrow: (allocation: Allocation) => boolean,
-  onGiven: (allocation: Allocation) => void = () => undefined,
+  onAllocated: (allocation: Allocation) => void = () => undefined,
 ): void {
   for (let left = target.total - sumOf(allocations); left > 0; left -= 1) {
     const usable = allocations.filter(
@@ -22,7 +22,7 @@ export function spreadMachines<Allocation extends CloudCount>(
     const next = leastLoaded(target, usable, clouds)
     if (next === undefined) return
     next.count += 1
-    onGiven(next)
+    onAllocated(next)
   }
 }
 

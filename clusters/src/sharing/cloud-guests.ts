@@ -40,21 +40,21 @@ export function guestsOf(
   }
   const inFile = reported.filter(({ isSigned }) => isSigned !== true)
   const isInFile = ({ account }: { readonly account: string }) => inFile.some((user) => user.account === account)
-  const useOf = (account: string) => reported.find((user) => user.account === account)
-  const isFollowed = (report?.access ?? 0) >= list.version
+  const usageOf = (account: string) => reported.find((user) => user.account === account)
+  const isAgentUpToDate = (report?.access ?? 0) >= list.version
   const signed = list.users.map(({ account, allowance }): CloudGuest => {
-    const use = useOf(account)
+    const use = usageOf(account)
     const isSame = use !== undefined && formatAllowance(use.allowance) === formatAllowance(allowance)
-    return { account, allowance, state: isFollowed || isSame ? 'open' : 'waiting', use }
+    return { account, allowance, state: isAgentUpToDate || isSame ? 'open' : 'waiting', use }
   })
-  const former = list.void.map(
-    ({ account, allowance }): CloudGuest => ({ account, allowance, state: 'void', use: useOf(account) }),
+  const voided = list.void.map(
+    ({ account, allowance }): CloudGuest => ({ account, allowance, state: 'void', use: usageOf(account) }),
   )
   const listed = new Set([...list.users, ...list.void].map(({ account }) => account))
   const ending = reported.filter(({ account, isSigned }) => isSigned === true && !listed.has(account))
   const guests = [
     ...inFile.map((use) => guestOf(use, 'in-file')),
-    ...[...signed, ...former].filter((guest) => !isInFile(guest)),
+    ...[...signed, ...voided].filter((guest) => !isInFile(guest)),
     ...ending.map((use) => guestOf(use, 'ending')),
   ]
   const declined = (list.declined ?? []).filter(({ right }) => right === 'use')

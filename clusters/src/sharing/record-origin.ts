@@ -10,20 +10,20 @@ import { findCluster } from './find-cluster.ts'
  *
  * @param origin - `OWNER/NAME@VERSION`; undefined if the file is not a copy
  */
-export async function noteFileOrigin(
+export async function recordFileOrigin(
   api: ApiClient,
   clusterId: string,
   origin: string | undefined,
   options: CallOptions,
 ): Promise<void> {
   try {
-    await note(api, clusterId, origin, options)
+    await recordOrigin(api, clusterId, origin, options)
   } catch (error) {
     if (!(error instanceof ApiError)) throw error
   }
 }
 
-async function note(
+async function recordOrigin(
   api: ApiClient,
   clusterId: string,
   origin: string | undefined,
@@ -34,7 +34,7 @@ async function note(
   if (reference?.version === undefined) return
   const original = await findCluster(api, reference, options)
   if (original === undefined || original.id === clusterId) return
-  const known = await api.clusters.origin(clusterId, options)
-  if (known?.id === original.id && known.version >= reference.version) return
+  const recorded = await api.clusters.origin(clusterId, options)
+  if (recorded?.id === original.id && recorded.version >= reference.version) return
   await api.clusters.noteOrigin(clusterId, { id: original.id, version: reference.version }, options)
 }

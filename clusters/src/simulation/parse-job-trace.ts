@@ -72,10 +72,10 @@ export function parseJobTrace(text: string): JobTrace {
     const line = raw.trim()
     if (line === '' || line.startsWith('#') || line.startsWith(';')) continue
     const cells = line.split(/\s*[,|;]\s*|\s+/)
-    const heading = isFirst ? headingOf(cells) : undefined
+    const header = isFirst ? parseHeader(cells) : undefined
     isFirst = false
-    if (heading !== undefined) {
-      columns = heading
+    if (header !== undefined) {
+      columns = header
       continue
     }
     const job = readJob(cells, columns)
@@ -86,7 +86,7 @@ export function parseJobTrace(text: string): JobTrace {
   return withinLimits(jobs, problems, neverRan)
 }
 
-function headingOf(cells: readonly string[]): Columns | undefined {
+function parseHeader(cells: readonly string[]): Columns | undefined {
   const columns = cells.map((cell) => COLUMN_NAMES[cell.toLowerCase()])
   return columns.includes('submitted') && columns.includes('seconds') ? columns : undefined
 }
@@ -129,19 +129,19 @@ function readTime(text: string): number | undefined {
 }
 
 function withinLimits(jobs: readonly Job[], problems: JobTrace['problems'], neverRan: number): JobTrace {
-  const sorted = jobs.toSorted((one, other) => one.submittedAt - other.submittedAt)
-  const begin = sorted[0]?.submittedAt ?? 0
-  const early = sorted.filter(({ submittedAt }) => submittedAt - begin <= MAX_SPAN_MS)
-  const kept = early.slice(0, MAX_JOBS)
+  const sorted = jobs.toSorted((left, right) => left.submittedAt - right.submittedAt)
+  const firstSubmittedAt = sorted[0]?.submittedAt ?? 0
+  const withinSpan = sorted.filter(({ submittedAt }) => submittedAt - firstSubmittedAt <= MAX_SPAN_MS)
+  const kept = withinSpan.slice(0, MAX_JOBS)
   const leftOut = [
     { lines: problems.length, why: 'not a valid job' },
     { lines: neverRan, why: 'no run time' },
-    { lines: jobs.length - early.length, why: `submitted more than ${MAX_DAYS} days after the first job` },
-    { lines: early.length - kept.length, why: `only the first ${MAX_JOBS} jobs are simulated` },
+    { lines: jobs.length - withinSpan.length, why: `submitted more than ${MAX_DAYS} days after the first job` },
+    { lines: withinSpan.length - kept.length, why: `only the first ${MAX_JOBS} jobs are simulated` },
   ]
   return {
-    jobs: kept.map((job) => ({ ...job, submittedAt: job.submittedAt - begin })),
-    beganAt: begin,
+    jobs: kept.map((job) => ({ ...job, submittedAt: job.submittedAt - firstSubmittedAt })),
+    beganAt: firstSubmittedAt,
     problems: problems.slice(0, MAX_PROBLEMS),
     leftOut: leftOut.filter(({ lines }) => lines > 0),
   }

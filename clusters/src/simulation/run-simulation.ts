@@ -46,7 +46,7 @@ const STEP_MS = 5_000
 const DRAIN_TIMEOUT_MS = 7 * 86_400_000
 
 /** An autoscaler for a simulated cluster. @returns milliseconds until its next decision */
-export type Scale = (cluster: SimulatedCluster) => number
+export type ScalingCallback = (cluster: SimulatedCluster) => number
 
 /** Runs jobs on a cluster's workers in virtual time, using the real autoscaler. */
 export function simulateCluster(
@@ -58,12 +58,12 @@ export function simulateCluster(
   const clouds = createSimulatedClouds(definition, options)
   const scale = createSimulatedHead(definition, clouds)
   const samples: SimulationSample[] = []
-  const hasMemory = jobs.some(({ memoryMiB }) => memoryMiB !== undefined)
-  const shapes = hasMemory ? workerShapes({ definition, clouds: new Map() }, new Map()) : []
-  const fitting = jobs.filter((job) => serviceOf(job, services, shapes) !== undefined)
+  const anyJobRequestsMemory = jobs.some(({ memoryMiB }) => memoryMiB !== undefined)
+  const shapes = anyJobRequestsMemory ? workerShapes({ definition, clouds: new Map() }, new Map()) : []
+  const schedulableJobs = jobs.filter((job) => serviceOf(job, services, shapes) !== undefined)
   const result = runSimulation(
     withCloudMinimumsAdded(services, definition),
-    fitting,
+    schedulableJobs,
     { ...options, shapes },
     (cluster) => {
       const nextMs = scale(cluster)
@@ -73,8 +73,8 @@ export function simulateCluster(
   )
   return {
     ...result,
-    tooLarge: jobs.length - fitting.length,
-    unserved: fitting.length - result.waits.length,
+    tooLarge: jobs.length - schedulableJobs.length,
+    unserved: schedulableJobs.length - result.waits.length,
     samples,
     phases: clouds.changes,
     overflowMs: clouds.overflowMs,
@@ -90,10 +90,10 @@ export function runSimulation(
   services: readonly ScalableService[],
   jobs: readonly Job[],
   options: SimulationOptions,
-  scale: Scale,
+  scale: ScalingCallback,
 ): SimulationResult {
   const cluster = createSimulatedCluster(options)
-  const queue = jobs.toSorted((one, other) => one.submittedAt - other.submittedAt)
+  const queue = jobs.toSorted((left, right) => left.submittedAt - right.submittedAt)
   const longestMs = jobs.reduce((longest, { runMs }) => Math.max(longest, runMs), 0)
   const deadline = (queue.at(-1)?.submittedAt ?? 0) + longestMs + DRAIN_TIMEOUT_MS
   const minCount = services.reduce((sum, { min }) => sum + min, 0)
@@ -107,8 +107,8 @@ export function runSimulation(
     }
     cluster.advance(now)
     if (now >= decideAt) decideAt = now + scale(cluster)
-    const isOver = next === queue.length && !cluster.isBusy && cluster.machines.length <= minCount
-    if (isOver) break
+    const isFinished = next === queue.length && !cluster.isBusy && cluster.machines.length <= minCount
+    if (isFinished) break
   }
   return cluster.result()
 }
@@ -121,9 +121,11 @@ function withCloudMinimumsAdded(
   services: readonly ScalableService[],
   { clouds }: ClusterDefinition,
 ): readonly ScalableService[] {
-  const kept = clouds.reduce((sum, { min = 0 }) => sum + min, 0)
+  const totalCloudMin = clouds.reduce((sum, { min = 0 }) => sum + min, 0)
   const smallest = serviceForJob(services, 1)
-  return services.map((service) => (service === smallest ? { ...service, min: Math.max(service.min, kept) } : service))
+  return services.map((service) =>
+    service === smallest ? { ...service, min: Math.max(service.min, totalCloudMin) } : service,
+  )
 }
 
 /** The service that the autoscaler would scale up for this job. */

@@ -4,8 +4,8 @@ import type { CloudPhase, ScaleTarget } from '@muster/protocol/wire/clusters/sca
 import type { CloudSnapshot, ScalingDecision } from '../autoscaler/autoscaler.ts'
 import { type Boot, bootTimeoutMs, withBoot } from '../autoscaler/boot-timeout.ts'
 import { CAPACITY_BACKOFF } from '../autoscaler/capacity-backoff.ts'
-import { FIRST_PHASE, isOverflowCloud } from '../definition/cloud-phase.ts'
-import { queueOwner, scalableServices } from '../definition/scalable-services.ts'
+import { INITIAL_PHASE, isOverflowCloud } from '../definition/cloud-phase.ts'
+import { findQueueService, scalableServices } from '../definition/scalable-services.ts'
 import { createSimulatedBudget } from './simulated-budget.ts'
 import { bootMs, type SimulatedCluster, type SimulatedMachine, type SimulationOptions } from './simulated-cluster.ts'
 
@@ -53,7 +53,7 @@ interface SimulatedCloud {
   /** Requested machines that have not been created yet, by service. */
   readonly waiting: Map<string, number>
   /** Backoff after a quota error: the number of consecutive failures, and the time of the next attempt. */
-  full: { readonly times: number; readonly until: number } | undefined
+  backoff: { readonly failures: number; readonly until: number } | undefined
 }
 
 /** Creates a simulated agent for each cloud of a definition. */
@@ -67,23 +67,24 @@ export function createSimulatedClouds(definition: ClusterDefinition, options: Si
   let [lastSeenAt, overflowMs] = [0, 0]
   const timeoutMs = () => bootTimeoutMs(boots.map(({ ms }) => ms))
 
-  const fixedIn = ({ name, phase }: SimulatedCloud) =>
+  const fixedMachinesIn = ({ name, phase }: SimulatedCloud) =>
     definition.services.reduce((sum, { kind, count = 1 }) => {
       if (kind === 'per-cloud') return sum + (phase?.state === 'closed' ? 0 : count)
-      return sum + (kind === 'singleton' && name === homeOf(definition) ? count : 0)
+      return sum + (kind === 'singleton' && name === headCloudOf(definition) ? count : 0)
     }, 0)
 
   const snapshotOf = (cluster: SimulatedCluster, cloud: SimulatedCloud): CloudSnapshot => {
-    const own = cluster.machines.filter((machine) => machine.cloud === cloud.name)
-    const { phase, full } = cloud
-    const isFull = full !== undefined && cluster.now < full.until
-    const why = budget.refusal ?? (isFull ? 'quota: no more instances' : undefined)
+    const cloudMachines = cluster.machines.filter((machine) => machine.cloud === cloud.name)
+    const { phase, backoff } = cloud
+    const isFull = backoff !== undefined && cluster.now < backoff.until
+    const refusalReason = budget.refusal ?? (isFull ? 'quota: no more instances' : undefined)
     const states = services.map(({ name: service }) => {
-      const there = own.filter((machine) => machine.service.name === service)
-      const live = there.filter(({ joinsAt }) => joinsAt <= cluster.now).length
-      const provisioning = there.length - live + (why === undefined ? (cloud.waiting.get(service) ?? 0) : 0)
-      const refusal = why === undefined ? {} : { refusal: why }
-      const allowed = there.length + (cloud.waiting.get(service) ?? 0)
+      const serviceMachines = cloudMachines.filter((machine) => machine.service.name === service)
+      const live = serviceMachines.filter(({ joinsAt }) => joinsAt <= cluster.now).length
+      const provisioning =
+        serviceMachines.length - live + (refusalReason === undefined ? (cloud.waiting.get(service) ?? 0) : 0)
+      const refusal = refusalReason === undefined ? {} : { refusal: refusalReason }
+      const allowed = serviceMachines.length + (cloud.waiting.get(service) ?? 0)
       return { service, live, provisioning, draining: 0, drained: 0, allowed, ...refusal }
     })
     return {
@@ -91,7 +92,7 @@ export function createSimulatedClouds(definition: ClusterDefinition, options: Si
       response: {
         number: 0,
         isReady: cluster.now >= cloud.readyAt,
-        machines: own.length + fixedIn(cloud),
+        machines: cloudMachines.length + fixedMachinesIn(cloud),
         services: states,
         bootTimeoutMs: timeoutMs(),
         ...(phase === undefined ? {} : { phase }),
@@ -100,25 +101,27 @@ export function createSimulatedClouds(definition: ClusterDefinition, options: Si
   }
 
   const follow = (cluster: SimulatedCluster, cloud: SimulatedCloud, { service: name, count, idle }: ScaleTarget) => {
-    const service = services.find((one) => one.name === name)
+    const service = services.find((candidate) => candidate.name === name)
     if (service === undefined) return
-    const own = () => cluster.machines.filter((one) => one.cloud === cloud.name && one.service === service)
-    for (const machine of own()) {
+    const serviceMachines = () =>
+      cluster.machines.filter((machine) => machine.cloud === cloud.name && machine.service === service)
+    for (const machine of serviceMachines()) {
       if (idle.includes(machine.slot) && machine.usedSlots === 0) cluster.end(machine)
     }
-    const missing = Math.max(0, count - own().length)
-    cloud.waiting.set(name, missing)
-    if (missing === 0 || budget.refusal !== undefined || cluster.now < (cloud.full?.until ?? 0)) return
-    const here = cluster.machines.filter((machine) => machine.cloud === cloud.name).length + fixedIn(cloud)
-    const started = Math.min(missing, Math.max(0, cloud.capacity - here))
+    const shortfall = Math.max(0, count - serviceMachines().length)
+    cloud.waiting.set(name, shortfall)
+    if (shortfall === 0 || budget.refusal !== undefined || cluster.now < (cloud.backoff?.until ?? 0)) return
+    const machineCount =
+      cluster.machines.filter((machine) => machine.cloud === cloud.name).length + fixedMachinesIn(cloud)
+    const started = Math.min(shortfall, Math.max(0, cloud.capacity - machineCount))
     for (let index = 0; index < started; index += 1) cluster.start(service, cloud.name)
-    cloud.waiting.set(name, missing - started)
-    const times = started === 0 ? (cloud.full?.times ?? 0) : 0
-    const until = cluster.now + backoffMs(times, CAPACITY_BACKOFF.firstMs, CAPACITY_BACKOFF.maxMs)
-    cloud.full = missing > started ? { times: times + 1, until } : undefined
+    cloud.waiting.set(name, shortfall - started)
+    const failures = started === 0 ? (cloud.backoff?.failures ?? 0) : 0
+    const until = cluster.now + backoffMs(failures, CAPACITY_BACKOFF.firstMs, CAPACITY_BACKOFF.maxMs)
+    cloud.backoff = shortfall > started ? { failures: failures + 1, until } : undefined
   }
 
-  const enter = (cluster: SimulatedCluster, cloud: SimulatedCloud, phase: CloudPhase | undefined) => {
+  const enterPhase = (cluster: SimulatedCluster, cloud: SimulatedCloud, phase: CloudPhase | undefined) => {
     if (phase === undefined || phase.state === cloud.phase?.state) return
     if (phase.state === 'opening') cloud.readyAt = cloud.isBroken ? Infinity : cluster.now + bootUntilReady(options)
     if (phase.state === 'closed') cloud.readyAt = Infinity
@@ -135,7 +138,7 @@ export function createSimulatedClouds(definition: ClusterDefinition, options: Si
       return budget.spentMs
     },
     poll(cluster) {
-      const fixed = clouds.reduce((sum, cloud) => sum + fixedIn(cloud), 0)
+      const fixed = clouds.reduce((sum, cloud) => sum + fixedMachinesIn(cloud), 0)
       budget.count(cluster.now, cluster.machines.length + fixed)
       for (const machine of cluster.machines) {
         if (joined.has(machine)) continue
@@ -145,13 +148,13 @@ export function createSimulatedClouds(definition: ClusterDefinition, options: Si
         } else if (cluster.now - machine.requestedAt > timeoutMs()) cluster.end(machine)
       }
       for (const cloud of clouds)
-        if (cloud.phase !== undefined) overflowMs += fixedIn(cloud) * (cluster.now - lastSeenAt)
+        if (cloud.phase !== undefined) overflowMs += fixedMachinesIn(cloud) * (cluster.now - lastSeenAt)
       lastSeenAt = cluster.now
       return new Map(clouds.map((cloud) => [cloud.name, snapshotOf(cluster, cloud)]))
     },
     follow(cluster, { targets, phases }) {
       for (const cloud of clouds) {
-        enter(cluster, cloud, phases.get(cloud.name))
+        enterPhase(cluster, cloud, phases.get(cloud.name))
         for (const target of targets.get(cloud.name) ?? []) follow(cluster, cloud, target)
       }
     },
@@ -162,26 +165,34 @@ function initialClouds(
   definition: ClusterDefinition,
   faults: ReadonlyMap<string, CloudFault>,
 ): readonly SimulatedCloud[] {
-  const head = queueOwner(definition.services)?.name ?? ''
-  const machines = [{ service: head, cloud: homeOf(definition), count: 1 }]
+  const head = findQueueService(definition.services)?.name ?? ''
+  const machines = [{ service: head, cloud: headCloudOf(definition), count: 1 }]
   return definition.clouds.map(({ name }) => {
     const { capacity = Infinity, isBroken = false } = faults.get(name) ?? {}
     const isOverflow = isOverflowCloud({ definition, machines }, name)
-    const phase = isOverflow ? FIRST_PHASE : undefined
-    return { name, capacity, isBroken, phase, readyAt: isOverflow ? Infinity : 0, waiting: new Map(), full: undefined }
+    const phase = isOverflow ? INITIAL_PHASE : undefined
+    return {
+      name,
+      capacity,
+      isBroken,
+      phase,
+      readyAt: isOverflow ? Infinity : 0,
+      waiting: new Map(),
+      backoff: undefined,
+    }
   })
 }
 
 /** The cloud that hosts the head: the one with the highest weight. */
-function homeOf({ clouds }: ClusterDefinition): string {
-  const [home] = clouds.toSorted((one, other) => (other.weight ?? 1) - (one.weight ?? 1))
+function headCloudOf({ clouds }: ClusterDefinition): string {
+  const [home] = clouds.toSorted((left, right) => (right.weight ?? 1) - (left.weight ?? 1))
   return home?.name ?? ''
 }
 
 /** Time until a fixed service is ready. A machine that never joins is replaced after the boot timeout. */
 function bootUntilReady(options: SimulationOptions): number {
-  const needed = bootMs(options)
-  return Number.isFinite(needed)
-    ? needed
+  const sampledMs = bootMs(options)
+  return Number.isFinite(sampledMs)
+    ? sampledMs
     : bootTimeoutMs([]) + bootMs({ ...options, boots: { ...options.boots, lost: 0 } })
 }

@@ -65,7 +65,7 @@ interface RunningMachine extends SimulatedMachine {
   idleSince: number | undefined
   wasUsed: boolean
   /** Number of jobs submitted when this machine last scanned the queue. Reset to 0 when a job finishes on it. */
-  tried: number
+  jobsAtLastScan: number
 }
 
 interface RunningJob {
@@ -114,13 +114,13 @@ export function createSimulatedCluster({ boots, random, shapes = [] }: Simulatio
     running = running.filter(({ endsAt }) => endsAt > now)
   }
 
-  const beginJobs = (service: ScalableService, queue: Job[]) => {
-    const usable = machines.filter((one) => one.service.name === service.name && one.joinsAt <= now)
+  const startJobs = (service: ScalableService, queue: Job[]) => {
+    const usable = machines.filter((machine) => machine.service.name === service.name && machine.joinsAt <= now)
     for (const machine of usable) {
       // Scan only jobs submitted since the last scan. A machine that is out of memory can have free job slots for
       // hours, and the queue may be long.
-      const first = Math.max(0, queue.length - (jobs - machine.tried))
-      machine.tried = jobs
+      const first = Math.max(0, queue.length - (jobs - machine.jobsAtLastScan))
+      machine.jobsAtLastScan = jobs
       for (let index = first; index < queue.length && machine.usedSlots < service.slots; ) {
         const job = queue[index]
         if (job === undefined || !fits(machine, job)) {
@@ -164,23 +164,30 @@ export function createSimulatedCluster({ boots, random, shapes = [] }: Simulatio
     dropWaiting: () => waiting.clear(),
     start(service, cloud) {
       const joinsAt = now + bootMs({ boots, random })
-      const memoryMiB = shapes.find((one) => one.service.name === service.name && one.cloud === cloud)?.memoryMiB
-      const fresh = { usedSlots: 0, memoryMiB, usedMemoryMiB: 0, idleSince: undefined, wasUsed: false, tried: 0 }
-      machines = [...machines, { service, cloud, slot: started, requestedAt: now, joinsAt, ...fresh }]
+      const memoryMiB = shapes.find((shape) => shape.service.name === service.name && shape.cloud === cloud)?.memoryMiB
+      const initialState = {
+        usedSlots: 0,
+        memoryMiB,
+        usedMemoryMiB: 0,
+        idleSince: undefined,
+        wasUsed: false,
+        jobsAtLastScan: 0,
+      }
+      machines = [...machines, { service, cloud, slot: started, requestedAt: now, joinsAt, ...initialState }]
       started += 1
     },
     end(ended) {
-      const machine = machines.find((one) => one === ended)
+      const machine = machines.find((candidate) => candidate === ended)
       if (machine === undefined || machine.usedSlots > 0)
         throw new RangeError('cannot delete a machine with running jobs')
       remove(machine)
-      machines = machines.filter((one) => one !== machine)
+      machines = machines.filter((candidate) => candidate !== machine)
     },
     advance(to) {
       now = to
       finishJobs()
       const services = new Set(machines.map(({ service }) => service))
-      for (const service of services) beginJobs(service, waiting.get(service.name) ?? [])
+      for (const service of services) startJobs(service, waiting.get(service.name) ?? [])
       for (const machine of machines) {
         const isIdle = machine.joinsAt <= now && machine.usedSlots === 0
         machine.idleSince = isIdle ? (machine.idleSince ?? now) : undefined
@@ -206,14 +213,14 @@ function shareOf({ service, memoryMiB = Infinity }: SimulatedMachine, job: Job):
 function release(machine: RunningMachine, { slots, memoryMiB = 0 }: Job): void {
   machine.usedSlots -= slots
   machine.usedMemoryMiB -= memoryMiB
-  machine.tried = 0
+  machine.jobsAtLastScan = 0
 }
 
 /** Samples one boot time; infinite for a machine that never joins. */
 export function bootMs({ boots, random }: SimulationOptions): number {
   const isLost = random() < boots.lost
-  const needed = boots.medianMs * Math.exp(boots.spread * normal(random))
-  return isLost ? Number.POSITIVE_INFINITY : needed
+  const sampledMs = boots.medianMs * Math.exp(boots.spread * normal(random))
+  return isLost ? Number.POSITIVE_INFINITY : sampledMs
 }
 
 /** Samples the standard normal distribution (Box-Muller transform). */

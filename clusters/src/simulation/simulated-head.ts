@@ -40,12 +40,12 @@ function queueSnapshotOf(cluster: SimulatedCluster): QueueSnapshot {
 
 /** Groups jobs with identical requirements, as a queue report does. */
 export function groupJobs(jobs: readonly Job[]): readonly WaitingJobs[] {
-  const kinds = new Map<string, WaitingJobs>()
+  const groups = new Map<string, WaitingJobs>()
   for (const { slots, memoryMiB } of jobs) {
     const key = `${slots} ${memoryMiB}`
-    const kind = kinds.get(key) ?? { slots, jobs: 0, ...(memoryMiB === undefined ? {} : { memoryMiB }) }
-    kind.jobs += 1
-    kinds.set(key, kind)
+    const group = groups.get(key) ?? { slots, jobs: 0, ...(memoryMiB === undefined ? {} : { memoryMiB }) }
+    group.jobs += 1
+    groups.set(key, group)
   }
-  return [...kinds.values()]
+  return [...groups.values()]
 }

@@ -9,10 +9,10 @@ export interface UnsimulatedKey {
 /** Lists the keys in this definition that would make a real cluster behave differently from the simulation. */
 export function unsimulatedKeys({ services, budget, endsAt }: ClusterDefinition): readonly UnsimulatedKey[] {
   const keys: readonly (readonly [key: string, isThere: boolean, why: string])[] = [
-    ['budget', budget?.amount !== undefined, 'prices are not known offline; only a machineHours budget is simulated'],
+    ['budget', budget?.amount !== undefined, 'prices are not known offline; only a "machineHours" budget is simulated'],
     ['endsAt', endsAt !== undefined, 'the trace has its own dates, so the cluster runs until all jobs are done'],
     ['spot', services.some(({ spot }) => spot !== undefined), 'spot evictions are not simulated'],
     ['moveForPrice', services.some(({ moveForPrice }) => moveForPrice === true), 'prices are not known offline'],
   ]
-  return keys.flatMap(([key, isThere, why]) => (isThere ? [{ key, why }] : []))
+  return keys.flatMap(([key, isSet, why]) => (isSet ? [{ key, why }] : []))
 }

@@ -39,35 +39,38 @@ export interface DeploymentProgress {
 export function deploymentProgress(deployment: Deployment, { services }: ClusterDefinition): DeploymentProgress {
   const desiredIn = (service: string, { name, phase, needed = [] }: DeployedCloud) => {
     if (deployment.state !== 'running') return 0
-    const own = deployment.machines.filter((one) => one.service === service && one.cloud === name)
-    const [planned] = phase === undefined ? own : machinesInPhase(own, services, name, phase)
-    return (needed.find((one) => one.service === service) ?? planned)?.count ?? 0
+    const plannedEntries = deployment.machines.filter((entry) => entry.service === service && entry.cloud === name)
+    const [planned] = phase === undefined ? plannedEntries : machinesInPhase(plannedEntries, services, name, phase)
+    return (needed.find((entry) => entry.service === service) ?? planned)?.count ?? 0
   }
   const reported = deployment.clouds.flatMap(({ machines }) => machines.map(({ service }) => service))
   const names = [...new Set([...services.map(({ name }) => name), ...reported])]
   const counts = names.flatMap((service) => {
     const defined = deployment.state === 'running' ? services.find(({ name }) => name === service) : undefined
     return deployment.clouds.map((cloud): ServiceProgress => {
-      const own = cloud.machines.filter((machine) => machine.service === service)
+      const serviceMachines = cloud.machines.filter((machine) => machine.service === service)
       return {
         service,
         cloud: cloud.name,
         desired: desiredIn(service, cloud),
-        ...countStates(own, defined, deployment),
+        ...countStates(serviceMachines, defined, deployment),
       }
     })
   })
-  const shown = counts.filter(({ desired, ready, waiting, starting, updating, failed, drained, leaving }) => {
+  const nonEmpty = counts.filter(({ desired, ready, waiting, starting, updating, failed, drained, leaving }) => {
     return desired + ready + waiting + starting + updating + failed + drained + leaving > 0
   })
-  const isFollowed = deployment.clouds
-    .filter(({ name }) => shown.some(({ cloud }) => cloud === name))
+  const areAgentsUpToDate = deployment.clouds
+    .filter(({ name }) => nonEmpty.some(({ cloud }) => cloud === name))
     .every(({ revision }) => revision === deployment.revision)
-  const isComplete = (one: ServiceProgress) => one.ready + one.failed + one.drained === one.desired
+  const isComplete = (entry: ServiceProgress) => entry.ready + entry.failed + entry.drained === entry.desired
   const isSettled =
-    isFollowed && shown.every((one) => isComplete(one) && one.waiting + one.starting + one.updating + one.leaving === 0)
-  const hasFailed = shown.some(({ failed }) => failed > 0)
-  return { services: shown, isDone: isSettled && !hasFailed, isStuck: isSettled && hasFailed }
+    areAgentsUpToDate &&
+    nonEmpty.every(
+      (entry) => isComplete(entry) && entry.waiting + entry.starting + entry.updating + entry.leaving === 0,
+    )
+  const hasFailed = nonEmpty.some(({ failed }) => failed > 0)
+  return { services: nonEmpty, isDone: isSettled && !hasFailed, isStuck: isSettled && hasFailed }
 }
 
 /** Derives a machine's state from its agent's report. @param service - undefined if the service has been removed */
@@ -85,8 +88,8 @@ export function stateOfMachine(
   const desired = service.context.replace(/^.*\//, '')
   const isCurrent = context !== undefined && [context.name, `${context.name}@${context.version}`].includes(desired)
   if (!isCurrent || context.state === 'applying') {
-    const hasWorked = context !== undefined && (!isCurrent || Date.parse(since) < Date.parse(changedAt))
-    return hasWorked ? 'updating' : 'starting'
+    const wasRunning = context !== undefined && (!isCurrent || Date.parse(since) < Date.parse(changedAt))
+    return wasRunning ? 'updating' : 'starting'
   }
   return context.state === 'failed' ? 'failed' : 'ready'
 }

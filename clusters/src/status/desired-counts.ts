@@ -11,25 +11,27 @@ export function neededMachines(
   services: readonly ClusterService[],
 ): readonly NeededMachines[] {
   const isVacuum = (service: string) => services.find(({ name }) => name === service)?.vacuum === true
-  const latestFirst = clouds.toSorted((one, other) => Date.parse(other.seenAt ?? '') - Date.parse(one.seenAt ?? ''))
+  const latestFirst = clouds.toSorted((left, right) => Date.parse(right.seenAt ?? '') - Date.parse(left.seenAt ?? ''))
   const reported = latestFirst.flatMap(({ name, needed = [] }) =>
-    needed.map((one) => (isVacuum(one.service) ? { ...one, why: one.why.map((why) => `${name}: ${why}`) } : one)),
+    needed.map((entry) =>
+      isVacuum(entry.service) ? { ...entry, why: entry.why.map((why) => `${name}: ${why}`) } : entry,
+    ),
   )
   return Array.from(
     Map.groupBy(reported, ({ service }) => service),
-    ([service, all]) => ({
+    ([service, reports]) => ({
       service,
-      count: all.reduce((sum, { count }) => sum + count, 0),
+      count: reports.reduce((sum, { count }) => sum + count, 0),
       why: isVacuum(service)
-        ? all.flatMap(({ why }) => why).sort()
-        : withLaunchBlocks(all[0]?.why ?? [], launchBlocksOf(clouds, service)),
+        ? reports.flatMap(({ why }) => why).sort()
+        : withLaunchBlocks(reports[0]?.why ?? [], launchBlocksOf(clouds, service)),
     }),
   )
 }
 
 function launchBlocksOf(clouds: Deployment['clouds'], service: string): readonly string[] {
   return clouds.flatMap(({ name, needed = [] }) => {
-    const blockedReason = needed.find((one) => one.service === service)?.blockedReason
+    const blockedReason = needed.find((entry) => entry.service === service)?.blockedReason
     return blockedReason === undefined ? [] : [`${name}: ${blockedReason}`]
   })
 }

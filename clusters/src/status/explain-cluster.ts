@@ -1,8 +1,8 @@
 import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { Deployment, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
 import { formatBudget } from '../costs/budget.ts'
-import { isSelfScaling, queueOwner, scalableServices, serviceForJob } from '../definition/scalable-services.ts'
-import { nameMachines } from '../definition/slots.ts'
+import { findQueueService, isSelfScaling, scalableServices, serviceForJob } from '../definition/scalable-services.ts'
+import { formatMachineNames } from '../definition/slots.ts'
 import { deploymentProgress, type MachineState, stateOfMachine } from './deployment-progress.ts'
 import { neededMachines } from './desired-counts.ts'
 
@@ -28,14 +28,20 @@ export interface ServiceExplanation {
 export function explainCluster(definition: ClusterDefinition, deployment: Deployment): readonly ServiceExplanation[] {
   const progress = deploymentProgress(deployment, definition).services
   return definition.services.map((service) => {
-    const own = progress.filter((one) => one.service === service.name)
-    const sum = (key: 'desired' | MachineState) => own.reduce((total, one) => total + one[key], 0)
+    const serviceProgress = progress.filter((entry) => entry.service === service.name)
+    const sum = (key: 'desired' | MachineState) => serviceProgress.reduce((total, entry) => total + entry[key], 0)
     const desired = sum('desired')
-    const hasStarted = own.some((one) => one.ready + one.waiting + one.starting + one.updating + one.failed > 0)
-    const needed = desired > 0 && !hasStarted ? dependenciesOf(service) : []
-    const obstacles = [...obstaclesOf(service, definition, deployment), ...needed]
-    const notWorking = withReason(service, deployment, (one) => stateOfMachine(one, service, deployment) === 'ready')
-    const draining = withReason(service, deployment, ({ phase }) => phase === 'draining')
+    const hasStarted = serviceProgress.some(
+      (entry) => entry.ready + entry.waiting + entry.starting + entry.updating + entry.failed > 0,
+    )
+    const dependencyObstacles = desired > 0 && !hasStarted ? dependenciesOf(service) : []
+    const obstacles = [...obstaclesOf(service, definition, deployment), ...dependencyObstacles]
+    const notWorking = machinesWithReason(
+      service,
+      deployment,
+      (machine) => stateOfMachine(machine, service, deployment) === 'ready',
+    )
+    const draining = machinesWithReason(service, deployment, ({ phase }) => phase === 'draining')
     return {
       service: service.name,
       desired,
@@ -45,8 +51,8 @@ export function explainCluster(definition: ClusterDefinition, deployment: Deploy
       leaving: sum('leaving'),
       why: [
         ...explainDesired(service, definition, deployment, desired),
-        ...byReason('Not working', notWorking),
-        ...byReason('Leaving', draining),
+        ...formatByReason('Not working', notWorking),
+        ...formatByReason('Leaving', draining),
       ],
       obstacles,
       ways: suggestionsFor(service, definition, deployment, { desired, obstacles }),
@@ -69,21 +75,25 @@ function explainDesired(
   }
   const reasons = neededMachines(deployment, services).find(({ service }) => service === name)?.why ?? []
   if (vacuum === true) return reasons.length === 0 ? ['No cloud has reported yet.'] : reasons
-  const owner = queueOwner(services)
-  if (owner === undefined) return [`You requested ${desired}.`]
+  const queueService = findQueueService(services)
+  if (queueService === undefined) return [`You requested ${desired}.`]
   const [need] = reasons
   const { destination } = deployment
   return [
-    need === undefined ? `The queue of ${owner.name} has not been read yet.` : sentence(need),
+    need === undefined ? `The queue of ${queueService.name} has not been read yet.` : sentence(need),
     ...(destination === undefined ? [] : [`You moved the workers to ${destination}, so new ones launch there first.`]),
   ]
 }
 
 /** The machines of a service that match a filter and for which their agent reports a reason. */
-function withReason({ name }: ClusterService, { clouds }: Deployment, isChosen: (machine: MachineReport) => boolean) {
+function machinesWithReason(
+  { name }: ClusterService,
+  { clouds }: Deployment,
+  matches: (machine: MachineReport) => boolean,
+) {
   return clouds.flatMap(({ name: cloud, machines }) =>
     machines
-      .filter(isChosen)
+      .filter(matches)
       .flatMap(({ service, slot, reason }) =>
         service === name && reason !== undefined ? { service, cloud, slot, reason } : [],
       ),
@@ -91,10 +101,10 @@ function withReason({ name }: ClusterService, { clouds }: Deployment, isChosen: 
 }
 
 /** Formats one sentence per distinct reason. */
-function byReason(heading: string, machines: ReturnType<typeof withReason>): readonly string[] {
+function formatByReason(heading: string, machines: ReturnType<typeof machinesWithReason>): readonly string[] {
   return Array.from(
     Map.groupBy(machines, ({ reason }) => reason),
-    ([reason, alike]) => `${heading}: ${nameMachines(alike)} (${reason}).`,
+    ([reason, group]) => `${heading}: ${formatMachineNames(group)} (${reason}).`,
   )
 }
 
@@ -110,10 +120,10 @@ function obstaclesOf(
       service === name && phase === 'pending' && reason !== undefined ? [`${cloud}: ${reason}`] : [],
     ),
   )
-  const silent = deployment.clouds.flatMap(({ name: cloud, isOnline }) =>
+  const offlineAgents = deployment.clouds.flatMap(({ name: cloud, isOnline }) =>
     isOnline ? [] : [`${cloud}: its agent is not responding`],
   )
-  return [...new Set([...reported, ...waiting, ...silent])]
+  return [...new Set([...reported, ...waiting, ...offlineAgents])]
 }
 
 /** Explains that a service starts only once its dependencies are ready. */
@@ -129,42 +139,48 @@ function suggestionsFor(
   { desired, obstacles }: Pick<ServiceExplanation, 'desired' | 'obstacles'>,
 ): readonly string[] {
   const { name, kind, min = 0, max = Number.POSITIVE_INFINITY, vacuum } = service
-  const full = clouds.filter(({ name: cloud, max: maxCount = Number.POSITIVE_INFINITY }) => {
-    const machines = deployment.clouds.find((one) => one.name === cloud)?.machines ?? []
+  const fullClouds = clouds.filter(({ name: cloud, max: maxCount = Number.POSITIVE_INFINITY }) => {
+    const machines = deployment.clouds.find((deployed) => deployed.name === cloud)?.machines ?? []
     // Machines that are being removed will free their capacity anyway.
     const staying = machines.filter(({ phase }) => phase !== 'draining' && phase !== 'deleting')
     return maxCount > 0 && staying.length >= maxCount
   })
-  const isSpent = budget !== undefined && obstacles.some((one) => one.includes(formatBudget(budget)))
-  const left = deployment.leaving ?? []
-  const blocked = [
+  const isSpent = budget !== undefined && obstacles.some((obstacle) => obstacle.includes(formatBudget(budget)))
+  const evacuatedClouds = deployment.leaving ?? []
+  const unblockSuggestions = [
     ...(deployment.isPaused === true ? ['Resume the cluster.'] : []),
     ...(isSpent ? ['Raise the budget in the definition, and deploy it.'] : []),
-    ...left.map((cloud) => `Use the cloud ${cloud} again.`),
-    ...full.map((cloud) => `Raise max of the cloud ${cloud.name} (currently ${cloud.max}) in the definition.`),
+    ...evacuatedClouds.map((cloud) => `Use the cloud ${cloud} again.`),
+    ...fullClouds.map((cloud) => `Raise "max" for the cloud ${cloud.name} (currently ${cloud.max}) in the definition.`),
   ]
   if (kind !== 'scalable') {
-    return [...(obstacles.length === 0 ? [] : blocked), 'Change its count in the definition, and deploy it.']
+    return [
+      ...(obstacles.length === 0 ? [] : unblockSuggestions),
+      'Change its "count" in the definition, and deploy it.',
+    ]
   }
-  const bounds = [
-    ...(desired >= max ? [`Raise max of ${name} (currently ${max}) in the definition.`] : []),
-    ...(min > 0 && desired <= min ? [`Lower min of ${name} (currently ${min}) to run fewer.`] : []),
+  const limitSuggestions = [
+    ...(desired >= max ? [`Raise "max" for ${name} (currently ${max}) in the definition.`] : []),
+    ...(min > 0 && desired <= min ? [`Lower "min" for ${name} (currently ${min}) to run fewer machines.`] : []),
     ...(name === serviceForJob(scalableServices(services), 1)?.name ? minimumSuggestions(clouds, desired) : []),
   ]
-  if (!isSelfScaling(services)) return [...blocked, ...bounds, 'Scale the service to another count.']
-  const isFree = blocked.length + bounds.length === 0
-  const jobs =
+  if (!isSelfScaling(services))
+    return [...unblockSuggestions, ...limitSuggestions, 'Scale the service to another count.']
+  const isUnconstrained = unblockSuggestions.length + limitSuggestions.length === 0
+  const autoscalingNote =
     vacuum === true
       ? 'The service scales up when its machines find more work.'
       : 'The service scales up when more jobs are pending.'
-  const more = obstacles.length === 0 ? jobs : 'Add a cloud with free capacity.'
-  return [...blocked, ...bounds, ...(isFree ? [more] : [])]
+  const growthSuggestion = obstacles.length === 0 ? autoscalingNote : 'Add a cloud with free capacity.'
+  return [...unblockSuggestions, ...limitSuggestions, ...(isUnconstrained ? [growthSuggestion] : [])]
 }
 
 function minimumSuggestions(clouds: ClusterDefinition['clouds'], desired: number): readonly string[] {
   const withMinimum = clouds.filter(({ min = 0 }) => min > 0)
   if (desired > withMinimum.reduce((sum, { min = 0 }) => sum + min, 0)) return []
-  return withMinimum.map(({ name, min }) => `Lower min of the cloud ${name} (currently ${min}) to run fewer.`)
+  return withMinimum.map(
+    ({ name, min }) => `Lower "min" for the cloud ${name} (currently ${min}) to run fewer machines.`,
+  )
 }
 
 /** Prefixes a reason with the cloud's name, unless it already contains it. */

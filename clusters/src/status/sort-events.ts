@@ -3,5 +3,5 @@
  * differs after an outage, when each agent sends its whole backlog in turn.
  */
 export function sortByTime<Entry extends { readonly at: string }>(entries: readonly Entry[]): readonly Entry[] {
-  return entries.toSorted((one, other) => Date.parse(one.at) - Date.parse(other.at))
+  return entries.toSorted((left, right) => Date.parse(left.at) - Date.parse(right.at))
 }

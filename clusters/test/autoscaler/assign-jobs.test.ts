@@ -125,7 +125,7 @@ describe('jobs for several machines', () => {
   test('start none when no service may have that many, and their owner is told', () => {
     const { counts, why } = decide([jobs(2, { machines: 61 })])
     expect(counts).toEqual({})
-    expect(why?.[1]).toMatch(/^more machines needed at once than max allows: 2 jobs \(up to 61\)/)
+    expect(why?.[1]).toMatch(/^more machines needed at once than "max" allows: 2 jobs \(up to 61\)/)
   })
 
   /** Only the cloud `a` has room. */

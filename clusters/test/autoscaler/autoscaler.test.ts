@@ -82,8 +82,8 @@ test('jobs that no worker can run start none, and their owner is told', () => {
   expect(counts).toEqual({ a: { small: 0, large: 0 } })
   expect(targets.get('a')?.[0]?.why).toEqual([
     'no jobs are pending; no slot is free',
-    'too large for every worker: 3 jobs (up to 17 slots; a worker has 16). Give a service a larger flavor, or request less',
-    'no worker meets the requirements of 1 job. Compare the requirements with the workers',
+    'too large for every worker: 3 jobs (up to 17 slots; a worker has 16). Give a service a larger flavor, or request fewer resources',
+    'no worker meets the requirements of 1 job. Compare what the jobs request with what the workers provide',
   ])
 })
 

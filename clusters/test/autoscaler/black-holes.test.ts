@@ -39,7 +39,9 @@ test('new workers that fail every job at once leave, and after five of them no m
   expect(first.count).toBeGreaterThan(4)
   const closed = poll(2, [worker(4, 7, 7)])
   expect(closed).toMatchObject({ count: 0, idle: [4] })
-  expect(closed.why).toContain('a: all jobs failed within seconds on 5 new workers; a trial worker launches in 30 min')
+  expect(closed.why).toContain(
+    'a: all jobs failed within seconds on 5 new workers; one trial worker will be launched in 30 min',
+  )
   expect(poll(31, []).count).toBe(0)
   // One is tried, and no other one before it has shown what it is.
   expect(poll(32, []).count).toBe(1)

@@ -4,7 +4,7 @@ import { CLOSED, type CloudScene, decideIn } from './cloud-snapshots.ts'
 test('a cloud has the workers of its min without any job, and jobs count on them', () => {
   const clouds = { a: { weight: 100 }, b: { min: 2 } }
   expect(decideIn(clouds).counts).toEqual({ a: 0, b: 2 })
-  expect(decideIn(clouds).why?.[0]).toContain('min is 2 in b')
+  expect(decideIn(clouds).why?.[0]).toContain('"min" is 2 in the cloud b')
   expect(decideIn(clouds, { jobs: 5 }).counts).toEqual({ a: 3, b: 2 })
   expect(decideIn(clouds, { service: { min: 3 } }).counts).toEqual({ a: 1, b: 2 })
 })
@@ -33,7 +33,7 @@ test('a closed cloud is opened for it at once, and no other in its place', () =>
     b: { min: 1, response: overflow },
   })
   expect(phases.get('a')?.state).toBe('closed')
-  expect(phases.get('b')).toMatchObject({ state: 'opening', why: 'opened b: its min is 1 worker' })
+  expect(phases.get('b')).toMatchObject({ state: 'opening', why: 'opened b: its "min" is 1 worker' })
 })
 
 test.each<[string, Record<string, CloudScene>, number, string]>([

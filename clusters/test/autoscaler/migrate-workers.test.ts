@@ -96,7 +96,7 @@ test.each([
 
 test('prices in two currencies move nobody, and their owner is told', () => {
   const { counts, why } = decide(BY_PRICE, { a: DEAR, b: { ...CHEAP, currency: 'CHF' } })
-  expect([counts, why?.[1]]).toEqual([[2, 0], 'moveForPrice has no effect: prices in CHF and EUR cannot be compared'])
+  expect([counts, why?.[1]]).toEqual([[2, 0], '"moveForPrice" has no effect: prices in CHF and EUR cannot be compared'])
 })
 
 test('new workers go to the cheapest cloud with room, or they would be moved again in an hour', () => {

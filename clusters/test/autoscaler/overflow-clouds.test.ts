@@ -25,7 +25,12 @@ function cloud(name: string, here: Partial<ServiceInCloud> = {}, rest: Partial<C
 }
 
 function overflow(phase: Partial<CloudPhase> = {}, rest: Partial<OverflowCloud> = {}): Partial<CloudView> {
-  const limits = { fixed: 1, startTimeoutMs: 15 * MINUTE, openAfterMs: 2 * MINUTE, closeAfterMs: 15 * MINUTE }
+  const limits = {
+    perCloudMachines: 1,
+    startTimeoutMs: 15 * MINUTE,
+    openAfterMs: 2 * MINUTE,
+    closeAfterMs: 15 * MINUTE,
+  }
   return { isReady: false, overflow: { phase: { ...CLOSED, ...phase }, ...limits, ...rest } }
 }
 

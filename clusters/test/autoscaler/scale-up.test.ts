@@ -71,7 +71,7 @@ describe('the growth of a cluster', () => {
   test('needs fresh numbers; the least is kept without them', () => {
     const old = view({ waiting: 100, readAt: NOW - 91_000 }, [cloud('a', { live: 1 })], { ...WORKER, min: 3 })
     expect(ordersOf(old)).toEqual(['2 a'])
-    expect(decideScaleUp(old).reasons[0]?.need).toBe('the queue is not responding; min is 3')
+    expect(decideScaleUp(old).reasons[0]?.need).toBe('the queue is not responding; "min" is 3')
   })
 
   test('is limited, so that one wrong number does not fill a cloud', () => {

@@ -80,7 +80,10 @@ budget: ${budget}
     ['{ per: day }', '6:9 error The amount of the budget is missing'],
     ['{ amount: -1, currency: EUR, per: day }', '6:19 error amount must be >= 0'],
     ['{ amount: 5, currency: EUX, per: day }', '6:32 error "EUX" is not a valid currency'],
-    ['{ amount: 5, currency: euro, per: day }', '6:32 error currency must be: three letters, such as EUR'],
+    [
+      '{ amount: 5, currency: euro, per: day }',
+      '6:32 error currency must be: a three-letter currency code, such as EUR',
+    ],
     ['{ amount: 5, currency: EUR, machineHours: 4, per: day }', '6:9 error A budget is either money or machine hours'],
     ['{ amount: 5, currency: EUR, per: week }', '6:42 error per must be day or month'],
   ])('with %s is refused, with line and column', (budget, problem) => {

@@ -93,11 +93,11 @@ clouds:
     wieght: 3
 `
     expect(lines(text)).toEqual([
-      '1:13 error apiVersion must be muster/v1 (Write: apiVersion: muster/v1)',
+      '1:13 error "apiVersion" must be muster/v1 (Write: apiVersion: muster/v1)',
       expect.stringMatching(/^3:19 error name must be: lower-case letters/),
       '7:5 warning Unknown key "placment" is ignored (Did you mean "placement"?)',
       '8:36 error port must be <= 65535',
-      '10:11 error type must be fixed or scalable',
+      '10:11 error "type" must be fixed or scalable',
       '13:5 warning Unknown key "wieght" is ignored (Did you mean "weight"?)',
     ])
     expect(decodeClusterFile(text).cluster).toBeUndefined()
@@ -114,7 +114,7 @@ clouds: [{ agent: north }]
 `
     expect(lines(text)).toEqual([
       '5:44 error There is no service "hed" (Did you mean "head"?)',
-      '5:54 error A fixed service cannot have "max" (Use count instead.)',
+      '5:54 error A fixed service cannot have "max" (Use "count" instead.)',
       '6:37 error count must be integer',
     ])
   })
@@ -130,7 +130,7 @@ clouds: [{ agent: north }]
 `
     expect(lines(text)).toEqual([
       expect.stringContaining(
-        'A fixed service cannot have "moveForPrice" (Only workers move for price. Set it on a scalable',
+        'A fixed service cannot have "moveForPrice" (Only workers migrate to cheaper clouds. Set it on a scalable',
       ),
       expect.stringContaining('A scalable service cannot have "keep" (Its machines can be deleted at any time.'),
     ])
@@ -147,7 +147,7 @@ clouds: [{ agent: north }]
 `
     expect(lines(text)).toEqual([
       expect.stringMatching(/^5:39 error An entry of keep must be: an absolute path/),
-      '6:27 error type must be fixed or scalable (Did you mean "scalable"?)',
+      '6:27 error "type" must be fixed or scalable (Did you mean "scalable"?)',
     ])
   })
 

@@ -1,6 +1,6 @@
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { describe, expect, test } from 'vitest'
-import { awaitedSlots, chooseSlot, type SlotEntry, type SlotFacts } from '../../src/definition/slots.ts'
+import { chooseSlot, pendingSlots, type SlotEntry, type SlotInput } from '../../src/definition/slots.ts'
 
 const DEFINITION: ClusterDefinition = {
   services: [
@@ -24,7 +24,7 @@ function token(service: string, cloud: string, slot: number, generation = 0, pee
   return peer === undefined ? entries : [...entries, { type: 'used', hash, peer }]
 }
 
-function facts(entries: readonly (readonly SlotEntry[])[], change: Partial<SlotFacts> = {}): SlotFacts {
+function facts(entries: readonly (readonly SlotEntry[])[], change: Partial<SlotInput> = {}): SlotInput {
   return { definition: DEFINITION, entries: entries.flat(), isRevoked: () => false, now: 0, ...change }
 }
 const code = (run: () => unknown) => {
@@ -80,9 +80,9 @@ describe('the place of the next machine', () => {
 
   test('is awaited until its machine has joined or its token has expired', () => {
     const entries = [token('free', 'north', 0, 0, 'a'), token('free', 'north', 1)].flat()
-    expect(awaitedSlots(entries, 0)).toEqual([
+    expect(pendingSlots(entries, 0)).toEqual([
       { service: 'free', cloud: 'north', slot: 1, generation: 0, expiresAt: LATER },
     ])
-    expect(awaitedSlots(entries, LATER)).toEqual([])
+    expect(pendingSlots(entries, LATER)).toEqual([])
   })
 })

@@ -28,9 +28,9 @@ test('a min that can never be kept is refused at its place', () => {
     'clouds.1.min: A cloud\'s "min" requires workers that scale with a queue',
   ])
   expect(problemsOf([HEAD, ...OTHERS], [{ name: 'a', min: 3, max: 3 }])).toEqual([
-    'clouds.0.min: This cloud would have 4 machines, but its max is 3',
+    'clouds.0.min: This cloud would have 4 machines, but its "max" is 3',
   ])
   expect(problemsOf([HEAD, ...OTHERS], [{ name: 'a', min: 5 }])).toEqual([
-    'clouds.0.min: The min values of the clouds add up to 5 workers, but the max of "worker" is 4',
+    'clouds.0.min: The "min" values of the clouds add up to 5 workers, but "max" of the service "worker" is 4',
   ])
 })

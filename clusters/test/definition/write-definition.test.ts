@@ -33,7 +33,7 @@ test('a copy says where it comes from', () => {
   const broken = decodeClusterFile(text.replace('alice/farm@3', 'alice/farm'))
   expect(broken).toMatchObject({
     cluster: undefined,
-    diagnostics: [{ message: 'origin is not a valid cluster version' }],
+    diagnostics: [{ message: '"origin" is not a valid cluster version' }],
   })
 })
 

@@ -1,7 +1,7 @@
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import { expect, test } from 'vitest'
-import { cancelEvacuation, pinnedServices, planMigration, planMove } from '../../src/operations/move-workers.ts'
+import { cancelEvacuation, pinnedServices, planManualMove, planMigration } from '../../src/operations/move-workers.ts'
 
 const DEFINITION: ClusterDefinition = {
   services: [
@@ -19,12 +19,12 @@ const HEAD = machines('head', 'cern', 1)
 
 test('a cloud without a singleton is left altogether', () => {
   const cluster = { definition: DEFINITION, machines: WORKERS }
-  expect(planMove(cluster, { from: 'cern', to: undefined })).toEqual({ on: ['torino', 'bob/big'], counts: [] })
-  expect(planMove(cluster, { from: 'cern', to: 'torino' })).toEqual({
+  expect(planManualMove(cluster, { from: 'cern', to: undefined })).toEqual({ on: ['torino', 'bob/big'], counts: [] })
+  expect(planManualMove(cluster, { from: 'cern', to: 'torino' })).toEqual({
     on: ['torino', 'bob/big'],
     counts: [{ service: 'worker', cloud: 'torino', count: 4 }],
   })
-  expect(planMove(cluster, { from: 'cern', to: 'eve/new' })).toEqual({
+  expect(planManualMove(cluster, { from: 'cern', to: 'eve/new' })).toEqual({
     on: ['torino', 'bob/big', 'eve/new'],
     counts: [{ service: 'worker', cloud: 'new', count: 3 }],
   })
@@ -33,7 +33,7 @@ test('a cloud without a singleton is left altogether', () => {
 test('a head stays, and its workers go where the most weight is', () => {
   const cluster = { definition: DEFINITION, machines: [HEAD, ...WORKERS] }
   expect(pinnedServices(cluster, 'cern')).toEqual(['head'])
-  expect(planMove(cluster, { from: 'cern', to: undefined })).toEqual({
+  expect(planManualMove(cluster, { from: 'cern', to: undefined })).toEqual({
     on: ['cern', 'torino', 'bob/big'],
     counts: [
       { service: 'worker', cloud: 'cern', count: 0 },
@@ -65,5 +65,5 @@ test.each([
 ])('%s is refused', (_, from, to, message) => {
   expect(() => planMigration(DEFINITION, ['cern', 'shared'], { from, to })).toThrow(message)
   const definition = { ...DEFINITION, clouds: [{ name: 'torino' }] }
-  expect(() => planMove({ definition, machines: [] }, { from, to })).toThrow(message)
+  expect(() => planManualMove({ definition, machines: [] }, { from, to })).toThrow(message)
 })

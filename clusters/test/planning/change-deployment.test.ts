@@ -3,7 +3,7 @@ import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.
 import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { replaceClouds, withLeavingClouds } from '../../src/definition/definition-clouds.ts'
+import { replaceClouds, withRemovedClouds } from '../../src/definition/definition-clouds.ts'
 import { deploymentSteps } from '../../src/planning/deployment-steps.ts'
 import { type CountOverride, withCounts } from '../../src/planning/machine-targets.ts'
 import { type CatalogResult, planDeployment } from '../../src/planning/plan-deployment.ts'
@@ -115,13 +115,13 @@ describe('a cluster that runs', () => {
       'add 1 worker north',
     ])
     expect(() => plan(DEFINITION, { counts: [{ service: 'worker', count: 5, cloud: 'north' }] })).toThrow(
-      'would have 9 machines, but its max is 8',
+      'would have 9 machines, but its "max" is 8',
     )
-    expect(() => plan(DEFINITION, { counts: [{ service: 'worker', count: 0 }] })).toThrow('its min is 1')
+    expect(() => plan(DEFINITION, { counts: [{ service: 'worker', count: 0 }] })).toThrow('its "min" is 1')
   })
 
   test('leaves a cloud that the definition no longer names, which stays in it until then', () => {
-    const moved = withLeavingClouds(replaceClouds(DEFINITION, ['north']), MACHINES)
+    const moved = withRemovedClouds(replaceClouds(DEFINITION, ['north']), MACHINES)
     expect(moved.clouds).toEqual([
       { name: 'north', weight: 3 },
       { name: 'south', max: 0 },
@@ -172,7 +172,7 @@ describe('numbers of machines', () => {
         { service: 'worker', count: 1, cloud: 'north' },
       ],
       'count-refused',
-      'Give one',
+      'Specify one',
     ],
   ])('%j are refused with %s', (overrides, code, hint) => {
     expect(() => withCounts(DEFINITION, overrides)).toThrow(
@@ -201,7 +201,7 @@ test("clouds of other people are chosen with their owner, and keep apart from on
     { name: 'desy', cloud: 'a.b/desy' },
   ])
   expect(replaceClouds(chosen, ['a.b/desy']).clouds).toEqual([{ name: 'desy', cloud: 'a.b/desy' }])
-  expect(withLeavingClouds(DEFINITION, [at('worker', 'desy', 1)], chosen.clouds).clouds.at(-1)).toEqual({
+  expect(withRemovedClouds(DEFINITION, [at('worker', 'desy', 1)], chosen.clouds).clouds.at(-1)).toEqual({
     ...{ name: 'desy', cloud: 'a.b/desy' },
     max: 0,
   })

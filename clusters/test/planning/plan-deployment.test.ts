@@ -2,7 +2,7 @@ import type { CatalogFlavor, CloudCatalog } from '@muster/protocol/wire/clusters
 import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { chooseMachine } from '../../src/planning/choose-flavor-and-image.ts'
+import { chooseFlavorAndImage } from '../../src/planning/choose-flavor-and-image.ts'
 import { formatSpot } from '../../src/planning/format-catalog.ts'
 import { impossibleServices } from '../../src/planning/impossible-services.ts'
 import { type CatalogResult, planDeployment } from '../../src/planning/plan-deployment.ts'
@@ -44,12 +44,12 @@ describe('a machine of a cloud', () => {
     [{ flavor: { tags: ['gpu'] } }, { flavor: { name: 'gpu' } }],
     [{ flavor: { cpus: 2, names: { here: 'odd' } } }, { flavor: { name: 'odd' } }],
     [{ flavor: { names: { here: 'huge' } } }, { refusal: 'there is no flavor "huge"' }],
-    [{ flavor: { cpus: 9 } }, { refusal: expect.stringContaining('no flavor has 9 processors') }],
+    [{ flavor: { cpus: 9 } }, { refusal: expect.stringContaining('no flavor has 9 CPUs') }],
     [{ image: { cernvm: '4' } }, { image: { name: 'CernVM 4.6.1' } }],
     [{ image: { cernvm: '4.5' } }, { image: { name: 'CernVM 4.5' } }],
     [{ image: { cernvm: '5' } }, { refusal: 'no image matches: CernVM 5' }],
   ])('is the cheapest that has what %j asks for', (fields, expected) => {
-    expect(chooseMachine(worker(fields), 'here', CATALOG)).toMatchObject(expected as object)
+    expect(chooseFlavorAndImage(worker(fields), 'here', CATALOG)).toMatchObject(expected as object)
   })
 })
 
@@ -109,9 +109,7 @@ describe('the plan of a deployment', () => {
     expect(plan(1)).toMatchObject({ missing: [] })
     expect(impossibleServices(plan(1))).toEqual([])
     expect(plan(99)).toMatchObject({ missing: [] })
-    expect(impossibleServices(plan(99))).toEqual([
-      { service: 'worker', reasons: ['here: no flavor has 99 processors'] },
-    ])
+    expect(impossibleServices(plan(99))).toEqual([{ service: 'worker', reasons: ['here: no flavor has 99 CPUs'] }])
   })
 
   test('says how many workers are on spot and what they cost, and which cloud has none', () => {
@@ -195,7 +193,7 @@ describe('a budget of money in a plan', () => {
     [
       [head, worker()],
       ['free'],
-      'so no worker can be launched: no price in EUR is known for them. A machineHours budget works in all clouds',
+      'so no worker can be launched: no price in EUR is known for them. A "machineHours" budget works in all clouds',
     ],
     [
       [head, worker()],

@@ -44,9 +44,9 @@ test.each([
     'the most that its definition allows',
     {},
     needs(4, 'jobs wait', 'worker is limited to 4 machines'),
-    'Raise max of worker (currently 4)',
+    'Raise "max" for worker (currently 4)',
   ],
-  ['the fewest', {}, needs(1, 'nothing waits'), 'Lower min of worker (currently 1)'],
+  ['the fewest', {}, needs(1, 'nothing waits'), 'Lower "min" for worker (currently 1)'],
   ['a pause', { isPaused: true }, needs(2, 'jobs wait', 'here: the cluster is paused'), 'Resume the cluster.'],
   ['a spent budget', {}, needs(2, 'jobs wait', `here: ${formatBudgetStatus(BUDGET, 5, 0)}`), 'Raise the budget'],
   ['no room', {}, needs(2, 'jobs wait', 'here: no capacity left'), 'Add a cloud with free capacity.'],
@@ -71,7 +71,7 @@ test('without a queue people have said it, and machines say themselves why they 
   expect(workersOf(clouds, { machines: [desired] }, { ...DEFINITION, services })).toMatchObject({
     why: ['You requested 3.'],
     obstacles: ['there: quota: 1 instance', 'here: its agent is not responding'],
-    ways: ['Raise max of the cloud there (currently 1) in the definition.', 'Scale the service to another count.'],
+    ways: ['Raise "max" for the cloud there (currently 1) in the definition.', 'Scale the service to another count.'],
   })
 })
 

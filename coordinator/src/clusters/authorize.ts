@@ -1,4 +1,4 @@
-import { awaitedSlots, chooseSlot, SlotError, type SlotFacts } from '@muster/clusters/definition/slots.ts'
+import { chooseSlot, pendingSlots, SlotError, type SlotInput } from '@muster/clusters/definition/slots.ts'
 import { renderAdmission } from '@muster/contexts/join/join-section.ts'
 import { MeshError } from '@muster/mesh/mesh-error.ts'
 import { TOKEN_TTL_MS } from '@muster/mesh/trust/join-token.ts'
@@ -36,7 +36,7 @@ async function authorize(parts: Parts, cluster: StoredCluster, input: NewCluster
   if (issuer === undefined || addresses.length === 0) throw new ApiError('mesh-off', meshes.problem())
   const now = parts.clock.now()
   const revoked = await readOwnRevocations(parts.store.read, cluster)
-  if (awaitedSlots(issuer.entries(), now).length >= parts.limits.awaitedPerCluster) throw new ApiError('too-many')
+  if (pendingSlots(issuer.entries(), now).length >= parts.limits.awaitedPerCluster) throw new ApiError('too-many')
   const slot = slotFor(input, {
     definition: definition.content,
     entries: issuer.entries(),
@@ -66,7 +66,7 @@ async function authorize(parts: Parts, cluster: StoredCluster, input: NewCluster
 }
 
 /** @throws {ApiError} no-such-slot, no-free-slot */
-function slotFor(input: NewClusterMachine, facts: SlotFacts): ClusterSlot {
+function slotFor(input: NewClusterMachine, facts: SlotInput): ClusterSlot {
   try {
     return chooseSlot(input, facts)
   } catch (cause) {

@@ -1,4 +1,4 @@
-import { awaitedSlots } from '@muster/clusters/definition/slots.ts'
+import { pendingSlots } from '@muster/clusters/definition/slots.ts'
 import type { ConnectionView, Endpoint, MemberView, MeshCounts, MeshNode } from '@muster/mesh/mesh.ts'
 import type {
   ClusterMesh,
@@ -34,7 +34,7 @@ export function presentMesh({ clusterId, definition, node, now }: MeshViewInput)
     members,
     services: servicesOf(definition, node),
     links: linksOf(mesh.self, mesh.members()),
-    awaited: awaitedSlots(node.issuer()?.entries() ?? [], now).map(({ expiresAt, ...slot }) => ({
+    awaited: pendingSlots(node.issuer()?.entries() ?? [], now).map(({ expiresAt, ...slot }) => ({
       ...slot,
       expiresAt: wireTime(expiresAt),
     })),

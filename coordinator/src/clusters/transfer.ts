@@ -1,4 +1,4 @@
-import { type Adoption, adoptDefinition } from '@muster/clusters/sharing/transfer-definition.ts'
+import { type DefinitionTransfer, transferDefinition } from '@muster/clusters/sharing/transfer-definition.ts'
 import { readContextName } from '@muster/contexts/context/find-context.ts'
 import { ApiError } from '../http/errors/api-error.ts'
 import { indexEntry } from '../market/publish.ts'
@@ -44,7 +44,7 @@ export async function transferCluster(
   for (let version = 1; version <= cluster.version; version += 1) {
     const former = await tx.clusters.definition(cluster.id, version)
     if (former === undefined) continue
-    const definition = adoptDefinition(
+    const definition = transferDefinition(
       former.content,
       await adoptionOf(tx, former, { from, to, formerId: cluster.ownerId, ownerId }),
     )
@@ -69,8 +69,8 @@ export async function transferCluster(
 async function adoptionOf(
   tx: Transaction,
   { content }: StoredDefinition,
-  names: Pick<Adoption, 'from' | 'to'> & { readonly formerId: string; readonly ownerId: string },
-): Promise<Adoption> {
+  names: Pick<DefinitionTransfer, 'from' | 'to'> & { readonly formerId: string; readonly ownerId: string },
+): Promise<DefinitionTransfer> {
   const { from, to, formerId, ownerId } = names
   const taken = new Set<string>()
   for (const { context = '' } of content.services) {

@@ -135,7 +135,7 @@ export async function deleteContext(
     const machines = formatCount(others, 'machine')
     throw new ApiError(
       'context-in-use',
-      `It was published and has run on ${machines} of other users in the last 30 days.`,
+      `It was published, and other users have run it on ${machines} in the last 30 days.`,
     )
   }
   await emitResourceEvent(tx, context, { at, type: 'context-deleted', actor: accountId, data })

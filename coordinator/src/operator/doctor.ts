@@ -69,7 +69,7 @@ function checkPublicUrl({ publicUrl, listen }: CoordinatorConfig): Finding {
     check,
     severity: 'warning',
     detail: publicUrl === undefined ? 'not set' : `${publicUrl} is not encrypted`,
-    fix: 'Put a TLS proxy in front and set public-url to its https address.',
+    fix: 'Put a TLS proxy in front and set "public-url" to its https address.',
   }
 }
 
@@ -78,8 +78,8 @@ async function checkMesh({ mesh, store: location }: CoordinatorConfig, store: St
   const check = 'mesh'
   if (mesh === undefined) {
     if (location.kind === 'sqlite') return { check, severity: 'ok', detail: 'off' }
-    const fix = 'Set mesh-key-file on one of the coordinators, or set mesh = off.'
-    return { check, severity: 'warning', detail: 'off, because mesh-key-file is not set', fix }
+    const fix = 'Set "mesh-key-file" on one of the coordinators, or set "mesh = off".'
+    return { check, severity: 'warning', detail: 'off, because "mesh-key-file" is not set', fix }
   }
   const fix = `Restore the key: copy FILE.mesh-key from a backup to ${mesh.keyFile}.`
   try {

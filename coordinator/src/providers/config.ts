@@ -77,8 +77,8 @@ function toProvider(name: string, file: ConfigOf<typeof FIELDS>): ProviderConfig
   const groups = namesIn(file['registration-groups'])
   const operatorGroups = namesIn(file['operator-groups'])
   if (groups.length + operatorGroups.length > 0 && file['groups-claim'] === '') {
-    throw new ConfigError('invalid', `[provider ${name}] lists groups but has no groups-claim`, {
-      hint: 'Set groups-claim to the claim in which the provider sends a user’s groups.',
+    throw new ConfigError('invalid', `[provider ${name}] lists groups but has no "groups-claim"`, {
+      hint: 'Set "groups-claim" to the claim in which the provider sends a user’s groups.',
     })
   }
   return {

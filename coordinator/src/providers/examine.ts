@@ -39,7 +39,7 @@ async function examineConnection(provider: ProviderConfig, returnUrl: string): P
   try {
     connection = await discover(library, provider)
   } catch (error) {
-    const fix = `Check issuer and client-secret-file in [provider ${provider.name}], and that this machine can reach ${provider.issuer}.`
+    const fix = `Check "issuer" and "client-secret-file" in [provider ${provider.name}], and that this machine can reach ${provider.issuer}.`
     return { check, severity: 'error', detail: reasonOf(error), fix }
   }
   // Redeem a fake code: the provider checks the client's credentials before the code.
@@ -51,7 +51,7 @@ async function examineConnection(provider: ProviderConfig, returnUrl: string): P
   if (response instanceof library.ResponseBodyError && response.error === 'invalid_grant') {
     return { check, severity: 'ok', detail: `${provider.issuer} is reachable; the redirect URL is ${returnUrl}` }
   }
-  const fix = `Check client-id, client-authentication and the secret in [provider ${provider.name}].`
+  const fix = `Check "client-id", "client-authentication" and the secret in [provider ${provider.name}].`
   const isStranger = response instanceof library.WWWAuthenticateChallengeError
   const reason = isStranger ? 'unknown client or wrong secret' : reasonOf(response)
   return { check, severity: 'error', detail: `the provider rejects this coordinator: ${reason}`, fix }

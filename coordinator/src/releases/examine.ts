@@ -22,7 +22,7 @@ export async function examineReleases(config: ReleaseConfig | undefined): Promis
     for (const channel of channels) findings.push(await examineChannel(folder, channel))
     return findings
   } catch (error) {
-    return [{ check, severity: 'error', detail: messageOf(error), fix: 'Check dist-dir and release-keys.' }]
+    return [{ check, severity: 'error', detail: messageOf(error), fix: 'Check "dist-dir" and "release-keys".' }]
   }
 }
 

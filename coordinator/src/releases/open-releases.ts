@@ -21,7 +21,7 @@ async function readKeys(file: string): Promise<readonly ReleaseKey[]> {
     const isRead = !(cause instanceof Error && 'syscall' in cause)
     throw new ConfigError(isRead ? 'invalid' : 'unreadable', messageOf(cause), {
       cause,
-      hint: 'release-keys must be a file with one public key per line, as printed by "npm run release -- keygen".',
+      hint: '"release-keys" must name a file with one public key per line, as printed by "npm run release -- keygen".',
     })
   }
 }

@@ -57,7 +57,7 @@ test.each([
   ['an issuer without encryption', CERN.replace('https', 'http'), 'issuer must be an https URL'],
   ['a key that is missing', CERN.replace(/client-id.*\n/, ''), 'client-id is missing'],
   ['a key that there is not', `${CERN}secret = x\n`, 'unknown key "provider cern.secret"'],
-  ['groups that nobody can prove', `${CERN}registration-groups = atlas\n`, 'lists groups but has no groups-claim'],
+  ['groups that nobody can prove', `${CERN}registration-groups = atlas\n`, 'lists groups but has no "groups-claim"'],
 ])('refuses %s', async (_what, text, reason) => {
   await expect(read(text)).rejects.toMatchObject({ message: expect.stringContaining(reason) })
 })

@@ -297,7 +297,7 @@ function signerOf(statement: string): string {
 
 function removedClient(): OrderError {
   return new OrderError('unknown-client', 'The key of this browser or CLI was removed', {
-    hint: 'Admit it again: open its link (in Settings, or from "muster client link") in a client that your machines trust.',
+    hint: 'Admit it again: get its link from Settings or "muster client link", and open the link in a client that your machines trust.',
   })
 }
 

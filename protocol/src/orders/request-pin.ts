@@ -9,7 +9,7 @@ const POLL_INTERVAL_MS = 500
 
 const REFUSALS: Readonly<Record<Exclude<PinRequestOutcome, 'shown'>, readonly [message: string, hint: string]>> = {
   'had-context': [
-    'This machine has had a context applied, so only its administrator can get a PIN',
+    'A context has been applied to this machine, so only its administrator can get a PIN',
     'Run "muster-agent pair --add" on the machine as root, and enter the PIN it shows.',
   ],
   'too-often': [

@@ -92,7 +92,7 @@ function decodeRelease(payload: Uint8Array, channel: string): Release {
   if (claims === undefined) throw malformed('its payload is not JSON')
   if (!Value.Check(Release, claims)) {
     const where = Value.Errors(Release, claims)[0]?.instancePath
-    throw malformed(`${where === undefined || where === '' ? 'its payload' : where} is not as expected`)
+    throw malformed(`${where === undefined || where === '' ? 'its payload' : where} is not valid`)
   }
   if (Number.isNaN(Date.parse(claims.publishedAt))) throw malformed('publishedAt is not a valid time')
   if (claims.channel !== channel) {

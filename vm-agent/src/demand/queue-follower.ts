@@ -8,7 +8,7 @@ import {
 } from '@muster/clusters/autoscaler/autoscaler.ts'
 import { serviceLoads } from '@muster/clusters/autoscaler/service-loads.ts'
 import { workerShapes } from '@muster/clusters/autoscaler/worker-shapes.ts'
-import { queueOwner } from '@muster/clusters/definition/scalable-services.ts'
+import { findQueueService } from '@muster/clusters/definition/scalable-services.ts'
 import { isSameJson } from '@muster/protocol/encoding/json.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { ScaleRequest, ScaleTarget } from '@muster/protocol/wire/clusters/scaling.ts'
@@ -101,7 +101,7 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
   }
 
   const poll = async (session: ClusterSession, definition: ClusterDefinition, signal: AbortSignal) => {
-    const demand = queueOwner(definition.services)?.demand
+    const demand = findQueueService(definition.services)?.demand
     unreachable = []
     if (demand === undefined) return undefined
     try {
@@ -130,7 +130,7 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
     gone: ReadonlySet<string>,
     signal: AbortSignal,
   ) => {
-    const demand = queueOwner(services)?.demand
+    const demand = findQueueService(services)?.demand
     if (demand === undefined || gone.size === 0) return
     try {
       await removeMachines(demand, gone, signal)
@@ -217,7 +217,7 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
     basis = { definition, queue: reading }
     const nextMs = decideLocally(definition, reading) ?? (await decide(session, definition, reading, signal))
     decideAt = clock.monotonic() + nextMs
-    const demand = queueOwner(definition.services)?.demand
+    const demand = findQueueService(definition.services)?.demand
     if (reconcilePlaceholders !== undefined && reading !== undefined && demand !== undefined) {
       await reconcilePlaceholders(demand, workerShapes({ definition, clouds: snapshots }, memory.shapes), signal)
     }

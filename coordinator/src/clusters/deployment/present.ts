@@ -60,7 +60,7 @@ function presentPart(
   const agent = cloud?.agent ?? undefined
   const isReplaced = agent?.peer !== peer
   const problem = isReplaced
-    ? 'The agent that the cluster trusts no longer serves this cloud. Deploy again, or write the cloud off.'
+    ? 'The agent that the cluster trusts no longer serves this cloud. Deploy again, or delete the cluster with --forget CLOUD.'
     : report.problem
   return {
     name,

@@ -25,7 +25,7 @@ export const CLUSTER_ERRORS = {
     title: 'The cluster still has machines',
     hint: 'Delete the machines first. "muster cluster delete NAME" deletes both the machines and the cluster.',
     explanation:
-      'Cloud agents keep a cluster’s machines running until it is undeployed, which is impossible once the cluster is deleted.',
+      'Cloud agents keep a cluster’s machines running until it is undeployed, and a deleted cluster can no longer be undeployed.',
   },
   'deployment-changed': {
     status: 409,
@@ -76,7 +76,7 @@ export const CLUSTER_ERRORS = {
     title: 'The definition is inconsistent',
     hint: 'Fix the listed problems.',
     explanation:
-      'The fields are valid but do not fit together: a name is used twice, a dependency is missing or circular, or a field does not apply to this kind of service.',
+      'The fields are valid individually but conflict: a name is used twice, a dependency is missing or circular, or a field does not apply to this kind of service.',
   },
   'invalid-deployment': {
     status: 422,

@@ -134,7 +134,7 @@ export const ERROR_TABLE = {
   'context-in-use': {
     status: 409,
     title: 'The context is in use',
-    hint: 'First apply another context to its machines, or forget them.',
+    hint: 'First apply another context to the machines that use it, or forget those machines.',
     explanation: 'A context can be deleted only when no machine uses it.',
   },
   'agent-outdated': {
@@ -159,8 +159,8 @@ export const ERROR_TABLE = {
   'too-many': {
     status: 409,
     title: 'Limit reached',
-    hint: 'Delete some that you no longer need.',
-    explanation: 'Each account can have only a limited number of these.',
+    hint: 'Delete items of this kind that you no longer need.',
+    explanation: 'Each account can have only a limited number of items of this kind.',
   },
   'quota-exceeded': {
     status: 409,
@@ -252,7 +252,7 @@ export const ERROR_TABLE = {
   'invalid-user-data': {
     status: 422,
     title: 'Cannot create user-data from this input',
-    hint: 'Fix the problem described in the detail.',
+    hint: 'Fix the problem described in the error message.',
     explanation:
       'Machines cannot download from this URL, or the text that should contain the join token has no such section.',
   },

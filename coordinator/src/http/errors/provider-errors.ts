@@ -46,7 +46,7 @@ export const PROVIDER_ERRORS = {
     title: 'Confirm that it is you',
     hint: 'Enter your password, or sign in again at your identity provider.',
     explanation:
-      'This action requires a confirmation from the last ten minutes, in case someone else is using your browser.',
+      'This action requires you to have confirmed your identity in the last ten minutes, in case someone else is using your browser.',
   },
   'unknown-provider': {
     status: 404,

@@ -13,12 +13,12 @@ export const SHARING_ERRORS = {
     title: 'No such user or group',
     hint: 'Ask the person for their sign-in name, which is shown in their settings. Groups are written OWNER/NAME.',
     explanation:
-      'You can share with users of this coordinator and with groups that you belong to. After ten unknown names in an hour, you must wait.',
+      'You can share with users of this coordinator and with groups that you belong to. Lookups are rate-limited after ten unknown names in an hour.',
   },
   'private-values': {
     status: 422,
     title: 'This version may contain private values',
-    hint: 'Remove them, or use "muster market publish" with --open-values to replace them with parameters, or with --as-is to publish them anyway.',
+    hint: 'Remove the private values, or run "muster market publish" with --open-values to replace them with parameters, or with --as-is to publish them anyway.',
     explanation:
       'Anyone with an account can read what is published. This version appears to contain passwords, keys or private addresses, or is too long to scan. To publish it anyway, send "isAllPublic": true.',
   },

@@ -38,7 +38,7 @@ export function registerProviderRoutes(app: App, parts: Parts): void {
       response: {
         201: success(
           ProviderRequest,
-          'Open the URL in the same browser. Purposes other than sign-in require a session.',
+          'Open the URL in the same browser. Linking an identity or reauthenticating requires a session.',
         ),
         ...problems('cross-site', 'unknown-provider', 'not-signed-in', 'confirmation-needed', 'provider-unavailable'),
       },

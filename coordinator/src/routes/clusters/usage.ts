@@ -25,7 +25,7 @@ export function registerUsageRoutes(app: App, { guards, store, clock }: Parts): 
     onRequest: guards.account('clusters:read'),
     schema: {
       tags,
-      summary: 'Get a cluster’s actual, desired and needed machine counts over time',
+      summary: 'Get a cluster’s running machines, desired count and demand over time',
       ...needsAccount('clusters:read'),
       params: ById,
       querystring: HistoryQuery,

@@ -42,7 +42,7 @@ function registerKind(app: App, { store, guards }: Parts, kind: CopiedKind): voi
     onRequest: guards.account(scopes.write),
     schema: {
       tags,
-      summary: 'Set the origin of a copy, or the last reviewed version of the origin',
+      summary: 'Record the origin of a copy, or which version of the origin was last reviewed',
       ...needsAccount(scopes.write),
       params: ById,
       body: SeenOrigin,

@@ -1,4 +1,4 @@
-import { noteFileOrigin } from '@muster/clusters/sharing/record-origin.ts'
+import { recordFileOrigin } from '@muster/clusters/sharing/record-origin.ts'
 import type { ClusterDefinition, NewCluster, NewClusterMachine } from '@muster/protocol/wire/clusters/clusters.ts'
 import { useMutation, useQueryClient } from '@tanstack/react-query'
 import { api } from './api.ts'
@@ -17,7 +17,7 @@ export function useCreateCluster() {
   return useMutation({
     mutationFn: async ({ cluster, origin }: CreateClusterInput) => {
       const created = await api.clusters.create(cluster)
-      await noteFileOrigin(api, created.value.id, origin, {})
+      await recordFileOrigin(api, created.value.id, origin, {})
       return created
     },
     onSuccess: (created) => {

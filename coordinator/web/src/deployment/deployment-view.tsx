@@ -1,8 +1,8 @@
 import { Alert, Button, Group, SimpleGrid, Stack, Text } from '@mantine/core'
-import { isSelfScaling, queueOwner } from '@muster/clusters/definition/scalable-services.ts'
+import { findQueueService, isSelfScaling } from '@muster/clusters/definition/scalable-services.ts'
 import type { CountOverride } from '@muster/clusters/planning/machine-targets.ts'
 import { deploymentProgress } from '@muster/clusters/status/deployment-progress.ts'
-import { neededMachines } from '@muster/clusters/status/needed-machines.ts'
+import { neededMachines } from '@muster/clusters/status/desired-counts.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedCloud, Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { IconAlertTriangle, IconCheck, IconClockPause, IconHourglass, IconTool, IconWifiOff } from '@tabler/icons-react'
@@ -98,7 +98,7 @@ export function DeploymentView({ cluster, deployment, receivedAt, onPlan }: Depl
                   name={service}
                   placements={services.get(service) ?? []}
                   silentClouds={silentClouds(deployment)}
-                  queueOf={queueOwner(cluster.definition.services)?.name}
+                  queueOf={findQueueService(cluster.definition.services)?.name}
                   why={needed.find((one) => one.service === service)?.why ?? []}
                   onScale={(count) => onPlan([{ service, count }])}
                 />

@@ -1,6 +1,6 @@
 import { Group, Paper, SegmentedControl, Stack, Text, Title } from '@mantine/core'
 import { useElementSize } from '@mantine/hooks'
-import { type UsageMoment, usageSeries } from '@muster/clusters/costs/usage-series.ts'
+import { type UsageSample, usageSeries } from '@muster/clusters/costs/usage-series.ts'
 import { HOUR_MS } from '@muster/protocol/time/units.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { ClusterUse } from '@muster/protocol/wire/clusters/usage.ts'
@@ -74,7 +74,7 @@ export function UsageGraph({ cluster }: { readonly cluster: Pick<Cluster, 'id' |
   )
 }
 
-function machineLines(moments: readonly UsageMoment[]): readonly ChartLine[] {
+function machineLines(moments: readonly UsageSample[]): readonly ChartLine[] {
   const stepsOf = (numberIn: (use: ClusterUse) => number | undefined) =>
     moments.map(({ at, use }) => ({ at, value: use && numberIn(use) }))
   const hasQueue = moments.some(({ use }) => use?.demand !== undefined)
@@ -87,7 +87,7 @@ function machineLines(moments: readonly UsageMoment[]): readonly ChartLine[] {
   ]
 }
 
-function costLine(moments: readonly UsageMoment[], currency: string): ChartLine {
+function costLine(moments: readonly UsageSample[], currency: string): ChartLine {
   const numberIn = ({ hourly }: ClusterUse) => hourly.find((price) => price.currency === currency)?.amount ?? 0
   return {
     name: `${currency} per hour`,
@@ -96,11 +96,11 @@ function costLine(moments: readonly UsageMoment[], currency: string): ChartLine 
   }
 }
 
-function currenciesIn(moments: readonly UsageMoment[]): readonly string[] {
+function currenciesIn(moments: readonly UsageSample[]): readonly string[] {
   return [...new Set(moments.flatMap(({ use }) => use?.hourly.map(({ currency }) => currency) ?? []))].sort()
 }
 
-function summaryOf(moments: readonly UsageMoment[]): string {
+function summaryOf(moments: readonly UsageSample[]): string {
   const last = moments.at(-1)?.use
   if (last === undefined) return 'Machines over time. An agent is offline, so the current count is unknown.'
   return `Machines over time. Currently ${last.running} running, ${last.desired} desired, ${last.draining} draining.`

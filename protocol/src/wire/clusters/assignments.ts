@@ -12,7 +12,7 @@ import { ApplySummary } from '../machines/machines.ts'
 /** Maximum duration of a machine's long poll. */
 export const MAX_ASSIGNMENT_WAIT_MS = 50_000
 
-const Digest = Type.String({ pattern: '^[0-9a-f]{64}$', description: 'a SHA-256 in hexadecimal' })
+const Digest = Type.String({ pattern: '^[0-9a-f]{64}$', description: 'a SHA-256 hash in hexadecimal' })
 
 /** A cloud's notice to a spot machine that it is about to be reclaimed. */
 export const Eviction = Type.Object({

@@ -15,7 +15,7 @@ const MAX_BACKUP_BYTES = MAX_BACKUP_FILE_BYTES + 8 * 1024 * 1024
 /** Bytes of a backup per message. */
 export const CHUNK_BYTES = 3 * 1024 * 1024
 
-const Digest = Type.String({ pattern: '^[0-9a-f]{64}$', description: 'a SHA-256 in hexadecimal' })
+const Digest = Type.String({ pattern: '^[0-9a-f]{64}$', description: 'a SHA-256 hash in hexadecimal' })
 const Offset = Type.Integer({ minimum: 0, maximum: MAX_BACKUP_BYTES })
 const Piece = Type.String({ maxLength: (CHUNK_BYTES / 3) * 4, description: 'base64url' })
 

@@ -7,7 +7,7 @@ const Tags = Type.Array(Text(60), { maxItems: 50 })
 /** An amount of money. For flavors it is the price per hour. */
 export const Price = Type.Object({
   amount: Type.Number({ minimum: 0 }),
-  currency: Type.String({ pattern: '^[A-Z]{3}$', description: 'a currency of three letters, such as EUR' }),
+  currency: Type.String({ pattern: '^[A-Z]{3}$', description: 'a three-letter currency code, such as EUR' }),
 })
 export type Price = Static<typeof Price>
 

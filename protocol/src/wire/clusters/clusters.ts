@@ -208,7 +208,9 @@ export type ClusterCloud = Static<typeof ClusterCloud>
  */
 export const Budget = Type.Object({
   amount: Type.Optional(Type.Number({ minimum: 0, maximum: 1e9 })),
-  currency: Type.Optional(Type.String({ pattern: '^[A-Z]{3}$', description: 'three letters, such as EUR' })),
+  currency: Type.Optional(
+    Type.String({ pattern: '^[A-Z]{3}$', description: 'a three-letter currency code, such as EUR' }),
+  ),
   machineHours: Type.Optional(Type.Number({ minimum: 0, maximum: 1e9 })),
   per: Type.Union([Type.Literal('day'), Type.Literal('month')]),
 })

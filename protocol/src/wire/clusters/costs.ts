@@ -5,7 +5,7 @@ import { ClusterId, ClusterLabel } from './clusters.ts'
 /** A day in UTC, such as `2026-01-31`. */
 export const Day = Type.String({
   pattern: '^\\d{4}-(0[1-9]|1[0-2])-(0[1-9]|[12]\\d|3[01])$',
-  description: 'a day such as 2026-01-31',
+  description: 'a date such as 2026-01-31',
 })
 
 /** Number of days for which cloud agents keep costs. The coordinator keeps them longer. */

@@ -9,7 +9,7 @@ const Reason = Type.String({
   minLength: 1,
   maxLength: 200,
   pattern: '^[^\\u0000-\\u001f\\u007f]+$',
-  description: '1 to 200 characters in one line',
+  description: 'a single line of 1 to 200 characters',
 })
 
 /** Why a market entry is deprecated, and what replaces it. */

@@ -19,7 +19,7 @@ const ENTRY_TEXTS = {
     minLength: 1,
     maxLength: 200,
     pattern: '^[^\\u0000-\\u001f\\u007f]+$',
-    description: '1 to 200 characters in one line',
+    description: 'a single line of 1 to 200 characters',
   }),
   tags: Type.Array(Tag, { maxItems: MAX_TAGS }),
   /** An SPDX identifier such as `Apache-2.0`, or free text. */
@@ -27,7 +27,7 @@ const ENTRY_TEXTS = {
     minLength: 1,
     maxLength: 60,
     pattern: '^[^\\u0000-\\u001f\\u007f]+$',
-    description: '1 to 60 characters in one line',
+    description: 'a single line of 1 to 60 characters',
   }),
 }
 

@@ -25,7 +25,7 @@ export const ContextReference = Type.Object({
   name: Type.String({ maxLength: 100 }),
   version: Type.Optional(Type.Integer({ minimum: 1 })),
   /** SHA-256 of the plain text, hex. */
-  digest: Type.String({ pattern: '^[0-9a-f]{64}$', description: 'a SHA-256 in hexadecimal' }),
+  digest: Type.String({ pattern: '^[0-9a-f]{64}$', description: 'a SHA-256 hash in hexadecimal' }),
 })
 export type ContextReference = Static<typeof ContextReference>
 

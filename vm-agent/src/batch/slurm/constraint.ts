@@ -1,4 +1,4 @@
-import { MAX_CHOICES } from '@muster/clusters/autoscaler/queue-report.ts'
+import { MAX_FEATURE_SETS } from '@muster/clusters/autoscaler/queue-report.ts'
 
 type Choices = readonly (readonly string[])[]
 
@@ -30,7 +30,7 @@ export function decodeSlurmConstraint(text: string, machines: number): string[][
   const join = (part: Choices) => {
     const { choices, isOr } = level
     const all = isOr ? [...choices, ...part] : choices.flatMap((one) => part.map((other) => [...one, ...other]))
-    level = { choices: all.slice(0, MAX_CHOICES), isOr: false }
+    level = { choices: all.slice(0, MAX_FEATURE_SETS), isOr: false }
   }
   const tokens = text.replaceAll(/\*\d+/g, '').match(/[()[\]|]|[^()[\]|&,]+/g) ?? []
   if (tokens.length > MAX_TOKENS) return []

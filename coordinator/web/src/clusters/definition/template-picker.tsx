@@ -1,4 +1,4 @@
-import { definitionIn } from '@muster/clusters/definition/ready-cluster.ts'
+import { withCloudsFilledIn } from '@muster/clusters/definition/ready-cluster.ts'
 import { useQuery } from '@tanstack/react-query'
 import { cloudsQuery } from '../../api/cloud-queries.ts'
 import { Choices } from '../../shell/choices.tsx'
@@ -8,5 +8,5 @@ import { READY_CLUSTERS } from './ready-clusters.ts'
 export function TemplatePicker({ onChoose }: { readonly onChoose: (definition: string) => void }) {
   const clouds = useQuery(cloudsQuery)
   const names = clouds.data?.filter(({ owner }) => owner === undefined).map(({ name }) => name) ?? []
-  return <Choices choices={READY_CLUSTERS} onChoose={(ready) => onChoose(definitionIn(ready, names))} />
+  return <Choices choices={READY_CLUSTERS} onChoose={(ready) => onChoose(withCloudsFilledIn(ready, names))} />
 }

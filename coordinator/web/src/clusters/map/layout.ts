@@ -3,7 +3,7 @@ import type { ClusterMesh, MeshMember } from '@muster/protocol/wire/clusters/clu
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { bySlot, countStatuses } from '../members/member-list.ts'
 import { layOutLinks } from './link-lines.ts'
-import { type AwaitedSlot, type Box, type BoxContent, cloudWidth, type MapLayout, SIZES } from './map-model.ts'
+import { type Box, type BoxContent, cloudWidth, type MapLayout, type PendingSlot, SIZES } from './map-model.ts'
 
 /** A service with more members than this in one cloud is collapsed into a single box until it is expanded. */
 export const COLLAPSE_ABOVE = 24
@@ -160,7 +160,7 @@ const GAPS = 8
  * Returns one cell per slot of a service in a cloud, showing the newest member or an awaited machine. A slot keeps its
  * cell as other members join and leave.
  */
-function gridCells(members: readonly MeshMember[], awaited: readonly AwaitedSlot[]): readonly GridCell[] {
+function gridCells(members: readonly MeshMember[], awaited: readonly PendingSlot[]): readonly GridCell[] {
   const slots = new Map<number, MeshMember[]>()
   for (const member of members.toSorted(bySlot)) slots.set(member.slot, [...(slots.get(member.slot) ?? []), member])
   const contents = new Map<number, Extract<BoxContent, { kind: 'member' | 'awaited' }> & { id: string }>()

@@ -9,13 +9,13 @@ interface Rect {
 }
 
 /** A slot whose machine is authorized but has not joined yet. */
-export type AwaitedSlot = ClusterMesh['awaited'][number]
+export type PendingSlot = ClusterMesh['awaited'][number]
 
 /** Content of a box. IDs are stable for the lifetime of the item shown. */
 export type BoxContent =
   | { readonly kind: 'cloud'; readonly name: string; readonly counts: StatusCounts }
   | { readonly kind: 'member'; readonly member: MeshMember; readonly formerHolders: number }
-  | { readonly kind: 'awaited'; readonly slot: AwaitedSlot }
+  | { readonly kind: 'awaited'; readonly slot: PendingSlot }
   | {
       /** Heading for the members of one service in one cloud. */
       readonly kind: 'group'

@@ -1,12 +1,12 @@
 import { type BundleContents, openBundle, packBundle } from '@muster/clusters/deploy/context-bundle.ts'
 import {
+  canReuseBundle,
   type DeploymentDraft,
   draftDeployment,
   findDeployment,
-  keepsContents,
 } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { deployedDefinition } from '@muster/clusters/deploy/deployed-definition.ts'
-import { changesNothing } from '@muster/clusters/planning/deployment-steps.ts'
+import { isNoOp } from '@muster/clusters/planning/deployment-steps.ts'
 import type { CountOverride } from '@muster/clusters/planning/machine-targets.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { ContextVersion } from '@muster/protocol/wire/contexts/contexts.ts'
@@ -43,9 +43,9 @@ export function useDraft(cluster: Cluster, { on, counts }: PlanInput) {
 }
 
 /** Whether the running cluster already matches the draft. */
-export function isAsPlanned({ present, definition, deployment, steps }: DeploymentDraft): boolean {
-  const isDeployed = deployment?.state === 'running' && deployment.definitionVersion === present?.version
-  return isDeployed && changesNothing(steps) && Value.Equal(present?.definition, definition)
+export function isAsPlanned({ existingCluster, definition, deployment, steps }: DeploymentDraft): boolean {
+  const isDeployed = deployment?.state === 'running' && deployment.definitionVersion === existingCluster?.version
+  return isDeployed && isNoOp(steps) && Value.Equal(existingCluster?.definition, definition)
 }
 
 /** Data sent to the agents along with the plan. */
@@ -70,7 +70,7 @@ export function useContents(draft: DeploymentDraft | undefined, hasNewSecrets: b
         throw new Error('contexts requested before the plan and the browser keys were loaded')
       const { definition, deployment } = draft
       const last = hasNewSecrets ? undefined : deployment?.bundle
-      if (last !== undefined && keepsContents(draft)) return { contents: undefined }
+      if (last !== undefined && canReuseBundle(draft)) return { contents: undefined }
       const previous = last === undefined ? undefined : await openBundle(owner.client.party.identity, last)
       const open = (version: ContextVersion) => {
         setSealed(version)

@@ -1,5 +1,5 @@
 import { decodeClusterFile } from '@muster/clusters/definition/parse-definition.ts'
-import { definitionIn } from '@muster/clusters/definition/ready-cluster.ts'
+import { withCloudsFilledIn } from '@muster/clusters/definition/ready-cluster.ts'
 import { describe, expect, test } from 'vitest'
 import { missingReady } from '../../../src/clusters/definition/missing-contexts.ts'
 import { READY_CLUSTERS } from '../../../src/clusters/definition/ready-clusters.ts'
@@ -23,8 +23,8 @@ describe.each(READY_CLUSTERS.map((cluster) => [cluster.name, cluster] as const))
   })
 
   test('runs in the clouds of whoever starts from it', () => {
-    const { cluster } = decodeClusterFile(definitionIn(ready, ['cern', 'torino']))
+    const { cluster } = decodeClusterFile(withCloudsFilledIn(ready, ['cern', 'torino']))
     expect(cluster?.clouds.map(({ name }) => name)).toEqual(['cern', 'torino'])
-    expect(definitionIn(ready, [])).toBe(ready.text)
+    expect(withCloudsFilledIn(ready, [])).toBe(ready.text)
   })
 })
