@@ -104,7 +104,7 @@ async function waitForTurn() {
     )
     // Where there are no such sockets, go on without a lock.
     if (error?.code !== 'EADDRINUSE') return server
-    if (tries === 4) say('Waiting for another command that prepares this checkout …')
+    if (tries === 4) report('Waiting for another command that prepares this checkout …')
     await setTimeout(250)
   }
 }
@@ -114,7 +114,7 @@ function installPackages() {
   if (isInstalled()) return
   // Where a lockfile of before was installed, only what has changed since is fetched.
   const isUpdate = existsSync(join(modules, '.package-lock.json'))
-  say(isUpdate ? 'Updating packages …' : 'Installing packages (once; a minute or two) …')
+  report(isUpdate ? 'Updating packages …' : 'Installing packages (once; a minute or two) …')
   const command = isUpdate ? ['install', '--no-save'] : ['ci']
   const args = [...command, '--no-audit', '--no-fund', '--loglevel=error', '--engine-strict=false']
   run('npm', args, 'npm could not install the packages')
@@ -125,8 +125,8 @@ function isInstalled() {
   const record = join(modules, '.package-lock.json')
   if (!existsSync(record)) return false
   const installed = JSON.parse(readFileSync(record, 'utf8')).packages
-  const wanted = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')).packages
-  return Object.entries(wanted).every(([path, { version, link, optional }]) => {
+  const expected = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')).packages
+  return Object.entries(expected).every(([path, { version, link, optional }]) => {
     if (!path.startsWith('node_modules/') || link === true) return true
     return installed[path]?.version === version || (optional === true && installed[path] === undefined)
   })
@@ -151,16 +151,16 @@ function buildPages(node) {
     ...filesBelow(join(root, 'docs')),
     join(root, 'README.md'),
   ]
-  const wanted = digestOf(sources)
-  if (existsSync(join(root, 'coordinator/web/dist/index.html')) && readStamp('pages') === wanted) return
-  say('Building the web pages …')
+  const expected = digestOf(sources)
+  if (existsSync(join(root, 'coordinator/web/dist/index.html')) && readStamp('pages') === expected) return
+  report('Building the web pages …')
   run(
     node,
     [join(modules, 'vite/bin/vite.js'), 'build', '--logLevel', 'warn'],
     'the pages could not be built',
     join(root, 'coordinator/web'),
   )
-  writeStamp('pages', wanted)
+  writeStamp('pages', expected)
 }
 
 function filesBelow(folder) {
@@ -197,11 +197,11 @@ function run(program, args, complaint, cwd = root) {
     fail(1, `${complaint} (see above). Check the network and the free disk space, then run this again.`)
 }
 
-function say(line) {
+function report(line) {
   process.stderr.write(`${line}\n`)
 }
 
 function fail(code, message) {
-  say(message)
+  report(message)
   process.exit(code)
 }

@@ -54,7 +54,7 @@ test('the entries of a kind that were used last are kept, and any that may be in
   await make('e')
   expect(old.every((path) => existsSync(path))).toBe(true)
   await make('other', 'disk')
-  for (const [place, path] of old.entries()) utimesSync(path, LONG_AGO + place, LONG_AGO + place)
+  for (const [position, path] of old.entries()) utimesSync(path, LONG_AGO + position, LONG_AGO + position)
   // Used again: not of long ago any more.
   takeEntry(cache, nameOf('a'))
   await make('f')

@@ -75,7 +75,8 @@ function sweep(cache: string, kind: string): void {
     .map((name) => ({ name, usedAt: statSync(join(cache, name)).mtimeMs }))
     .sort((one, other) => other.usedAt - one.usedAt)
     .filter(
-      ({ usedAt }, place) => place >= MAX_ENTRIES || (place >= KEPT_ENTRIES && Date.now() - usedAt > SURELY_UNUSED_MS),
+      ({ usedAt }, position) =>
+        position >= MAX_ENTRIES || (position >= KEPT_ENTRIES && Date.now() - usedAt > SURELY_UNUSED_MS),
     )
   for (const { name } of old) rmSync(join(cache, name), { recursive: true, force: true })
 }

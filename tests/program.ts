@@ -68,17 +68,17 @@ export function startProgram(program: string, args: readonly string[], options: 
     env: { ...process.env, FORCE_COLOR: undefined, NO_COLOR: '1', ...options.env, PATH: path },
     stdio: ['pipe', 'pipe', 'pipe'],
   })
-  const said = { stdout: '', stderr: '' }
+  const output = { stdout: '', stderr: '' }
   child.stdout.setEncoding('utf8').on('data', (text: string) => {
-    said.stdout += text
+    output.stdout += text
   })
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
-    said.stderr += text
+    output.stderr += text
   })
   child.stdin.on('error', () => undefined)
   if (options.isStdinOpen !== true) child.stdin.end(options.stdin ?? '')
   const ended = new Promise<Ended>((resolve, reject) =>
-    child.on('error', reject).on('close', (code, signal) => resolve({ code, signal, ...said })),
+    child.on('error', reject).on('close', (code, signal) => resolve({ code, signal, ...output })),
   )
   const stop = async (signal: NodeJS.Signals = 'SIGTERM') => {
     child.kill(signal)
@@ -92,7 +92,7 @@ export function startProgram(program: string, args: readonly string[], options: 
     await last
     return end
   }
-  return { pid: child.pid ?? 0, child, stdout: () => said.stdout, stderr: () => said.stderr, ended, stop }
+  return { pid: child.pid ?? 0, child, stdout: () => output.stdout, stderr: () => output.stderr, ended, stop }
 }
 
 /** What a program has printed when it has ended. @throws when it has failed */

@@ -43,9 +43,9 @@ import { addContextImport } from './commands/context/import.ts'
 import { addContextList } from './commands/context/list.ts'
 import { addContextNew } from './commands/context/new.ts'
 import { addContextPlan } from './commands/context/plan.ts'
-import { addContextPublish } from './commands/context/publish.ts'
 import { addContextRename } from './commands/context/rename.ts'
 import { addContextRender } from './commands/context/render.ts'
+import { addContextSave } from './commands/context/save.ts'
 import { addContextShare, addContextTake } from './commands/context/share.ts'
 import { addContextShow } from './commands/context/show.ts'
 import { addContextUserData } from './commands/context/user-data.ts'
@@ -90,7 +90,7 @@ Getting started:
   muster context new                                 # List context templates
   muster context validate my.context                 # Validate a context offline
   muster login --server https://muster.example.org   # Sign in
-  muster context publish my.context --name mine      # Save the context
+  muster context save my.context --name mine         # Save the context
   muster pair WDJB-MJHT --context mine               # Apply it to the machine that shows this PIN
   muster vm run mine --image debian.qcow2            # Or apply it to a new local VM
   muster cluster deploy analysis.yaml                # Deploy a cluster to your clouds
@@ -145,7 +145,7 @@ const CONTEXT_COMMANDS = [
   addContextNew,
   addContextValidate,
   addContextPlan,
-  addContextPublish,
+  addContextSave,
   addContextList,
   addContextShow,
   addContextDiff,

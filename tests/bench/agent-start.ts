@@ -8,12 +8,12 @@ export const agentStart: Benchmark = {
   name: 'pin',
   title: 'From the start of the agent to the PIN on its console',
   missing: () => undefined,
-  async run({ runs, say }) {
+  async run({ runs, report }) {
     const coordinator = await startCoordinator()
     const times: number[] = []
     try {
       for (let run = 0; run < runs; run++) {
-        say(`pin: run ${run + 1} of ${runs}`)
+        report(`pin: run ${run + 1} of ${runs}`)
         const start = performance.now()
         const machine = startMachine(coordinator.url)
         try {

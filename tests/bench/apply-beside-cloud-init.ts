@@ -26,13 +26,13 @@ export const applyBesideCloudInit: Benchmark = {
   title:
     'atlas-desktop.context applied to a Debian tree, beside cloud-init doing the same users, groups, files and environment',
   missing: () => (canBuildTrees() && hasProgram('unshare') ? undefined : 'needs root, mmdebstrap and unshare'),
-  async run({ runs, say }) {
+  async run({ runs, report }) {
     using agent = await shippedCopy('muster-agent')
-    const made = await readWishes()
+    const made = await readDesiredState()
     await measureAgent([agent.file])
     const costs = { shipped: [] as Cost[], source: [] as Cost[], boot: [] as Cost[], oneCall: [] as Cost[] }
     for (let run = 0; run < runs; run++) {
-      say(`apply: run ${run + 1} of ${runs}`)
+      report(`apply: run ${run + 1} of ${runs}`)
       costs.shipped.push(await measureAgent([agent.file]))
       costs.source.push(await measureAgent([AGENT]))
       costs.boot.push(await measureCloudInit(BOOT, made))
@@ -58,10 +58,10 @@ export const applyBesideCloudInit: Benchmark = {
 
 function target(form: string, boot: readonly Cost[], agent: readonly Cost[]) {
   const measured = ratio(boot, agent, 'wallMs')
-  return { wish: `apply at least 5 times as fast as cloud-init's run (wall), ${form}`, measured, isMet: measured >= 5 }
+  return { goal: `apply at least 5 times as fast as cloud-init's run (wall), ${form}`, measured, isMet: measured >= 5 }
 }
 
-async function readWishes(): Promise<MadeByAgent> {
+async function readDesiredState(): Promise<MadeByAgent> {
   using before = await copyTree(WITH_CLOUD_INIT)
   using after = await copyTree(WITH_CLOUD_INIT)
   measureProgram([AGENT, 'apply', libraryPath('atlas-desktop'), '--root', after.root])

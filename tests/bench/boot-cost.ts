@@ -23,7 +23,7 @@ export const bootCost: Benchmark = {
   name: 'boot',
   title: 'The agent at boot, in a machine of systemd-nspawn, beside cloud-init in the same boot',
   missing: () => imageMissing() ?? nspawnMaker.missing() ?? labMissing(),
-  async run({ runs, say }) {
+  async run({ runs, report }) {
     await testImage('baked')
     const boots = { baked: [] as Boot[], stock: [] as Boot[] }
     let chain = ''
@@ -31,7 +31,7 @@ export const bootCost: Benchmark = {
     const site = await createSite(nspawnMaker)
     try {
       for (let turn = 0; turn < turns; turn++) {
-        say(`boot: turn ${turn + 1} of ${turns}`)
+        report(`boot: turn ${turn + 1} of ${turns}`)
         for (const variant of ['stock', 'baked'] as const) {
           const machine = await startNew(site, variant, turn)
           const shell = await logIn(machine.console(), ROOT.name, ROOT.password)
@@ -59,14 +59,14 @@ export const bootCost: Benchmark = {
       targets: [],
       notes: [
         `medians of ${turns} first boots each, in turns; cloud-init sets a password and does nothing else`,
-        `critical chain of the last: ${chainWords(chain)}`,
+        `critical chain of the last: ${formatChain(chain)}`,
       ],
     }
   },
 }
 
 /** The units that the agent has waited for, latest first, with when each was up. */
-function chainWords(chain: string): string {
+function formatChain(chain: string): string {
   const units = chain.split('\n').filter((line) => line.includes('@'))
   return units
     .slice(0, 6)

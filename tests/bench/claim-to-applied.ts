@@ -17,14 +17,14 @@ export const claimToApplied: Benchmark = {
   name: 'claim',
   title: 'From the claim of a PIN to atlas-desktop.context applied in a Debian tree',
   missing: () => (canBuildTrees() ? undefined : 'needs root and mmdebstrap'),
-  async run({ runs, say }) {
+  async run({ runs, report }) {
     const coordinator = await startCoordinator()
     const person = await signUp(coordinator.url)
     const text = readFilledIn('atlas-desktop')
     const times: number[] = []
     try {
       for (let run = 0; run < runs; run++) {
-        say(`claim: run ${run + 1} of ${runs}`)
+        report(`claim: run ${run + 1} of ${runs}`)
         using tree = await copyTree()
         const machine = startMachine(coordinator.url, tree.root)
         try {
@@ -50,7 +50,7 @@ export const claimToApplied: Benchmark = {
           numbers: { 'median ms': middle, 'p90 ms': quantile(times, 0.9), runs },
         },
       ],
-      targets: [{ wish: 'claim to applied under 2000 ms (median)', measured: middle, isMet: middle < TARGET_MS }],
+      targets: [{ goal: 'claim to applied under 2000 ms (median)', measured: middle, isMet: middle < TARGET_MS }],
       notes: ['the owner approves at once; a coordinator and an agent as processes on loopback'],
     }
   },

@@ -1,7 +1,7 @@
 import { planContext } from '@muster/contexts/plan/plan-context.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
 import { Bench } from 'tinybench'
-import { FACTS } from '../browser/contexts-entry.ts'
+import { FACTS } from '../browser/contexts/contexts-entry.ts'
 import { LIBRARY, readLibrary } from '../library.ts'
 import type { Benchmark, BenchRow } from './report.ts'
 

@@ -15,11 +15,11 @@ export const idleWorkers: Benchmark = {
   name: 'idle-workers',
   title: 'A Slurm cluster without jobs on two real clouds, with its head and its cloud agents',
   missing: batchCloudsMissing,
-  async run({ runs, minutes = runs < FULL_RUNS ? MINUTES.quick : MINUTES.full, say }) {
+  async run({ runs, minutes = runs < FULL_RUNS ? MINUTES.quick : MINUTES.full, report }) {
     const clouds = await startBatchClouds()
     try {
       const watcher = clouds.startScript('watch-idle.ts', String(minutes))
-      watcher.child.stderr?.on('data', (line: string) => say(`idle-workers: ${line.trimEnd()}`))
+      watcher.child.stderr?.on('data', (line: string) => report(`idle-workers: ${line.trimEnd()}`))
       return resultOf(JSON.parse(await outputOf(watcher)) as readonly IdleMachine[], minutes)
     } finally {
       await clouds.remove()
@@ -33,7 +33,7 @@ function resultOf(machines: readonly IdleMachine[], minutes: number): BenchResul
   const target = (key: keyof typeof LIMITS, unit: string) => {
     const measured = Math.max(...byCloud.map((workers) => median(workers.map((worker) => worker[key]))))
     return {
-      wish: `in each cloud, the median worker needs ≤ ${LIMITS[key]} ${unit}`,
+      goal: `in each cloud, the median worker needs ≤ ${LIMITS[key]} ${unit}`,
       measured,
       isMet: measured <= LIMITS[key],
     }

@@ -1,5 +1,5 @@
+import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { aborted } from '@muster/runtime/async/aborted.ts'
-import { messageOf } from '@muster/runtime/logging/message-of.ts'
 import { type KilledStep, runWithKills } from '../kills/kill-run.ts'
 import { startKillWorld } from '../kills/kill-world.ts'
 import type { Benchmark, BenchResult } from './report.ts'
@@ -18,7 +18,7 @@ export const kills: Benchmark = {
   title: 'Clusters on two clouds while coordinator, cloud agents and machines are killed',
   heedsSignal: true,
   missing: () => undefined,
-  async run({ signal, runs, seeds = { first: 1, last: runs < FULL_RUNS ? SEEDS.quick : SEEDS.full }, say }) {
+  async run({ signal, runs, seeds = { first: 1, last: runs < FULL_RUNS ? SEEDS.quick : SEEDS.full }, report }) {
     const steps: KilledStep[] = []
     const failures: string[] = []
     let next = seeds.first
@@ -30,12 +30,12 @@ export const kills: Benchmark = {
           const done = await Promise.race([runWithKills(world, next), aborted(signal)])
           if (done === undefined) break
           steps.push(...done)
-          for (const step of done) say(`kills: seed ${next}: ${stepWords(step)}`)
+          for (const step of done) report(`kills: seed ${next}: ${formatStep(step)}`)
         } catch (error) {
           // Ctrl-C in a terminal reaches the programs too.
           if (signal.aborted) break
           failures.push(messageOf(error))
-          say(`kills: FAILED, ${messageOf(error)}`)
+          report(`kills: FAILED, ${messageOf(error)}`)
           // What it has left would disturb the next ones, so these get a new world.
           isWhole = false
         }
@@ -45,7 +45,7 @@ export const kills: Benchmark = {
   },
 }
 
-function stepWords({ step, victim, killedAfterMs, healedAfterMs }: KilledStep): string {
+function formatStep({ step, victim, killedAfterMs, healedAfterMs }: KilledStep): string {
   return `${step}, ${victim} killed after ${killedAfterMs} ms, whole ${Math.round(healedAfterMs)} ms later`
 }
 
@@ -67,11 +67,11 @@ function resultOf(steps: readonly KilledStep[], failures: readonly string[], cou
     rows,
     targets: [
       {
-        wish: `all ${count} clusters were what was wanted in the end, and left nothing`,
+        goal: `all ${count} clusters were what was wanted in the end, and left nothing`,
         measured: whole,
         isMet: whole === count,
       },
-      { wish: 'seconds until all is as wanted ≤ 120', measured: longest / 1000, isMet: longest <= HEAL_LIMIT_MS },
+      { goal: 'seconds until all is as wanted ≤ 120', measured: longest / 1000, isMet: longest <= HEAL_LIMIT_MS },
     ],
     notes: [
       'times are from the kill until ledgers, mesh and processes agree on what is wanted, the rest of the step included',

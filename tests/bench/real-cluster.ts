@@ -18,7 +18,7 @@ export const realCluster: Benchmark = {
   name: 'cluster',
   title: 'A Slurm cluster with caches on two real clouds, beside the same machines started by hand',
   missing: batchCloudsMissing,
-  async run({ runs, say }) {
+  async run({ runs, report }) {
     const clouds = await startBatchClouds()
     const seconds = { byHand: [] as number[], muster: [] as number[] }
     try {
@@ -27,7 +27,7 @@ export const realCluster: Benchmark = {
       for (let turn = 1; turn <= Math.min(runs, MAX_TURNS); turn++) {
         seconds.byHand.push(await timeByHand(clouds))
         seconds.muster.push(Number(await outputOf(clouds.startScript('time-deployment.ts'))))
-        say(`cluster: turn ${turn}: ${seconds.byHand.at(-1)} s by hand, ${seconds.muster.at(-1)} s with Muster`)
+        report(`cluster: turn ${turn}: ${seconds.byHand.at(-1)} s by hand, ${seconds.muster.at(-1)} s with Muster`)
       }
     } finally {
       await clouds.remove()
@@ -40,7 +40,7 @@ export const realCluster: Benchmark = {
       name: realCluster.name,
       title: realCluster.title,
       rows: [row('muster cluster deploy', seconds.muster), row('a shell script', seconds.byHand)],
-      targets: [{ wish: `times the script, at most ${MAX_RATIO}`, measured: ratio, isMet: ratio <= MAX_RATIO }],
+      targets: [{ goal: `times the script, at most ${MAX_RATIO}`, measured: ratio, isMet: ratio <= MAX_RATIO }],
       notes: ['until srun has answered from four workers; the images differ in the agent only'],
     }
   },

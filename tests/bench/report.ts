@@ -16,7 +16,7 @@ export interface BenchRow {
 
 /** A number that was to be reached. */
 export interface BenchTarget {
-  readonly wish: string
+  readonly goal: string
   readonly measured: number
   readonly isMet: boolean
 }
@@ -49,7 +49,7 @@ export interface BenchOptions {
   readonly seeds?: { readonly first: number; readonly last: number }
   /** Whether seeds that a former run of the same range has passed are left out. */
   readonly isResumed: boolean
-  say(line: string): void
+  report(line: string): void
 }
 
 /** Renders a result as text, columns aligned. */
@@ -66,7 +66,7 @@ export function renderResult(result: BenchResult): string {
       .join('  '),
   )
   const targets = result.targets.map(
-    ({ wish, measured, isMet }) => `target: ${wish}: ${renderNumber(measured)}, ${isMet ? 'met' : 'NOT MET'}`,
+    ({ goal, measured, isMet }) => `target: ${goal}: ${renderNumber(measured)}, ${isMet ? 'met' : 'NOT MET'}`,
   )
   const notes = result.notes.map((note) => `note: ${note}`)
   return [result.title, '-'.repeat(result.title.length), ...lines, ...targets, ...notes, ''].join('\n')

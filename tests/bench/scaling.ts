@@ -18,13 +18,13 @@ export const scaling: Benchmark = {
   name: 'scaling',
   title: "Clusters that grow and shrink with their queue: Muster beside Slurm's own power saving",
   missing: batchCloudsMissing,
-  async run({ say }) {
+  async run({ report }) {
     const clouds = await startBatchClouds()
     try {
       const { archive = '' } = await testImage('stock', { hasBatch: true, hasArchive: true })
       await clouds.addImage(archive, PLAIN_IMAGE)
       const player = clouds.startScript('traces/play-traces.ts', PLAIN_IMAGE)
-      player.child.stdout?.on('data', (line: string) => say(`scaling: ${line.trimEnd()}`))
+      player.child.stdout?.on('data', (line: string) => report(`scaling: ${line.trimEnd()}`))
       const outcomes = await outcomesOf(player)
       const ofMuster = outcomes.filter(({ scaler }) => scaler === 'muster')
       const lost = ofMuster.reduce((sum, { outcome }) => sum + outcome.lost, 0)
@@ -35,7 +35,7 @@ export const scaling: Benchmark = {
           const peer = outcomes.find((one) => one.trace === trace && one.scaler === 'slurm')
           return peer === undefined ? [] : rowsOf(trace, outcome, peer.outcome)
         }),
-        targets: [{ wish: 'jobs that Muster has lost: none', measured: lost, isMet: lost === 0 }],
+        targets: [{ goal: 'jobs that Muster has lost: none', measured: lost, isMet: lost === 0 }],
         notes: [
           'a real LXD on this computer; 7 workers at most, each with a processor, and gone after 20 s without a job',
           'traces of the simulations with fewer jobs, in which an hour takes a minute; machines boot no faster for that',

@@ -12,7 +12,7 @@ afterEach(() => rmSync(folder, { recursive: true }))
 
 /** @param behave - what comes of a seed */
 async function runFive(behave: (seed: number) => readonly string[], isResumed: boolean) {
-  const [ran, said]: [number[], string[]] = [[], []]
+  const [ran, output]: [number[], string[]] = [[], []]
   const run = async (seed: number) => {
     ran.push(seed)
     const problems = behave(seed)
@@ -26,8 +26,8 @@ async function runFive(behave: (seed: number) => readonly string[], isResumed: b
     file: join(folder, 'seeds', 'storm.log'),
     isResumed,
   }
-  const done = runSeeds({ ...options, say: (line) => said.push(line) })
-  return { ran, said, result: await done.catch(() => undefined) }
+  const done = runSeeds({ ...options, report: (line) => output.push(line) })
+  return { ran, output, result: await done.catch(() => undefined) }
 }
 
 test('a run that was stopped goes on with the seeds that are left, and tries those again that have failed', async () => {
@@ -35,7 +35,7 @@ test('a run that was stopped goes on with the seeds that are left, and tries tho
     if (seed === 4) throw new Error('killed')
     return seed === 2 ? ['two heads'] : []
   }, false)
-  expect(stopped).toMatchObject({ ran: [1, 2, 3, 4], said: ['FAILED: seed 2, storm: two heads'] })
+  expect(stopped).toMatchObject({ ran: [1, 2, 3, 4], output: ['FAILED: seed 2, storm: two heads'] })
   appendFileSync(join(folder, 'seeds', 'storm.log'), '0123 {"se')
 
   const resumed = await runFive((seed) => (seed === 5 ? ['no head'] : []), true)

@@ -1,6 +1,6 @@
 import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { spanWords } from '@muster/protocol/format/duration.ts'
+import { formatDuration } from '@muster/protocol/format/duration.ts'
 import { decodeLines, encodeLine } from '@muster/runtime/files/checked-lines.ts'
 import { type Static, Type } from 'typebox'
 import { Value } from 'typebox/value'
@@ -16,7 +16,7 @@ export interface SeedOutcome {
 }
 
 /** Which simulations are run how often. */
-export interface SeedRunsOptions extends Pick<BenchOptions, 'say'> {
+export interface SeedRunsOptions extends Pick<BenchOptions, 'report'> {
   readonly simulations: readonly Pick<Simulation, 'name' | 'title'>[]
   /** Each runs all simulations with one seed at a time. */
   readonly runners: readonly ((seed: number) => Promise<SeedOutcome>)[]
@@ -41,16 +41,16 @@ const SeedResult = Type.Object({
 })
 type SeedResult = Static<typeof SeedResult>
 
-const TELL_EVERY_MS = 60_000
+const REPORT_INTERVAL_MS = 60_000
 
 /** Runs all simulations with each seed. A failure is told at once, and what is done is kept when the run is stopped. */
 export async function runSeeds(options: SeedRunsOptions): Promise<SeedRuns> {
-  const { simulations, runners, seeds, file, isResumed, say } = options
+  const { simulations, runners, seeds, file, isResumed, report } = options
   const results = openResults(file, isResumed)
   const all = Array.from({ length: seeds.last - seeds.first + 1 }, (_, index) => seeds.first + index)
   const open = all.filter((seed) => !hasPassed(results.get(seed)))
   const spentMs = new Map<string, number>()
-  const tellProgress = createProgress(open.length, say)
+  const reportProgress = createProgress(open.length, report)
   const left = open.values()
   const runLeft = async (run: SeedRunsOptions['runners'][number]) => {
     for (const seed of left) {
@@ -58,8 +58,8 @@ export async function runSeeds(options: SeedRunsOptions): Promise<SeedRuns> {
       results.set(seed, { seed, problems })
       appendFileSync(file, encodeLine({ seed, problems }))
       for (const [name, ms] of Object.entries(spent)) spentMs.set(name, (spentMs.get(name) ?? 0) + ms)
-      for (const words of failuresOf({ seed, problems })) say(`FAILED: ${words}`)
-      tellProgress()
+      for (const text of failuresOf({ seed, problems })) report(`FAILED: ${text}`)
+      reportProgress()
     }
   }
   await Promise.all(runners.map(runLeft))
@@ -67,15 +67,15 @@ export async function runSeeds(options: SeedRunsOptions): Promise<SeedRuns> {
 }
 
 /** @returns takes note of one more seed that is done */
-function createProgress(count: number, say: (line: string) => void): () => void {
+function createProgress(count: number, report: (line: string) => void): () => void {
   const startedAt = performance.now()
-  let [done, toldAt] = [0, startedAt]
+  let [done, reportedAt] = [0, startedAt]
   return () => {
     done += 1
     const now = performance.now()
-    if (now - toldAt < TELL_EVERY_MS) return
-    toldAt = now
-    say(`${done} of ${count} seeds are done; ${spanWords(((now - startedAt) / done) * (count - done))} left`)
+    if (now - reportedAt < REPORT_INTERVAL_MS) return
+    reportedAt = now
+    report(`${done} of ${count} seeds are done; ${formatDuration(((now - startedAt) / done) * (count - done))} left`)
   }
 }
 

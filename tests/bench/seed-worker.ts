@@ -1,5 +1,5 @@
 import { parentPort, workerData } from 'node:worker_threads'
-import { compileSchemas } from './compiled-schemas.ts'
+import { compileSchemas } from './coordinator/compiled-schemas.ts'
 import { usePlainBuiltins } from './plain-builtins.ts'
 import type { SeedOutcome } from './seed-runs.ts'
 import type { SIMULATIONS, Simulation } from './simulations.ts'

@@ -13,7 +13,7 @@ const YOUNG_MB = 64
 /** Runs all simulations of a benchmark with each seed, on all processors. */
 export async function runOnAllProcessors(
   benchmark: keyof typeof SIMULATIONS,
-  { seeds, isResumed, say }: Required<Pick<BenchOptions, 'seeds' | 'isResumed' | 'say'>>,
+  { seeds, isResumed, report }: Required<Pick<BenchOptions, 'seeds' | 'isResumed' | 'report'>>,
 ): Promise<SeedRuns> {
   const entry = new URL('./seed-worker.ts', import.meta.url)
   const options = { workerData: benchmark, resourceLimits: { maxYoungGenerationSizeMb: YOUNG_MB } }
@@ -26,7 +26,7 @@ export async function runOnAllProcessors(
   // Ranges that run at the same time do not meet.
   const file = join(PROJECT_ROOT, 'bench-results', 'seeds', `${benchmark}-${seeds.first}-${seeds.last}.log`)
   try {
-    return await runSeeds({ simulations: SIMULATIONS[benchmark], runners, seeds, file, isResumed, say })
+    return await runSeeds({ simulations: SIMULATIONS[benchmark], runners, seeds, file, isResumed, report })
   } finally {
     await Promise.all(workers.map((worker) => worker.terminate()))
   }

@@ -11,7 +11,7 @@ const muster = (...args: readonly string[]) => people.as('alice', args)
 beforeAll(async () => {
   people = await startPeopleHere(['alice'])
   const file = people.cli.file('lab.context', '[cernvm]\norganisations=ALICE\n')
-  for (const name of ['lab', 'desk']) await muster('context', 'publish', file, '--name', name)
+  for (const name of ['lab', 'desk']) await muster('context', 'save', file, '--name', name)
   for (const name of ['one', 'two', 'other', 'three']) {
     const machine = await issueMachine(people.url)
     const pairing = muster('pair', machine.pin, '--context', name === 'other' ? 'desk' : 'lab', '--yes')

@@ -27,38 +27,38 @@ beforeEach(async () => {
 afterEach(() => cli[Symbol.dispose]())
 
 const muster = (args: readonly string[], stdin = '') => cli.run(args, { env: { MUSTER_TOKEN: token }, stdin })
-const publish = (text: string, ...more: readonly string[]) =>
-  muster(['context', 'publish', '-', '--name', 'atlas', ...more], text)
+const saveContext = (text: string, ...more: readonly string[]) =>
+  muster(['context', 'save', '-', '--name', 'atlas', ...more], text)
 
-describe('muster context publish', () => {
+describe('muster context save', () => {
   test('makes a context, then versions of it, and no version of an unchanged text', async () => {
-    expect(await publish(ONE)).toMatchObject({ code: 0, stdout: expect.stringContaining('Saved atlas@1') })
-    expect(await publish(TWO, '--note', 'for ATLAS')).toMatchObject({ stdout: expect.stringContaining('atlas@2') })
-    expect(await publish(TWO)).toMatchObject({ code: 0, stdout: expect.stringContaining('is already up to date') })
+    expect(await saveContext(ONE)).toMatchObject({ code: 0, stdout: expect.stringContaining('Saved atlas@1') })
+    expect(await saveContext(TWO, '--note', 'for ATLAS')).toMatchObject({ stdout: expect.stringContaining('atlas@2') })
+    expect(await saveContext(TWO)).toMatchObject({ code: 0, stdout: expect.stringContaining('is already up to date') })
     const [context] = (await alice.api.contexts.list()).items
     expect(context?.latest).toMatchObject({ version: 2, note: 'for ATLAS', format: 'plain' })
   })
 
   test('describes a new context by its own heading, unless it is sealed', async () => {
     const text = `# A desk\n#\n# For those who sit.\n\n${ONE}`
-    await publish(text)
+    await saveContext(text)
     expect((await muster(['context', 'list'])).stdout).toContain('A desk: For those who sit.')
     const passphraseFile = cli.file('passphrase', `${PASSPHRASE}\n`)
-    await publish(text, '--name', 'sealed', '--seal', '--passphrase-file', passphraseFile)
+    await saveContext(text, '--name', 'sealed', '--seal', '--passphrase-file', passphraseFile)
     const [sealed] = (await alice.api.contexts.list({ name: 'sealed' })).items
     expect(sealed).toMatchObject({ description: '', latest: { format: 'age' } })
   })
 
   test('keeps the description until another is given', async () => {
-    await publish(ONE, '--description', 'the first')
-    await publish(TWO)
+    await saveContext(ONE, '--description', 'the first')
+    await saveContext(TWO)
     expect((await alice.api.contexts.list()).items[0]?.description).toBe('the first')
-    await publish(ONE, '--description', 'the second')
+    await saveContext(ONE, '--description', 'the second')
     expect((await alice.api.contexts.list()).items[0]?.description).toBe('the second')
   })
 
   test('refuses a context with errors before it asks the coordinator, and exits 65', async () => {
-    const ended = await publish('[cernvm]\nusrs=x\n', '--strict')
+    const ended = await saveContext('[cernvm]\nusrs=x\n', '--strict')
     expect(ended).toMatchObject({ code: 65, stdout: '', stderr: expect.stringContaining('error[unknown-key]') })
     expect((await alice.api.contexts.list()).items).toEqual([])
   })
@@ -66,7 +66,7 @@ describe('muster context publish', () => {
   test('seals here: neither text nor passphrase reach the coordinator', async () => {
     const file = cli.file('sealed.context', ONE)
     const passphraseFile = cli.file('passphrase', `${PASSPHRASE}\n`)
-    const sealing = ['context', 'publish', file, '--name', 'atlas', '--seal', '--passphrase-file', passphraseFile]
+    const sealing = ['context', 'save', file, '--name', 'atlas', '--seal', '--passphrase-file', passphraseFile]
     expect(await muster(sealing)).toMatchObject({ code: 0, stdout: expect.stringContaining('(sealed)') })
     const [context] = (await alice.api.contexts.list()).items
     const stored = await alice.api.contexts.version(context?.id ?? '', 1)
@@ -83,13 +83,13 @@ describe('muster context publish', () => {
     })
     const unasked = await muster(['context', 'show', 'atlas', '--text'])
     expect(unasked).toMatchObject({ code: 65, stderr: expect.stringContaining('--passphrase-file') })
-    expect(await publish(TWO)).toMatchObject({ code: 64, stderr: expect.stringContaining('is sealed') })
-    expect(await publish(TWO, '--plain')).toMatchObject({ code: 0 })
+    expect(await saveContext(TWO)).toMatchObject({ code: 64, stderr: expect.stringContaining('is sealed') })
+    expect(await saveContext(TWO, '--plain')).toMatchObject({ code: 0 })
   })
 
   test('refuses a passphrase that is too short, and exits 65', async () => {
     const file = cli.file('a.context', ONE)
-    const sealing = ['context', 'publish', file, '--name', 'atlas', '--seal', '--passphrase-file', '-']
+    const sealing = ['context', 'save', file, '--name', 'atlas', '--seal', '--passphrase-file', '-']
     const ended = await muster(sealing, 'short')
     expect(ended).toMatchObject({ code: 65, stderr: expect.stringContaining('error[weak-passphrase]') })
     expect(ended.stderr).not.toContain('short\n')
@@ -103,22 +103,22 @@ describe('muster context publish', () => {
     [['--name', 'a', '--seal', '--passphrase-file', '-']],
     [[]],
   ])('refuses options that make no sense, and exits 64: %j', async (options) => {
-    expect(await muster(['context', 'publish', '-', ...options], ONE)).toMatchObject({ code: 64, stdout: '' })
+    expect(await muster(['context', 'save', '-', ...options], ONE)).toMatchObject({ code: 64, stdout: '' })
   })
 })
 
 describe('muster context list, show, diff and clone', () => {
   test('list contexts as a table and as JSON', async () => {
     expect(await muster(['context', 'list'])).toMatchObject({ code: 0, stdout: 'No contexts.\n' })
-    await publish(ONE)
+    await saveContext(ONE)
     expect((await muster(['context', 'list'])).stdout).toMatch(/^NAME +VERSION .*\natlas +1 +no /)
     const { contexts } = JSON.parse((await muster(['context', 'list', '--json'])).stdout)
     expect(contexts).toMatchObject([{ name: 'atlas', latest: { version: 1 } }])
   })
 
   test('show a context with its versions, and the text of one', async () => {
-    await publish(ONE, '--note', 'first')
-    await publish(TWO)
+    await saveContext(ONE, '--note', 'first')
+    await saveContext(TWO)
     expect((await muster(['context', 'show', 'atlas'])).stdout).toMatch(
       /name +atlas[\s\S]*\n2 +no[\s\S]*\n1 +no.*first/,
     )
@@ -128,8 +128,8 @@ describe('muster context list, show, diff and clone', () => {
   })
 
   test('diff exits 2 for a difference and 0 for none', async () => {
-    await publish(ONE)
-    await publish(TWO)
+    await saveContext(ONE)
+    await saveContext(TWO)
     const different = await muster(['context', 'diff', 'atlas@1', 'atlas@2'])
     expect(different).toMatchObject({ code: 2 })
     expect(different.stdout).toContain('-organisations=ALICE\n+organisations=ATLAS')
@@ -140,8 +140,8 @@ describe('muster context list, show, diff and clone', () => {
   })
 
   test('clone makes a new context from a version', async () => {
-    await publish(ONE)
-    await publish(TWO)
+    await saveContext(ONE)
+    await saveContext(TWO)
     expect(await muster(['context', 'clone', 'atlas@1', 'copy'])).toMatchObject({ code: 0 })
     expect((await muster(['context', 'show', 'copy', '--text'])).stdout).toBe(ONE)
     expect(await muster(['context', 'clone', 'atlas', 'copy'])).toMatchObject({
@@ -161,7 +161,7 @@ describe('muster context list, show, diff and clone', () => {
   })
 
   test('show of a version that does not exist exits 1', async () => {
-    await publish(ONE)
+    await saveContext(ONE)
     expect(await muster(['context', 'show', 'atlas@7', '--text'])).toMatchObject({
       code: 1,
       stderr: expect.stringContaining('the latest is 1'),
@@ -169,12 +169,12 @@ describe('muster context list, show, diff and clone', () => {
   })
 
   test("another person's context is not there", async () => {
-    await publish(ONE)
+    await saveContext(ONE)
     const bob = await signUp(coordinator.url, 'bob')
     const other = await bob.api.accounts.createToken({ name: 'x', scopes: ['contexts:read'], expiresInDays: 1 })
     const ended = await cli.run(['context', 'show', 'atlas'], { env: { MUSTER_TOKEN: other.token } })
     expect(ended).toMatchObject({ code: 1, stderr: expect.stringContaining('error[not-found]') })
-    const writing = await cli.run(['context', 'publish', '-', '--name', 'n'], {
+    const writing = await cli.run(['context', 'save', '-', '--name', 'n'], {
       env: { MUSTER_TOKEN: other.token },
       stdin: ONE,
     })

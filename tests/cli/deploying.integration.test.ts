@@ -279,7 +279,7 @@ Definition changes:
   test('plan refuses a context that waits for a service which is not there', async () => {
     await using _agent = await addCloud()
     const lonely = cli.file('lonely.context', '[cernvm]\nenvironment=PROXY={{service.sqiud.http}}\n')
-    expect(await muster('context', 'publish', lonely, '--name', 'lonely')).toMatchObject({ code: 0 })
+    expect(await muster('context', 'save', lonely, '--name', 'lonely')).toMatchObject({ code: 0 })
     const file = definition((text) => text.replace('context: head,', 'context: lonely,'))
     expect(await muster('cluster', 'plan', file)).toMatchObject({
       ...{ code: 1, stdout: '' },

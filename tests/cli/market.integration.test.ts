@@ -23,7 +23,7 @@ afterAll(() => people.stop())
 const as: PeopleHere['as'] = (...call) => people.as(...call)
 
 test('a context is published without the password in it, found, copied, and withdrawn', async () => {
-  await as('alice', ['context', 'publish', '-', '--name', 'desk'], TEXT)
+  await as('alice', ['context', 'save', '-', '--name', 'desk'], TEXT)
   const args = ['--summary', 'Desktop of ALICE', '--tag', 'alice']
   expect(await as('alice', ['market', 'publish', 'desk', ...args])).toMatchObject({ code: 64 })
   const refused = await as('alice', ['market', 'publish', 'desk', ...args, '--license', 'MIT'])
@@ -50,7 +50,7 @@ test('a context is published without the password in it, found, copied, and with
   expect(link.stdout).toBe(`${people.url}/market/alice/desk\n`)
   const secret = await as('bob', ['market', 'link', 'alice/desk', '--set', 'eve-password=x'])
   expect(secret.code).not.toBe(0)
-  await as('alice', ['context', 'publish', '-', '--name', 'desk'], '[cernvm]\norganisations=ATLAS\n')
+  await as('alice', ['context', 'save', '-', '--name', 'desk'], '[cernvm]\norganisations=ATLAS\n')
   await as('alice', ['market', 'publish', 'desk'])
   expect((await as('bob', ['context', 'origin', 'mine'])).stdout).toContain('version 3 is available')
   const changed = await as('bob', ['context', 'diff', 'alice/desk@2', 'alice/desk', '--plan'])
@@ -78,7 +78,7 @@ test('a context is published without the password in it, found, copied, and with
   // Names can be anything; the commands that are shown can be copied.
   const name = 'my desk; $(panic)'
   for (const text of ['[cernvm]\n', '[cernvm]\norganisations=LHCB\n']) {
-    await as('alice', ['context', 'publish', '-', '--name', name], text)
+    await as('alice', ['context', 'save', '-', '--name', name], text)
     await as('alice', ['market', 'publish', name, '--summary', 'A desk', '--license', 'MIT'])
     await as('bob', ['context', 'clone', `alice/${name}`, 'odd'])
   }
@@ -92,7 +92,7 @@ test('a context is published without the password in it, found, copied, and with
 })
 
 test('the definition of a cluster is published, and somebody else makes his own from it', async () => {
-  await as('alice', ['context', 'publish', '-', '--name', 'web'], '[cernvm]\norganisations=ALICE\n')
+  await as('alice', ['context', 'save', '-', '--name', 'web'], '[cernvm]\norganisations=ALICE\n')
   await as('alice', ['market', 'publish', 'web', '--summary', 'A web server', '--license', 'MIT'])
   expect(await as('alice', ['cluster', 'create', '-'], CLUSTER_DEFINITION)).toMatchObject({ code: 0 })
   const args = ['--summary', 'Web farm', '--license', 'MIT', '--cluster']
@@ -108,7 +108,7 @@ test('the definition of a cluster is published, and somebody else makes his own 
   expect((await as('bob', ['cluster', 'origin', 'mine'])).stdout).toBe('Copied from alice/farm@1.\n')
 
   const larger = CLUSTER_DEFINITION.replace('count: 1', 'count: 2').replace('web@1', 'web@2')
-  await as('alice', ['context', 'publish', '-', '--name', 'web'], '[cernvm]\norganisations=ATLAS\n')
+  await as('alice', ['context', 'save', '-', '--name', 'web'], '[cernvm]\norganisations=ATLAS\n')
   await as('alice', ['market', 'publish', 'web'])
   await as('alice', ['cluster', 'create', '-', '--update'], larger)
   await as('alice', ['market', 'publish', 'farm', '--cluster'])
@@ -138,7 +138,7 @@ test('the definition of a cluster is published, and somebody else makes his own 
 })
 
 test('a withdrawn version can still be named by those whose machines have it', async () => {
-  await as('alice', ['context', 'publish', '-', '--name', 'node'], '[cernvm]\norganisations=ALICE\n')
+  await as('alice', ['context', 'save', '-', '--name', 'node'], '[cernvm]\norganisations=ALICE\n')
   await as('alice', ['market', 'publish', 'node', '--summary', 'A node', '--license', 'MIT'])
   const machine = await issueMachine(people.url)
   const pairing = as('bob', ['pair', '-', '--context', 'alice/node', '--yes'], `${machine.pin}\n`)

@@ -55,7 +55,7 @@ const fetchReleased: typeof fetch = async (url, init) =>
   String(url).endsWith('/releases') ? Response.json(SERVED) : await fetch(url, init)
 
 test('a machine that cannot be paired leaves nothing on this computer', async () => {
-  await cli.run(['context', 'publish', '-', '--name', 'desk'], { env, stdin: '[cernvm]\norganisations=ALICE\n' })
+  await cli.run(['context', 'save', '-', '--name', 'desk'], { env, stdin: '[cernvm]\norganisations=ALICE\n' })
   const image = cli.file('image.qcow2', 'an image')
   // Of a command that was killed when it had just begun.
   mkdirSync(join(cli.folder, 'state/muster/vms/.desk'), { recursive: true })

@@ -160,7 +160,7 @@ describe.runIf(hasPseudoTerminal())('at a terminal', () => {
 
   test('publish asks for a new passphrase twice, and refuses two different ones', async () => {
     const file = cli.file('a.context', TEXT)
-    const publishing = ['context', 'publish', file, '--name', 'asked', '--seal']
+    const publishing = ['context', 'save', file, '--name', 'asked', '--seal']
     const first = { prompt: 'New passphrase: ', typed: PASSPHRASE }
     const different = await atTerminal(publishing, [first, { prompt: 'Repeat the passphrase: ', typed: 'another one' }])
     expect(different).toMatchObject({ code: 64, stdout: expect.stringContaining('do not match') })

@@ -22,7 +22,7 @@ describe('muster context new', () => {
   test('writes one of them for its owner alone, and says how to go on', async () => {
     const file = join(cli.folder, 'mine.context')
     const { stdout } = await cli.run(['context', 'new', '--from', 'squid-cache', '--out', file])
-    expect(stdout).toContain(`muster context publish ${file} --name squid-cache`)
+    expect(stdout).toContain(`muster context save ${file} --name squid-cache`)
     expect(readFileSync(file, 'utf8')).toBe(readLibrary('squid-cache'))
     expect(statSync(file).mode & 0o777).toBe(0o600)
     const again = await cli.run(['context', 'new', '--from', 'desktop', '--out', file])

@@ -23,8 +23,7 @@ beforeAll(async () => {
 afterAll(() => people.stop())
 
 const as: PeopleHere['as'] = (...call) => people.as(...call)
-const publish = (login: string, name: string, text: string) =>
-  as(login, ['context', 'publish', '-', '--name', name], text)
+const publish = (login: string, name: string, text: string) => as(login, ['context', 'save', '-', '--name', name], text)
 
 test('a context is shared, edited and handed over', async () => {
   await publish('alice', 'web', TEXT)

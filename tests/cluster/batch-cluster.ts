@@ -5,7 +5,7 @@ import { type ClusterMachine, machinesOf, runIn } from './machines.ts'
 
 /** The cluster of this folder, and the person who changes it. */
 export interface BatchCluster
-  extends Pick<ClusterWorld, 'muster' | 'ask' | 'file' | 'coordinator' | 'close' | 'lastCopyAt'>,
+  extends Pick<ClusterWorld, 'muster' | 'musterJson' | 'file' | 'coordinator' | 'close' | 'lastCopyAt'>,
     AsyncDisposable {
   /** Publishes the contexts of all its services. @param campaign - see `contextsOf` */
   publish(campaign: string): Promise<void>
@@ -19,16 +19,16 @@ export interface BatchCluster
 }
 
 /** Starts a coordinator and the agents of both clouds; nothing is deployed yet. */
-export async function startBatchCluster(say: (line: string) => void): Promise<BatchCluster> {
+export async function startBatchCluster(report: (line: string) => void): Promise<BatchCluster> {
   const bed = readBed()
-  const world = await startClusterWorld(bed, say)
+  const world = await startClusterWorld(bed, report)
   const machines = async (service?: string) =>
     (await machinesOf(world, 'batch')).filter((one) => service === undefined || one.service === service)
   return {
     ...world,
     async publish(campaign) {
       for (const [name, text] of contextsOf(bed.control.address, campaign)) {
-        await world.muster('context', 'publish', world.file(`${name}.context`, text), '--name', name)
+        await world.muster('context', 'save', world.file(`${name}.context`, text), '--name', name)
       }
     },
     define: (workers) => world.file('batch.yaml', definitionOf(workers)),

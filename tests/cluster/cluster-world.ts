@@ -1,8 +1,8 @@
 import type { ApiClient } from '@muster/protocol/api/client.ts'
-import { ALL_SCOPES } from '@muster/protocol/wire/accounts.ts'
+import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
 import { createCommandLine } from '../cli/harness/command-line.ts'
+import { copiesIn } from '../clouds/backups.ts'
 import { type ConfiguredAgent, configureAgent } from '../clouds/configured-agent.ts'
-import { copiesIn } from '../clouds/kept-copies.ts'
 import type { LxdCloud } from '../clouds/lxd/lxd-clouds.ts'
 import { type Ended, PROJECT_ROOT } from '../program.ts'
 import { signUp } from '../running/account.ts'
@@ -17,7 +17,7 @@ export interface ClusterWorld extends AsyncDisposable {
   /** Runs `muster` to its end, and says what it says meanwhile. @returns its results @throws when it fails */
   muster(...args: readonly string[]): Promise<string>
   /** The same without a word and inside this process, for those who ask again and again. */
-  ask(...args: readonly string[]): Promise<string>
+  musterJson(...args: readonly string[]): Promise<string>
   /** The owner of a cloud lets nobody start machines there any more; its agent starts again for that. */
   close(cloud: string): Promise<void>
   /** When the newest copy of kept folders was taken that an agent has; epoch milliseconds, 0 before the first. */
@@ -36,7 +36,7 @@ const SILENT_SECONDS = '30'
 const START_LIMIT = { timeoutMs: 120_000 }
 
 /** Starts everything, with clouds that can be used; in the control network of the clouds. */
-export async function startClusterWorld(bed: Bed, say: (line: string) => void): Promise<ClusterWorld> {
+export async function startClusterWorld(bed: Bed, report: (line: string) => void): Promise<ClusterWorld> {
   await using stack = new AsyncDisposableStack()
   const coordinator = await startCoordinator({ address: bed.control.address })
   stack.defer(() => coordinator.stop())
@@ -49,13 +49,13 @@ export async function startClusterWorld(bed: Bed, say: (line: string) => void): 
 
   const env = { MUSTER_TOKEN: token }
   const muster = async (...args: readonly string[]) => {
-    say(`$ muster ${args.join(' ')}`)
+    report(`$ muster ${args.join(' ')}`)
     const program = cli.start(args, { env })
-    program.child.stderr?.on('data', (text: string) => say(text.trimEnd()))
+    program.child.stderr?.on('data', (text: string) => report(text.trimEnd()))
     return resultsOf(args, await program.ended)
   }
   // A program that starts every two seconds would take half a processor from the machines.
-  const ask = async (...args: readonly string[]) => resultsOf(args, await cli.run(args, { env }))
+  const musterJson = async (...args: readonly string[]) => resultsOf(args, await cli.run(args, { env }))
 
   const closing = new Map<string, () => Promise<void>>()
   const stateFolders: string[] = []
@@ -73,12 +73,12 @@ export async function startClusterWorld(bed: Bed, say: (line: string) => void): 
         agent.change({ max_machines: '0' })
         running = agent.start()
       })
-      await until(`the offer of ${cloud.name}`, () => offerOf(api, cloud.name), START_LIMIT)
+      await until(`the offer of ${cloud.name}`, () => catalogOf(api, cloud.name), START_LIMIT)
     }),
   )
   const started = stack.move()
   return {
-    ...{ api, coordinator, muster, ask, file: cli.file, shell },
+    ...{ api, coordinator, muster, musterJson, file: cli.file, shell },
     lastCopyAt: () => Math.max(0, ...stateFolders.flatMap(copiesIn).map(({ takenAt }) => Date.parse(takenAt))),
     close: async (cloud) => await closing.get(cloud)?.(),
     [Symbol.asyncDispose]: () => started.disposeAsync(),
@@ -99,7 +99,7 @@ function configureFor(cloud: LxdCloud, { control, image }: Bed, port: number): C
   }))
 }
 
-async function offerOf(api: ApiClient, name: string) {
+async function catalogOf(api: ApiClient, name: string) {
   const [cloud] = (await api.clouds.list({ name })).items
   return await api.clouds.catalog(cloud?.id ?? '').catch(() => undefined)
 }

@@ -82,8 +82,8 @@ test('deleted, it leaves nothing', async () => {
 })
 
 /** Jobs that have told this, each once: what is fetched again through a cache that was started again may come twice. */
-function jobsOf(word: 'begun' | 'done'): readonly string[] {
-  return [...new Set(origin.requests().flatMap((path) => path.split(`/${word}/`)[1] ?? []))].toSorted()
+function jobsOf(kind: 'begun' | 'done'): readonly string[] {
+  return [...new Set(origin.requests().flatMap((path) => path.split(`/${kind}/`)[1] ?? []))].toSorted()
 }
 
 async function campaignOf(machine: ClusterMachine): Promise<string | undefined> {

@@ -1,4 +1,4 @@
-import type { Deployment, MachineReport } from '@muster/protocol/wire/deployments.ts'
+import type { Deployment, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
 import { startProgram } from '../program.ts'
 import type { Bed } from './bed.ts'
 import type { ClusterWorld } from './cluster-world.ts'
@@ -9,8 +9,11 @@ export interface ClusterMachine extends MachineReport {
 }
 
 /** Machines of a deployed cluster, as its agents tell them. @param name - of the cluster */
-export async function machinesOf({ ask }: Pick<ClusterWorld, 'ask'>, name: string): Promise<readonly ClusterMachine[]> {
-  const shown = JSON.parse(await ask('cluster', 'show', name, '--via', '--json')) as { deployment: Deployment }
+export async function machinesOf(
+  { musterJson }: Pick<ClusterWorld, 'musterJson'>,
+  name: string,
+): Promise<readonly ClusterMachine[]> {
+  const shown = JSON.parse(await musterJson('cluster', 'show', name, '--via', '--json')) as { deployment: Deployment }
   return shown.deployment.clouds.flatMap(({ name: cloud, machines }) =>
     machines.map((machine) => ({ ...machine, cloud })),
   )
@@ -30,7 +33,7 @@ export async function instancesOf(bed: Bed): Promise<readonly string[]> {
 }
 
 /** Sets the quota of a cloud, in machines of the usual size. */
-export async function setRoom(bed: Bed, cloud: string, machines: number): Promise<void> {
+export async function setQuota(bed: Bed, cloud: string, machines: number): Promise<void> {
   const limits = [`limits.instances=${machines}`, `limits.cpu=${machines}`, `limits.memory=${machines * 512}MiB`]
   const { code, stderr } = await lxc(bed, ['project', 'set', cloud, ...limits])
   if (code !== 0) throw new Error(`cannot change the room of ${cloud}: ${stderr}`)

@@ -29,11 +29,11 @@ async function main(): Promise<number> {
   if (values.help) return print(HELP)
   const unknown = positionals.find((name) => !TESTS.includes(name))
   if (unknown !== undefined) return print(`there is no test "${unknown}", only: ${TESTS.join(', ')}\n`, EXIT.usage)
-  await installMissingPrograms(process.env['PATH'] ?? '', say)
+  await installMissingPrograms(process.env['PATH'] ?? '', report)
   const missing = batchCloudsMissing()
   if (missing !== undefined) return print(`0 passed, 0 failed, all skipped: ${missing}\n`, 1)
   const stopped = Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')])
-  say('starting two clouds …')
+  report('starting two clouds …')
   const clouds = await startBatchClouds()
   try {
     const session = clouds.startScript('session.ts', values.open ? '--open' : '--test', ...positionals)
@@ -41,7 +41,7 @@ async function main(): Promise<number> {
     session.child.stderr?.pipe(process.stderr)
     const ended = await Promise.race([session.ended, stopped])
     if (!Array.isArray(ended)) return ended.code ?? 1
-    say('stopping, and removing everything …')
+    report('stopping, and removing everything …')
     await session.stop()
     return 1
   } finally {
@@ -49,7 +49,7 @@ async function main(): Promise<number> {
   }
 }
 
-function say(line: string): void {
+function report(line: string): void {
   process.stdout.write(`${((performance.now() - started) / 1000).toFixed(0).padStart(5)} s  ${line}\n`)
 }
 

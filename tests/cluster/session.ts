@@ -24,16 +24,16 @@ async function main(mode: string | undefined, tests: readonly string[]): Promise
 async function stayOpen(): Promise<void> {
   const ended = Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')])
   const { folder } = readBed()
-  await using batch = await startBatchCluster(say)
+  await using batch = await startBatchCluster(report)
   await batch.publish('spring')
-  say(`\nA shell in which "muster" is signed in:\n  ${batch.shell}`)
-  say(`Then, for example:\n  muster cluster deploy ${batch.define(4)}`)
-  say(`What an administrator sees:\n  LXD_DIR=${folder}/lxd LXD_CONF=${folder}/lxc lxc list --all-projects`)
-  say('\nAll of it ends with Ctrl-C.')
+  report(`\nA shell in which "muster" is signed in:\n  ${batch.shell}`)
+  report(`Then, for example:\n  muster cluster deploy ${batch.define(4)}`)
+  report(`What an administrator sees:\n  LXD_DIR=${folder}/lxd LXD_CONF=${folder}/lxc lxc list --all-projects`)
+  report('\nAll of it ends with Ctrl-C.')
   await ended
 }
 
-function say(line: string): void {
+function report(line: string): void {
   process.stdout.write(`${line}\n`)
 }
 

@@ -3,7 +3,7 @@ import { until } from '../until.ts'
 import { startBatchCluster } from './batch-cluster.ts'
 import { readBed } from './bed.ts'
 import { idleDefinition } from './definition.ts'
-import { type ClusterMachine, runIn, setRoom } from './machines.ts'
+import { type ClusterMachine, runIn, setQuota } from './machines.ts'
 
 /*
  * `watch-idle.ts MINUTES`, in the control network of two clouds: deploys a Slurm cluster that gets no job, and prints an
@@ -28,18 +28,18 @@ const SETTLE_MS = 3 * 60_000
 const COUNTERS = `cat /sys/class/net/eth0/statistics/rx_bytes
 cut -d' ' -f1,14-17 /proc/$(systemctl show --value --property=MainPID muster-agent)/stat`
 
-const say = (line: string) => void process.stderr.write(`${line}\n`)
+const report = (line: string) => void process.stderr.write(`${line}\n`)
 const bed = readBed()
-for (const [cloud, workers] of Object.entries(WORKERS)) await setRoom(bed, cloud, workers + FIXED)
-await using batch = await startBatchCluster(say)
+for (const [cloud, workers] of Object.entries(WORKERS)) await setQuota(bed, cloud, workers + FIXED)
+await using batch = await startBatchCluster(report)
 await batch.publish('spring')
 await batch.muster('cluster', 'deploy', batch.file('batch.yaml', idleDefinition(WORKERS)), '--yes')
 await until('all workers in the queue', hasAllWorkers, { timeoutMs: 900_000, everyMs: 5000 })
-say('all workers are in the queue; letting them settle')
+report('all workers are in the queue; letting them settle')
 await systemClock.sleep(SETTLE_MS)
 const watches = []
 for (const machine of await batch.machines()) watches.push(await watch(machine))
-say(`watching for ${process.argv[2]} minutes`)
+report(`watching for ${process.argv[2]} minutes`)
 await systemClock.sleep(Number(process.argv[2]) * 60_000)
 const machines = []
 for (const end of watches) machines.push(await end())

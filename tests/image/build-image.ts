@@ -2,7 +2,7 @@ import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, truncateSyn
 import { arch } from 'node:os'
 import { dirname, join } from 'node:path'
 import { cachedEntry } from '../machine-cache.ts'
-import { makeDebianTree, type Say } from '../trees/debootstrap.ts'
+import { makeDebianTree, type Report } from '../trees/debootstrap.ts'
 import { installPackages } from './install-packages.ts'
 import { BATCH_PACKAGES, baseDigest, digestOf, IMAGE, type Variant } from './recipe.ts'
 import { runTool, runWithMounts } from './run-tool.ts'
@@ -20,7 +20,7 @@ export interface TestImage {
 }
 
 /** What to build. */
-export interface ImageWish {
+export interface ImageSpec {
   readonly variant: Variant
   /** Whether Slurm, MUNGE and Squid are wanted. */
   readonly hasBatch: boolean
@@ -36,22 +36,22 @@ export interface ImageWish {
 const DISK_BYTES = 2 * 2 ** 30
 
 /** Builds what the cache does not have of an image. The caller holds the lock of the cache. */
-export async function buildImage(cache: string, wish: ImageWish, say: Say): Promise<TestImage> {
-  const base = await buildBase(cache, say)
+export async function buildImage(cache: string, spec: ImageSpec, report: Report): Promise<TestImage> {
+  const base = await buildBase(cache, report)
   const layers = [join(base, 'tree')]
-  if (wish.hasBatch) layers.unshift(join(await buildPackageLayer(cache, base, BATCH_PACKAGES, say), 'tree'))
-  if (wish.variant === 'baked')
-    layers.unshift(join(await buildAgentLayer(cache, base, await wish.agent(), say), 'tree'))
-  const disk = wish.hasDisk ? join(await buildDisk(cache, layers, say), 'disk.raw') : undefined
-  const archive = wish.hasArchive ? join(await buildArchive(cache, layers, say), 'image.tar') : undefined
-  return { variant: wish.variant, layers, disk, archive, kernel: join(base, 'vmlinuz') }
+  if (spec.hasBatch) layers.unshift(join(await buildPackageLayer(cache, base, BATCH_PACKAGES, report), 'tree'))
+  if (spec.variant === 'baked')
+    layers.unshift(join(await buildAgentLayer(cache, base, await spec.agent(), report), 'tree'))
+  const disk = spec.hasDisk ? join(await buildDisk(cache, layers, report), 'disk.raw') : undefined
+  const archive = spec.hasArchive ? join(await buildArchive(cache, layers, report), 'image.tar') : undefined
+  return { variant: spec.variant, layers, disk, archive, kernel: join(base, 'vmlinuz') }
 }
 
-function buildBase(cache: string, say: Say): Promise<string> {
+function buildBase(cache: string, report: Report): Promise<string> {
   return cachedEntry(cache, { kind: 'base', digest: baseDigest(IMAGE) }, async (draft) => {
-    say('Debian 12 with cloud-init and a kernel, once (two minutes or more) …')
+    report('Debian 12 with cloud-init and a kernel, once (two minutes or more) …')
     const tree = join(draft, 'tree')
-    await makeDebianTree(IMAGE, tree, say)
+    await makeDebianTree(IMAGE, tree, report)
     for (const [path, text] of Object.entries(IMAGE.files)) {
       mkdirSync(dirname(join(tree, path)), { recursive: true })
       writeFileSync(join(tree, path), text)
@@ -71,18 +71,18 @@ function takeKernelOut(tree: string, kernel: string): void {
   for (const name of ['initrd.img', 'initrd.img.old', 'vmlinuz.old']) rmSync(join(tree, name), { force: true })
 }
 
-function buildPackageLayer(cache: string, base: string, packages: readonly string[], say: Say): Promise<string> {
+function buildPackageLayer(cache: string, base: string, packages: readonly string[], report: Report): Promise<string> {
   return cachedEntry(cache, { kind: 'packages', digest: digestOf(base, ...packages) }, async (draft) => {
-    say(`${packages.join(', ')} …`)
+    report(`${packages.join(', ')} …`)
     await installPackages(join(base, 'tree'), packages, draft)
   })
 }
 
 /** The agent installs itself, as it does for everybody who bakes it in. */
-function buildAgentLayer(cache: string, base: string, agent: string, say: Say): Promise<string> {
+function buildAgentLayer(cache: string, base: string, agent: string, report: Report): Promise<string> {
   const digest = digestOf(base, readFileSync(agent))
   return cachedEntry(cache, { kind: 'agent', digest }, async (draft) => {
-    say('the agent, by its own installer …')
+    report('the agent, by its own installer …')
     for (const folder of ['tree', 'work', 'merged']) mkdirSync(join(draft, folder))
     const script = `mount -t overlay overlay -o "lowerdir=$1,upperdir=$2/tree,workdir=$2/work" "$2/merged"
       exec "$3" install --root "$2/merged" --reset`
@@ -91,9 +91,9 @@ function buildAgentLayer(cache: string, base: string, agent: string, say: Say): 
   })
 }
 
-function buildDisk(cache: string, layers: readonly string[], say: Say): Promise<string> {
+function buildDisk(cache: string, layers: readonly string[], report: Report): Promise<string> {
   return cachedEntry(cache, { kind: 'disk', digest: digestOf(...layers) }, async (draft) => {
-    say('a disk with the tree …')
+    report('a disk with the tree …')
     const disk = join(draft, 'disk.raw')
     writeFileSync(disk, '')
     truncateSync(disk, DISK_BYTES)
@@ -102,9 +102,9 @@ function buildDisk(cache: string, layers: readonly string[], say: Say): Promise<
 }
 
 /** A container has the kernel and the devices of its host. LXD 5.0 dies of images without properties. */
-function buildArchive(cache: string, layers: readonly string[], say: Say): Promise<string> {
+function buildArchive(cache: string, layers: readonly string[], report: Report): Promise<string> {
   return cachedEntry(cache, { kind: 'archive', digest: digestOf(...layers) }, async (draft) => {
-    say('an archive for Incus and LXD …')
+    report('an archive for Incus and LXD …')
     const architecture = arch() === 'arm64' ? 'aarch64' : 'x86_64'
     const metadata = { architecture, creation_date: 1, properties: { os: 'debian' } }
     writeFileSync(join(draft, 'metadata.yaml'), JSON.stringify(metadata))

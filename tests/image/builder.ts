@@ -17,17 +17,17 @@ const { values, positionals } = parseArgs({
     agent: { type: 'string' },
   },
 })
-const say = (line: string) => process.stderr.write(`image: ${line}\n`)
+const report = (line: string) => process.stderr.write(`image: ${line}\n`)
 
 try {
   const variant = VARIANTS.find((name) => name === positionals[0])
   if (variant === undefined) throw new Error(`name one of: ${VARIANTS.join(', ')}`)
   const agent = async () => values.agent ?? (await cachedBuild()).file
   const { batch: hasBatch, disk: hasDisk, archive: hasArchive } = values
-  const wish = { variant, hasBatch, hasDisk, hasArchive, agent }
-  const image = await buildImage(cacheFolder(process.env, 'images'), wish, say)
+  const spec = { variant, hasBatch, hasDisk, hasArchive, agent }
+  const image = await buildImage(cacheFolder(process.env, 'images'), spec, report)
   process.stdout.write(`${JSON.stringify(image)}\n`)
 } catch (error) {
-  say(error instanceof Error ? error.message : String(error))
+  report(error instanceof Error ? error.message : String(error))
   process.exitCode = 1
 }

@@ -26,7 +26,7 @@ async function main(): Promise<number> {
     allowPositionals: true,
     options: { out: { type: 'string' }, agent: { type: 'string' }, help: { type: 'boolean', default: false } },
   })
-  if (values.help) return say(HELP.trimEnd())
+  if (values.help) return report(HELP.trimEnd())
   const unknown = positionals.filter((name) => !VARIANTS.some((variant) => variant === name))
   if (unknown.length > 0) return fail(64, `no image ${unknown.join(', ')}; there are: ${VARIANTS.join(', ')}`)
   await installMissingPrograms(process.env['PATH'] ?? '', (line) => process.stderr.write(`${line}\n`))
@@ -36,7 +36,7 @@ async function main(): Promise<number> {
     if (positionals.length > 0 && !positionals.includes(variant)) continue
     const agent = values.agent === undefined ? {} : { agent: resolve(values.agent) }
     const image = await testImage(variant, { hasDisk: true, ...agent })
-    say(`${variant}\n  kernel ${image.kernel}\n  disk   ${image.disk}\n  tree   ${image.layers.join('\n   over  ')}`)
+    report(`${variant}\n  kernel ${image.kernel}\n  disk   ${image.disk}\n  tree   ${image.layers.join('\n   over  ')}`)
     if (values.out !== undefined) await copyOut(image, join(resolve(values.out), variant))
   }
   return 0
@@ -49,10 +49,10 @@ async function copyOut(image: Awaited<ReturnType<typeof testImage>>, folder: str
   await withTree(image.layers, folder, `cp -a "$tree" "$1"`, [tree])
   await runTool('cp', ['--sparse=always', image.disk ?? '', join(folder, 'disk.raw')])
   await runTool('cp', [image.kernel, join(folder, 'vmlinuz')])
-  say(`  copied to ${folder}`)
+  report(`  copied to ${folder}`)
 }
 
-function say(text: string): number {
+function report(text: string): number {
   process.stdout.write(`${text}\n`)
   return 0
 }

@@ -8,10 +8,10 @@ export class ToolError extends Error {
 /** Runs a tool to its end. @throws {ToolError} it cannot be started, or ends with another code than 0 */
 export async function runTool(program: string, args: readonly string[]): Promise<void> {
   const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'] })
-  let said = ''
+  let output = ''
   for (const stream of [child.stdout, child.stderr]) {
     stream.setEncoding('utf8').on('data', (text: string) => {
-      said = (said + text).slice(-8_000)
+      output = (output + text).slice(-8_000)
     })
   }
   const code = await new Promise<number | null>((resolve, reject) =>
@@ -19,7 +19,7 @@ export async function runTool(program: string, args: readonly string[]): Promise
       .on('error', (error) => reject(new ToolError(`${program} cannot be started: ${error.message}`)))
       .on('close', resolve),
   )
-  if (code !== 0) throw new ToolError(`${program} ${args.join(' ')} ended with ${code}:\n${said.trim()}`)
+  if (code !== 0) throw new ToolError(`${program} ${args.join(' ')} ended with ${code}:\n${output.trim()}`)
 }
 
 /**

@@ -31,29 +31,29 @@ export interface TestImageOptions {
  */
 export async function testImage(variant: Variant, options: TestImageOptions = {}): Promise<TestImage> {
   const key = JSON.stringify([variant, options])
-  const image = known.get(key) ?? (await askBuilder(variant, options))
+  const image = known.get(key) ?? (await runBuilder(variant, options))
   known.set(key, image)
   return image
 }
 
-async function askBuilder(variant: Variant, options: TestImageOptions): Promise<TestImage> {
+async function runBuilder(variant: Variant, options: TestImageOptions): Promise<TestImage> {
   const cache = cacheFolder(process.env, 'images')
   mkdirSync(cache, { recursive: true })
   const agent = options.agent === undefined ? [] : ['--agent', options.agent]
   const { hasBatch, hasDisk, hasArchive } = options
   const parts = Object.entries({ '--batch': hasBatch, '--disk': hasDisk, '--archive': hasArchive })
-  const wanted = parts.flatMap(([flag, isWanted]) => (isWanted === true ? flag : []))
-  const args = [BUILDER, variant, ...wanted, ...agent]
+  const selected = parts.flatMap(([flag, isSelected]) => (isSelected === true ? flag : []))
+  const args = [BUILDER, variant, ...selected, ...agent]
   const child = spawn('flock', [join(cache, 'lock'), process.execPath, ...args], {
     stdio: ['ignore', 'pipe', 'inherit'],
   })
-  let said = ''
+  let output = ''
   child.stdout.setEncoding('utf8').on('data', (text: string) => {
-    said += text
+    output += text
   })
   const code = await new Promise<number | null>((resolve, reject) => child.on('error', reject).on('close', resolve))
   if (code !== 0) throw new Error(`the image "${variant}" could not be built`)
-  return JSON.parse(said) as TestImage
+  return JSON.parse(output) as TestImage
 }
 
 /** Why images cannot be built here; undefined when they can. */

@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { join } from 'node:path'
 import { PROJECT_ROOT } from '../program.ts'
 import type { KillWorld } from './kill-world.ts'
-import { askMachine } from './snapshot.ts'
+import { queryMachine } from './snapshot.ts'
 
 /**
  * Writes down what programs, ledgers and machines say after a run that went wrong, before all of it is removed.
@@ -25,7 +25,7 @@ export async function keepEvidence({ api, coordinator, clouds }: KillWorld, run:
     for (const machine of readdirSync(machines)) {
       write(`${name}-${machine}.log`, readConsole(join(machines, machine, 'agent.log')))
       for (const command of ['members', 'trace'] as const) {
-        writeJson(`${name}-${machine}-${command}`, await askMachine(machines, machine, { command, follow: 'no' }))
+        writeJson(`${name}-${machine}-${command}`, await queryMachine(machines, machine, { command, follow: 'no' }))
       }
     }
   }

@@ -1,12 +1,12 @@
 import { readdirSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
-import type { Deployment } from '@muster/protocol/wire/deployments.ts'
-import type { MemberLine } from '@muster/vm-agent/control/questions.ts'
+import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { MemberLine } from '@muster/vm-agent/control/messages.ts'
 import type { KillWorld } from './kill-world.ts'
-import { askMachine, machineProcesses, machinesInLedgers, placeWords } from './sight.ts'
+import { formatSlot, machineProcesses, queryMachine, recordedMachines } from './snapshot.ts'
 
 /** What a cluster shall be. */
-export interface Wanted {
+export interface DesiredMachines {
   readonly cluster: string
   /** Beside one head. */
   readonly workers: number
@@ -17,7 +17,7 @@ export interface Wanted {
 /** All members that ever held a place, by the place in one generation. */
 export type Joins = Map<string, Set<string>>
 
-type LedgerMachine = ReturnType<typeof machinesInLedgers>[number]
+type RecordedMachine = ReturnType<typeof recordedMachines>[number]
 
 /**
  * What is not as wanted yet, in words: nothing once ledgers, mesh and processes agree that exactly the wanted machines are
@@ -28,72 +28,74 @@ type LedgerMachine = ReturnType<typeof machinesInLedgers>[number]
  */
 export async function whatIsMissing(
   { api, clouds }: KillWorld,
-  wanted: Wanted,
+  desired: DesiredMachines,
   joins: Joins,
 ): Promise<readonly string[]> {
   const running = clouds.flatMap((cloud) =>
     [...machineProcesses(cloud)].map(([name, groups]) => ({ cloud, name, groups })),
   )
-  const double = running.find(({ groups }) => groups.size > 1)
-  if (double !== undefined) throw new Error(`${double.name} runs ${double.groups.size} times`)
-  const deployment = await api.clusters.deployment(wanted.cluster).catch(() => undefined)
+  const duplicate = running.find(({ groups }) => groups.size > 1)
+  if (duplicate !== undefined) throw new Error(`${duplicate.name} runs ${duplicate.groups.size} times`)
+  const deployment = await api.clusters.deployment(desired.cluster).catch(() => undefined)
   if (deployment === undefined) return ['the coordinator does not answer']
-  const machines = machinesInLedgers(deployment)
+  const machines = recordedMachines(deployment)
   for (const machine of machines) noteJoin(joins, machine)
-  const inLedgers = inLedgersMissing(deployment, machines, wanted)
+  const recorded = recordedButMissing(deployment, machines, desired)
   const names = running.map(({ name }) => name).toSorted()
   const instances = machines.map(({ instance = 'none' }) => instance).toSorted()
   if (!isDeepStrictEqual(names, instances)) {
-    return [...inLedgers, `there run ${names.join(' ')}; the ledgers have ${instances.join(' ')}`]
+    return [...recorded, `there run ${names.join(' ')}; the ledgers have ${instances.join(' ')}`]
   }
-  if (inLedgers.length > 0) return inLedgers
+  if (recorded.length > 0) return recorded
   const views = await Promise.all(
     running.map(async ({ cloud, name }) => ({
       name,
-      view: (await askMachine(cloud.machines, name, { ask: 'members', follow: 'no' }))?.members,
+      view: (await queryMachine(cloud.machines, name, { command: 'members', follow: 'no' }))?.members,
     })),
   )
   for (const member of views.flatMap(({ view = [] }) => view)) if (isMachine(member)) noteJoin(joins, member)
   return views.flatMap((one) => inViewMissing(one, machines))
 }
 
-function inLedgersMissing(
+function recordedButMissing(
   { clouds, revision }: Deployment,
-  machines: readonly LedgerMachine[],
-  { workers, version }: Wanted,
+  machines: readonly RecordedMachine[],
+  { workers, version }: DesiredMachines,
 ): readonly string[] {
   const behind = clouds.filter((cloud) => !cloud.isOnline || cloud.revision !== revision)
   const services = machines.map(({ service }) => service).toSorted()
   const isComplete = isDeepStrictEqual(services, ['head', ...Array.from({ length: workers }, () => 'worker')])
   return [
-    ...behind.map(({ name, isOnline, revision: held }) => `${name} is ${isOnline ? `at revision ${held}` : 'offline'}`),
+    ...behind.map(
+      ({ name, isOnline, revision: listed }) => `${name} is ${isOnline ? `at revision ${listed}` : 'offline'}`,
+    ),
     ...(isComplete ? [] : [`the ledgers have ${services.join(' ')}; wanted are ${workers} workers`]),
     ...machines
       .filter((machine) => !isConfigured(machine, machine.service === 'worker' ? version : 1))
-      .map((machine) => `${placeWords(machine)}: ${machineWords(machine)}`),
+      .map((machine) => `${formatSlot(machine)}: ${formatMachine(machine)}`),
   ]
 }
 
-function isConfigured({ phase, context }: LedgerMachine, version: number): boolean {
+function isConfigured({ phase, context }: RecordedMachine, version: number): boolean {
   return phase === 'joined' && context?.state === 'configured' && context.version === version
 }
 
-function machineWords({ phase, context, reason = '' }: LedgerMachine): string {
-  const words = context === undefined ? 'no context' : `version ${context.version} ${context.state}`
-  return `${phase}, ${words} ${reason}`.trim()
+function formatMachine({ phase, context, reason = '' }: RecordedMachine): string {
+  const text = context === undefined ? 'no context' : `version ${context.version} ${context.state}`
+  return `${phase}, ${text} ${reason}`.trim()
 }
 
 /** Every machine knows the head, and none that is gone. Workers need not know each other: see `mesh/src/records/topics.ts`. */
 function inViewMissing(
   { name, view }: { readonly name: string; readonly view: readonly MemberLine[] | undefined },
-  machines: readonly LedgerMachine[],
+  machines: readonly RecordedMachine[],
 ): readonly string[] {
   if (view === undefined) return [`${name} does not answer`]
   const alive = view.filter((member) => member.status === 'alive' && isMachine(member)).map(({ peer }) => peer)
   const unknown = machines.filter(({ service, peer = '' }) => service === 'head' && !alive.includes(peer))
   const strangers = alive.filter((peer) => machines.every((machine) => machine.peer !== peer))
   return [
-    ...unknown.map((machine) => `${name} does not see ${placeWords(machine)}`),
+    ...unknown.map((machine) => `${name} does not see ${formatSlot(machine)}`),
     ...strangers.map((peer) => `${name} still sees ${peer}`),
   ]
 }
@@ -102,14 +104,14 @@ function isMachine({ role }: MemberLine): boolean {
   return role !== 'cloud-agent' && role !== 'coordinator'
 }
 
-type Holder = Parameters<typeof placeWords>[0] & { readonly peer?: string | undefined }
+type Holder = Parameters<typeof formatSlot>[0] & { readonly peer?: string | undefined }
 
 function noteJoin(joins: Joins, holder: Holder): void {
   if (holder.peer === undefined) return
-  const place = placeWords(holder)
-  const peers = joins.get(place) ?? new Set()
-  joins.set(place, peers.add(holder.peer))
-  if (peers.size > 1) throw new Error(`${place} has had ${peers.size} members`)
+  const slotKey = formatSlot(holder)
+  const peers = joins.get(slotKey) ?? new Set()
+  joins.set(slotKey, peers.add(holder.peer))
+  if (peers.size > 1) throw new Error(`${slotKey} has had ${peers.size} members`)
 }
 
 /** What is left of a cluster that shall end: processes, folders, and the cluster itself. */

@@ -1,15 +1,15 @@
+import { type BundleContents, packBundle } from '@muster/clusters/deploy/context-bundle.ts'
 import { draftDeployment, startDeployment } from '@muster/clusters/deploy/deploy-cluster.ts'
-import { type ParcelContents, packParcel } from '@muster/clusters/deploy/parcel.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
-import { messageOf } from '@muster/runtime/logging/message-of.ts'
+import { messageOf } from '@muster/protocol/errors/message-of.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { createSeededRandom, type Random, systemRandom } from '@muster/runtime/time/random.ts'
 import { until } from '../until.ts'
 import { keepEvidence } from './evidence.ts'
-import { type Joins, type Wanted, whatIsLeft, whatIsMissing } from './judge.ts'
+import { type DesiredMachines, type Joins, whatIsLeft, whatIsMissing } from './judge.ts'
 import type { KillWorld } from './kill-world.ts'
-import { machineProcesses } from './sight.ts'
+import { machineProcesses } from './snapshot.ts'
 
 /** One step of a cluster's life, during which something was killed. */
 export interface KilledStep {
@@ -23,7 +23,7 @@ export interface KilledStep {
 
 /** About what the steps take when nothing is killed. */
 const STEP_MS = { deploy: 8_000, change: 5_000, delete: 3_000 } as const
-const LOOK_EVERY_MS = 500
+const POLL_INTERVAL_MS = 500
 /**
  * What has not changed for so long never will: no wait of the programs is longer here, and even beside many other tests
  * each machine has taken its next step by then.
@@ -51,9 +51,9 @@ async function run(world: KillWorld, seed: number): Promise<readonly KilledStep[
   const name = `farm-${seed}`
   const joins: Joins = new Map()
   const steps: KilledStep[] = []
-  let contents: ParcelContents | undefined
+  let contents: BundleContents | undefined
 
-  const deploy = async ({ workers, version }: Omit<Wanted, 'cluster'>) => {
+  const deploy = async ({ workers, version }: Omit<DesiredMachines, 'cluster'>) => {
     const counts = [{ service: 'worker', cloud: undefined, count: workers }]
     const draft = await draftDeployment(
       world.api,
@@ -62,7 +62,7 @@ async function run(world: KillWorld, seed: number): Promise<readonly KilledStep[
     )
     const open = () => Promise.reject(new Error('the contexts are not sealed'))
     const pack = { definition: draft.definition, previous: contents, open, random: systemRandom, ...options }
-    contents = await packParcel(world.api, pack)
+    contents = await packBundle(world.api, pack)
     return (await startDeployment(world.api, draft, { contents, clients: [] }, options)).cluster.id
   }
 
@@ -123,7 +123,7 @@ async function settled(what: string, whatIsOpen: () => Promise<readonly string[]
     if (open !== last) since = systemClock.monotonic()
     last = open
     if (systemClock.monotonic() - since > STUCK_MS) throw new Error(`${what}: it stays like this:\n${open}`)
-    await systemClock.sleep(LOOK_EVERY_MS)
+    await systemClock.sleep(POLL_INTERVAL_MS)
   }
 }
 

@@ -55,7 +55,7 @@ async function publishContexts({ contexts }: ApiClient): Promise<void> {
     ({ note: '', format: 'plain', body: `[cernvm]\nenvironment=VERSION=${number}\n` }) as const
   await contexts.create({ name: 'head', description: '', ...version(1) })
   const { value: worker, etag } = await contexts.create({ name: 'worker', description: '', ...version(1) })
-  await contexts.publish(worker.id, version(2), etag)
+  await contexts.saveVersion(worker.id, version(2), etag)
 }
 
 async function startCloud(name: string, here: CloudHere, { url }: Coordinator, api: ApiClient): Promise<KillCloud> {
@@ -68,7 +68,7 @@ async function startCloud(name: string, here: CloudHere, { url }: Coordinator, a
     `the offer of ${name}`,
     async () => {
       const [cloud] = (await api.clouds.list({ name })).items
-      return await api.clouds.offer(cloud?.id ?? '').catch(() => undefined)
+      return await api.clouds.catalog(cloud?.id ?? '').catch(() => undefined)
     },
     START_LIMIT,
   )

@@ -59,8 +59,8 @@ test('two agents with one key notice each other, and both say so', async () => {
   const copy = startMuster('muster-cloud-agent', ['run', '--config', config])
   onTestFinished(async () => void (await copy.stop()))
   const warning = 'another agent is using the same key'
-  const haveBothSaidSo = () => [copy, north.program()].every((one) => (one.stdout() + one.stderr()).includes(warning))
-  await until('both to say so', () => haveBothSaidSo() || undefined)
+  const haveBothReported = () => [copy, north.program()].every((one) => (one.stdout() + one.stderr()).includes(warning))
+  await until('both to say so', () => haveBothReported() || undefined)
   await until('the owner to see it', async () => {
     const [shown] = (await api.clouds.list({ name: north.name })).items
     return shown?.report?.problems.find(({ code }) => code === 'other-agent')

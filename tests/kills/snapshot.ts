@@ -6,13 +6,13 @@ import type { ControlRequest, MemberLine, ResponseTo } from '@muster/vm-agent/co
 import type { KillCloud } from './kill-world.ts'
 
 /** A busy one is asked again. */
-const ANSWER_LIMIT_MS = 5_000
+const REQUEST_TIMEOUT_MS = 5_000
 
 /** A numbered place of a service. */
-type NumberedPlace = Pick<MemberLine, 'cloud' | 'service' | 'slot' | 'generation'>
+type SlotRef = Pick<MemberLine, 'cloud' | 'service' | 'slot' | 'generation'>
 
 /** A place in one generation, in words. */
-export function placeWords({ cloud, service, slot, generation }: NumberedPlace): string {
+export function formatSlot({ cloud, service, slot, generation }: SlotRef): string {
   return `${service}-${slot} of ${cloud}, generation ${generation}`
 }
 
@@ -43,15 +43,15 @@ function readProcess(pid: string, file: 'cmdline' | 'stat'): string {
 }
 
 /** What the agent of a machine answers; undefined while it does not. */
-export async function askMachine<Q extends ControlRequest>(
+export async function queryMachine<Q extends ControlRequest>(
   machines: string,
   name: string,
-  question: Q,
+  request: Q,
 ): Promise<ResponseTo<Q['command']> | undefined> {
   const stateDirectory = join(machines, name, 'root/var/lib/muster')
   try {
-    for await (const answer of requestAgent({ stateDirectory }, question, AbortSignal.timeout(ANSWER_LIMIT_MS)))
-      return answer
+    for await (const response of requestAgent({ stateDirectory }, request, AbortSignal.timeout(REQUEST_TIMEOUT_MS)))
+      return response
   } catch {
     // It starts, or ends.
   }
@@ -59,6 +59,6 @@ export async function askMachine<Q extends ControlRequest>(
 }
 
 /** All machines in the ledgers of the cloud agents, as they have told the coordinator. */
-export function machinesInLedgers({ clouds }: Pick<Deployment, 'clouds'>) {
+export function recordedMachines({ clouds }: Pick<Deployment, 'clouds'>) {
   return clouds.flatMap(({ name, machines }) => machines.map((machine) => ({ ...machine, cloud: name })))
 }

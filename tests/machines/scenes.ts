@@ -28,7 +28,7 @@ export async function startBaked(site: Site, parts: Omit<MachineParts, 'variant'
 
 /** Publishes a context, as its author would. */
 export async function publish(site: Site, name: string, text: string): Promise<void> {
-  await site.musterDone(['context', 'publish', '-', '--name', name], text)
+  await site.musterDone(['context', 'save', '-', '--name', name], text)
 }
 
 /** Reads the PIN from the console and pairs the machine, as a person would at a command line. */

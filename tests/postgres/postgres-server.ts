@@ -83,14 +83,14 @@ function createStop(server: ChildProcess, folder: string): () => Promise<void> {
 }
 
 async function waitUntilReady(server: ChildProcess, isReady: string, folder: string): Promise<void> {
-  let said = ''
+  let output = ''
   server.stderr?.setEncoding('utf8').on('data', (text: string) => {
-    said = (said + text).slice(-4000)
+    output = (output + text).slice(-4000)
   })
   await until('PostgreSQL to answer', async () => {
-    if (server.exitCode !== null) throw new Error(`PostgreSQL ended:\n${said}`)
-    const look = spawn(isReady, ['--quiet', '--host', folder], { stdio: 'ignore' })
-    const [code] = await once(look, 'exit')
+    if (server.exitCode !== null) throw new Error(`PostgreSQL ended:\n${output}`)
+    const poll = spawn(isReady, ['--quiet', '--host', folder], { stdio: 'ignore' })
+    const [code] = await once(poll, 'exit')
     return code === 0 ? true : undefined
   })
 }

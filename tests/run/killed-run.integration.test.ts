@@ -21,14 +21,14 @@ function runs(pid: number): boolean {
 async function startRun() {
   const folder = mkdtempSync(join(tmpdir(), 'muster-killed-run-'))
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
-  const told = join(folder, 'pids')
+  const pidFile = join(folder, 'pids')
   const root = join(import.meta.dirname, 'killed-run')
-  const run = startProgram(process.execPath, [VITEST, 'run', '--root', root], { env: { MUSTER_PIDS: told } })
+  const run = startProgram(process.execPath, [VITEST, 'run', '--root', root], { env: { MUSTER_PIDS: pidFile } })
   onTestFinished(async () => void (await run.stop('SIGKILL')))
   const read = () => {
     if (run.child.exitCode !== null) throw new Error(`the run ended: ${run.stdout()}${run.stderr()}`)
     try {
-      return /^(\d+) (\d+)\n/.exec(readFileSync(told, 'utf8'))?.slice(1).map(Number)
+      return /^(\d+) (\d+)\n/.exec(readFileSync(pidFile, 'utf8'))?.slice(1).map(Number)
     } catch {
       return undefined
     }

@@ -108,14 +108,14 @@ export function hasProgram(program: string, searchPath: string): boolean {
  */
 export async function installMissingPrograms(
   searchPath: string,
-  say: (line: string) => void,
+  report: (line: string) => void,
   needed: readonly NeededProgram[] = NEEDED_PROGRAMS,
 ): Promise<readonly NeededProgram[]> {
   const missing = needed.filter((one) => isMissing(one, searchPath))
   const canInstall = process.getuid?.() === 0 && hasProgram('apt-get', searchPath)
   if (missing.length === 0 || !canInstall) return missing
   const packages = missing.map(({ debianPackage }) => debianPackage)
-  say(`Installing Debian packages: ${packages.join(' ')} …`)
+  report(`Installing Debian packages: ${packages.join(' ')} …`)
   await apt(['update', '--quiet=2'])
   await withoutServices(() => apt(['install', '--yes', '--quiet=2', '--no-install-recommends', ...packages]))
   return missing.filter((one) => isMissing(one, searchPath))

@@ -18,12 +18,12 @@ export interface Person {
 export async function signUp(url: string, login = 'alice', password = 'a long enough password'): Promise<Person> {
   let cookie = ''
   const fetchFirst: Fetch = async (target, init) => {
-    const answer = await fetch(target, init)
-    cookie ||= answer.headers
+    const response = await fetch(target, init)
+    cookie ||= response.headers
       .getSetCookie()
       .map((one) => one.split(';', 1)[0])
       .join('; ')
-    return answer
+    return response
   }
   const fetchWithCookie = createCookieFetch(fetchFirst, new URL(url).origin)
   const api = createApiClient({ baseUrl: url, fetch: fetchWithCookie, random: systemRandom })

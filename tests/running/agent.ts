@@ -30,7 +30,7 @@ export function startMachine(coordinatorUrl: string, root?: string): Machine {
   mkdirSync(join(machineRoot, 'etc'), { recursive: true })
   const target = ['--coordinator', coordinatorUrl, '--root', machineRoot]
   const program = startMuster('muster-agent', ['run', ...target, '--console', 'stdout', '--console-mode', 'serial'])
-  const look = <T>(what: string, find: () => T | undefined, timeoutMs?: number) =>
+  const poll = <T>(what: string, find: () => T | undefined, timeoutMs?: number) =>
     until(
       what,
       () => {
@@ -46,12 +46,12 @@ export function startMachine(coordinatorUrl: string, root?: string): Machine {
     program,
     console: program.stdout,
     pin: (before) =>
-      look('a PIN on the console', () => {
+      poll('a PIN on the console', () => {
         const last = [...program.stdout().matchAll(PIN)].at(-1)?.[1]
         return last === before ? undefined : last
       }),
     shows: async (pattern, timeoutMs) => {
-      await look(`${pattern} on the console`, () => (pattern.test(program.stdout()) ? true : undefined), timeoutMs)
+      await poll(`${pattern} on the console`, () => (pattern.test(program.stdout()) ? true : undefined), timeoutMs)
     },
     async stop() {
       await program.stop()

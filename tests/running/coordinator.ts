@@ -106,8 +106,8 @@ async function waitUntilReady(url: string, program: RunningProgram): Promise<voi
   await until('the coordinator to be ready', async () => {
     if (program.child.exitCode !== null)
       throw new Error(`the coordinator ended:\n${program.stdout()}${program.stderr()}`)
-    const answer = await fetch(`${url}/readyz`).catch(() => undefined)
-    await answer?.body?.cancel()
-    return answer?.ok === true ? true : undefined
+    const response = await fetch(`${url}/readyz`).catch(() => undefined)
+    await response?.body?.cancel()
+    return response?.ok === true ? true : undefined
   })
 }

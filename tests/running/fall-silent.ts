@@ -1,5 +1,5 @@
 import { openStore } from '@muster/coordinator/store/store.ts'
-import { MACHINE_SILENT_AFTER_MS } from '@muster/protocol/wire/machines.ts'
+import { MACHINE_SILENT_AFTER_MS } from '@muster/protocol/wire/machines/machines.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import type { Coordinator } from './coordinator.ts'
 

@@ -20,7 +20,7 @@ export async function freePort(): Promise<number> {
     next = port === LAST ? FIRST : port + 1
     if (await isFree(port)) return port
   }
-  throw new Error('this computer has no free port')
+  throw new Error('no free port was found')
 }
 
 async function isFree(port: number): Promise<boolean> {

@@ -47,18 +47,18 @@ async function passForms(start: string, back: string, login: string): Promise<st
   let form: URLSearchParams | undefined
   for (let step = 0; step < MOST_STEPS; step += 1) {
     if (address.startsWith(back)) return address.slice(back.length - 1)
-    const answer = await fetch(address, {
+    const response = await fetch(address, {
       redirect: 'manual',
       headers: { cookie: [...cookies].map((pair) => pair.join('=')).join('; ') },
       ...(form === undefined ? {} : { method: 'POST', body: form }),
     })
-    for (const cookie of answer.headers.getSetCookie()) {
+    for (const cookie of response.headers.getSetCookie()) {
       const [, name = '', value = ''] = /^([^=]+)=([^;]*)/.exec(cookie) ?? []
       cookies.set(name, value)
     }
-    const page = await answer.text()
-    const location = answer.headers.get('location')
-    if (location === null && !page.includes('<form')) throw new Error(`${answer.status} at ${address}: ${page}`)
+    const page = await response.text()
+    const location = response.headers.get('location')
+    if (location === null && !page.includes('<form')) throw new Error(`${response.status} at ${address}: ${page}`)
     address = new URL(location ?? '', address).href
     form = location === null ? new URLSearchParams({ login, password: 'any' }) : undefined
   }

@@ -16,12 +16,12 @@ async function main(name: string | undefined): Promise<number> {
   if (recipe === undefined) return fail(`name one of: ${RECIPES.map((one) => one.name).join(', ')}`)
   try {
     await cachedEntry(TREE_CACHE, { kind: recipe.name, digest: recipeDigest(recipe) }, async (draft) => {
-      say(`building the Debian tree "${recipe.name}" once (about a minute), into ${TREE_CACHE}`)
+      report(`building the Debian tree "${recipe.name}" once (about a minute), into ${TREE_CACHE}`)
       const tree = join(draft, 'tree')
-      await makeDebianTree(recipe, tree, say)
-      if (recipe.conda !== undefined) installFromConda(recipe.conda, tree, say)
+      await makeDebianTree(recipe, tree, report)
+      if (recipe.conda !== undefined) installFromConda(recipe.conda, tree, report)
       layFixtures(recipe, tree)
-      say('done')
+      report('done')
     })
     return 0
   } catch (error) {
@@ -45,12 +45,12 @@ function addAccount(program: 'groupadd' | 'useradd', options: readonly string[],
   if (status !== 0) throw new Error(`${program} ${name} ended with ${status}`)
 }
 
-function say(text: string): void {
+function report(text: string): void {
   process.stderr.write(`trees: ${text}\n`)
 }
 
 function fail(text: string): number {
-  say(text)
+  report(text)
   return 1
 }
 

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import type { Say } from './debootstrap.ts'
+import type { Report } from './debootstrap.ts'
 import type { CondaPrograms } from './recipe.ts'
 
 /** A registry that is busy answers the next time. */
@@ -13,10 +13,10 @@ const TRIES = 3
  *
  * @throws when they cannot be installed; what micromamba said was said
  */
-export function installFromConda({ folder, packages, links }: CondaPrograms, tree: string, say: Say): void {
+export function installFromConda({ folder, packages, links }: CondaPrograms, tree: string, report: Report): void {
   const downloads = mkdtempSync(join(tmpdir(), 'muster-conda-'))
   try {
-    install(packages, { folder, tree, downloads }, say)
+    install(packages, { folder, tree, downloads }, report)
   } finally {
     rmSync(downloads, { recursive: true, force: true })
   }
@@ -29,17 +29,17 @@ export function installFromConda({ folder, packages, links }: CondaPrograms, tre
 function install(
   packages: readonly string[],
   { folder, tree, downloads }: { readonly folder: string; readonly tree: string; readonly downloads: string },
-  say: Say,
+  report: Report,
 ): void {
   // Programs find their files by the path that they have in the tree.
-  const places = ['--root-prefix', downloads, '--prefix', join(tree, folder), '--relocate-prefix', folder]
+  const locations = ['--root-prefix', downloads, '--prefix', join(tree, folder), '--relocate-prefix', folder]
   const source = ['--override-channels', '--channel', 'conda-forge']
-  const argv = ['create', '--yes', '--quiet', '--always-copy', ...places, ...source, ...packages]
+  const argv = ['create', '--yes', '--quiet', '--always-copy', ...locations, ...source, ...packages]
   for (let left = TRIES; left > 0; left--) {
-    say(`installing ${packages.join(', ')}`)
+    report(`installing ${packages.join(', ')}`)
     const { status, stderr } = spawnSync('micromamba', argv, { encoding: 'utf8' })
     if (status === 0) return
-    for (const line of stderr.trim().split('\n').slice(-10)) say(line.replace(/[a-z+]+:\/\/\S+/g, '(registry)'))
+    for (const line of stderr.trim().split('\n').slice(-10)) report(line.replace(/[a-z+]+:\/\/\S+/g, '(registry)'))
     rmSync(join(tree, folder), { recursive: true, force: true })
   }
   throw new Error(`${packages.join(', ')} cannot be installed from conda-forge`)

@@ -13,7 +13,7 @@ export interface DebianContents {
 }
 
 /** Told each step of the build. */
-export type Say = (line: string) => void
+export type Report = (line: string) => void
 
 /** Manuals and translations, which no test reads. */
 export const DOCUMENTS: readonly string[] = [
@@ -28,13 +28,13 @@ export const DOCUMENTS: readonly string[] = [
  *
  * @throws when it cannot be made; what the tools said was said
  */
-export async function makeDebianTree(contents: DebianContents, tree: string, say: Say): Promise<void> {
-  const status = await debootstrap(contents, tree, say)
+export async function makeDebianTree(contents: DebianContents, tree: string, report: Report): Promise<void> {
+  const status = await debootstrap(contents, tree, report)
   if (status !== 0) throw new Error(`mmdebstrap ended with ${status}`)
   leaveNoHostBehind(tree)
 }
 
-async function debootstrap(contents: DebianContents, tree: string, say: Say): Promise<number> {
+async function debootstrap(contents: DebianContents, tree: string, report: Report): Promise<number> {
   const options = [
     // A tree that was interrupted is thrown away: no file has to be on disk before the next.
     '--dpkgopt=force-unsafe-io',
@@ -46,17 +46,17 @@ async function debootstrap(contents: DebianContents, tree: string, say: Say): Pr
   // left would be in the way of every later build.
   const command = ['--mount', 'mmdebstrap', '--mode=root', '--variant=minbase', ...options, '', tree, '-']
   const child = spawn('unshare', command, { stdio: ['pipe', 'ignore', 'pipe'] })
-  child.stdin.end(hostSources(say, contents.release))
+  child.stdin.end(hostSources(report, contents.release))
   // Its own lines only ("I: …"): those of apt would name the mirror.
   const lines: string[] = []
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
     lines.push(...text.split(/[\r\n]+/))
-    for (const line of text.split(/[\r\n]+/)) if (/^[IWE]: [^/]*$/.test(line)) say(line.slice(3))
+    for (const line of text.split(/[\r\n]+/)) if (/^[IWE]: [^/]*$/.test(line)) report(line.slice(3))
   })
   const status = await new Promise<number>((resolve, reject) =>
     child.on('error', reject).on('exit', (code) => resolve(code ?? 1)),
   )
-  if (status !== 0) for (const line of lines.slice(-20)) say(line.replace(/[a-z+]+:\/\/\S+/g, '(archive)'))
+  if (status !== 0) for (const line of lines.slice(-20)) report(line.replace(/[a-z+]+:\/\/\S+/g, '(archive)'))
   return status
 }
 
@@ -65,8 +65,8 @@ async function debootstrap(contents: DebianContents, tree: string, say: Say): Pr
  *
  * @param release - another one, from the same archive, without its updates
  */
-function hostSources(say: Say, release: string | undefined): string {
-  const ask = () =>
+function hostSources(report: Report, release: string | undefined): string {
+  const listPackages = () =>
     output('apt-get', [
       'indextargets',
       '--format',
@@ -74,19 +74,19 @@ function hostSources(say: Say, release: string | undefined): string {
       'Created-By: Packages',
       'Origin: Debian',
     ])
-  let sources = ask()
+  let sources = listPackages()
   if (sources === '') {
-    say('reading the package lists of this machine')
+    report('reading the package lists of this machine')
     spawnSync('apt-get', ['update', '-q'], { stdio: 'ignore' })
-    sources = ask()
+    sources = listPackages()
   }
   if (sources === '') throw new Error('apt on this machine knows no Debian archive; run apt-get update and look there')
   const lines = sources.split('\n')
-  const wanted =
+  const selected =
     release === undefined
       ? lines
       : lines.flatMap((line) => (/ [a-z]+ main$/.test(line) ? line.replace(/ [a-z]+ main$/, ` ${release} main`) : []))
-  return `${[...new Set(wanted)].join('\n')}\n`
+  return `${[...new Set(selected)].join('\n')}\n`
 }
 
 /** How this machine reaches its archives: proxies and checks, which the bootstrap needs as well. */

@@ -36,27 +36,24 @@ async function main(): Promise<number> {
   if (values.help) return print(HELP)
   const unknown = positionals.filter((key) => ALL.every((one) => one.key !== key))
   if (unknown.length > 0) return print(`no case ${unknown.join(', ')}; see npm run test:system -- vm --help\n`, 64)
-  await installMissingPrograms(process.env['PATH'] ?? '', say, [...NEEDED_PROGRAMS, ...VM_PROGRAMS])
+  await installMissingPrograms(process.env['PATH'] ?? '', report, [...NEEDED_PROGRAMS, ...VM_PROGRAMS])
   const chosen = positionals.length === 0 ? CASES : ALL.filter(({ key }) => positionals.includes(key))
   const maker = createQemuMaker()
   const missing = imageMissing() ?? maker.missing() ?? labMissing()
   if (missing !== undefined) {
-    for (const { key, title } of chosen) say(`skipped ${key}: ${title}`)
+    for (const { key, title } of chosen) report(`skipped ${key}: ${title}`)
     return print(`0 passed, 0 failed, ${chosen.length} skipped: ${missing}\n`, 1)
   }
   // Before the first case, so that its time is its own.
   await testImage('baked', { hasDisk: true })
   const failed: string[] = []
   for (const one of chosen) if (!(await passes(one))) failed.push(one.key)
-  const words = failed.length === 0 ? '' : ` (${failed.join(', ')})`
-  return print(
-    `${chosen.length - failed.length} passed, ${failed.length} failed${words}\n`,
-    failed.length === 0 ? 0 : 1,
-  )
+  const text = failed.length === 0 ? '' : ` (${failed.join(', ')})`
+  return print(`${chosen.length - failed.length} passed, ${failed.length} failed${text}\n`, failed.length === 0 ? 0 : 1)
 }
 
 async function passes({ key, title, run }: MachineCase): Promise<boolean> {
-  say(`${key}: ${title}`)
+  report(`${key}: ${title}`)
   const from = performance.now()
   let site: Site | undefined
   try {
@@ -64,11 +61,11 @@ async function passes({ key, title, run }: MachineCase): Promise<boolean> {
       createQemuMaker({ hasSegment: key === findEachOther.key, hasScreen: PICTURES.some((one) => one.key === key) }),
     )
     open.add(site)
-    await run(site, (line) => say(`${key}:   ${line}`))
-    say(`${key}: passed in ${seconds(performance.now() - from)}`)
+    await run(site, (line) => report(`${key}:   ${line}`))
+    report(`${key}: passed in ${seconds(performance.now() - from)}`)
     return true
   } catch (error) {
-    say(`${key}: FAILED after ${seconds(performance.now() - from)}: ${error instanceof Error ? error.stack : error}`)
+    report(`${key}: FAILED after ${seconds(performance.now() - from)}: ${error instanceof Error ? error.stack : error}`)
     return false
   } finally {
     await site?.remove()
@@ -80,7 +77,7 @@ function seconds(ms: number): string {
   return `${(ms / 1000).toFixed(0)} s`
 }
 
-function say(line: string): void {
+function report(line: string): void {
   process.stdout.write(`${seconds(performance.now() - started).padStart(7)}  ${line}\n`)
 }
 
@@ -91,7 +88,7 @@ function print(text: string, code = 0): number {
 
 for (const signal of ['SIGINT', 'SIGTERM'] as const) {
   process.once(signal, () => {
-    say('stopping, and removing the machines …')
+    report('stopping, and removing the machines …')
     void Promise.allSettled([...open].map((site) => site.remove())).then(() => process.exit(1))
   })
 }

@@ -21,13 +21,13 @@ export const runHere: MachineCase = {
   key: 'run',
   title:
     'muster vm run starts an image with a context on this computer, which can be logged in to, and leaves nothing behind',
-  async run(site, say) {
+  async run(site, report) {
     const image = await bootableDisk()
     await publish(site, 'desk', TEXT)
     const listed = async (): Promise<readonly ListedVm[]> =>
       JSON.parse(await site.musterDone(['vm', 'list', '--json'])).vms
     try {
-      const said = await site.musterDone([
+      const output = await site.musterDone([
         'vm',
         'run',
         'desk',
@@ -42,18 +42,18 @@ export const runHere: MachineCase = {
         'message=here',
         '--yes',
       ])
-      assert.match(said, /^Applied desk@1 /)
-      say('the context is applied')
+      assert.match(output, /^Applied desk@1 /)
+      report('the context is applied')
       const [{ ssh }] = JSON.parse(await site.musterDone(['vm', 'list', '--json'])).vms
-      const logIn = async () => (await site.onDesk('sh', ['-c', `${ssh} cat /etc/message`])).stdout
+      const logIn = async () => (await site.onLaptop('sh', ['-c', `${ssh} cat /etc/message`])).stdout
       assert.equal(await logIn(), 'here\n')
-      say('root can log in')
+      report('root can log in')
       await site.musterDone(['vm', 'stop', 'desk'])
       assert.deepEqual(
         (await listed()).map(({ name, isOn }) => [name, isOn]),
         [['desk', false]],
       )
-      say('it was shut down')
+      report('it was shut down')
     } finally {
       await site.muster(['vm', 'delete', 'desk', '--yes'])
     }

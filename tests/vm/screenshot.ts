@@ -16,10 +16,10 @@ const PICTURES = join(PROJECT_ROOT, 'docs/images')
 export const screenshot: MachineCase = {
   key: 'screenshot',
   title: 'a picture of the screen of a machine with its PIN, for docs/images/console.png',
-  async run(site, say) {
+  async run(site, report) {
     const machine = await startBaked(site, { name: 'muster-vm' })
     await machine.console().pin()
-    say('the PIN is there')
+    report('the PIN is there')
     await machine.console().expect(/PIN [\s\S]*login: /)
     await takePicture(machine, 'console.png')
   },
@@ -29,7 +29,7 @@ export const screenshot: MachineCase = {
 export const fullScreen: MachineCase = {
   key: 'full-screen',
   title: 'a picture of the full-screen console with its QR code, for docs/images/console-full-screen.png',
-  async run(site, say) {
+  async run(site, report) {
     const seed = { instanceId: 'instance-full-screen', userData: ROOT_CLOUD_CONFIG }
     const machine = await startBaked(site, { name: 'muster-vm', seed })
     const pin = await machine.console().pin()
@@ -37,7 +37,7 @@ export const fullScreen: MachineCase = {
     await shell.run('muster-agent install --console full-screen --start >/dev/null')
     await shell.logOut()
     await machine.console().pin(pin)
-    say('the agent shows another PIN, on terminal 8')
+    report('the agent shows another PIN, on terminal 8')
     await takePicture(machine, 'console-full-screen.png')
   },
 }

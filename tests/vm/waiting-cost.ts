@@ -13,20 +13,20 @@ export const waitingCost: MachineCase = {
   run: measure,
 }
 
-const QUESTIONS = [
+const COMMANDS = [
   'uname -r',
   // The first number of a line is seconds since the start of the kernel; `showing` is the PIN.
   `journalctl -b -u muster-agent -o short-monotonic --no-pager | grep -E 'Starting|"showing"' | cut -c 1-200`,
 ]
 
-async function measure(site: Site, say: (line: string) => void): Promise<void> {
+async function measure(site: Site, report: (line: string) => void): Promise<void> {
   const seed = { instanceId: 'instance-waiting', userData: ROOT_CLOUD_CONFIG }
   const machine = await startBaked(site, { name: 'waiting', seed })
   const pin = await machine.console().pin()
   const shell = await logIn(machine.console(), ROOT.name, ROOT.password)
   await shell.run('cloud-init status --wait || true')
-  for (const line of await agentMemory(shell)) say(line)
-  for (const question of QUESTIONS) for (const line of (await shell.run(question)).split('\n')) say(line)
+  for (const line of await agentMemory(shell)) report(line)
+  for (const command of COMMANDS) for (const line of (await shell.run(command)).split('\n')) report(line)
   await shell.logOut()
   assert.equal(await machine.console().pin(), pin, 'it waits with the same PIN all the time')
 }

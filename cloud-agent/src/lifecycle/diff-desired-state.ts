@@ -152,9 +152,9 @@ function diffService(
   const toLaunch = mayStart ? Math.min(shortfall - resumed.length, headroom) : 0
   const slots = freeSlots(service, serviceRecords.filter(occupiesSlot), toLaunch)
   const added = newRecords(desired, service, slots, { ...inputs, serviceRecords, staying: [...current, ...resumed] })
-  const isHeldForDependents =
+  const isRetainedForDependents =
     service.count === 0 && service.isFailingOver !== true && hasDependents(desired, service, records)
-  const surplus = isHeldForDependents ? [] : surplusToDrain(service, current, outdated, isCordoned)
+  const surplus = isRetainedForDependents ? [] : surplusToDrain(service, current, outdated, isCordoned)
   // Cancel pending workers if a dependency has become unready since their records were added.
   const premature = areDependenciesReady || service.isFixed ? [] : current.filter(({ phase }) => phase === 'pending')
   const excess = [...new Set([...surplus, ...premature])]
@@ -163,9 +163,10 @@ function diffService(
     updates: [
       ...resumed.map(({ name }): RecordUpdate => ({ record: name, event: { type: 'resume' } })),
       ...excess.map((record) => drainSurplus(service, record)),
-      ...(isHeldForDependents || inputs.isSuspended(service) ? [] : outdatedToDrain(service, current, outdated)).map(
-        (record) => drainFor('replaced', record),
-      ),
+      ...(isRetainedForDependents || inputs.isSuspended(service)
+        ? []
+        : outdatedToDrain(service, current, outdated)
+      ).map((record) => drainFor('replaced', record)),
     ],
   }
 }

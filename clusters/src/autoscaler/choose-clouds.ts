@@ -1,5 +1,5 @@
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
-import { type ScalableService } from '../definition/scalable-services.ts'
+import type { ScalableService } from '../definition/scalable-services.ts'
 import { spreadMachines, sumOf } from '../planning/spread-machines.ts'
 import type { ScalingRequest } from './scale-up.ts'
 import { type CloudView, isPendingDestination, isUsable, serviceIn } from './scaling-view.ts'

@@ -1,5 +1,5 @@
 import { formatPrice } from '../costs/format-costs.ts'
-import { type ScalableService } from '../definition/scalable-services.ts'
+import type { ScalableService } from '../definition/scalable-services.ts'
 import type { QueueWorker } from './autoscaler.ts'
 import { cheapestFirst, currenciesOf } from './choose-clouds.ts'
 import { aboveMinimums } from './cloud-minimums.ts'

@@ -1,5 +1,5 @@
 import { formatCount } from '@muster/protocol/format/count.ts'
-import { type ScalableService } from '../definition/scalable-services.ts'
+import type { ScalableService } from '../definition/scalable-services.ts'
 import { sumOf } from '../planning/spread-machines.ts'
 import { cancelDrains, requestLaunches } from './choose-clouds.ts'
 import type { Shortage } from './overflow-clouds.ts'

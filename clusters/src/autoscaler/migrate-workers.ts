@@ -1,6 +1,6 @@
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { MAX_MOVABLE, type ScaleTarget } from '@muster/protocol/wire/clusters/scaling.ts'
-import { type ScalableService } from '../definition/scalable-services.ts'
+import type { ScalableService } from '../definition/scalable-services.ts'
 import { formatMachineNames } from '../definition/slots.ts'
 import { sumOf } from '../planning/spread-machines.ts'
 import type { QueueWorker } from './autoscaler.ts'

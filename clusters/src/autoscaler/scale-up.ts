@@ -1,6 +1,6 @@
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { formatDuration } from '@muster/protocol/format/duration.ts'
-import { type ScalableService } from '../definition/scalable-services.ts'
+import type { ScalableService } from '../definition/scalable-services.ts'
 import { sumOf } from '../planning/spread-machines.ts'
 import { cancelDrains, requestLaunches } from './choose-clouds.ts'
 import type { Shortage } from './overflow-clouds.ts'

@@ -3,8 +3,8 @@ import { renewGuests } from '@muster/protocol/orders/guests.ts'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { hasChromium } from '../../capabilities.ts'
-import { playAgent } from '../../cli/harness/fake-cloud-agent.ts'
-import { offerMachine } from '../../cli/harness/unpaired-machine.ts'
+import { startFakeAgent } from '../../cli/harness/fake-cloud-agent.ts'
+import { addUnpairedMachine } from '../../cli/harness/unpaired-machine.ts'
 import { createMemoryStore } from '../../orders/memory-store.ts'
 import { type Person, signUp } from '../../running/account.ts'
 import { type Coordinator, startCoordinator } from '../../running/coordinator.ts'
@@ -71,7 +71,7 @@ describe.runIf(hasChromium())('sharing', () => {
 
   test('whoever waits to be let in to a machine is declined, sees that at once, and asks again', async () => {
     const client = await openClientOf(alice.api)
-    await offerMachine({ url: coordinator.url, person: alice, client, to: 'bob' }, 'lab-7')
+    await addUnpairedMachine({ url: coordinator.url, person: alice, client, to: 'bob' }, 'lab-7')
     const [machine] = (await alice.api.machines.list()).items
     await alice.api.machines.shares.set(machine?.id ?? '', { with: 'bob', right: 'use' })
     const there = await open(bob, `/machines/${machine?.id}`)
@@ -89,7 +89,7 @@ describe.runIf(hasChromium())('sharing', () => {
   test('a list of who may use a cloud that is older than the last one is signed again, without whom its owner leaves out', async () => {
     const carol = await signUp(coordinator.url, 'carol')
     const { cloud, token } = await carol.api.clouds.create({ name: 'north' })
-    await using _agent = await playAgent(coordinator.url, token)
+    await using _agent = await startFakeAgent(coordinator.url, token)
     const here = await open(carol, `/clouds/${cloud.id}`)
     const table = here.getByRole('table', { name: 'Access' })
     for (const login of ['bob', 'alice']) {
@@ -118,7 +118,7 @@ describe.runIf(hasChromium())('sharing', () => {
     const memory = createMemoryStore()
     const client = await openClientOf(dave.api, 'laptop', memory)
     await (await openClientOf(bob.api)).synchronize()
-    await offerMachine({ url: coordinator.url, person: dave, client, to: 'bob' }, 'lab')
+    await addUnpairedMachine({ url: coordinator.url, person: dave, client, to: 'bob' }, 'lab')
     const { id = '' } = (await dave.api.machines.list()).items[0] ?? {}
     const backup = await store.read.machineAccess.of(id)
     await renewGuests(client, id, () => false)
@@ -138,7 +138,7 @@ describe.runIf(hasChromium())('sharing', () => {
   test('a cloud of somebody else is given back once no cluster has machines there, and its owner sees that', async () => {
     const erin = await signUp(coordinator.url, 'erin')
     const { cloud, token } = await erin.api.clouds.create({ name: 'south' })
-    await using _agent = await playAgent(coordinator.url, token)
+    await using _agent = await startFakeAgent(coordinator.url, token)
     const here = await open(erin, `/clouds/${cloud.id}`)
     await here.getByRole('button', { name: 'Share…' }).click()
     const sharing = here.getByRole('dialog')

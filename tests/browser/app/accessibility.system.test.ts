@@ -22,7 +22,7 @@ describe.runIf(hasChromium())('in both color schemes', () => {
     const created = await person.api.contexts.create({ name: 'atlas', description: '', ...version })
     contextId = created.value.id
     // With two versions, their list has all its links.
-    await person.api.contexts.publish(
+    await person.api.contexts.saveVersion(
       contextId,
       { ...version, body: `${version.body}\n`, note: 'second' },
       created.etag,

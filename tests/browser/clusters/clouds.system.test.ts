@@ -3,7 +3,7 @@ import { Secret } from '@muster/protocol/secret.ts'
 import type { Browser, Locator, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { hasChromium } from '../../capabilities.ts'
-import { playAgent } from '../../cli/harness/fake-cloud-agent.ts'
+import { startFakeAgent } from '../../cli/harness/fake-cloud-agent.ts'
 import { type CloudHere, createCloudHere } from '../../clouds/cloud-agent.ts'
 import { createPersonAtTerminal } from '../../clouds/person-at-terminal.ts'
 import { signUp } from '../../running/account.ts'
@@ -113,7 +113,7 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     })
     expect(made.status()).toBe(201)
     await page.getByRole('switch', { name: 'Launch machines in here' }).press('Space')
-    await page.getByText('Disabled').waitFor()
+    await page.getByText('Turned off').waitFor()
 
     await page.goto('/clusters/new')
     await page.getByRole('textbox', { name: 'Definition' }).fill(DEFINITION)
@@ -121,7 +121,7 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     await page.getByRole('tab', { name: 'Machines' }).click()
     path = new URL(page.url()).pathname
     await page.getByRole('button', { name: 'Plan deployment' }).click()
-    await page.getByText('None in here: it is switched off.').waitFor()
+    await page.getByText('None in here: it is turned off.').waitFor()
     expect(await page.getByRole('button', { name: /^Launch|^Deploy/ }).isDisabled()).toBe(true)
     expect(await findViolations(page)).toEqual([])
 
@@ -237,7 +237,7 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     await using stack = new AsyncDisposableStack()
     const { api, cli, muster } = await createPersonAtTerminal(stack, coordinator.url, 'dora')
     const playCloud = async (name: string) =>
-      stack.use(await playAgent(coordinator.url, (await muster('cloud', 'add', name)).trim()))
+      stack.use(await startFakeAgent(coordinator.url, (await muster('cloud', 'add', name)).trim()))
     const north = await playCloud('north')
     north.use = { demand: 7, desired: 5, running: 3, draining: 1, hourly: [{ amount: 0.4, currency: 'EUR' }] }
     await playCloud('south')
@@ -266,7 +266,7 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     await using stack = new AsyncDisposableStack()
     const { api, cli, muster } = await createPersonAtTerminal(stack, coordinator.url, 'carol')
     const playCloud = async (name: string) =>
-      stack.use(await playAgent(coordinator.url, (await muster('cloud', 'add', name)).trim()))
+      stack.use(await startFakeAgent(coordinator.url, (await muster('cloud', 'add', name)).trim()))
     const agents = [await playCloud('north'), await playCloud('south')]
     await muster('cluster', 'deploy', cli.file('batch.yaml', ON_TWO_CLOUDS), '--yes')
     const id = (await api.clusters.list()).items[0]?.id ?? ''

@@ -14,7 +14,7 @@ import {
 } from '@muster/protocol/pairing/handshake.ts'
 import { parsePin } from '@muster/protocol/pairing/pin.ts'
 import { Secret } from '@muster/protocol/secret.ts'
-import type { Keyring } from '@muster/protocol/wire/keyring.ts'
+import type { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
 
 /** Facts about a fictitious machine. */
 export const FACTS: InstanceFacts = {

@@ -1,4 +1,4 @@
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { hasChromium } from '../../capabilities.ts'

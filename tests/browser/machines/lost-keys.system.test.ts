@@ -39,7 +39,7 @@ describe.runIf(hasChromium() && canBuildTrees())('a machine whose owner has lost
     await page.getByRole('button', { name: 'Show a PIN on the machine' }).click()
     await page.getByText('The machine’s console now shows a PIN.').waitFor()
     const next = await stack.machine.pin(pin)
-    await stack.machine.shows(/Sign in as ann and type this PIN/)
+    await stack.machine.shows(/Sign in as ann and enter this PIN/)
     await page.getByRole('link', { name: 'Enter PIN' }).click()
     await pairInPage(page, next)
     await chooseContext(page, 'found')

@@ -48,7 +48,7 @@ describe.runIf(hasChromium() && canBuildTrees())('"Update all", with three real 
   /** Saves a version and updates all. @returns what the dialog says of each machine, and to whom each order went */
   async function updateAll(body: string) {
     const { contexts } = person.api
-    await contexts.publish(contextId, { note: '', format: 'plain', body }, (await contexts.get(contextId)).etag)
+    await contexts.saveVersion(contextId, { note: '', format: 'plain', body }, (await contexts.get(contextId)).etag)
     await page.goto(`/contexts/${contextId}`)
     await page.getByText('3 machines have an older version').waitFor()
     const ordered: string[] = []
@@ -78,7 +78,7 @@ describe.runIf(hasChromium() && canBuildTrees())('"Update all", with three real 
 
   test('says why the first machine refuses a version, and asks no other', async () => {
     const { ends, ordered } = await updateAll(`[parameters]\nuser = text\n${contextFor('{{parameter.user}}')}`)
-    expect(ends).toEqual(['The context has to be filled in first', ...LEFT])
+    expect(ends).toEqual(['The context is missing required parameters', ...LEFT])
     expect(ordered).toHaveLength(1)
   })
 

@@ -20,7 +20,7 @@ export const CALLS: Readonly<Record<string, readonly string[]>> = {
   'context new': ['--from', 'squid-cache', '--out', 'NEW'],
   'context validate': ['FILE'],
   'context plan': ['FILE'],
-  'context publish': ['FILE', '--name', 'desk'],
+  'context save': ['FILE', '--name', 'desk'],
   'context list': [],
   'context show': ['desk'],
   'context clone': ['desk', 'COPY'],

@@ -24,8 +24,8 @@ interface LifecycleEvent {
 
 /** Tells of what happens from now on. */
 export function startMachineLog(bed: Bed): MachineLog {
-  const words = ['monitor', '--type=lifecycle', '--all-projects', '--format=json']
-  const monitor = startProgram('lxc', words, { env: lxcVariables(bed) })
+  const text = ['monitor', '--type=lifecycle', '--all-projects', '--format=json']
+  const monitor = startProgram('lxc', text, { env: lxcVariables(bed) })
   return {
     machines: () => decodeMachines(monitor.stdout()),
     async [Symbol.asyncDispose]() {

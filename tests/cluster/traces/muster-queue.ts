@@ -22,9 +22,9 @@ clouds: [{ agent: cloud-a }]
 `
 
 /** A cluster of Muster with the ready contexts for Slurm. */
-export async function startMusterQueue(bed: Bed, say: (line: string) => void): Promise<QueueCluster> {
+export async function startMusterQueue(bed: Bed, report: (line: string) => void): Promise<QueueCluster> {
   await using stack = new AsyncDisposableStack()
-  const batch = stack.use(await startBatchCluster(say))
+  const batch = stack.use(await startBatchCluster(report))
   await batch.publish('spring')
   await batch.muster('cluster', 'deploy', batch.file('batch.yaml', DEFINITION), '--yes')
   stack.defer(async () => void (await batch.muster('cluster', 'delete', 'batch', '--yes')))

@@ -22,7 +22,7 @@ export async function playTrace(bed: Bed, { head, onHead }: QueueCluster, jobs: 
   })
   const startedAt = systemClock.now()
   await onHead(submission(jobs, origin.url))
-  const areDone = () => new Set(reports.flatMap(({ word, job }) => (word === 'done' ? [job] : []))).size === jobs.length
+  const areDone = () => new Set(reports.flatMap(({ kind, job }) => (kind === 'done' ? [job] : []))).size === jobs.length
   await until('the last job', () => areDone() || undefined, { timeoutMs: JOBS_LIMIT_MS }).catch(() => undefined)
   const workers = () => log.machines().filter(({ name }) => name !== head)
   await until(
@@ -36,16 +36,16 @@ export async function playTrace(bed: Bed, { head, onHead }: QueueCluster, jobs: 
 /** A shell script that submits each job in time, and waits until all are submitted. */
 function submission(jobs: readonly Job[], url: string): string {
   const lines = jobs.map(({ submittedAt, runMs }, job) => {
-    const tell = (word: JobReport['word']) =>
-      `curl --silent --fail --retry 20 --retry-delay 1 --retry-all-errors --output /dev/null ${url}/${word}/${job}/$(hostname)`
-    const script = `${tell('begun')} && sleep ${runMs / 1000} && ${tell('done')}`
+    const sendReport = (kind: JobReport['kind']) =>
+      `curl --silent --fail --retry 20 --retry-delay 1 --retry-all-errors --output /dev/null ${url}/${kind}/${job}/$(hostname)`
+    const script = `${sendReport('begun')} && sleep ${runMs / 1000} && ${sendReport('done')}`
     return `(sleep ${submittedAt / 1000}; sbatch --output=/dev/null --wrap='${script}') &`
   })
   return [...lines, 'wait'].join('\n')
 }
 
 function decodeReport(path: string): JobReport | undefined {
-  const [, word, job, machine = ''] = path.split('/')
-  if (word !== 'begun' && word !== 'done') return undefined
-  return { word, job: Number(job), machine, at: systemClock.now() }
+  const [, kind, job, machine = ''] = path.split('/')
+  if (kind !== 'begun' && kind !== 'done') return undefined
+  return { kind, job: Number(job), machine, at: systemClock.now() }
 }

@@ -30,8 +30,8 @@ test('machines are told apart by their time, also with the same name', () => {
 
 test('an outcome counts what waited, was lost, ran again, and had no work', () => {
   const trace = [0, 1_000, 2_000].map((submittedAt) => ({ submittedAt, runMs: 5_000, slots: 1 }))
-  const report = (word: 'begun' | 'done', job: number, machine: string, second: number) => {
-    return { word, job, machine, at: BEGIN + second * 1000 }
+  const report = (kind: 'begun' | 'done', job: number, machine: string, second: number) => {
+    return { kind, job, machine, at: BEGIN + second * 1000 }
   }
   const reports = [
     report('begun', 0, 'one', 10),

@@ -3,7 +3,7 @@ import type { LoggedMachine } from './machine-log.ts'
 
 /** What a job has told of itself; times in epoch milliseconds. */
 export interface JobReport {
-  readonly word: 'begun' | 'done'
+  readonly kind: 'begun' | 'done'
   /** In the trace, from 0. */
   readonly job: number
   readonly machine: string
@@ -37,19 +37,19 @@ export function outcomeOf(
   reports: readonly JobReport[],
   machines: readonly LoggedMachine[],
 ): TraceOutcome {
-  const begun = reports.filter(({ word }) => word === 'begun')
-  const done = new Set(reports.flatMap(({ word, job }) => (word === 'done' ? [job] : [])))
+  const begun = reports.filter(({ kind }) => kind === 'begun')
+  const done = new Set(reports.flatMap(({ kind, job }) => (kind === 'done' ? [job] : [])))
   const waits = trace.flatMap(({ submittedAt }, job) => {
     const first = begun.find((report) => report.job === job)
     return first === undefined ? [] : [(first.at - startedAt - submittedAt) / 1000]
   })
-  const places = new Set(begun.map(({ job, machine }) => `${job} ${machine}`))
+  const locations = new Set(begun.map(({ job, machine }) => `${job} ${machine}`))
   return {
     jobs: trace.length,
     meanWait: sum(waits) / waits.length,
     longestWait: Math.max(...waits),
     lost: trace.length - done.size,
-    repeated: places.size - waits.length,
+    repeated: locations.size - waits.length,
     machines: machines.length,
     neverUsed: machines.filter((machine) => !begun.some((report) => isOn(machine, report))).length,
     machineSeconds: sum(machines.map(({ createdAt, deletedAt = createdAt }) => deletedAt - createdAt)) / 1000,

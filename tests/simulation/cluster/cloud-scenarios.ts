@@ -1,4 +1,4 @@
-import { World } from '@muster/cloud-agent/simulator/world.ts'
+import type { World } from '@muster/cloud-agent/simulator/world.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { workersOf } from './invariants.ts'
 import {

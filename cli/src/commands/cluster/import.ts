@@ -53,7 +53,7 @@ async function convert(deps: CliDeps, file: string, { cloud, out }: ImportOption
     `${isTaken ? 'converted to' : 'skipped:'} ${became}`,
   ])
   const steps = [
-    ...contexts.map((one) => `muster context publish ${join(out, `${one.name}.context`)} --name ${one.name}`),
+    ...contexts.map((one) => `muster context save ${join(out, `${one.name}.context`)} --name ${one.name}`),
     `muster cluster deploy ${definitionFile}`,
   ]
   deps.terminal.print(`${formatTable(deps.terminal, ['line', 'setting', ''], rows)}\n\nNext:\n  ${steps.join('\n  ')}`)

@@ -66,7 +66,7 @@ async function write(deps: CliDeps, cluster: ReadyCluster, out: string): Promise
   await writeNewFile(definition, cluster.text)
   for (const { file, text } of contexts) await writeNewFile(file, text)
   const steps = [
-    ...contexts.map(({ name, file }) => `muster context publish ${file} --name ${name}`),
+    ...contexts.map(({ name, file }) => `muster context save ${file} --name ${name}`),
     `muster cluster deploy ${definition} --on CLOUD`,
   ]
   const files = [definition, ...contexts.map((one) => one.file)].join(', ')

@@ -47,7 +47,7 @@ async function write(deps: CliDeps, context: ReadyContext, out: string | undefin
   const file = out ?? `${name}.context`
   requireNewFile(file)
   await writeNewFile(file, text)
-  const next = `muster context publish ${file} --name ${name}`
+  const next = `muster context save ${file} --name ${name}`
   deps.terminal.print(
     [`${title}: ${summary}`, ...details, `Wrote ${file}. When you have finished editing it, run:\n  ${next}`].join(
       '\n\n',

@@ -116,7 +116,7 @@ async function openVersion(deps: CliDeps, api: ApiClient, { id, name }: Publisha
       privateValues: left.map((value) => ({ line: value.line, kind: value.kind, name: value.name })),
     })
     throw new CliError('invalid-context', 'These values cannot be replaced with parameters', {
-      hint: 'Remove them from the context, save it with "muster context publish", and try again.',
+      hint: 'Remove them from the context, save it with "muster context save", and try again.',
     })
   }
   const { value, etag } = await api.contexts.get(id, { signal })

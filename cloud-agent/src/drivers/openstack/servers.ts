@@ -58,7 +58,7 @@ function tagsOf(tags: readonly string[]): InstanceTags | undefined {
 const STATES: Readonly<Record<string, InstanceState>> = {
   BUILD: 'starting',
   ERROR: 'failed',
-  DELETE_AFTER_FACTOR: 'ending',
+  DELETED: 'ending',
   SOFT_DELETED: 'ending',
   SHUTOFF: 'stopped',
   STOPPED: 'stopped',

@@ -45,6 +45,7 @@ describe('a server of nova', () => {
   test.each([
     ['BUILD', null, 'starting'],
     ['ACTIVE', 'deleting', 'ending'],
+    ['DELETED', null, 'ending'],
     ['SOFT_DELETED', null, 'ending'],
     ['SHUTOFF', null, 'stopped'],
     ['SHELVED_OFFLOADED', null, 'stopped'],

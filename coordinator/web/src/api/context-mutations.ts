@@ -30,7 +30,7 @@ export function usePublishVersion(id: string) {
   const client = useQueryClient()
   return useMutation({
     mutationFn: async ({ version, text, etag }: SaveVersionInput) => {
-      const saved = await api.contexts.publish(id, version, etag)
+      const saved = await api.contexts.saveVersion(id, version, etag)
       await sendToFollowers(client, saved.value, text)
       return saved
     },

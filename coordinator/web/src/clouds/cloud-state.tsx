@@ -6,7 +6,7 @@ import { type CloudHealth, healthOf } from './cloud-health.ts'
 const STYLES: Readonly<Record<CloudHealth, StatusStyle>> = {
   ready: { label: 'Ready', color: 'teal', icon: IconCheck },
   problem: { label: 'Degraded', color: 'orange', icon: IconAlertTriangle },
-  off: { label: 'Disabled', color: 'gray', icon: IconPower },
+  off: { label: 'Turned off', color: 'gray', icon: IconPower },
   silent: { label: 'Offline', color: 'yellow', icon: IconWifiOff },
   'no-agent': { label: 'No agent yet', color: 'blue', icon: IconHourglass },
 }

@@ -103,7 +103,7 @@ function OwnUsers({ cloud, title }: { readonly cloud: Cloud; readonly title: str
   const renew = useRenewUsers(id)
   const guests = guestsOf(cloud, list.data)
   const isOpen = report === undefined || report.access !== undefined
-  const canChange = isOpen && list.data?.doubt === undefined
+  const canChange = isOpen && list.data?.staleReason === undefined
   const change: Column<CloudGuest> = {
     label: 'Actions',
     isPlain: true,
@@ -144,10 +144,10 @@ function OwnUsers({ cloud, title }: { readonly cloud: Cloud; readonly title: str
       </Text>
       {list.error !== null && <ProblemAlert error={list.error} onRetry={() => void list.refetch()} />}
       {unshare.error !== null && <ProblemAlert error={unshare.error} />}
-      {list.data?.doubt !== undefined && (
+      {list.data?.staleReason !== undefined && (
         <SignAgain
           what="The access list"
-          doubt={list.data.doubt}
+          staleReason={list.data.staleReason}
           follower="cloud agent"
           names={list.data.void.map(({ account }) => account)}
           isPending={renew.isPending}

@@ -24,8 +24,8 @@ export function GuestKeys({ owner, machineId }: GuestKeysProps) {
     refetchInterval: 30_000,
   })
   const { users = [], former = [] } = data ?? {}
-  if (data?.doubt !== undefined) {
-    return <DoubtfulGuests owner={owner} machineId={machineId} doubt={data.doubt} guests={data.void} />
+  if (data?.staleReason !== undefined) {
+    return <DoubtfulGuests owner={owner} machineId={machineId} staleReason={data.staleReason} guests={data.void} />
   }
   return (
     <>
@@ -73,12 +73,12 @@ function useAdmit({ owner, machineId }: GuestKeysProps) {
 }
 
 interface DoubtfulGuestsProps extends GuestKeysProps {
-  readonly doubt: StaleReason
+  readonly staleReason: StaleReason
   readonly guests: readonly Guest[]
 }
 
 /** Asks the owner to re-sign a guest list that may differ from the machine's. No one can be approved until then. */
-function DoubtfulGuests({ owner, machineId, doubt, guests }: DoubtfulGuestsProps) {
+function DoubtfulGuests({ owner, machineId, staleReason, guests }: DoubtfulGuestsProps) {
   const queries = useQueryClient()
   const renew = useMutation({
     mutationFn: (logins: readonly string[]) =>
@@ -88,7 +88,7 @@ function DoubtfulGuests({ owner, machineId, doubt, guests }: DoubtfulGuestsProps
   return (
     <SignAgain
       what="The access list"
-      doubt={doubt}
+      staleReason={staleReason}
       follower="machine"
       names={guests.map(({ login }) => login)}
       isPending={renew.isPending}

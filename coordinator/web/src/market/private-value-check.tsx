@@ -62,7 +62,7 @@ function useSaveWithParameters({ id, latest }: Context, etag: string) {
   return useMutation({
     mutationFn: (text: string) => {
       const note = `Version ${latest.version} with private values replaced by parameters`
-      return api.contexts.publish(id, { format: 'plain', body: parameterizePrivateValues(text).text, note }, etag)
+      return api.contexts.saveVersion(id, { format: 'plain', body: parameterizePrivateValues(text).text, note }, etag)
     },
     onSuccess: (saved) => {
       client.setQueryData(contextQuery(id).queryKey, saved)

@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from 'vitest'
-import { takeValuesFromAddress } from '../../src/market/linked-url.ts'
+import { takeValuesFromUrl } from '../../src/market/linked-url.ts'
 import { linkedValues } from '../../src/market/linked-values.ts'
 
 const TEXT = '[parameters]\nworkers = integer\npassword = secret\n'

@@ -1,5 +1,5 @@
 import { Button, FileButton, Group, Text } from '@mantine/core'
-import { type ImportNote, isOldCluster } from '@muster/clusters/definition/import-cernvm-online.ts'
+import { type ImportNote, isCernvmOnlineCluster } from '@muster/clusters/definition/import-cernvm-online.ts'
 import { decodeClusterFile, MAX_DEFINITION_CHARS } from '@muster/clusters/definition/parse-definition.ts'
 import { IconUpload } from '@tabler/icons-react'
 import { useNavigate } from '@tanstack/react-router'
@@ -23,7 +23,7 @@ export function NewClusterPage() {
   const [text, setText] = useState(draft.found?.['text'] ?? DEFINITION_EXAMPLE)
   const [fileProblem, setFileProblem] = useState<string>()
   const [notes, setNotes] = useState<readonly ImportNote[]>([])
-  const isOld = useMemo(() => isOldCluster(text), [text])
+  const isOld = useMemo(() => isCernvmOnlineCluster(text), [text])
   const { cluster, origin, diagnostics } = useMemo(() => decodeClusterFile(text), [text])
   const missing = useMissingContexts(cluster)
   const create = useCreateCluster()

@@ -1,8 +1,8 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
-import { PROJECT_ROOT } from '../program.ts'
-import type { Benchmark } from './report.ts'
+import { PROJECT_ROOT } from '../../program.ts'
+import type { Benchmark } from '../report.ts'
 
 const FOLDER = join(PROJECT_ROOT, 'coordinator/web/dist/assets')
 const MARKET = ['market-page', 'entry-page', 'named-entry-page']
@@ -27,7 +27,7 @@ export const pageSizes: Benchmark = {
       name: pageSizes.name,
       title: pageSizes.title,
       rows: rows.toSorted((one, other) => other.numbers['gz, kB'] - one.numbers['gz, kB']),
-      targets: [{ wish: `at most ${MOST_KB} kB more`, measured: sum, isMet: sum <= MOST_KB }],
+      targets: [{ goal: `at most ${MOST_KB} kB more`, measured: sum, isMet: sum <= MOST_KB }],
       notes: ['only files that no other page needs'],
     }
   },

@@ -1,12 +1,12 @@
 import { loadavg } from 'node:os'
-import type { Fleet } from '../rig/fleet.ts'
-import { createLab, type Lab } from '../rig/lab.ts'
-import { createMusterFleet } from '../rig/muster-fleet.ts'
-import { labMissing } from '../rig/namespaces.ts'
-import { createSerfFleet, serfMissing } from '../rig/serf-fleet.ts'
+import type { Fleet } from '../../rig/fleet.ts'
+import { createLab, type Lab } from '../../rig/lab.ts'
+import { createMusterFleet } from '../../rig/muster-fleet.ts'
+import { labMissing } from '../../rig/namespaces.ts'
+import { createSerfFleet, serfMissing } from '../../rig/serf-fleet.ts'
+import type { Benchmark, BenchRow } from '../report.ts'
+import { shippedCopy } from '../shipped-copy.ts'
 import { type FleetFigures, type FleetWindows, measureFleet } from './measure-fleet.ts'
-import type { Benchmark, BenchRow } from './report.ts'
-import { shippedCopy } from './shipped-copy.ts'
 
 const CLOUD = 'a'
 const COUNTS = [10, 20, 30] as const
@@ -21,9 +21,9 @@ export const meshBesideSerf: Benchmark = {
   name: 'serf',
   title: 'A mesh of agents beside as many nodes of serf',
   missing: () => labMissing() ?? serfMissing(),
-  async run({ runs, say }) {
+  async run({ runs, report }) {
     const isQuick = runs < FULL_RUNS
-    const windows = { quietMs: isQuick ? QUIET_MS.quick : QUIET_MS.full, settleMs: SETTLE_MS, say }
+    const windows = { quietMs: isQuick ? QUIET_MS.quick : QUIET_MS.full, settleMs: SETTLE_MS, report }
     using agent = await shippedCopy('muster-agent')
     const rows: BenchRow[] = []
     const loads: string[] = []

@@ -6,23 +6,23 @@ import { openStore } from '@muster/coordinator/store/store.ts'
 import { hashToken, issueToken } from '@muster/coordinator/token.ts'
 import { createApiClient } from '@muster/protocol/api/client.ts'
 import { Secret } from '@muster/protocol/secret.ts'
-import type { MachineStatus } from '@muster/protocol/wire/machines.ts'
-import { MAX_EXCHANGE_WAIT_MS, type MachineExchange } from '@muster/protocol/wire/orders.ts'
+import type { MachineStatus } from '@muster/protocol/wire/machines/machines.ts'
+import { MAX_EXCHANGE_WAIT_MS, type MachineExchange } from '@muster/protocol/wire/machines/orders.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
-import { canBuildTrees } from '../capabilities.ts'
-import { readFilledIn } from '../library.ts'
-import { startProgram } from '../program.ts'
-import { type Person, signUp } from '../running/account.ts'
-import { startMachine } from '../running/agent.ts'
-import { proposalOf } from '../running/claim.ts'
-import { startCoordinator } from '../running/coordinator.ts'
-import { ownByPin } from '../running/own.ts'
-import { copyTree } from '../trees/debian-tree.ts'
-import { until } from '../until.ts'
-import { processUsage } from './process-usage.ts'
-import type { Benchmark, BenchResult } from './report.ts'
-import { median } from './statistics.ts'
+import { canBuildTrees } from '../../capabilities.ts'
+import { readFilledIn } from '../../library.ts'
+import { startProgram } from '../../program.ts'
+import { type Person, signUp } from '../../running/account.ts'
+import { startMachine } from '../../running/agent.ts'
+import { proposalOf } from '../../running/claim.ts'
+import { startCoordinator } from '../../running/coordinator.ts'
+import { ownByPin } from '../../running/own.ts'
+import { copyTree } from '../../trees/debian-tree.ts'
+import { until } from '../../until.ts'
+import { processUsage } from '../process-usage.ts'
+import type { Benchmark, BenchResult } from '../report.ts'
+import { median } from '../statistics.ts'
 
 const MACHINES = 1000
 /** Each machine asks twice in it. */
@@ -31,7 +31,7 @@ const PLANS = 20
 /** Nobody reads a plan faster. Without a pause the agent would reach its own limit of one request a second. */
 const READING_MS = 3000
 const STATUS: MachineStatus = { state: 'paired', hostname: 'vm', addresses: ['192.0.2.1'], agentVersion: '0.1.0' }
-const IDLE: MachineExchange = { status: STATUS, keyring: 0, answers: [], holding: [], waitMs: MAX_EXCHANGE_WAIT_MS }
+const IDLE: MachineExchange = { status: STATUS, keyring: 0, responses: [], received: [], waitMs: MAX_EXCHANGE_WAIT_MS }
 
 /**
  * What machines cost that wait for orders, beside a bare Fastify that keeps as many requests open; and how soon a real
@@ -41,7 +41,7 @@ export const idleMachines: Benchmark = {
   name: 'machines',
   title: `${MACHINES} idle machines at one coordinator, and the plan of a real one among them`,
   missing: () => (canBuildTrees() ? undefined : 'needs root and mmdebstrap'),
-  async run({ runs, say }) {
+  async run({ runs, report }) {
     const ending = new AbortController()
     const coordinator = await startCoordinator({ hasMesh: false })
     const bare = startProgram(process.execPath, [fileURLToPath(new URL('./bare-fastify.ts', import.meta.url))])
@@ -50,28 +50,28 @@ export const idleMachines: Benchmark = {
       const owner = await signUp(coordinator.url)
       const machines = await addMachines(coordinator.dataFolder, owner)
       const counts = { coordinator: 0, bare: 0 }
-      say(`machines: ${MACHINES} connect within ${MAX_EXCHANGE_WAIT_MS / 1000} s`)
+      report(`machines: ${MACHINES} connect within ${MAX_EXCHANGE_WAIT_MS / 1000} s`)
       const running = machines.flatMap(({ token }, index) => {
         const delayMs = (index / MACHINES) * MAX_EXCHANGE_WAIT_MS
         return [
           runMachine(coordinator.url, { token, delayMs }, ending.signal, () => counts.coordinator++),
-          keepAsking(`${bareUrl}/wait`, delayMs, ending.signal, () => counts.bare++),
+          pollForever(`${bareUrl}/wait`, delayMs, ending.signal, () => counts.bare++),
         ]
       })
       const failed = Promise.all(running)
       const watch = async () => {
         await systemClock.sleep(MAX_EXCHANGE_WAIT_MS)
-        say(`machines: watching them for ${WATCH_MS / 1000} s`)
+        report(`machines: watching them for ${WATCH_MS / 1000} s`)
         const usageOf = () => [processUsage(coordinator.program().pid), processUsage(bare.pid)] as const
-        const [before, asked] = [usageOf(), { ...counts }]
+        const [before, requested] = [usageOf(), { ...counts }]
         await systemClock.sleep(WATCH_MS)
         const after = usageOf()
         const rows = [after[0], after[1]].map((usage, at) => ({
           'processor %': (100 * (usage.cpuMs - (before[at]?.cpuMs ?? 0))) / WATCH_MS,
           'memory MiB': usage.rssMiB,
         }))
-        const perMinute = ((counts.coordinator - asked.coordinator) / MACHINES / WATCH_MS) * 60_000
-        say('machines: asking a real agent for plans')
+        const perMinute = ((counts.coordinator - requested.coordinator) / MACHINES / WATCH_MS) * 60_000
+        report('machines: asking a real agent for plans')
         const planMs = await timePlans(coordinator.url, runs < 10 ? 5 : PLANS)
         return resultOf(rows, perMinute, planMs)
       }
@@ -122,19 +122,19 @@ async function runMachine(
   baseUrl: string,
   { token, delayMs }: { readonly token: string; readonly delayMs: number },
   signal: AbortSignal,
-  asks: () => void,
+  onRequest: () => void,
 ): Promise<void> {
   const api = createApiClient({ baseUrl, fetch, random: systemRandom, token: new Secret(token) })
   await untilEnd(signal, async () => {
     await systemClock.sleep(delayMs, signal)
     for (;;) {
-      asks()
+      onRequest()
       await api.machines.exchange(IDLE, { signal })
     }
   })
 }
 
-async function keepAsking(url: string, delayMs: number, signal: AbortSignal, asks: () => void): Promise<void> {
+async function pollForever(url: string, delayMs: number, signal: AbortSignal, onRequest: () => void): Promise<void> {
   const request = {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
@@ -144,7 +144,7 @@ async function keepAsking(url: string, delayMs: number, signal: AbortSignal, ask
   await untilEnd(signal, async () => {
     await systemClock.sleep(delayMs, signal)
     for (;;) {
-      asks()
+      onRequest()
       await (await fetch(url, request)).text()
     }
   })
@@ -205,9 +205,9 @@ function resultOf(
       },
     ],
     targets: [
-      { wish: 'at most 5 % of a processor', measured: processor, isMet: processor <= 5 },
-      { wish: 'at most 2 requests a minute from an idle machine', measured: perMinute, isMet: perMinute <= 2 },
-      { wish: 'each plan within 2000 ms of the click', measured: slowest, isMet: slowest <= 2000 },
+      { goal: 'at most 5 % of a processor', measured: processor, isMet: processor <= 5 },
+      { goal: 'at most 2 requests a minute from an idle machine', measured: perMinute, isMet: perMinute <= 2 },
+      { goal: 'each plan within 2000 ms of the click', measured: slowest, isMet: slowest <= 2000 },
     ],
     notes: [
       'the coordinator looks for orders and writes down when each machine was last seen; the bare Fastify does nothing',

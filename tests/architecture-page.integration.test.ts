@@ -37,8 +37,8 @@ test('every file that the README of a folder names is in its part of the project
   expect(named.length).toBeGreaterThan(150)
   const isMissing = ({ sign, name }: { readonly sign: string; readonly name: string }) => {
     const [part] = sign.split('/')
-    const places = [name, join(dirname(sign), name)]
-    return !files.some((file) => places.includes(file) || (file.startsWith(`${part}/`) && file.endsWith(`/${name}`)))
+    const locations = [name, join(dirname(sign), name)]
+    return !files.some((file) => locations.includes(file) || (file.startsWith(`${part}/`) && file.endsWith(`/${name}`)))
   }
   expect(named.filter(isMissing)).toEqual([])
 })

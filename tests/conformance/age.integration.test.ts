@@ -38,16 +38,16 @@ describe.runIf(hasProgram('age') && hasProgram('script'))('the age program', () 
 })
 
 /** Runs age below `script`, which gives it the terminal on which alone it asks for passphrases. */
-async function age(args: readonly string[], answers: readonly string[]): Promise<void> {
+async function age(args: readonly string[], replies: readonly string[]): Promise<void> {
   const command = ['age', ...args].map((arg) => `'${arg}'`).join(' ')
   const program = startProgram('script', ['--quiet', '--return', '--command', command, '/dev/null'], {
     isStdinOpen: true,
   })
-  for (const [index, answer] of answers.entries()) {
+  for (const [index, reply] of replies.entries()) {
     await until('the question of age', () =>
       (program.stdout().match(/passphrase/gi) ?? []).length > index ? true : undefined,
     )
-    program.child.stdin?.write(`${answer}\n`)
+    program.child.stdin?.write(`${reply}\n`)
   }
   const { code, stdout } = await program.ended
   if (code !== 0) throw new Error(`age ended with ${code}: ${stdout}`)

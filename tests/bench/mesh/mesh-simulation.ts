@@ -6,10 +6,10 @@ import {
   idleWorld,
   newServiceTimes,
   type Receiver,
-} from '../simulation/mesh/measures.ts'
-import { joinStorm, movedProxy, rejoinMs } from '../simulation/mesh/scenarios.ts'
-import type { Benchmark, BenchOptions, BenchRow, BenchTarget } from './report.ts'
-import { quantile } from './statistics.ts'
+} from '../../simulation/mesh/measures.ts'
+import { joinStorm, movedProxy, rejoinMs } from '../../simulation/mesh/scenarios.ts'
+import type { Benchmark, BenchOptions, BenchRow, BenchTarget } from '../report.ts'
+import { quantile } from '../statistics.ts'
 
 const LOSS = 0.05
 const HEAVY_LOSS = 0.25
@@ -38,7 +38,7 @@ export const meshSimulation: Benchmark = {
     const isQuick = options.runs < 10
     const parts: Part[] = []
     for (const [name, measure] of measures(isQuick)) {
-      options.say(`mesh-simulation: ${name}`)
+      options.report(`mesh-simulation: ${name}`)
       parts.push(measure())
     }
     return {
@@ -55,10 +55,10 @@ function measures(isQuick: boolean): readonly (readonly [string, () => Part])[] 
   return [
     ...DEATHS.flatMap(({ members, count }) => {
       if (isQuick && members > 100) return []
-      const looked = isQuick ? 3 : count
+      const observers = isQuick ? 3 : count
       return [
-        [`deaths among ${members}`, () => deaths('crashed', members, looked, 2_000, 12_000)] as const,
-        [`silent hosts among ${members}`, () => deaths('silent', members, looked, 10_000, 13_000)] as const,
+        [`deaths among ${members}`, () => deaths('crashed', members, observers, 2_000, 12_000)] as const,
+        [`silent hosts among ${members}`, () => deaths('silent', members, observers, 10_000, 13_000)] as const,
       ]
     }),
     ['a new service', () => newService(isQuick ? 2 : 20)],
@@ -79,8 +79,8 @@ function notesOf({ runs }: BenchOptions): readonly string[] {
   ]
 }
 
-function target(wish: string, measured: number, limit: number): BenchTarget {
-  return { wish, measured, isMet: measured <= limit }
+function target(goal: string, measured: number, limit: number): BenchTarget {
+  return { goal, measured, isMet: measured <= limit }
 }
 
 function deaths(how: 'crashed' | 'silent', members: number, count: number, p50Ms: number, p99Ms: number): Part {
@@ -90,7 +90,7 @@ function deaths(how: 'crashed' | 'silent', members: number, count: number, p50Ms
     rows: [
       {
         what: `${how}, known to its agent and the head, N=${members}`,
-        numbers: { looks: times.length, 'p50 ms': p50, 'p99 ms': p99, 'most ms': Math.max(...times) },
+        numbers: { samples: times.length, 'p50 ms': p50, 'p99 ms': p99, 'most ms': Math.max(...times) },
       },
     ],
     targets: [
@@ -103,7 +103,7 @@ function deaths(how: 'crashed' | 'silent', members: number, count: number, p50Ms
 function newService(count: number): Part {
   const times = newServiceTimes(count)
   const p99 = quantile(times, 0.99)
-  const numbers = { looks: count, 'p50 ms': quantile(times, 0.5), 'p99 ms': p99 }
+  const numbers = { samples: count, 'p50 ms': quantile(times, 0.5), 'p99 ms': p99 }
   return {
     rows: [{ what: 'new service, 99 % of its cloud know it, N=200', numbers }],
     targets: [target('new service seen by 99 % of the local members within 3000 ms', p99, 3_000)],
@@ -134,8 +134,8 @@ function proxy(): Part {
   }
 }
 
-function loss(share: number, wanted: number, hoursEach: number, mostPer100: number): Part {
-  const { falsely, nodeHours } = falseGoneUnderLoss(share, wanted, hoursEach)
+function loss(share: number, expected: number, hoursEach: number, mostPer100: number): Part {
+  const { falsely, nodeHours } = falseGoneUnderLoss(share, expected, hoursEach)
   const per100 = (100 * falsely) / nodeHours
   const what = `${share * 100} % loss`
   return {
@@ -189,6 +189,6 @@ function speed(seconds: number): Part {
   const numbers = { 'days/minute': daysPerMinute, 'times real time': seconds / wallSeconds }
   return {
     rows: [{ what: 'simulator, 200 idle members, a minute of one core', numbers }],
-    targets: [{ wish: 'a day of 200 members in a minute (days)', measured: daysPerMinute, isMet: daysPerMinute >= 1 }],
+    targets: [{ goal: 'a day of 200 members in a minute (days)', measured: daysPerMinute, isMet: daysPerMinute >= 1 }],
   }
 }

@@ -1,9 +1,9 @@
 import { systemClock } from '@muster/runtime/time/clock.ts'
-import type { Fleet, FleetNotice } from '../rig/fleet.ts'
-import type { Lab, LabHost } from '../rig/lab.ts'
-import { until } from '../until.ts'
-import { processUsage } from './process-usage.ts'
-import { median } from './statistics.ts'
+import type { Fleet, FleetNotice } from '../../rig/fleet.ts'
+import type { Lab, LabHost } from '../../rig/lab.ts'
+import { until } from '../../until.ts'
+import { processUsage } from '../process-usage.ts'
+import { median } from '../statistics.ts'
 
 /** What was measured of one fleet; undefined is what could not be measured. */
 export interface FleetFigures {
@@ -33,7 +33,7 @@ export interface Detection {
 export interface FleetWindows {
   readonly quietMs: number
   readonly settleMs: number
-  say(line: string): void
+  report(line: string): void
 }
 
 /** Nodes that start at once: each needs a processor for a while. */
@@ -53,10 +53,10 @@ export async function measureFleet(
   if (origin === undefined || killed === undefined || unplugged === undefined) throw new Error('too few hosts')
   const attempt = async <T>(what: string, measure: () => Promise<T>): Promise<T | undefined> => {
     try {
-      windows.say(`${fleet.name}, ${hosts.length} nodes: ${what}`)
+      windows.report(`${fleet.name}, ${hosts.length} nodes: ${what}`)
       return await measure()
     } catch (error) {
-      windows.say(`${fleet.name}: ${what}: ${error instanceof Error ? error.message : String(error)}`)
+      windows.report(`${fleet.name}: ${what}: ${error instanceof Error ? error.message : String(error)}`)
       return undefined
     }
   }
@@ -97,30 +97,30 @@ async function measureJoin(fleet: Fleet, hosts: readonly LabHost[], notices: rea
     await Promise.all(others.slice(at, at + STARTED_TOGETHER).map((host) => fleet.start(host)))
   }
   const upAt = performance.now()
-  const wanted = hosts.flatMap(({ name: observer }) =>
+  const expected = hosts.flatMap(({ name: observer }) =>
     hosts.filter(({ name }) => name !== observer).map(({ name }) => `${observer} ${name}`),
   )
-  const look = () => {
-    const heard = firstHeard(notices, 'joined')
-    return wanted.every((pair) => heard.has(pair)) ? heard : undefined
+  const poll = () => {
+    const seen = firstSeen(notices, 'joined')
+    return expected.every((pair) => seen.has(pair)) ? seen : undefined
   }
-  const heard = await until('all to hear of all', look, { timeoutMs: LIMITS.join })
-  const last = Math.max(...wanted.map((pair) => heard.get(pair) ?? 0))
+  const seen = await until('all to hear of all', poll, { timeoutMs: LIMITS.join })
+  const last = Math.max(...expected.map((pair) => seen.get(pair) ?? 0))
   return { joinMs: last - start, settleMs: Math.max(0, last - upAt) }
 }
 
 /** When each observer has first heard of each other, by the names of both. */
-function firstHeard(notices: readonly FleetNotice[], type: FleetNotice['type']): ReadonlyMap<string, number> {
-  const heard = new Map<string, number>()
+function firstSeen(notices: readonly FleetNotice[], type: FleetNotice['type']): ReadonlyMap<string, number> {
+  const seen = new Map<string, number>()
   for (const notice of notices) {
     const pair = `${notice.observer} ${notice.about}`
-    if (notice.type === type && !heard.has(pair)) heard.set(pair, notice.at)
+    if (notice.type === type && !seen.has(pair)) seen.set(pair, notice.at)
   }
-  return heard
+  return seen
 }
 
 async function measureQuiet(fleet: Fleet, hosts: readonly LabHost[], quietMs: number) {
-  const look = () => {
+  const poll = () => {
     const at = performance.now()
     const nodes = hosts.map((host) => ({
       bytes: host.receivedBytes(),
@@ -128,9 +128,9 @@ async function measureQuiet(fleet: Fleet, hosts: readonly LabHost[], quietMs: nu
     }))
     return { at, nodes }
   }
-  const before = look()
+  const before = poll()
   await systemClock.sleep(quietMs)
-  const after = look()
+  const after = poll()
   const seconds = (after.at - before.at) / 1000
   const perSecond = (key: 'bytes' | 'cpuMs') =>
     median(after.nodes.map((node, index) => (node[key] - (before.nodes[index]?.[key] ?? 0)) / seconds))
@@ -154,13 +154,13 @@ async function measureEvent(
   const since = notices.length
   const about = await fleet.announce(origin)
   const names = [origin, ...others].map(({ name }) => name)
-  const look = () => {
-    const heard = firstHeard(notices.slice(since), 'event')
-    return names.every((name) => heard.has(`${name} ${about}`)) ? heard : undefined
+  const poll = () => {
+    const seen = firstSeen(notices.slice(since), 'event')
+    return names.every((name) => seen.has(`${name} ${about}`)) ? seen : undefined
   }
-  const heard = await until('all to hear of an event', look, { timeoutMs: LIMITS.event })
-  const own = heard.get(`${origin.name} ${about}`) ?? 0
-  return Math.max(...names.map((name) => (heard.get(`${name} ${about}`) ?? 0) - own))
+  const seen = await until('all to hear of an event', poll, { timeoutMs: LIMITS.event })
+  const own = seen.get(`${origin.name} ${about}`) ?? 0
+  return Math.max(...names.map((name) => (seen.get(`${name} ${about}`) ?? 0) - own))
 }
 
 async function measureDeath(
@@ -174,12 +174,12 @@ async function measureDeath(
   const since = notices.length
   const at = performance.now()
   strike()
-  const look = () => {
-    const heard = firstHeard(notices.slice(since), 'dead')
-    const times = watchers.map(({ name }) => heard.get(`${name} ${victim.name}`))
+  const poll = () => {
+    const seen = firstSeen(notices.slice(since), 'dead')
+    const times = watchers.map(({ name }) => seen.get(`${name} ${victim.name}`))
     return times.every((time) => time !== undefined) ? times : undefined
   }
-  const times = await until(`all to know that ${victim.name} is gone`, look, { timeoutMs: LIMITS.death })
+  const times = await until(`all to know that ${victim.name} is gone`, poll, { timeoutMs: LIMITS.death })
   const delays = times.map((time) => time - at)
   return { first: Math.min(...delays), median: median(delays), last: Math.max(...delays) }
 }

@@ -25,7 +25,7 @@ import { STANDARD_INPUT } from '../../files/text-file.ts'
 import { sendToFollowers } from '../../machines/send-to-followers.ts'
 import { requireRight } from '../../sharing/permissions.ts'
 
-interface PublishOptions {
+interface SaveOptions {
   readonly name: string
   readonly note?: string
   readonly description?: string
@@ -42,16 +42,16 @@ interface Body {
 
 const EXAMPLES = `
 Examples:
-  muster context publish atlas.context --name atlas --note "more slots"
-  muster context publish atlas.context --name atlas --seal --passphrase-file pass.txt
+  muster context save atlas.context --name atlas --note "more slots"
+  muster context save atlas.context --name atlas --seal --passphrase-file pass.txt
 
 This saves the context to your account. To list it publicly, use "muster market publish".
 A sealed context is encrypted locally. Nobody can read it without the passphrase, including the coordinator.`
 
-/** `muster context publish` */
-export function addContextPublish(parent: Command, host: CommandHost): void {
+/** `muster context save` */
+export function addContextSave(parent: Command, host: CommandHost): void {
   const command = parent
-    .command('publish')
+    .command('save')
     .description('Save a new version of a context, creating the context if needed')
     .argument('<file>', 'Context file, plain or gzipped ("-" for standard input); age-encrypted files are stored as is')
     .requiredOption('--name <context>', 'Context name; OWNER/NAME for a shared context that you can edit')
@@ -62,10 +62,10 @@ export function addContextPublish(parent: Command, host: CommandHost): void {
     .option('--passphrase-file <file>', 'Read the passphrase from the first line of a file ("-" for standard input)')
     .option('--strict', 'Treat warnings as errors')
     .addHelpText('after', EXAMPLES)
-  command.action((file: string, options: PublishOptions) => host.run(command, (deps) => publish(deps, file, options)))
+  command.action((file: string, options: SaveOptions) => host.run(command, (deps) => saveContext(deps, file, options)))
 }
 
-async function publish(deps: CliDeps, file: string, options: PublishOptions): Promise<ExitCode> {
+async function saveContext(deps: CliDeps, file: string, options: SaveOptions): Promise<ExitCode> {
   validateFlags(file, options)
   const { text, heading } = await usableContext(deps, file, options)
   const api = await openServer(deps)
@@ -83,7 +83,7 @@ async function publish(deps: CliDeps, file: string, options: PublishOptions): Pr
   return exitCode
 }
 
-function validateFlags(file: string, options: PublishOptions): void {
+function validateFlags(file: string, options: SaveOptions): void {
   if (parseContextName(options.name).version !== undefined) {
     throw new CliError('usage', 'Version numbers are assigned by the coordinator', {
       hint: 'Omit @VERSION from the name.',
@@ -101,7 +101,7 @@ function validateFlags(file: string, options: PublishOptions): void {
 }
 
 /** Reads the context to save, which must be valid or already sealed. */
-async function usableContext(deps: CliDeps, file: string, options: PublishOptions): Promise<CheckedContext> {
+async function usableContext(deps: CliDeps, file: string, options: SaveOptions): Promise<CheckedContext> {
   const context = await checkContext(deps, file, options)
   if (isSealed(context.text)) return context
   reportDiagnostics(deps, context)
@@ -113,7 +113,7 @@ async function usableContext(deps: CliDeps, file: string, options: PublishOption
 async function findCurrent(
   deps: CliDeps,
   api: ApiClient,
-  { name, description }: PublishOptions,
+  { name, description }: SaveOptions,
 ): Promise<Context | undefined> {
   const reference = parseContextName(name)
   if (reference.owner === undefined) return findStored(api, reference, { signal: deps.signal })
@@ -123,7 +123,7 @@ async function findCurrent(
   throw new CliError('usage', 'Only the owner can change the description', { hint: 'Omit --description.' })
 }
 
-function rejectUnsealing(current: Context | undefined, text: string, options: PublishOptions): void {
+function rejectUnsealing(current: Context | undefined, text: string, options: SaveOptions): void {
   const staysReadable = options.seal !== true && options.plain !== true && !isSealed(text)
   if (current?.latest.format !== 'age' || !staysReadable) return
   throw new CliError('usage', `"${options.name}" is sealed, but this version would be saved unencrypted`, {
@@ -131,7 +131,7 @@ function rejectUnsealing(current: Context | undefined, text: string, options: Pu
   })
 }
 
-async function bodyOf(deps: CliDeps, text: string, options: PublishOptions): Promise<Body> {
+async function bodyOf(deps: CliDeps, text: string, options: SaveOptions): Promise<Body> {
   if (options.seal !== true) return { format: isSealed(text) ? 'age' : 'plain', body: text }
   if (isSealed(text)) throw new CliError('usage', 'The file is already sealed', { hint: 'Omit --seal.' })
   const passphrase = await readNewPassphrase(deps, options.passphraseFile)
@@ -145,7 +145,7 @@ async function store(
   current: Context | undefined,
   body: Body,
   ownDescription: string,
-  { name, note = '', description }: PublishOptions,
+  { name, note = '', description }: SaveOptions,
 ): Promise<Context> {
   const call = { signal: deps.signal }
   if (current === undefined) {

@@ -1,12 +1,12 @@
 import { fileURLToPath } from 'node:url'
 import { systemClock } from '@muster/runtime/time/clock.ts'
-import { startProgram } from '../program.ts'
-import { startCoordinator } from '../running/coordinator.ts'
-import { until } from '../until.ts'
-import { type ProcessUsage, processUsage } from './process-usage.ts'
-import type { Benchmark, BenchRow } from './report.ts'
-import { shippedCopy } from './shipped-copy.ts'
-import { median } from './statistics.ts'
+import { startProgram } from '../../program.ts'
+import { startCoordinator } from '../../running/coordinator.ts'
+import { until } from '../../until.ts'
+import { type ProcessUsage, processUsage } from '../process-usage.ts'
+import type { Benchmark, BenchRow } from '../report.ts'
+import { shippedCopy } from '../shipped-copy.ts'
+import { median } from '../statistics.ts'
 
 const COORDINATORS = 5
 const SETTLE_MS = 30_000
@@ -18,8 +18,8 @@ export const idleCoordinator: Benchmark = {
   name: 'idle',
   title: 'A coordinator that nobody uses, as it is shipped, beside a bare Fastify',
   missing: () => undefined,
-  async run({ runs, say }) {
-    say('idle: building the coordinator')
+  async run({ runs, report }) {
+    report('idle: building the coordinator')
     await using stack = new AsyncDisposableStack()
     const { folder } = stack.use(await shippedCopy('muster-coordinator'))
     const coordinators: number[] = []
@@ -32,7 +32,7 @@ export const idleCoordinator: Benchmark = {
     stack.defer(() => void bare.stop())
     await until('the bare Fastify', () => /^http:\S+/m.exec(bare.stdout())?.[0])
     await systemClock.sleep(SETTLE_MS)
-    say(`idle: watching ${coordinators.length} of them for ${WATCH_MS / 1000} s`)
+    report(`idle: watching ${coordinators.length} of them for ${WATCH_MS / 1000} s`)
     const before = [...coordinators, bare.pid].map((pid) => ({ pid, usage: processUsage(pid) }))
     await systemClock.sleep(WATCH_MS)
     const watched = before.map(({ pid, usage }) => shareOf(usage, processUsage(pid)))
@@ -45,8 +45,8 @@ export const idleCoordinator: Benchmark = {
         { what: 'bare Fastify, from source', numbers: medians(watched.slice(-1)) },
       ],
       targets: [
-        { wish: 'at most 100 MB', measured: idle['memory MB'], isMet: idle['memory MB'] <= 100 },
-        { wish: 'at most 0.1 % of a processor', measured: idle['processor %'], isMet: idle['processor %'] <= 0.1 },
+        { goal: 'at most 100 MB', measured: idle['memory MB'], isMet: idle['memory MB'] <= 100 },
+        { goal: 'at most 0.1 % of a processor', measured: idle['processor %'], isMet: idle['processor %'] <= 0.1 },
       ],
       notes: [
         `medians of ${coordinators.length}, half a minute after their start; no clusters, so libp2p is not loaded`,

@@ -1,11 +1,11 @@
 import { fileURLToPath } from 'node:url'
 import autocannon from 'autocannon'
-import { startProgram } from '../program.ts'
-import { signUp } from '../running/account.ts'
-import { type Coordinator, startCoordinator } from '../running/coordinator.ts'
-import { until } from '../until.ts'
-import type { Benchmark, BenchOptions, BenchRow } from './report.ts'
-import { median } from './statistics.ts'
+import { startProgram } from '../../program.ts'
+import { signUp } from '../../running/account.ts'
+import { type Coordinator, startCoordinator } from '../../running/coordinator.ts'
+import { until } from '../../until.ts'
+import type { Benchmark, BenchOptions, BenchRow } from '../report.ts'
+import { median } from '../statistics.ts'
 
 const CONNECTIONS = 16
 /** Each route has its turn so many times; what the machine does beside hits all alike. */
@@ -43,7 +43,7 @@ export const coordinatorRequests: Benchmark = {
         rows,
         targets: Object.entries(LEAST_SHARES).map(([route, least]) => {
           const measured = rows.find(({ what }) => what === route)?.numbers['share of bare'] ?? 0
-          return { wish: `${route}: at least ${least} of a bare route`, measured, isMet: measured >= least }
+          return { goal: `${route}: at least ${least} of a bare route`, measured, isMet: measured >= least }
         }),
         notes: [`${CONNECTIONS} connections, medians of ${ROUNDS} turns; load and server share the processors`],
       }
@@ -66,11 +66,11 @@ async function listRoutes(bareUrl: string, coordinator: Coordinator): Promise<re
   ]
 }
 
-async function measure(routes: readonly Route[], { loadSeconds, say }: BenchOptions): Promise<readonly BenchRow[]> {
+async function measure(routes: readonly Route[], { loadSeconds, report }: BenchOptions): Promise<readonly BenchRow[]> {
   const loads = new Map(routes.map((route) => [route, [] as Load[]]))
   for (let round = 0; round < ROUNDS; round++) {
     for (const [route, found] of loads) {
-      say(`requests: ${route.what}, round ${round + 1} of ${ROUNDS}`)
+      report(`requests: ${route.what}, round ${round + 1} of ${ROUNDS}`)
       found.push(await load(route, loadSeconds))
     }
   }

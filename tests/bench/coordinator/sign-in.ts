@@ -1,7 +1,7 @@
-import { startSignOnWorld } from '../sso/sign-on-world.ts'
-import { createVisitor } from '../sso/visitor.ts'
-import { processUsage } from './process-usage.ts'
-import type { Benchmark } from './report.ts'
+import { startSignOnWorld } from '../../sso/sign-on-world.ts'
+import { createVisitor } from '../../sso/visitor.ts'
+import { processUsage } from '../process-usage.ts'
+import type { Benchmark } from '../report.ts'
 
 /** The first ones load the library, and compile what they run. */
 const WARM_UP = 50
@@ -12,7 +12,7 @@ export const signIn: Benchmark = {
   name: 'sign-in',
   title: 'Signing in with an identity provider',
   missing: () => undefined,
-  async run({ runs, say }) {
+  async run({ runs, report }) {
     const world = await startSignOnWorld([{ login: 'alice', name: 'Alice Example', groups: ['atlas', 'staff'] }])
     try {
       const signInOften = async (count: number) => {
@@ -20,7 +20,7 @@ export const signIn: Benchmark = {
         for (let done = 0; done < count; done += 1) await createVisitor(world.coordinator.url).signIn('lab', 'alice')
         return (processUsage(world.coordinator.program().pid).cpuMs - before) / count
       }
-      say('sign-in: signing in')
+      report('sign-in: signing in')
       const first = await signInOften(1)
       await signInOften(WARM_UP)
       const count = runs * 10
@@ -32,7 +32,7 @@ export const signIn: Benchmark = {
           { what: 'the first one', numbers: { 'processor, ms': first } },
           { what: `each of ${count} later ones`, numbers: { 'processor, ms': cpuMs } },
         ],
-        targets: [{ wish: `at most ${MOST_MS} ms of the coordinator`, measured: cpuMs, isMet: cpuMs <= MOST_MS }],
+        targets: [{ goal: `at most ${MOST_MS} ms of the coordinator`, measured: cpuMs, isMet: cpuMs <= MOST_MS }],
         notes: ['the provider is another process, and is not counted'],
       }
     } finally {

@@ -1,14 +1,14 @@
 import { loadavg } from 'node:os'
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
-import { createLab, type Lab, type LabHost } from '../rig/lab.ts'
-import { createMeshRig, type MeshRig } from '../rig/mesh-rig.ts'
-import { labMissing } from '../rig/namespaces.ts'
-import type { RigMachine } from '../rig/rig-machine.ts'
-import { type ProcessUsage, processUsage } from './process-usage.ts'
-import type { Benchmark, BenchResult } from './report.ts'
-import { shippedCopy } from './shipped-copy.ts'
-import { median } from './statistics.ts'
+import { createLab, type Lab, type LabHost } from '../../rig/lab.ts'
+import { createMeshRig, type MeshRig } from '../../rig/mesh-rig.ts'
+import { labMissing } from '../../rig/namespaces.ts'
+import type { RigMachine } from '../../rig/rig-machine.ts'
+import { type ProcessUsage, processUsage } from '../process-usage.ts'
+import type { Benchmark, BenchResult } from '../report.ts'
+import { shippedCopy } from '../shipped-copy.ts'
+import { median } from '../statistics.ts'
 
 const CLOUD = 'a'
 const DEFINITION: ClusterDefinition = {
@@ -28,7 +28,7 @@ const STARTED_TOGETHER = 4
 const SETTLE_MS = 3 * 60_000
 const WINDOW_MS = { full: 30 * 60_000, quick: 3 * 60_000 } as const
 const FULL_RUNS = 10
-const TOLD_EVERY_MS = 5 * 60_000
+const REPORT_INTERVAL_MS = 5 * 60_000
 /** What an idle agent may have of its machine. */
 const LIMITS = { rssMB: 85, growthMB: 2, cpuPercent: 1, receivedBytesPerSecond: 300 } as const
 const MIB_IN_MB = 1.048_576
@@ -38,7 +38,7 @@ export const meshSoak: Benchmark = {
   name: 'soak',
   title: 'Agents of a mesh in which nothing happens',
   missing: labMissing,
-  async run({ runs, minutes, say }) {
+  async run({ runs, minutes, report }) {
     const usualMs = runs < FULL_RUNS ? WINDOW_MS.quick : WINDOW_MS.full
     const windowMs = minutes === undefined ? usualMs : minutes * 60_000
     using agent = await shippedCopy('muster-agent')
@@ -47,11 +47,11 @@ export const meshSoak: Benchmark = {
       const host = lab.addHost(CLOUD, 'coordinator')
       const rig = await createMeshRig({ host, definition: DEFINITION, agent: [agent.file] })
       try {
-        say(`soak: starting ${AGENTS} agents`)
+        report(`soak: starting ${AGENTS} agents`)
         const hosts = await start(lab, rig)
         await systemClock.sleep(SETTLE_MS)
-        say(`soak: watching for ${windowMs / 60_000} minutes`)
-        return await watch(rig, hosts, windowMs, say)
+        report(`soak: watching for ${windowMs / 60_000} minutes`)
+        return await watch(rig, hosts, windowMs, report)
       } finally {
         await rig.remove()
       }
@@ -83,21 +83,21 @@ async function watch(
   rig: MeshRig,
   hosts: ReadonlyMap<string, LabHost>,
   windowMs: number,
-  say: (line: string) => void,
+  report: (line: string) => void,
 ): Promise<BenchResult> {
   const busiest = await mostConnected(rig.machines)
   if (busiest === undefined) throw new Error('the machines of the soak are missing')
-  const look = (): ReadonlyMap<string, Look> =>
-    new Map(rig.machines.map((machine) => [machine.name, lookAt(machine, hosts.get(machine.name))]))
-  const before = look()
+  const poll = (): ReadonlyMap<string, Sample> =>
+    new Map(rig.machines.map((machine) => [machine.name, sampleOf(machine, hosts.get(machine.name))]))
+  const before = poll()
   /** Sleeps for one half of the window, and tells now and then how it goes. */
-  const half = async (from: ReadonlyMap<string, Look>) => {
-    const steps = Math.ceil(windowMs / 2 / TOLD_EVERY_MS)
+  const half = async (from: ReadonlyMap<string, Sample>) => {
+    const steps = Math.ceil(windowMs / 2 / REPORT_INTERVAL_MS)
     let last = from
     for (let step = 0; step < steps; step++) {
       await systemClock.sleep(windowMs / 2 / steps)
-      const now = look()
-      say(wordsOf(now, last, before))
+      const now = poll()
+      report(formatSample(now, last, before))
       last = now
     }
     return last
@@ -135,10 +135,10 @@ async function watch(
 }
 
 /** How the workers are doing: since the last look, and at what minute. */
-function wordsOf(
-  now: ReadonlyMap<string, Look>,
-  last: ReadonlyMap<string, Look>,
-  first: ReadonlyMap<string, Look>,
+function formatSample(
+  now: ReadonlyMap<string, Sample>,
+  last: ReadonlyMap<string, Sample>,
+  first: ReadonlyMap<string, Sample>,
 ): string {
   const names = [...now.keys()].filter((name) => name.startsWith('worker'))
   const usage = medianOf(names.map((name) => usageOf(name, [last, now, now])))
@@ -159,14 +159,14 @@ async function mostConnected(machines: readonly RigMachine[]) {
 }
 
 /** One machine at one moment. */
-interface Look extends ProcessUsage {
+interface Sample extends ProcessUsage {
   /** Monotonic, in milliseconds. */
   readonly at: number
   /** Received since its card was made. */
   readonly bytes: number
 }
 
-function lookAt(machine: RigMachine, host: LabHost | undefined): Look {
+function sampleOf(machine: RigMachine, host: LabHost | undefined): Sample {
   const bytes = host?.receivedBytes() ?? Number.NaN
   return { at: performance.now(), bytes, ...processUsage(machine.program().pid) }
 }
@@ -183,8 +183,8 @@ const COLUMNS = [
   'received bytes/s',
 ] as const
 
-function usageOf(name: string, looks: readonly ReadonlyMap<string, Look>[]): Usage {
-  const [before, midway, after] = looks.map((look) => look.get(name))
+function usageOf(name: string, samples: readonly ReadonlyMap<string, Sample>[]): Usage {
+  const [before, midway, after] = samples.map((poll) => poll.get(name))
   if (before === undefined || midway === undefined || after === undefined) throw new Error(`${name} is not there`)
   const seconds = (after.at - before.at) / 1000
   return {
@@ -211,6 +211,6 @@ function medianOf(all: readonly Usage[]): Usage {
   }
 }
 
-function atMost(wish: string, measured: number, limit: number) {
-  return { wish, measured, isMet: measured <= limit }
+function atMost(goal: string, measured: number, limit: number) {
+  return { goal, measured, isMet: measured <= limit }
 }

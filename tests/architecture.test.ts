@@ -1,0 +1,320 @@
+import { readFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { afterAll, describe, expect, test } from 'vitest'
+import { LIBP2P_PACKAGES, VM_AGENT_PACKAGES } from './architecture/agent-packages.ts'
+import {
+  environmentIsReadInEntryFiles,
+  machinePathsIn,
+  outsideDocumentsIn,
+  timeAndChanceArePassedIn,
+  vagueFoldersIn,
+} from './architecture/code-rules.ts'
+import { ACYCLIC_PACKAGES, folderCycles } from './architecture/folder-cycles.ts'
+import {
+  importsFollowTheDesign,
+  libp2pStaysInMesh,
+  meshIsUsedByItsPublicFace,
+  nothingIsReExportedWhole,
+  purePackagesAvoidNode,
+  type Rule,
+  sourceImportsNoSimulator,
+  sourceImportsNoTestTool,
+  unitTestsStartNoPrograms,
+} from './architecture/import-rules.ts'
+import { KNOWN_CYCLES } from './architecture/known-cycles.ts'
+import { entriesWithHosts, type Lockfile, runtimeDependencies } from './architecture/lockfile.ts'
+import { noRetiredWords } from './architecture/retired-words.ts'
+import { type Finding, listFiles, parseSource, readSources } from './architecture/source.ts'
+import { WORKSPACES } from './architecture/workspaces.ts'
+
+const root = dirname(dirname(fileURLToPath(import.meta.url)))
+let sources = readSources(root)
+// The worker goes on with other files, and each collection of its garbage would walk through all these trees.
+afterAll(() => {
+  sources = []
+})
+const lockfile = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')) as Lockfile
+
+/** A rule, and small files that break it: each must be found, else the rule guards nothing. */
+interface GuardedRule {
+  readonly name: string
+  readonly rule: Rule
+  readonly broken: readonly (readonly [path: string, text: string])[]
+  readonly kept: readonly (readonly [path: string, text: string])[]
+}
+
+const RULES: readonly GuardedRule[] = [
+  {
+    name: 'parts import each other only in the directions of the design',
+    rule: importsFollowTheDesign,
+    broken: [
+      ['vm-agent/src/a.ts', "import { x } from '@muster/coordinator/app.ts'"],
+      ['coordinator/src/a.ts', "import type { X } from '@muster/vm-agent/report.ts'"],
+      ['runtime/src/a.ts', "export { x } from '@muster/contexts/plan/plan.ts'"],
+      ['protocol/src/a.ts', "import type { X } from '@muster/contexts/plan/plan.ts'"],
+      ['contexts/src/a.ts', "import type { X } from '@muster/clusters/definition/slots.ts'"],
+      ['contexts/src/a.ts', "const x = await import('@muster/runtime/time/clock.ts')"],
+      ['cli/src/a.ts', "type X = import('@muster/coordinator/app.ts').X"],
+      ['cli/src/a.ts', "import { x } from '../../vm-agent/src/report.ts'"],
+      ['coordinator/web/src/a.tsx', "import { x } from '@muster/runtime/time/clock.ts'"],
+      ['coordinator/web/src/a.tsx', "import { x } from '../../src/app.ts'"],
+      ['bin/a.mjs', "import { x } from '@muster/runtime/time/clock.ts'"],
+      ['demo/a.ts', "import { x } from '@muster/coordinator/app.ts'"],
+      ['cli/src/a.ts', "import { x } from '../../demo/options.ts'"],
+      ['vitest.config.ts', "import { x } from './demo/options.ts'"],
+    ],
+    kept: [
+      ['vm-agent/src/a.ts', "import { x } from '@muster/runtime/time/clock.ts'"],
+      ['tests/a.ts', "import { x } from '@muster/coordinator/app.ts'"],
+      ['tests/a/b.ts', "import { x } from '../../demo/options.ts'"],
+      ['vitest.config.ts', "import { x } from './tests/a.ts'"],
+      ['contexts/src/a/b.ts', "import { x } from '../fault.ts'"],
+    ],
+  },
+  {
+    name: 'protocol, contexts and clusters are pure and run in a browser',
+    rule: purePackagesAvoidNode,
+    broken: [
+      ['contexts/src/a.ts', "import { readFileSync } from 'node:fs'"],
+      ['contexts/src/a.ts', "import { join } from 'path'"],
+      ['contexts/src/a.ts', "const x = Buffer.from('x')"],
+      ['contexts/src/a.ts', 'const x = process.argv'],
+      ['protocol/src/a.ts', "import { readFileSync } from 'node:fs'"],
+      ['clusters/src/a.ts', 'const x = process.argv'],
+    ],
+    kept: [
+      ['contexts/test/a.ts', "import { readFileSync } from 'node:fs'"],
+      ['contexts/src/a.ts', '// Buffer.from is not here\nconst x = new Uint8Array(1)'],
+    ],
+  },
+  {
+    name: 'libp2p is imported in mesh only',
+    rule: libp2pStaysInMesh,
+    broken: [
+      ['vm-agent/src/a.ts', "import { createLibp2p } from 'libp2p'"],
+      ['coordinator/src/a.ts', "import { tcp } from '@libp2p/tcp'"],
+      ['cli/src/a.ts', "import { multiaddr } from '@multiformats/multiaddr'"],
+    ],
+    kept: [['mesh/src/a.ts', "import { tcp } from '@libp2p/tcp'"]],
+  },
+  {
+    name: 'other parts use the public face of mesh only',
+    rule: meshIsUsedByItsPublicFace,
+    broken: [
+      ['vm-agent/src/a.ts', "import { createMember } from '@muster/mesh/internal/membership/member.ts'"],
+      ['coordinator/src/a.ts', "import { createLinks } from '@muster/mesh/simulator/links.ts'"],
+    ],
+    kept: [
+      ['vm-agent/src/a.ts', "import type { Mesh } from '@muster/mesh/mesh.ts'"],
+      ['vm-agent/test/a.ts', "import { createMember } from '@muster/mesh/internal/membership/member.ts'"],
+    ],
+  },
+  {
+    name: 'nothing is re-exported whole',
+    rule: nothingIsReExportedWhole,
+    broken: [
+      ['contexts/src/a.ts', "export * from './b.ts'"],
+      ['contexts/src/a.ts', "export * as b from './b.ts'"],
+    ],
+    kept: [['contexts/src/a.ts', "export { b } from './b.ts'"]],
+  },
+  {
+    name: 'what ships imports no testing tool',
+    rule: sourceImportsNoTestTool,
+    broken: [['vm-agent/src/a.ts', "import { expect } from 'vitest'"]],
+    kept: [['vm-agent/test/a.test.ts', "import { expect } from 'vitest'"]],
+  },
+  {
+    name: 'what ships imports nothing of the simulated network',
+    rule: sourceImportsNoSimulator,
+    broken: [
+      ['mesh/src/node/a.ts', "import { createSimulatedHosts } from '../../simulator/hosts.ts'"],
+      ['vm-agent/src/a.ts', "import type { Links } from '@muster/mesh/simulator/links.ts'"],
+    ],
+    kept: [
+      ['mesh/simulator/a.ts', "import { createLinks } from './links.ts'"],
+      ['mesh/test/a.ts', "import { createLinks } from '../simulator/links.ts'"],
+      ['tests/simulation/a.ts', "import { createLinks } from '@muster/mesh/simulator/links.ts'"],
+      ['mesh/src/a.ts', "import type { PeerId } from './trust/membership.ts'"],
+    ],
+  },
+  {
+    name: 'the environment is read in entry files only',
+    rule: environmentIsReadInEntryFiles,
+    broken: [
+      ['vm-agent/src/agent.ts', 'const x = process.env.HOME'],
+      ['vm-agent/src/agent.ts', "const x = process['env']"],
+      ['vm-agent/src/agent.ts', "import { env } from 'node:process'"],
+      ['vm-agent/src/agent.ts', 'const { env } = process'],
+    ],
+    kept: [
+      ['vm-agent/src/main.ts', 'const x = process.env'],
+      ['vm-agent/test/a.test.ts', 'const x = process.env'],
+      ['vm-agent/src/agent.ts', 'const x = process.argv'],
+    ],
+  },
+  {
+    name: 'time and chance are passed in, and no test sleeps',
+    rule: timeAndChanceArePassedIn,
+    broken: [
+      ['vm-agent/src/a.ts', 'const x = Date.now()'],
+      ['vm-agent/src/a.ts', 'const x = new Date()'],
+      ['vm-agent/src/a.ts', 'const x = performance.now()'],
+      ['vm-agent/src/a.ts', 'const x = Math.random()'],
+      ['coordinator/src/a.ts', 'setTimeout(() => {}, 1)'],
+      ['coordinator/src/a.ts', 'globalThis.setInterval(() => {}, 1)'],
+      ['coordinator/src/a.ts', "import { setTimeout as sleep } from 'node:timers/promises'"],
+      ['vm-agent/test/a.test.ts', 'await new Promise((done) => setTimeout(done, 100))'],
+      ['tests/faults/a.test.ts', 'const x = Math.random()'],
+    ],
+    kept: [
+      ['runtime/src/time/clock.ts', 'const x = Date.now(); setTimeout(() => {}, 1)'],
+      ['coordinator/web/src/a.tsx', 'setTimeout(() => {}, 1)'],
+      ['vm-agent/src/a.ts', 'const x = new Date(0); const now = clock.now()'],
+      ['tests/bench/a.ts', 'const x = performance.now()'],
+    ],
+  },
+  {
+    name: 'names use standard terms',
+    rule: noRetiredWords,
+    broken: [
+      ['cloud-agent/src/a.ts', 'const clusterWish = 1'],
+      ['cloud-agent/src/a.ts', 'const MAX_WORDS = 1'],
+      ['cloud-agent/src/a.ts', 'interface A { readonly trouble: string }'],
+      ['cloud-agent/src/a.ts', 'type HandOver = string'],
+      ['cloud-agent/src/a.ts', 'function f({ a }: Ledger, parcel: string) {}'],
+      ['coordinator/web/src/a.tsx', 'const x = <A offer={1} />'],
+      ['cloud-agent/src/keeper/a.ts', ''],
+      ['cloud-agent/src/event-book.ts', ''],
+    ],
+    kept: [
+      ['cloud-agent/src/a.ts', 'const [password, market, placeholder, lookup, keyring] = []'],
+      ['cloud-agent/src/a.ts', 'const x = { highWaterMark: 1 }'],
+    ],
+  },
+  {
+    name: 'unit tests start no programs',
+    rule: unitTestsStartNoPrograms,
+    broken: [
+      ['cli/test/a.test.ts', "import { spawn } from 'node:child_process'"],
+      ['tests/cli/a.test.ts', "import { startProgram } from '../program.ts'"],
+    ],
+    kept: [
+      ['cli/test/a.integration.test.ts', "import { spawn } from 'node:child_process'"],
+      ['tests/cli/a.system.test.ts', "import { startProgram } from '../program.ts'"],
+    ],
+  },
+]
+
+describe.each(RULES)('$name', ({ rule, broken, kept }) => {
+  test('in every file of the project', () => {
+    expect(sources.flatMap((file) => rule(file)).map(render)).toEqual([])
+  })
+
+  test.each(broken.map(excerpted))('a breach in %s is found: %s', (path, _excerpt, text) => {
+    expect(rule(parseSource(path, text))).not.toEqual([])
+  })
+
+  test.each(kept.map(excerpted))('what is allowed in %s is not reported: %s', (path, _excerpt, text) => {
+    expect(rule(parseSource(path, text))).toEqual([])
+  })
+})
+
+describe('the tree of files', () => {
+  test('was read, and every file parses', () => {
+    expect(sources.length).toBeGreaterThan(50)
+    expect(sources.flatMap(({ path, syntaxErrors }) => syntaxErrors.map((error) => `${path}: ${error}`))).toEqual([])
+  })
+
+  test('has no folder whose name says nothing', () => {
+    expect(sources.flatMap(({ path }) => vagueFoldersIn(path)).map(render)).toEqual([])
+    for (const folder of ['utils', 'helpers', 'common', 'misc']) {
+      expect(vagueFoldersIn(`vm-agent/src/${folder}/a.ts`), folder).toHaveLength(1)
+    }
+  })
+
+  test('names no folder of the machine it stands on', () => {
+    const texts = listFiles(root, '**/*.{ts,tsx,mjs,json,md,html,css,context,sh,yaml,yml}')
+    expect(
+      texts.flatMap((path) => machinePathsIn(path, readFileSync(join(root, path), 'utf8'), root)).map(render),
+    ).toEqual([])
+    expect(machinePathsIn('a.md', 'see /srv/project/checkout/a.ts', '/srv/project/checkout')).toHaveLength(1)
+    expect(machinePathsIn('a.md', 'ok\nsee /srv/project/other', '/srv/project/checkout')).toHaveLength(1)
+    expect(machinePathsIn('a.md', 'see /srv/projects', '/srv/project/checkout')).toEqual([])
+  })
+
+  test('cites no design document that is outside the repository', () => {
+    const texts = listFiles(root, '**/*.{ts,tsx,mjs,md,context,sh,yaml}').filter(
+      (path) => !path.startsWith('tests/architecture'),
+    )
+    expect(
+      texts.flatMap((path) => outsideDocumentsIn(path, readFileSync(join(root, path), 'utf8'))).map(render),
+    ).toEqual([])
+    expect(outsideDocumentsIn('a.ts', '// see DESIGN.md 4')).toHaveLength(1)
+  })
+})
+
+describe('import cycles between folders', () => {
+  test.each(ACYCLIC_PACKAGES)('%s has none, at any depth', (name) => {
+    const folders = new Set(sources.map(({ path }) => dirname(path)).filter((path) => path.startsWith(`${name}/src`)))
+    const inCycles = [...folders.add(`${name}/src`)].flatMap((parent) =>
+      folderCycles(sources, parent).folders.map((folder) => `${parent}/${folder}`),
+    )
+    expect(inCycles).toEqual([])
+  })
+
+  const others = WORKSPACES.map(({ folder }) => folder).filter((name) => !ACYCLIC_PACKAGES.includes(name))
+  test.each(others)('%s has only the known ones', (name) => {
+    expect(folderCycles(sources, `${name}/src`)).toEqual(KNOWN_CYCLES[name] ?? { folders: [], pairs: [] })
+  })
+
+  test('are found through other folders and through type imports', () => {
+    const sample = [
+      parseSource('src/a/x.ts', "import '../b/x.ts'"),
+      parseSource('src/b/x.ts', "import '../c/deep/x.ts'"),
+      parseSource('src/c/deep/x.ts', "import type { X } from '../../a/y.ts'; import '../../b/y.ts'"),
+      parseSource('src/d/x.ts', "import '../a/x.ts'"),
+    ]
+    expect(folderCycles(sample, 'src')).toEqual({ folders: ['a', 'b', 'c'], pairs: ['b <-> c'] })
+    expect(folderCycles(sample.slice(1), 'src').folders).toEqual(['b', 'c'])
+  })
+})
+
+describe('the lockfile', () => {
+  test('names no registry', () => {
+    expect(entriesWithHosts(lockfile)).toEqual([])
+    expect(
+      entriesWithHosts({ packages: { 'node_modules/a': { resolved: 'https://registry.example/a.tgz' } } }),
+    ).toEqual(['node_modules/a'])
+  })
+
+  test('gives the agent in the virtual machine exactly these packages', () => {
+    expect(runtimeDependencies(lockfile, 'vm-agent')).toEqual([...VM_AGENT_PACKAGES, ...LIBP2P_PACKAGES].sort())
+  })
+
+  test('is walked as npm does: nearest first, through links, without development', () => {
+    const sample: Lockfile = {
+      packages: {
+        app: { dependencies: { own: '1', a: '1' } },
+        own: { dependencies: { b: '1' } },
+        'node_modules/own': { resolved: 'own', link: true },
+        'node_modules/a': { dependencies: { c: '2' } },
+        'node_modules/a/node_modules/c': { dependencies: { d: '1' } },
+        'node_modules/b': {},
+        'node_modules/c': { dependencies: { never: '1' } },
+        'node_modules/d': {},
+        'node_modules/never': {},
+      },
+    }
+    expect(runtimeDependencies(sample, 'app')).toEqual(['a', 'b', 'c', 'd'])
+  })
+})
+
+function excerpted([path, text]: readonly [path: string, text: string]): [string, string, string] {
+  return [path, text.split('\n', 1)[0] ?? '', text]
+}
+
+function render({ path, line, message }: Finding): string {
+  return `${path}:${line}: ${message}`
+}
