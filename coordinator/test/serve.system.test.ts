@@ -100,7 +100,7 @@ describe('serve', () => {
     await call(server, '/livez', undefined)
     expect(await server.end('SIGTERM')).toBe(0)
     expect((await made).status).toBe(201)
-    expect(server.log()).not.toContain('left behind')
+    expect(server.log()).not.toContain('did not stop in time')
   })
 
   test('writes neither passwords nor tokens nor PINs nor contents into log or files', async () => {

@@ -75,7 +75,7 @@ describe('workers in a dear cloud', () => {
     expect(madeIn(cluster, 'torino')).toBe(before)
     const [first] = cluster.moved.values()
     expect(first?.termination?.message).toBe(
-      'it moves for price: an hour costs 0.2000 EUR in torino and 0.1000 EUR in cern, 50 % less',
+      'it is moving for price: an hour costs 0.2000 EUR in torino and 0.1000 EUR in cern, 50 % less',
     )
     expectGentle(cluster)
   })
@@ -107,7 +107,7 @@ describe('evicted spot workers', () => {
   test.each([
     ['in another cloud while jobs wait', {}, CLOUDS, undefined, 'spot in torino'],
     ['in another cloud while none waits', {}, CLOUDS, WORKERS * SLOTS, 'spot in torino'],
-    ['by ordinary machines with a fallback', { fallback: true }, CLOUDS, undefined, 'ordinary in cern'],
+    ['by ordinary machines with a fallback', { fallback: true }, CLOUDS, undefined, 'on-demand in cern'],
     [
       'where they are when the other cloud has no room',
       {},
