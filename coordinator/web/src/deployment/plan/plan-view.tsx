@@ -41,7 +41,7 @@ export function PlanView({ plan }: { readonly plan: DeploymentPlan }) {
           ...(plan.budget === undefined ? [] : [{ label: 'Budget', value: plan.budget }]),
           ...(plan.endsAt === undefined ? [] : [{ label: 'Ends', value: formatTime(plan.endsAt) }]),
           ...plan.quotas.map(({ cloud, quota }) => ({
-            label: `Remaining quota in ${cloud}`,
+            label: `Quota left in ${cloud}`,
             value: formatQuota(quota),
           })),
         ]}
